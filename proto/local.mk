@@ -7,6 +7,7 @@ proto_libproto_a_SOURCES = \
 	proto/client_records.def proto/client_records.h \
 	proto/cluster_id.h \
 	proto/digest_md5.c proto/digest_md5.h \
+	proto/fence.c proto/fence.h \
 	proto/find.c proto/find.h \
 	proto/frame.c proto/frame.h \
 	proto/hello.c proto/hello.h \

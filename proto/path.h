@@ -17,6 +17,14 @@ bool path_is_valid_sequential(struct slice path);
 bool path_is_plausible(struct slice path);
 /* True for "/", "/zookeeper", "/zookeeper/quota" and "/zookeeper/config". */
 bool path_is_builtin(struct slice path);
+/* True if path is top or below it. top has no slash at its end, so the root is
+ * "". */
+static inline bool path_is_within(struct slice path, struct slice top)
+{
+    return (path.len == top.len ||
+            (path.len > top.len && path.ptr[top.len] == '/')) &&
+           slice_starts_with(path, top);
+}
 /* Returns "/" for "/a". path must have a slash and not be "/". */
 struct slice path_parent(struct slice path);
 struct slice path_name(struct slice path); /* the part after the last slash */

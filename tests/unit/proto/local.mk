@@ -25,6 +25,7 @@ tests_unit_proto_SOURCES = \
 	tests/unit/proto/test_peer.c \
 	tests/unit/proto/test_record.c \
 	tests/unit/proto/test_server_line.c \
+	tests/unit/proto/test_fence.c \
 	tests/unit/proto/test_session_file.c \
 	tests/unit/proto/test_text.c \
 	tests/unit/proto/test_txn.c
