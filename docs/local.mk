@@ -24,6 +24,7 @@ dist_doc_DATA = \
 	docs/recipes.md \
 	docs/security.md \
 	docs/size.svg \
+	docs/tenants.md \
 	docs/testing.md \
 	docs/troubleshooting.md \
 	docs/wire-protocol.md \

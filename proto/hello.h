@@ -23,7 +23,7 @@
 
 /* Versions of the protocol after this frame. */
 #define HELLO_VERSION_LEAST 1U
-#define HELLO_VERSION 4U
+#define HELLO_VERSION 5U
 
 enum hello_link { HELLO_ELECTION = 1, HELLO_QUORUM = 2 };
 

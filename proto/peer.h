@@ -39,12 +39,14 @@ enum peer_link {
 
 /* The hello of a link selects its version. 2: STATUS has attachments. 3:
  * sessions may be local to a learner, followers feed observers, and records of
- * members can be read. 4: frames may be longer than PEER_FRAME_SIZE_OLD. */
+ * members can be read. 4: frames may be longer than PEER_FRAME_SIZE_OLD. 5:
+ * the server keeps fences. */
 #define PEER_VERSION_MIN 1U
 #define PEER_VERSION_OWNED 2U
 #define PEER_VERSION_MEMBERS 3U
 #define PEER_VERSION_LONG 4U
-#define PEER_VERSION_MAX 4U
+#define PEER_VERSION_FENCES 5U
+#define PEER_VERSION_MAX 5U
 
 #define PEER_MSG_MAP(X)                                                   \
     X(PEER_VOTE, 1, "vote")                                               \

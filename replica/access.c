@@ -1,5 +1,4 @@
 /* What a connection may read, and who administers the ensemble. */
-#include "base/check.h"
 #include "replica/replica_internal.h"
 
 enum zk_code read_find_readable(const struct replica *r,
@@ -16,7 +15,8 @@ enum zk_code read_find_readable(const struct replica *r,
 }
 
 /* True if the ACL of "/" gives these identities all permissions, and is closed
- * to others. Where anybody may change it, it shows nobody's rights. */
+ * to others. Where anybody may change it, it shows nobody's rights. Nor does it
+ * beside fences: an outsider may have been the first to close it. */
 static bool owns_root(const struct replica *r, const struct zk_auth *auth,
                       size_t auth_count)
 {
@@ -32,7 +32,7 @@ static bool owns_root(const struct replica *r, const struct zk_auth *auth,
     const struct zk_acl *acl;
     size_t count;
 
-    if (r->config.skip_acl || root == NULL) {
+    if (r->config.skip_acl || root == NULL || r->fences.table->enforced > 0) {
         return false;
     }
     acl = tree_acl(r->tree, znode_acl_id(root), &count);
@@ -44,27 +44,7 @@ static bool owns_root(const struct replica *r, const struct zk_auth *auth,
 static bool is_named(const struct replica *r, const struct zk_auth *auth,
                      size_t auth_count)
 {
-    struct slice rest = r->config.administrators;
-
-    for (size_t i = 0; i < auth_count; i++) {
-        if (auth[i].super) {
-            return true;
-        }
-    }
-    while (rest.len > 0) {
-        const uint8_t *colon = memchr(rest.ptr, ':', rest.len);
-        const uint8_t *end = memchr(rest.ptr, '\n', rest.len);
-        struct zk_acl named = {.perms = ZK_PERM_ALL};
-
-        CHECK(colon != NULL && end != NULL && colon < end);
-        named.id.scheme = slice_make(rest.ptr, (size_t)(colon - rest.ptr));
-        named.id.id = slice_make(colon + 1, (size_t)(end - colon) - 1);
-        if (acl_allows(&named, 1, ZK_PERM_ALL, auth, auth_count)) {
-            return true;
-        }
-        rest = slice_after(rest, (size_t)(end - rest.ptr) + 1);
-    }
-    return false;
+    return acl_is_named(r->config.administrators, auth, auth_count);
 }
 
 bool access_administers(const struct replica *r, const struct zk_auth *auth,
@@ -73,14 +53,23 @@ bool access_administers(const struct replica *r, const struct zk_auth *auth,
     return is_named(r, auth, auth_count) || owns_root(r, auth, auth_count);
 }
 
-bool access_to_all(const struct replica *r, const struct conn *conn)
+bool access_to_backup(const struct replica *r, const struct conn *conn)
 {
     const struct zk_auth *auth = conn->auth.items;
     size_t count = conn->auth.count;
 
-    return is_named(r, auth, count) ||
-           (owns_root(r, auth, count) &&
-            tree_all_allow(r->tree, ZK_PERM_READ, auth, count));
+    if (is_named(r, auth, count)) {
+        return fences_all_readable(r->tree, auth, count);
+    }
+    return owns_root(r, auth, count) &&
+           tree_all_allow(r->tree, ZK_PERM_READ, auth, count);
+}
+
+bool access_to_restore(const struct replica *r, const struct conn *conn)
+{
+    return r->fences.table->enforced > 0
+               ? acl_is_super(conn->auth.items, conn->auth.count)
+               : access_to_backup(r, conn);
 }
 
 static bool prove(const struct replica *r, struct auth_list *list,
@@ -153,7 +142,11 @@ struct slice read_path(const struct client_request *request)
             return request->page.path;
         case ZK_OP_FIND:
             return request->find.path;
+        case ZK_OP_ADD_WATCH:
+        case ZK_OP_CHECK_WATCHES:
+        case ZK_OP_REMOVE_WATCHES:
+            return request->path_type.path;
         default:
-            return SLICE_LITERAL("");
+            return (struct slice){NULL, 0};
     }
 }

@@ -118,9 +118,11 @@ static void put_text(struct json *json, const char *key, struct slice text,
     json_slice(json, key, shown && text.len > 0 ? text : (struct slice){0});
 }
 
-static void put_slow(const struct replica *r, const struct activity_slow *slow,
-                     bool administers, struct json *json)
+static void put_slow(const struct replica *r, const struct conn *conn,
+                     const struct activity_slow *slow, bool administers,
+                     struct json *json)
 {
+    struct slice path = slice_make(slow->path, slow->path_len);
     char session[24];
 
     (void)snprintf(session, sizeof(session), "0x%llx",
@@ -129,7 +131,8 @@ static void put_slow(const struct replica *r, const struct activity_slow *slow,
     json_int(json, "time", r->wall_ms - (r->now_ms - slow->at_ms));
     json_int(json, "ms", slow->ms);
     json_text(json, "operation", slow->op->name);
-    put_text(json, "path", slice_make(slow->path, slow->path_len), administers);
+    put_text(json, "path", path,
+             administers && fence_lets(r, conn, path, ZK_PERM_READ));
     put_text(json, "address", slice_make(slow->address, slow->address_len),
              administers);
     put_text(json, "identity", slice_make(slow->identity, slow->identity_len),
@@ -139,8 +142,8 @@ static void put_slow(const struct replica *r, const struct activity_slow *slow,
     json_close(json, '}');
 }
 
-static void put_slowest(const struct replica *r, int64_t minutes,
-                        bool administers, struct json *json)
+static void put_slowest(const struct replica *r, const struct conn *conn,
+                        int64_t minutes, bool administers, struct json *json)
 {
     int64_t now = r->now_ms / 60000 + 1;
 
@@ -150,13 +153,14 @@ static void put_slowest(const struct replica *r, int64_t minutes,
             &r->activity->minutes[number % ACTIVITY_MINUTES];
 
         for (size_t i = 0; minute->number == number && i < minute->count; i++) {
-            put_slow(r, &minute->slow[i], administers, json);
+            put_slow(r, conn, &minute->slow[i], administers, json);
         }
     }
     json_close(json, ']');
 }
 
-static void put_loudest(const struct replica *r, struct json *json)
+static void put_loudest(const struct replica *r, const struct conn *conn,
+                        struct json *json)
 {
     static const struct {
         const char *list, *key;
@@ -177,8 +181,14 @@ static void put_loudest(const struct replica *r, struct json *json)
         count = heavy_hitters_merge(streams, count, items, LOUDEST_MAX);
         json_open(json, names[kind].list, '[');
         for (size_t i = 0; i < count; i++) {
+            struct slice key = heavy_hitter_key(&items[i]);
+
+            if (kind == ACTIVITY_SUBTREES &&
+                !fence_lets(r, conn, key, ZK_PERM_READ)) {
+                continue;
+            }
             json_open(json, NULL, '{');
-            put_text(json, names[kind].key, heavy_hitter_key(&items[i]), true);
+            put_text(json, names[kind].key, key, true);
             json_int(json, "requests", (int64_t)items[i].requests);
             json_int(json, "bytes", (int64_t)items[i].bytes);
             json_close(json, '}');
@@ -236,10 +246,10 @@ enum zk_code activity_report(struct replica *r, const struct conn *conn,
     json_int(&json, "time", r->wall_ms);
     json_int(&json, "connections", (int64_t)map_count(&r->conns.by_id));
     put_minute(r, &json);
-    put_slowest(r, history ? ACTIVITY_MINUTES : SLOW_MINUTES, administers,
+    put_slowest(r, conn, history ? ACTIVITY_MINUTES : SLOW_MINUTES, administers,
                 &json);
     if (administers) {
-        put_loudest(r, &json);
+        put_loudest(r, conn, &json);
     } else {
         json_null(&json, "loudest");
     }

@@ -108,7 +108,7 @@ enum frame_outcome backup_take(struct replica *r, struct conn *conn,
         answer_refusal(r, conn, frame, ZK_MARSHALLING_ERROR);
         return FRAME_TAKEN;
     }
-    if (request.backup.number == 1 && !access_to_all(r, conn)) {
+    if (request.backup.number == 1 && !access_to_backup(r, conn)) {
         answer_refusal(r, conn, frame, ZK_NO_AUTH);
         return FRAME_TAKEN;
     }

@@ -11,6 +11,7 @@
 #include "session/auth.h"
 #include "session/reply_queue.h"
 #include "session/session.h"
+#include "znode/fence.h"
 
 enum conn_state {
     CONN_NEW,       /* no frame taken yet */
@@ -87,6 +88,7 @@ struct conn {
     zxid_t zxid_sent; /* highest zxid in any header sent */
     zxid_t zxid_seen; /* likewise, on earlier connections of the session */
     struct auth_list auth;
+    struct fence_pass fence_pass;
     struct conn_counts counts;
     int64_t touched_ms;
     uint64_t output; /* bytes sent since the last CLIENT_DRAINED */

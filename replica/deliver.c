@@ -83,8 +83,8 @@ static void create_session(struct replica *r, const struct txn *txn)
     }
 }
 
-/* All connections share one frame. Clients without READ permission on the node
- * get no event (CVE-2024-23944). */
+/* All connections share one frame. Clients without READ permission on the node,
+ * or at its fences, get no event (CVE-2024-23944). */
 static bool notify_conns(struct replica *r, const struct tree_event *event)
 {
     struct delivery *d = &r->delivery;
@@ -112,7 +112,8 @@ static bool notify_conns(struct replica *r, const struct tree_event *event)
         conn = conn_find(r, d->conn_ids[d->conn_at++]);
         if (conn != NULL &&
             (open || acl_allows(acl, acl_count, ZK_PERM_READ, conn->auth.items,
-                                conn->auth.count))) {
+                                conn->auth.count)) &&
+            fence_admits_read(r, conn, event->path)) {
             /* A ping reply may be sent before the rest of this txn's events. */
             if (d->zxid > conn->zxid_sent) {
                 conn->zxid_sent = d->zxid;

@@ -100,7 +100,11 @@ static struct find_walk *resume(struct replica *r, const struct conn *conn,
         struct find_walk *walk = &r->finds->walks[i];
 
         if (walk->conn_id == conn_id(conn) && walk->id == id) {
-            if (!walk->cursor.lost) {
+            /* A fence above the walk's root may be new. */
+            if (!walk->cursor.lost &&
+                (walk->cursor.next == NULL || !fences_exist(r->fences.table) ||
+                 fence_lets(r, conn, znode_path(walk->cursor.root, r->arena),
+                            ZK_PERM_READ))) {
                 return walk;
             }
             end(walk);
@@ -144,7 +148,8 @@ static bool may_read(struct finding *finding, const struct znode *node)
         finding->acl_allows =
             read_allowed(finding->r, finding->conn, acl_id, ZK_PERM_READ);
     }
-    return finding->acl_allows;
+    return finding->acl_allows &&
+           fence_lets_into(finding->r, finding->conn, node);
 }
 
 static void spend(struct finding *finding, size_t units)

@@ -71,6 +71,10 @@ void inspect_server(const struct replica *replica,
         .read_only = replica->service.read_only,
         .standalone = replica->standalone,
         .disk_low = replica->server.disk_low,
+        .limits_open =
+            tree_quotas_count(replica->tree) > 0 &&
+            prep_limits_are_open(replica->tree, replica->config.administrators),
+        .fences = replica->fences.table->enforced,
         .epoch = zab_epoch(replica->zab),
         .epoch_accepted = zab_epoch_accepted(replica->zab),
         .zxid = replica->zxid_delivered,

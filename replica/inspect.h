@@ -48,6 +48,7 @@ struct inspect_server {
     bool read_only;  /* serves only clients that accept read-only mode */
     bool standalone; /* the ensemble has one member */
     bool disk_low;
+    bool limits_open; /* there are quotas, and anybody may change them */
     uint32_t epoch, epoch_accepted; /* current, promised */
     zxid_t zxid;                    /* last delivered */
     zxid_t zxid_logged, zxid_committed;
@@ -62,6 +63,7 @@ struct inspect_server {
     uint64_t requests; /* replies that the average latency is over */
     uint64_t znodes, ephemerals, data_size, sessions;
     uint64_t local_sessions; /* sessions that only this server knows */
+    uint64_t fences;         /* that are enforced */
     /* Lists of children whose size is near reply_size_max. */
     uint64_t long_lists;
     uint64_t watches, watches_data, watch_paths, watch_conns;
@@ -198,6 +200,10 @@ struct inspect_watch {
 };
 bool inspect_watch_next(const struct replica *replica, bool by_path,
                         const void **cursor, struct inspect_watch *watch);
+
+/* False: the path is behind a fence that does not let everybody read. Dumps
+ * leave it out. */
+bool inspect_is_public(const struct replica *replica, struct slice path);
 
 /* Quotas, in no particular order; cursor NULL to begin. */
 struct inspect_quota {

@@ -114,10 +114,15 @@ enum zk_code read_find_readable(const struct replica *r,
  * that have all permissions on it. */
 bool access_administers(const struct replica *r, const struct zk_auth *auth,
                         size_t auth_count);
-/* True if the client may copy and replace the whole tree. Who administers by
- * the ACL of "/" must also be able to read every znode. */
-bool access_to_all(const struct replica *r, const struct conn *conn);
-/* The path of a read of one node, else "". */
+/* True if the client may copy the whole tree: an administrator whom every fence
+ * lets read. Who administers by the ACL of "/" must also be able to read every
+ * znode. */
+bool access_to_backup(const struct replica *r, const struct conn *conn);
+/* The same to replace the tree; if that ends fences, only the super user may.
+ */
+bool access_to_restore(const struct replica *r, const struct conn *conn);
+/* The path of a read of one node, which has to pass the fences; else ptr NULL.
+ */
 struct slice read_path(const struct client_request *request);
 
 /* ---- read_list.c, read_page.c, read_sessions.c, read_watches.c */

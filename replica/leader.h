@@ -75,10 +75,9 @@ struct replica_members {
     bool removed;
     /* Protocol versions of learners; 0: no link. */
     uint32_t versions[MEMBERS_MAX];
-    /* By server id: members whose last known protocol version has no long
-     * frames. */
-    bool short_frames[SERVER_ID_MAX + 1];
-    unsigned short_frames_count;
+    /* By server id: the protocol version of its last link; 0: none yet. */
+    uint8_t spoke[SERVER_ID_MAX + 1];
+    bool any_older; /* than ours, since the start */
 };
 
 /* ---- operators.c: of the other servers, by their index among the members */
@@ -98,7 +97,7 @@ struct proposals {
     struct buf txn_bytes;
     struct ring barriers; /* struct barrier: for the leader's own clients */
     uint64_t barrier_last;
-    int64_t soft_quota_logged_ms;
+    int64_t quota_logged_ms[2]; /* a write that passed, one that was refused */
     int64_t last_ms;
     bool frequent; /* the last two came within commit_wait_ms */
 };
@@ -133,7 +132,8 @@ void members_report(struct replica *r);
 void members_record_store(const struct replica *r, struct buf *list);
 
 /* ---- propose.c */
-/* This server leads, and its queue has room. */
+/* This server leads, its queue has room, and no change of fences or limits is
+ * in flight. */
 bool propose_possible(const struct replica *r);
 void propose_context(const struct replica *r, const struct origin *origin,
                      struct prep_context *context);

@@ -40,8 +40,13 @@ struct digests {
 };
 
 /* ---- to_peers.c */
-/* A link is up: notes whether the server reads long frames. */
-void peer_note_frames(struct replica *r, uint64_t server_id, uint32_t version);
+/* A link is up. A server that is down counts by the protocol version that it
+ * last spoke, as it will need everything that is written meanwhile. */
+void peer_note_version(struct replica *r, uint64_t server_id, uint32_t version);
+bool peer_is_older(const struct replica *r, uint64_t server_id,
+                   uint32_t version);
+bool peers_speak(const struct replica *r,
+                 uint32_t version); /* no member is older */
 /* Largest payload of a transaction that all members can read. */
 uint32_t peer_payload_max(const struct replica *r);
 /* Adds a message of replica/'s own to one server over the quorum link: to our

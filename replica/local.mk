@@ -20,6 +20,7 @@ replica_libreplica_a_SOURCES = \
 	replica/prefetch.c \
 	replica/expire.c \
 	replica/feed.c \
+	replica/fences.c replica/fences.h \
 	replica/find.c \
 	replica/from_leader.c \
 	replica/from_learners.c \

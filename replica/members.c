@@ -55,6 +55,9 @@ void members_take_host(struct replica *r, struct slice host)
 
 uint32_t replica_version_least(const struct replica *r)
 {
+    if (fences_exist(r->fences.table)) {
+        return PEER_VERSION_FENCES;
+    }
     return r->members.record.payload != NULL ? PEER_VERSION_MEMBERS
                                              : PEER_VERSION_MIN;
 }

@@ -3,12 +3,12 @@
 #include "replica/replica_internal.h"
 
 #define TXN_SIZE_EXTRA (64 * 1024) /* above jute.maxbuffer */
-#define SOFT_QUOTA_LOG_MS 10000
+#define QUOTA_LOG_MS 10000
 
 bool propose_possible(const struct replica *r)
 {
     return r->role.leading && r->route.ends_queued == 0 &&
-           zab_can_propose(r->zab);
+           zab_can_propose(r->zab) && prep_is_ready(r->prep);
 }
 
 static unsigned acl_schemes(const struct replica_config *config)
@@ -36,6 +36,8 @@ void propose_context(const struct replica *r, const struct origin *origin,
         .ttl_nodes = r->config.ttl_nodes,
         .hard_quotas = r->config.hard_quotas,
         .skip_acl = r->config.skip_acl,
+        .fences_known = peers_speak(r, PEER_VERSION_FENCES),
+        .administrators = r->config.administrators,
         .ephemerals_max = r->config.ephemerals_max,
         .children_max = r->config.children_max,
         .children_bytes_max = r->config.children_bytes_max,
@@ -158,15 +160,16 @@ static size_t first_that_adds(const struct client_request *request)
     return SIZE_MAX;
 }
 
-static void log_soft_quota(struct replica *r, struct slice path)
+static void log_quota(struct replica *r, struct slice path, bool refused)
 {
-    if (r->proposals.soft_quota_logged_ms != 0 &&
-        r->now_ms - r->proposals.soft_quota_logged_ms < SOFT_QUOTA_LOG_MS) {
+    int64_t *logged_ms = &r->proposals.quota_logged_ms[refused];
+
+    if (*logged_ms != 0 && r->now_ms - *logged_ms < QUOTA_LOG_MS) {
         return;
     }
-    r->proposals.soft_quota_logged_ms = r->now_ms;
-    replica_log(r, REPLICA_WARN, "quota_passed", "limit=soft path=%s",
-                quoted(r, path));
+    *logged_ms = r->now_ms;
+    replica_log(r, REPLICA_WARN, "quota_passed", "limit=%s path=%s",
+                refused ? "hard" : "soft", quoted(r, path));
 }
 
 void propose_request(struct replica *r, const struct origin *origin,
@@ -196,8 +199,11 @@ void propose_request(struct replica *r, const struct origin *origin,
     propose_context(r, origin, &context);
     failed = SIZE_MAX;
     code = prep_request(r->prep, request, &context, r->arena, &txn, &failed);
-    if (!slice_is_absent(context.soft_quota_path)) {
-        log_soft_quota(r, context.soft_quota_path);
+    if (!slice_is_absent(context.quota_path)) {
+        log_quota(r, context.quota_path, code == ZK_QUOTA_EXCEEDED);
+    }
+    if (context.fence_verdict != FENCE_PASSES) {
+        fences_count(r, &context.fenced);
     }
     if (!slice_is_absent(context.full_path)) {
         replica_log(r, REPLICA_WARN, "children_refused",

@@ -71,7 +71,7 @@ static enum zk_code get_acl(struct replica *r, struct conn *conn,
         return ZK_NO_AUTH;
     }
     reply->acl.acl = tree_acl(r->tree, acl_id, &reply->acl.acl_count);
-    if (!admin) {
+    if (!admin || !fence_lets(r, conn, request->path.path, ZK_PERM_ADMIN)) {
         reply->acl.acl =
             acl_mask_digests(reply->acl.acl, reply->acl.acl_count, r->arena);
     }
@@ -145,7 +145,10 @@ static enum read_status read_op(struct replica *r, struct conn *conn,
             break;
         case ZK_OP_LOAD:
             reply->code =
-                activity_report(r, conn, &request->report, &reply->report);
+                slice_equal_text(request->report.query, "fences")
+                    ? fences_report(r, conn, &request->report, &reply->report)
+                    : activity_report(r, conn, &request->report,
+                                      &reply->report);
             break;
         default: /* the op table has no other reads */
             UNREACHABLE();
@@ -166,11 +169,16 @@ bool read_run(struct replica *r, struct conn *conn,
     reply.xid = request.xid;
     reply.op = request.op;
     reply.zxid = r->zxid_delivered;
-    if (reply.code == ZK_OK &&
-        read_op(r, conn, &request, &reply) == READ_LONG) {
-        return false;
+    r->reading = (struct slice){NULL, 0};
+    if (reply.code == ZK_OK) {
+        r->reading = read_path(&request);
+        if (!slice_is_absent(r->reading) &&
+            !fence_admits_read(r, conn, r->reading)) {
+            reply.code = ZK_NO_AUTH;
+        } else if (read_op(r, conn, &request, &reply) == READ_LONG) {
+            return false;
+        }
     }
-    r->reading = read_path(&request);
     reply_send(r, conn, &reply);
     count_answer(r, conn, request.op, request.xid, frame->taken_ms);
     return true;

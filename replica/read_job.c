@@ -229,6 +229,9 @@ bool job_slice(struct replica *r)
 static bool leaves_alone(const struct replica *r, struct slice parent,
                          const struct txn *txn)
 {
+    if (path_is_within(txn_path(txn), SLICE_LITERAL(FENCES_PATH))) {
+        return false;
+    }
     switch ((int)txn->op) {
         case ZK_OP_CREATE:
             return !slice_equal(path_parent(txn->create.path), parent);

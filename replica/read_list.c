@@ -57,10 +57,14 @@ enum read_status read_names(struct replica *r, struct conn *conn,
 }
 
 /* As in ZooKeeper, an empty prefix, blanks and "/" mean all. */
-static bool all_prefixes(struct slice prefix)
+static bool is_listed(const struct replica *r, const struct conn *conn,
+                      struct slice path, struct slice prefix)
 {
-    prefix = slice_trim(prefix);
-    return prefix.len == 0 || slice_equal_text(prefix, "/");
+    struct slice trimmed = slice_trim(prefix);
+
+    return (trimmed.len == 0 || slice_equal_text(trimmed, "/") ||
+            slice_starts_with(path, prefix)) &&
+           fence_lets(r, conn, path, ZK_PERM_READ);
 }
 
 enum read_status read_ephemerals(struct replica *r, struct conn *conn,
@@ -71,7 +75,6 @@ enum read_status read_ephemerals(struct replica *r, struct conn *conn,
     size_t count = tree_ephemeral_count(r->tree, conn->session_id);
     const struct znode *node = NULL;
     struct slice *paths;
-    bool all = all_prefixes(prefix);
 
     if (count > nodes_per_slice(r)) {
         return READ_LONG;
@@ -83,11 +86,21 @@ enum read_status read_ephemerals(struct replica *r, struct conn *conn,
            NULL) {
         struct slice path = znode_path(node, r->arena);
 
-        if (all || slice_starts_with(path, prefix)) {
+        if (is_listed(r, conn, path, prefix)) {
             paths[reply->names.names_count++] = path;
         }
     }
     return READ_ANSWER;
+}
+
+/* A fenced node counts, as its parent lists it; what is below it does not. */
+static const struct znode *count_next(const struct replica *r,
+                                      const struct conn *conn,
+                                      const struct znode *root,
+                                      const struct znode *at)
+{
+    return fence_lets_into(r, conn, at) ? znode_walk_next(root, at)
+                                        : znode_walk_past(root, at);
 }
 
 enum read_status read_count(struct replica *r, struct conn *conn,
@@ -101,13 +114,13 @@ enum read_status read_count(struct replica *r, struct conn *conn,
     if (reply->code != ZK_OK) {
         return READ_ANSWER;
     }
-    if (znode_parent(root) == NULL) {
+    if (znode_parent(root) == NULL && !fences_exist(r->fences.table)) {
         /* The count has the root twice, and the reply does not include it. */
         reply->value.value = (int32_t)(tree_count(r->tree) - 2);
         return READ_ANSWER;
     }
     node = root;
-    while ((node = znode_walk_next(root, node)) != NULL) {
+    while ((node = count_next(r, conn, root, node)) != NULL) {
         if (++count > nodes_per_slice(r)) {
             return READ_LONG;
         }
@@ -116,13 +129,15 @@ enum read_status read_count(struct replica *r, struct conn *conn,
     return READ_ANSWER;
 }
 
-static void part_run(struct replica *r, const struct conn *conn,
+static void part_run(struct replica *r, struct conn *conn,
                      const struct client_request *op, struct client_reply *part)
 {
     const struct znode *node;
 
     *part = (struct client_reply){.op = op->op};
-    part->code = read_find_readable(r, conn, op->path_watch.path, &node);
+    part->code = fence_admits_read(r, conn, op->path_watch.path)
+                     ? read_find_readable(r, conn, op->path_watch.path, &node)
+                     : ZK_NO_AUTH;
     if (part->code != ZK_OK) {
         return;
     }
@@ -190,7 +205,6 @@ static bool names_some(struct replica *r, struct job *job, size_t max)
 static bool ephemerals_some(struct replica *r, struct job *job, size_t max)
 {
     struct slice prefix = job->request.path.path;
-    bool all = all_prefixes(prefix);
 
     for (size_t i = 0; i < max && !job->failed; i++) {
         struct slice path;
@@ -200,7 +214,7 @@ static bool ephemerals_some(struct replica *r, struct job *job, size_t max)
             return true;
         }
         path = znode_path(job->at, r->arena);
-        if (all || slice_starts_with(path, prefix)) {
+        if (is_listed(r, job->conn, path, prefix)) {
             append_name(r, job, path);
         }
     }
@@ -217,9 +231,8 @@ bool read_list_slice(struct replica *r, struct job *job)
 
 bool read_count_slice(struct replica *r, struct job *job)
 {
-    (void)r;
     for (size_t i = 0; i < names_per_slice(r); i++) {
-        job->at = znode_walk_next(job->root, job->at);
+        job->at = count_next(r, job->conn, job->root, job->at);
         if (job->at == NULL) {
             return true;
         }
@@ -243,7 +256,8 @@ static void part_append(struct replica *r, struct job *job,
 
     if (op->op == ZK_OP_GET_CHILDREN &&
         read_find_readable(r, job->conn, op->path_watch.path, &node) == ZK_OK &&
-        znode_children_count(node) > nodes_per_slice(r)) {
+        znode_children_count(node) > nodes_per_slice(r) &&
+        fence_lets(r, job->conn, op->path_watch.path, ZK_PERM_READ)) {
         writer.at = buf_extend(&job->bytes, 4 + 1 + 4 + 4);
         jute_write_int(&writer, ZK_OP_GET_CHILDREN);
         jute_write_bool(&writer, false);

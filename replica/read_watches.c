@@ -64,6 +64,11 @@ static void set_one_shot(struct replica *r, struct conn *conn,
     const struct znode *node;
     int event;
 
+    /* As a get sets no watch there: it would show by its end that the node has
+     * changed. */
+    if (!fence_admits_read(r, conn, path)) {
+        return;
+    }
     (void)read_find(r, path, &node);
     event = missed_event(which, node, (int64_t)zxid_seen);
     if (event == 0) {

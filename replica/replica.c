@@ -78,6 +78,7 @@ static struct replica *create(const struct replica_config *config,
     feed_init(r);
     backup_init(r);
     find_init(r);
+    fences_begin(r, seed(config, 2));
     restore_init(r);
     deliver_init(r);
     job_init(r);
@@ -141,6 +142,7 @@ void replica_destroy(struct replica *r)
     deliver_finish(r);
     backup_finish(r);
     find_finish(r);
+    fences_end(r);
     restore_finish(r);
     containers_finish(r);
     learner_queue_finish(r);
@@ -195,6 +197,7 @@ static void tick(struct replica *r, uint32_t ticks_late)
     members_tick(r);
     backup_tick(r);
     find_tick(r);
+    fences_tick(r);
     restore_tick(r);
     feed_tick(r);
     long_lists_tick(r);
@@ -231,7 +234,7 @@ static void peer_input(struct replica *r, const struct replica_input *input)
     struct zab_input in = {.link = input->link, .peer_id = input->peer_id};
 
     if (input->type == REPLICA_PEER_UP) {
-        peer_note_frames(r, input->peer_id, input->version);
+        peer_note_version(r, input->peer_id, input->version);
     }
     if (feed_takes(r, input)) {
         return;

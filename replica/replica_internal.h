@@ -19,6 +19,7 @@
 #include "replica/conns.h"
 #include "replica/counts.h"
 #include "replica/disk.h"
+#include "replica/fences.h"
 #include "replica/jobs.h"
 #include "replica/leader.h"
 #include "replica/learner.h"
@@ -86,6 +87,7 @@ struct replica {
     struct conns conns;
     struct linear linear;
     struct questions questions;
+    struct replica_fences fences;
 
     /* Waiting work: replica.c has the order. */
     struct route route;
@@ -196,6 +198,14 @@ static inline bool read_allowed(const struct replica *r,
     }
     acl = tree_acl(r->tree, acl_id, &count);
     return acl_allows(acl, count, perm, conn->auth.items, conn->auth.count);
+}
+
+static inline bool fence_admits_read(struct replica *r, struct conn *conn,
+                                     struct slice path)
+{
+    return !fences_exist(r->fences.table) ||
+           fence_pass_covers(r->fences.table, conn->fence_pass, path) ||
+           fence_check_read(r, conn, path);
 }
 
 /* The client is alive: extends its session, here or at the leader. */

@@ -260,7 +260,7 @@ enum frame_outcome restore_take(struct replica *r, struct conn *conn,
         answer_refusal(r, conn, frame, ZK_MARSHALLING_ERROR);
         return FRAME_TAKEN;
     }
-    if (!access_to_all(r, conn)) {
+    if (!access_to_restore(r, conn)) {
         struct client_reply refused = {.code = ZK_NO_AUTH};
 
         audit(r, conn, frame, &refused);

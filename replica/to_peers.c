@@ -5,28 +5,35 @@
  * the next are on their way, and heartbeats are not delayed. */
 #define MERGED_BYTES_MAX ((size_t)256 * 1024)
 
-void peer_note_frames(struct replica *r, uint64_t server_id, uint32_t version)
+void peer_note_version(struct replica *r, uint64_t server_id, uint32_t version)
 {
-    bool is_short = version < PEER_VERSION_LONG;
-
-    if (r->members.short_frames[server_id] != is_short) {
-        r->members.short_frames[server_id] = is_short;
-        r->members.short_frames_count += is_short ? 1U : -1U;
-    }
+    r->members.spoke[server_id] = (uint8_t)max_size(version, PEER_VERSION_MIN);
+    r->members.any_older |= version < PEER_VERSION_MAX;
 }
 
-/* A server that is down counts by its last known version, as it will need
- * everything that is written meanwhile. */
-uint32_t peer_payload_max(const struct replica *r)
+bool peer_is_older(const struct replica *r, uint64_t server_id,
+                   uint32_t version)
 {
-    for (size_t i = 0;
-         r->members.short_frames_count > 0 && i < zab_slots_count(r->zab);
+    return r->members.spoke[server_id] != 0 &&
+           r->members.spoke[server_id] < version;
+}
+
+bool peers_speak(const struct replica *r, uint32_t version)
+{
+    for (size_t i = 0; r->members.any_older && i < zab_slots_count(r->zab);
          i++) {
-        if (r->members.short_frames[zab_member_id(r->zab, i)]) {
-            return PEER_FRAME_SIZE_OLD - PEER_HEAD_ROOM;
+        if (peer_is_older(r, zab_member_id(r->zab, i), version)) {
+            return false;
         }
     }
-    return PEER_FRAME_SIZE_MAX - PEER_HEAD_ROOM;
+    return true;
+}
+
+uint32_t peer_payload_max(const struct replica *r)
+{
+    return (peers_speak(r, PEER_VERSION_LONG) ? PEER_FRAME_SIZE_MAX
+                                              : PEER_FRAME_SIZE_OLD) -
+           PEER_HEAD_ROOM;
 }
 
 struct peer_msg *peer_send(struct replica *r, uint64_t server_id,

@@ -1,6 +1,7 @@
 /* Checks and normalizes ACLs. */
 #include "znode/acl.h"
 
+#include "base/check.h"
 #include "base/hash.h"
 #include "proto/address.h"
 #include "znode/x500.h"
@@ -61,6 +62,35 @@ static bool grants(const struct zk_id *id, const struct zk_auth *auth,
     return false;
 }
 
+bool acl_is_super(const struct zk_auth *auth, size_t auth_count)
+{
+    for (size_t i = 0; i < auth_count; i++) {
+        if (auth[i].super) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool acl_is_named(struct slice names, const struct zk_auth *auth,
+                  size_t auth_count)
+{
+    while (names.len > 0) {
+        const uint8_t *colon = memchr(names.ptr, ':', names.len);
+        const uint8_t *end = memchr(names.ptr, '\n', names.len);
+        struct zk_id id;
+
+        CHECK(colon != NULL && end != NULL && colon < end);
+        id.scheme = slice_make(names.ptr, (size_t)(colon - names.ptr));
+        id.id = slice_make(colon + 1, (size_t)(end - colon) - 1);
+        if (grants(&id, auth, auth_count)) {
+            return true;
+        }
+        names = slice_after(names, (size_t)(end - names.ptr) + 1);
+    }
+    return acl_is_super(auth, auth_count);
+}
+
 bool acl_allows(const struct zk_acl *acl, size_t count, enum zk_perm perm,
                 const struct zk_auth *auth, size_t auth_count)
 {
@@ -75,12 +105,7 @@ bool acl_allows(const struct zk_acl *acl, size_t count, enum zk_perm perm,
             return true;
         }
     }
-    for (size_t i = 0; i < auth_count; i++) {
-        if (auth[i].super) {
-            return true;
-        }
-    }
-    return false;
+    return acl_is_super(auth, auth_count);
 }
 
 /* Like Java's id.split(":"), which must give two parts. It drops empty parts at

@@ -12,6 +12,12 @@
 bool acl_allows(const struct zk_acl *acl, size_t count, enum zk_perm perm,
                 const struct zk_auth *auth, size_t auth_count);
 
+bool acl_is_super(const struct zk_auth *auth, size_t auth_count);
+/* True for the super user, and for the ids that names has: a line
+ * "scheme:id\n" for each, which matches as an entry of an ACL does. */
+bool acl_is_named(struct slice names, const struct zk_auth *auth,
+                  size_t auth_count);
+
 /* Schemes that an ACL may name only where the server is configured for them. */
 enum acl_scheme {
     ACL_SASL = 1,

@@ -27,6 +27,7 @@ void tree_load_begin(struct tree *tree)
     ephemerals_init(&tree->ephemerals, tree->hash_seed);
     quotas_finish(&tree->quotas);
     quotas_init(&tree->quotas, tree->hash_seed);
+    fences_clear(&tree->fences);
     collect_finish(&tree->collect);
     child_lists_finish(&tree->child_lists);
     child_lists_init(&tree->child_lists, tree->hash_seed);

@@ -9,12 +9,14 @@ znode_libznode_a_SOURCES = \
 	znode/digest.c znode/digest.h \
 	znode/dirty.c znode/dirty.h \
 	znode/ephemeral.c znode/ephemeral.h \
+	znode/fence.c znode/fence.h \
 	znode/load.c \
 	znode/node.c znode/node.h \
 	znode/pending.c znode/pending.h \
 	znode/pending_internal.h znode/pending_undo.c \
+	znode/pending_usage.c znode/pending_usage.h \
 	znode/prep.c znode/prep.h \
-	znode/prep_internal.h znode/prep_multi.c \
+	znode/prep_internal.h znode/prep_multi.c znode/prep_rules.c \
 	znode/quota.c znode/quota.h \
 	znode/quota_text.c znode/quota_text.h \
 	znode/replay.c \

@@ -289,8 +289,8 @@ const struct znode *znode_child_last(const struct znode *node)
     return node->children_count == 0 ? NULL : node->first_child->prev;
 }
 
-const struct znode *node_walk_past(const struct znode *root,
-                                   const struct znode *at)
+const struct znode *znode_walk_past(const struct znode *root,
+                                    const struct znode *at)
 {
     while (at != root) {
         if (at->next != NULL) {
@@ -304,7 +304,7 @@ const struct znode *node_walk_past(const struct znode *root,
 const struct znode *znode_walk_next(const struct znode *root,
                                     const struct znode *at)
 {
-    return at->children_count > 0 ? at->first_child : node_walk_past(root, at);
+    return at->children_count > 0 ? at->first_child : znode_walk_past(root, at);
 }
 
 struct slice znode_path(const struct znode *node, struct arena *arena)

@@ -25,6 +25,8 @@ enum znode_flag {
     ZNODE_ACCOUNT = 256, /* the place of a quota's account: quota.h */
     /* While accounts are counted: an account in this subtree was counted. */
     ZNODE_COUNTED = 512,
+    ZNODE_FENCES = 1024, /* its children are fences: fence.h */
+    ZNODE_FENCED = 2048, /* a fence is, or was, at its path */
 };
 
 struct znode {
@@ -71,9 +73,6 @@ bool node_continues(const struct znode *node, struct slice path,
 size_t node_path_len(const struct znode *node);
 void node_write_path(const struct znode *node, uint8_t *to, size_t len);
 bool node_is_ephemeral(const struct znode *node);
-/* Like znode_walk_next(), but skips the subtree of at. */
-const struct znode *node_walk_past(const struct znode *root,
-                                   const struct znode *at);
 
 /* Place in container.c's heaps + 1; 0: none. For ZNODE_COLLECT only. */
 static inline uint32_t node_place(const struct znode *node)

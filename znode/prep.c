@@ -20,6 +20,7 @@ struct prep *prep_create(const struct tree *tree, uint64_t hash_seed)
     prep->tree = tree;
     prep->hash_seed = hash_seed;
     pending_init(&prep->pending, tree, hash_seed);
+    pending_usage_init(&prep->usage, tree, hash_seed);
     return prep;
 }
 
@@ -29,6 +30,7 @@ void prep_destroy(struct prep *prep)
         return;
     }
     pending_finish(&prep->pending);
+    pending_usage_finish(&prep->usage);
     mem_free(prep);
 }
 
@@ -124,23 +126,32 @@ static bool has_room(const struct prep_work *work, struct slice parent,
            context->children_bytes_max;
 }
 
-/* As in ZooKeeper, pending changes do not count. Data that keep their size are
- * allowed even if the account is full. */
+/* Checks what the request has added so far. *part: the one that is refused. */
+static enum zk_code check_quotas(const struct prep_work *work, size_t *part)
+{
+    struct usage_excess excess = pending_usage_excess(&work->prep->usage);
+
+    work->context->quota_path = excess.path;
+    if (!excess.hard || !work->context->hard_quotas) {
+        return ZK_OK;
+    }
+    *part = excess.part;
+    return ZK_QUOTA_EXCEEDED;
+}
+
+/* A multi is checked at its end, by its net result. */
 static enum zk_code quota(const struct prep_work *work, struct slice path,
                           int64_t count_change, int64_t bytes_change)
 {
-    struct slice soft = {NULL, 0};
-    enum zk_code code;
+    size_t part;
 
-    if (count_change == 0 && bytes_change == 0) {
+    if ((count_change == 0 && bytes_change == 0) ||
+        tree_quotas_count(work->prep->tree) == 0) {
         return ZK_OK;
     }
-    code = tree_quota_check(work->prep->tree, path, count_change, bytes_change,
-                            work->context->hard_quotas, &soft);
-    if (slice_is_absent(work->context->soft_quota_path)) {
-        work->context->soft_quota_path = soft;
-    }
-    return code;
+    pending_usage_add(&work->prep->usage, path,
+                      (struct tree_usage){count_change, bytes_change});
+    return work->nested ? ZK_OK : check_quotas(work, &part);
 }
 
 static enum zk_code create_limits(const struct prep_work *work,
@@ -199,6 +210,9 @@ static enum zk_code create(struct prep_work *work,
     struct slice path = create->path;
     struct pending_entry *parent_entry, *entry;
     const struct pending_view *parent;
+    bool sequential = create->flags == ZK_PERSISTENT_SEQUENTIAL ||
+                      create->flags == ZK_EPHEMERAL_SEQUENTIAL ||
+                      create->flags == ZK_PERSISTENT_SEQUENTIAL_TTL;
     uint64_t owner;
     enum zk_code code = create_flags(work, request, &owner);
 
@@ -209,8 +223,12 @@ static enum zk_code create(struct prep_work *work,
         return slice_is_absent(path) ? ZK_MARSHALLING_ERROR : ZK_BAD_ARGUMENTS;
     }
     tree_prefetch(work->prep->tree, path);
-    code = acl_fix(create->acl, create->acl_count, &work->context->author,
-                   work->arena, &txn->create.acl, &txn->create.acl_count);
+    /* The name of a sequential node is not known yet: it is checked again. */
+    code =
+        prep_admit(work, sequential ? path_parent(path) : path, ZK_PERM_CREATE);
+    if (code == ZK_OK) {
+        code = prep_create_acl(work, request, txn);
+    }
     if (code != ZK_OK) {
         return code;
     }
@@ -222,13 +240,12 @@ static enum zk_code create(struct prep_work *work,
     if (!allowed(work, parent, ZK_PERM_CREATE)) {
         return ZK_NO_AUTH;
     }
-    if (create->flags == ZK_PERSISTENT_SEQUENTIAL ||
-        create->flags == ZK_EPHEMERAL_SEQUENTIAL ||
-        create->flags == ZK_PERSISTENT_SEQUENTIAL_TTL) {
+    if (sequential) {
         path = path_with_sequence(path, parent->sequence, work->arena);
+        code = prep_admit(work, path, ZK_PERM_CREATE);
     }
-    if (!path_is_valid(path)) {
-        return ZK_BAD_ARGUMENTS;
+    if (code != ZK_OK || !path_is_valid(path)) {
+        return code != ZK_OK ? code : ZK_BAD_ARGUMENTS;
     }
     entry = pending_open_new(pending, path);
     if (entry == NULL) {
@@ -280,6 +297,10 @@ static enum zk_code delete_node(struct prep_work *work,
     if (!path_is_plausible(path) || path_is_builtin(path)) {
         return slice_is_absent(path) ? ZK_MARSHALLING_ERROR : ZK_BAD_ARGUMENTS;
     }
+    code = prep_admit(work, path, ZK_PERM_DELETE);
+    if (code != ZK_OK) {
+        return code;
+    }
     if (!pending_find(pending, path_parent(path), &parent)) {
         return ZK_NO_NODE;
     }
@@ -300,7 +321,7 @@ static enum zk_code delete_node(struct prep_work *work,
     txn->remove.path = path;
     add_size(work, path.len, NULL, 0);
     pending_delete(pending, path);
-    return ZK_OK;
+    return quota(work, path, -1, -(int64_t)node.data_len);
 }
 
 static enum zk_code set_data(struct prep_work *work,
@@ -309,10 +330,14 @@ static enum zk_code set_data(struct prep_work *work,
 {
     const struct zk_set_data_request *set = &request->set_data;
     struct pending *pending = &work->prep->pending;
-    struct pending_entry *entry = pending_open(pending, set->path);
+    struct pending_entry *entry;
     const struct pending_view *node;
-    enum zk_code code;
+    enum zk_code code = prep_admit(work, set->path, ZK_PERM_WRITE);
 
+    if (code != ZK_OK) {
+        return code;
+    }
+    entry = pending_open(pending, set->path);
     if (entry == NULL) { /* nodes' paths are valid */
         return path_is_valid(set->path) ? ZK_NO_NODE : ZK_BAD_ARGUMENTS;
     }
@@ -351,6 +376,9 @@ static enum zk_code set_acl(struct prep_work *work,
     }
     code = acl_fix(set->acl, set->acl_count, &work->context->author,
                    work->arena, &txn->set_acl.acl, &txn->set_acl.acl_count);
+    if (code == ZK_OK) {
+        code = prep_admit(work, set->path, ZK_PERM_ADMIN);
+    }
     if (code != ZK_OK) {
         return code;
     }
@@ -380,6 +408,9 @@ static enum zk_code check(struct prep_work *work,
 
     if (!path_is_valid(path)) {
         return ZK_BAD_ARGUMENTS;
+    }
+    if (prep_admit(work, path, ZK_PERM_READ) != ZK_OK) {
+        return ZK_NO_AUTH;
     }
     if (!pending_find(&work->prep->pending, path, &node)) {
         return ZK_NO_NODE;
@@ -440,8 +471,10 @@ static void begin(struct prep *prep, const struct prep_context *context,
 static enum zk_code end(struct prep *prep, enum zk_code code)
 {
     if (code == ZK_OK) {
+        pending_usage_keep(&prep->usage, prep->pending.zxid);
         pending_keep(&prep->pending);
     } else {
+        pending_usage_undo(&prep->usage);
         pending_undo(&prep->pending);
     }
     return code;
@@ -469,7 +502,8 @@ enum zk_code prep_request(struct prep *prep,
     enum zk_code code;
 
     *failed_index = SIZE_MAX;
-    context->soft_quota_path = (struct slice){NULL, 0};
+    context->quota_path = (struct slice){NULL, 0};
+    context->fence_verdict = FENCE_PASSES;
     if (request->op == ZK_OP_CLOSE_SESSION) {
         prep_close_session(prep, context, txn);
         return ZK_OK;
@@ -477,6 +511,9 @@ enum zk_code prep_request(struct prep *prep,
     begin(prep, context, txn);
     if (request->op == ZK_OP_MULTI) {
         code = prep_multi(&work, request, txn, failed_index);
+        if (code == ZK_OK) {
+            code = check_quotas(&work, failed_index);
+        }
     } else if (request->op == ZK_OP_CHECK) {
         code = ZK_UNIMPLEMENTED; /* only inside a multi: ZOOKEEPER-2623 */
     } else {
@@ -485,7 +522,15 @@ enum zk_code prep_request(struct prep *prep,
     if (code == ZK_OK && !prep_fits(&work, txn)) {
         code = ZK_MARSHALLING_ERROR;
     }
+    if (code == ZK_OK && work.changes_rules) {
+        prep->rules_zxid = context->zxid;
+    }
     return end(prep, code);
+}
+
+bool prep_is_ready(const struct prep *prep)
+{
+    return prep->rules_zxid == 0;
 }
 
 bool prep_may_write(struct prep *prep, struct prep_context *context,
@@ -565,18 +610,26 @@ enum zk_code prep_delete_container(struct prep *prep,
     txn->request_op = ZK_OP_DELETE_CONTAINER;
     txn->remove.path = path;
     pending_delete(&prep->pending, path);
+    pending_usage_add(&prep->usage, path,
+                      (struct tree_usage){-1, -(int64_t)view.data_len});
     return end(prep, ZK_OK);
 }
 
 void prep_committed(struct prep *prep, zxid_t zxid)
 {
     pending_committed(&prep->pending, zxid);
+    pending_usage_committed(&prep->usage, zxid);
+    if (zxid >= prep->rules_zxid) {
+        prep->rules_zxid = 0;
+    }
 }
 
 void prep_abandon(struct prep *prep)
 {
     pending_finish(&prep->pending);
     pending_init(&prep->pending, prep->tree, prep->hash_seed);
+    pending_usage_committed(&prep->usage, UINT64_MAX);
+    prep->rules_zxid = 0;
 }
 
 size_t prep_pending_count(const struct prep *prep)

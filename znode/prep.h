@@ -3,13 +3,15 @@
  * ZooKeeper's order, as clients depend on which error comes first.
  *
  * The tree must not change between tree_apply() and prep_committed(), and an
- * unfinished tree_apply() must be finished before any call here. Nothing else
- * delays a request: a close costs what the session has in flight, however many
- * ephemerals it has in the tree, and later writes can be prepared at once. */
+ * unfinished tree_apply() must be finished before any call here. A close costs
+ * what the session has in flight, however many ephemerals it has in the tree,
+ * and later writes can be prepared at once. Only a change of fences or limits
+ * delays them: prep_is_ready(). */
 #ifndef CORRAL_ZNODE_PREP_H
 #define CORRAL_ZNODE_PREP_H
 
 #include "znode/acl.h"
+#include "znode/fence.h"
 #include "znode/tree.h"
 
 struct prep;
@@ -17,7 +19,9 @@ struct prep;
 struct prep_context {
     uint32_t txn_size_max; /* encoded size in bytes */
     bool ttl_nodes, hard_quotas, skip_acl;
-    size_t ephemerals_max; /* per session */
+    bool fences_known;           /* by the release of every member */
+    struct slice administrators; /* for acl_is_named() */
+    size_t ephemerals_max;       /* per session */
     /* Limits for one parent: number of children, and bytes of the list of their
      * names; 0: no limit. Above them: ZK_QUOTA_EXCEEDED. */
     size_t children_max, children_bytes_max;
@@ -34,14 +38,22 @@ struct prep_context {
     /* For delete_container: minimum age for deleting containers that never had
      * a child; 0: never. As in tree_container_candidates(). */
     int64_t container_never_used_ms;
-    struct slice soft_quota_path; /* out: the prefix whose soft limit is
-                                   * exceeded; ptr NULL: none */
-    struct slice full_path;       /* out: the parent that is full; ptr NULL:
-                                   * none */
+    /* Results, for the log. A path with ptr NULL: none. */
+    struct slice quota_path; /* the quota whose limit the request passes */
+    struct slice full_path;  /* the parent that is full */
+    enum fence_verdict fence_verdict; /* the worst of its parts */
+    struct fence_request fenced;      /* that part, unless it passes */
 };
 
 struct prep *prep_create(const struct tree *tree, uint64_t hash_seed);
 void prep_destroy(struct prep *prep); /* prep may be NULL */
+
+/* False while a change of fences or limits is in flight: no request may be
+ * prepared, because the tree alone says which there are. */
+bool prep_is_ready(const struct prep *prep);
+/* True while anybody may change limits, as in ZooKeeper: no administrator is
+ * named, and nothing is fenced. */
+bool prep_limits_are_open(const struct tree *tree, struct slice administrators);
 
 /* ZK_OK with a txn to propose (its slices borrow from request and arena), or
  * the code of the refusal. Only ZK_OK leaves pending changes. *failed_index:

@@ -1,12 +1,15 @@
-/* Shared by prep.c and prep_multi.c. */
+/* Shared by the files of prep. */
 #ifndef CORRAL_ZNODE_PREP_INTERNAL_H
 #define CORRAL_ZNODE_PREP_INTERNAL_H
 
 #include "znode/pending.h"
+#include "znode/pending_usage.h"
 #include "znode/prep.h"
 
 struct prep {
     struct pending pending;
+    struct pending_usage usage;
+    zxid_t rules_zxid; /* of a change of fences or limits in flight, or 0 */
     const struct tree *tree;
     uint64_t hash_seed;
 };
@@ -16,7 +19,8 @@ struct prep_work {
     struct prep *prep;
     struct prep_context *context;
     struct arena *arena;
-    bool nested; /* a part of a multi */
+    bool nested;        /* a part of a multi */
+    bool changes_rules; /* fences or limits */
     /* Encoded bytes of the txn so far: a lower and an upper limit. */
     size_t size_min, size_max;
 };
@@ -32,5 +36,16 @@ enum zk_code prep_multi(struct prep_work *work,
 /* True if the txn is within its limit. Its exact size is computed only near the
  * limit. */
 bool prep_fits(const struct prep_work *work, const struct txn *txn);
+
+/* ---- prep_rules.c */
+/* Checks that the author may use this permission at path, as far as fences and
+ * the rules for /zookeeper say. It comes before any look at the tree. */
+enum zk_code prep_admit(struct prep_work *work, struct slice path,
+                        enum zk_perm perm);
+/* Puts the ACL of a create into its txn. A fence's node is checked as a whole.
+ */
+enum zk_code prep_create_acl(struct prep_work *work,
+                             const struct client_request *request,
+                             struct txn *txn);
 
 #endif

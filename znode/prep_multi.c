@@ -15,6 +15,7 @@ enum zk_code prep_multi(struct prep_work *work,
         enum zk_code code;
 
         parts[i] = (struct txn){0};
+        work->prep->usage.part = i;
         code = prep_part(work, &request->multi.ops[i], &parts[i]);
         if (code != ZK_OK) {
             *failed_index = i;

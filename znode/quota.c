@@ -5,11 +5,11 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "proto/path.h"
 #include "znode/quota_text.h"
 #include "znode/tree_internal.h"
 
 #define ROOT SLICE_LITERAL("/zookeeper")
-#define QUOTA_ROOT SLICE_LITERAL("/zookeeper/quota")
 #define LIMITS_END SLICE_LITERAL("/zookeeper_limits")
 #define USAGE_END SLICE_LITERAL("/zookeeper_stats")
 
@@ -50,8 +50,7 @@ void quotas_finish(struct quotas *quotas)
 /* /zookeeper has no quotas: they would count their own counters. */
 static bool is_system(struct slice path)
 {
-    return slice_starts_with(path, ROOT) &&
-           (path.len == ROOT.len || path.ptr[ROOT.len] == '/');
+    return path_is_within(path, ROOT);
 }
 
 uint16_t quota_flags(struct slice path)
@@ -74,6 +73,11 @@ uint16_t quota_flags(struct slice path)
     }
     path.len -= end.len;
     return path.len == 0 || path.ptr[0] != '/' || is_system(path) ? 0 : flag;
+}
+
+bool quota_is_limits(struct slice path)
+{
+    return quota_flags(path) == ZNODE_LIMITS;
 }
 
 static struct quota_account *find(const struct quotas *quotas,
@@ -328,7 +332,7 @@ static void count_apart(struct tree *tree, struct quota_account *account)
 
     while (at != NULL) {
         if ((at->flags & ZNODE_COUNTED) != 0) {
-            at = node_walk_past(root, at);
+            at = znode_walk_past(root, at);
             continue;
         }
         account->count++;
@@ -383,47 +387,31 @@ void quota_count_all(struct tree *tree)
     mem_free(accounts);
 }
 
-static bool passed(int64_t used, int64_t change, int64_t limit)
+bool tree_limit_next(const struct tree *tree, struct slice path,
+                     struct tree_limit *limit)
 {
-    int64_t after;
-
-    if (limit < 0 || change == 0) {
-        return false;
-    }
-    if (__builtin_add_overflow(used, change, &after)) {
-        return change > 0;
-    }
-    return after > limit;
-}
-
-enum zk_code tree_quota_check(const struct tree *tree, struct slice path,
-                              int64_t count_change, int64_t bytes_change,
-                              bool hard, struct slice *soft_path)
-{
-    struct quota_account *account = nearest(tree, path);
+    struct quota_account *account = limit->account == NULL
+                                        ? nearest(tree, path)
+                                        : above(&tree->quotas, limit->account);
     const struct quota_limits *limits;
-    bool over_soft;
-    bool over_hard;
 
-    *soft_path = (struct slice){NULL, 0};
     while (account != NULL && account->limits_node == NULL) {
         account = above(&tree->quotas, account);
     }
     if (account == NULL) {
-        return ZK_OK;
+        return false;
     }
-    /* A hard limit replaces the soft one. */
     limits = &account->limits;
-    over_hard = passed(account->count, count_change, limits->count_hard) ||
-                passed(account->bytes, bytes_change, limits->bytes_hard);
-    over_soft = (limits->count_hard < 0 &&
-                 passed(account->count, count_change, limits->count_soft)) ||
-                (limits->bytes_hard < 0 &&
-                 passed(account->bytes, bytes_change, limits->bytes_soft));
-    if (over_soft || over_hard) {
-        *soft_path = slice_make(path.ptr, account->path_len);
-    }
-    return over_hard && hard ? ZK_QUOTA_EXCEEDED : ZK_OK;
+    *limit = (struct tree_limit){
+        .id = (uint64_t)(uintptr_t)account,
+        .path = path_of(account),
+        .used = {account->count, account->bytes},
+        .hard = {limits->count_hard, limits->bytes_hard},
+        .soft = {limits->count_hard < 0 ? limits->count_soft : -1,
+                 limits->bytes_hard < 0 ? limits->bytes_soft : -1},
+        .account = account,
+    };
+    return true;
 }
 
 size_t tree_quotas_count(const struct tree *tree)

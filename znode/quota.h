@@ -2,9 +2,8 @@
  * that each server counts for itself and shows in zookeeper_stats.
  *
  * A path has an account while one of its two nodes exists. Each account counts
- * its whole subtree, so it does not matter when counting began. The limits of a
- * path are those of the longest prefix that has any. The root and /zookeeper
- * have none.
+ * its whole subtree, so it does not matter when counting began. A change counts
+ * for all accounts above it. The root and /zookeeper have none.
  *
  * The node /zookeeper/quota/a/b is the place of /a/b's account, and its
  * ancestors those of all accounts above: one walk up finds them. */
@@ -12,6 +11,8 @@
 #define CORRAL_ZNODE_QUOTA_H
 
 #include "base/map.h"
+
+#define QUOTA_ROOT SLICE_LITERAL("/zookeeper/quota")
 
 struct tree;
 struct znode;
@@ -31,6 +32,7 @@ void quotas_finish(struct quotas *quotas);
 
 /* ZNODE_LIMITS, ZNODE_USAGE or 0 of a node with this path. */
 uint16_t quota_flags(struct slice path);
+bool quota_is_limits(struct slice path); /* it has ZNODE_LIMITS */
 /* For nodes with one of those flags. `added` may start a count: call
  * quota_count_some() until it is complete, before the tree changes again. */
 void quota_node_added(struct tree *tree, struct znode *node, struct slice path);

@@ -72,6 +72,7 @@ void tree_insert(struct tree *tree, struct znode *parent, struct znode *node,
     if (parent != NULL) {
         node_link_child(parent, node);
         child_lists_add(&tree->child_lists, parent, node);
+        fences_node_added(tree, node, path);
     }
     tree->digest += digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
@@ -122,6 +123,7 @@ struct tree *tree_create(uint64_t hash_seed)
     acl_table_init(&tree->acls, hash_seed);
     ephemerals_init(&tree->ephemerals, hash_seed);
     quotas_init(&tree->quotas, hash_seed);
+    fences_init(&tree->fences, hash_seed);
     child_lists_init(&tree->child_lists, hash_seed);
     list_init(&tree->cursors);
     tree_create_builtin(tree);
@@ -179,6 +181,7 @@ void tree_destroy(struct tree *tree)
     collect_finish(&tree->collect);
     child_lists_finish(&tree->child_lists);
     quotas_finish(&tree->quotas);
+    fences_finish(&tree->fences);
     dirty_finish(&tree->dirty);
     buf_finish(&tree->load_last);
     buf_finish(&tree->load_parent_path);
@@ -293,6 +296,9 @@ void tree_remove(struct tree *tree, struct znode *node, struct slice path)
     hash_table_remove(&tree->nodes, &node->link);
     child_lists_remove(&tree->child_lists, node->parent, node);
     cursors_leave(tree, node);
+    if ((node->parent->flags & ZNODE_FENCES) != 0) {
+        fences_node_removed(tree, node);
+    }
     node_unlink_child(node);
     node_destroy(tree->pool, node);
 }

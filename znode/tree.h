@@ -12,6 +12,7 @@
 #include "proto/record.h"
 #include "proto/txn.h"
 
+struct quota_account;
 struct tree;
 struct znode;
 
@@ -56,6 +57,9 @@ const struct znode *znode_child_last(const struct znode *node); /* or NULL */
  * end. For walks in slices while nothing changes. */
 const struct znode *znode_walk_next(const struct znode *root,
                                     const struct znode *at);
+/* The same, but skips the subtree of at. */
+const struct znode *znode_walk_past(const struct znode *root,
+                                    const struct znode *at);
 struct slice znode_path(const struct znode *node, struct arena *arena);
 /* Everything that a checkpoint stores of a node. Its path is written into the
  * buffer. */
@@ -96,13 +100,22 @@ size_t tree_container_candidates(const struct tree *tree, int64_t wall_ms,
                                  int64_t never_used_ms, size_t max,
                                  struct arena *arena, struct slice **paths);
 
-/* Checks quotas for a create or setData at path, against the longest prefix
- * with limits. With `hard`, ZK_QUOTA_EXCEEDED if a hard limit would be
- * exceeded. Otherwise *soft_path is the prefix whose soft limit is exceeded
- * (for a log line), or ptr NULL. */
-enum zk_code tree_quota_check(const struct tree *tree, struct slice path,
-                              int64_t count_change, int64_t bytes_change,
-                              bool hard, struct slice *soft_path);
+/* The quotas that a change at path counts for, innermost first. *limit is
+ * zeroed for the first, and keeps what the last call put there. False: no more.
+ */
+struct tree_usage {
+    int64_t count, bytes;
+};
+struct tree_limit {
+    uint64_t id; /* no other quota has it while this one exists */
+    struct slice path;
+    struct tree_usage used;
+    struct tree_usage hard,
+        soft; /* below 0: none; a hard one replaces the soft */
+    struct quota_account *account;
+};
+bool tree_limit_next(const struct tree *tree, struct slice path,
+                     struct tree_limit *limit);
 
 /* Every path that has an account; *cursor NULL to begin. */
 struct tree_quota {

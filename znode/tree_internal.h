@@ -10,6 +10,7 @@
 #include "znode/digest.h"
 #include "znode/dirty.h"
 #include "znode/ephemeral.h"
+#include "znode/fence.h"
 #include "znode/node.h"
 #include "znode/quota.h"
 #include "znode/tree.h"
@@ -42,6 +43,7 @@ struct tree {
     struct collect collect;
     struct child_lists child_lists;
     struct quotas quotas;
+    struct fences fences;
     struct dirty dirty;
     struct list cursors; /* struct tree_cursor */
     struct apply_work work;

@@ -335,7 +335,9 @@ static bool print_ephemerals(struct admin_job *job, struct buf *out)
         arena_reset(job->arena);
         while (inspect_ephemeral_next(job->replica, session_id, &job->place,
                                       job->arena, &path)) {
-            print_path(job, path, out);
+            if (inspect_is_public(job->replica, path)) {
+                print_path(job, path, out);
+            }
             arena_reset(job->arena);
             if (admin_slice_over(job)) {
                 return false;

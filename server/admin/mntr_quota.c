@@ -36,6 +36,9 @@ static size_t collect(const struct admin_job *job, struct sums *sums)
     size_t count = 0;
 
     while (inspect_quota_next(job->replica, &cursor, &quota)) {
+        if (!inspect_is_public(job->replica, quota.path)) {
+            continue;
+        }
         sums[count++] = (struct sums){.space = space_of(quota.path),
                                       .count_limit = quota.count_limit,
                                       .bytes_limit = quota.bytes_limit,

@@ -97,6 +97,23 @@ static bool make_room(struct admin_job *job)
     return true;
 }
 
+static void copy_one(struct admin_job *job, const struct inspect_watch *watch,
+                     bool by_path)
+{
+    /* A path's watches share its text. */
+    bool same = by_path && watch->path.ptr == job->group_path.ptr;
+    struct copied copied = {.session_id = watch->session_id,
+                            .conn_id = watch->conn_id,
+                            .path_len =
+                                same ? SAME : (uint32_t)watch->path.len};
+    size_t len = same ? 0 : watch->path.len;
+    uint8_t *to = buf_extend(&job->copy, sizeof(copied) + len);
+
+    memcpy(to, &copied, sizeof(copied));
+    memcpy(to + sizeof(copied), watch->path.ptr, len);
+    job->group_path = watch->path; /* of the replica, which stands still */
+}
+
 /* Requests wait while a million watches are looked at. So they are only copied
  * then, which takes a tenth of the time that printing does. */
 static bool copy(struct admin_job *job, bool by_path)
@@ -104,18 +121,9 @@ static bool copy(struct admin_job *job, bool by_path)
     struct inspect_watch watch = {0};
 
     while (inspect_watch_next(job->replica, by_path, &job->place, &watch)) {
-        /* A path's watches share its text. */
-        bool same = by_path && watch.path.ptr == job->group_path.ptr;
-        struct copied copied = {.session_id = watch.session_id,
-                                .conn_id = watch.conn_id,
-                                .path_len =
-                                    same ? SAME : (uint32_t)watch.path.len};
-        size_t len = same ? 0 : watch.path.len;
-        uint8_t *to = buf_extend(&job->copy, sizeof(copied) + len);
-
-        memcpy(to, &copied, sizeof(copied));
-        memcpy(to + sizeof(copied), watch.path.ptr, len);
-        job->group_path = watch.path; /* of the replica, which stands still */
+        if (inspect_is_public(job->replica, watch.path)) {
+            copy_one(job, &watch, by_path);
+        }
         if (admin_slice_over(job)) {
             return false;
         }

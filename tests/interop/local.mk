@@ -41,6 +41,7 @@ EXTRA_DIST += tests/interop/corral_cli.py \
 	tests/interop/test_backup.py \
 	tests/interop/test_questions.py \
 	tests/interop/test_sessions.py \
+	tests/interop/test_tenants.py \
 	tests/interop/test_corral.py \
 	tests/interop/test_corral_copies.py \
 	tests/interop/test_corral_find.py \

@@ -21,6 +21,7 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_ensemble.c \
 	tests/unit/replica/test_expire.c \
 	tests/unit/replica/test_feed.c \
+	tests/unit/replica/test_fences.c \
 	tests/unit/replica/test_find.c \
 	tests/unit/replica/test_forward.c \
 	tests/unit/replica/test_guests.c \

@@ -99,6 +99,13 @@ size_t inspect_quotas_count(const struct replica *replica)
     (void)replica;
     return fake.quotas_count;
 }
+bool inspect_is_public(const struct replica *replica, struct slice path)
+{
+    (void)replica;
+    (void)path;
+    return true;
+}
+
 bool inspect_quota_next(const struct replica *replica, const void **cursor,
                         struct inspect_quota *quota)
 {

@@ -466,52 +466,6 @@ Test(znode_prep, the_length_of_a_list_is_limited)
     cr_assert_eq(ask_create(leader, "/p/x", 0), ZK_QUOTA_EXCEEDED);
 }
 
-static void make_quota(const char *limits)
-{
-    apply_create(&leader->world, "/q", "0123456789", 0);
-    apply_create(&leader->world, "/zookeeper/quota/q", "", 0);
-    apply_create(&leader->world, "/zookeeper/quota/q/zookeeper_limits", limits,
-                 0);
-    leader->proposed = leader->world.zxid;
-}
-
-Test(znode_prep, hard_quotas_refuse_and_same_size_passes)
-{
-    struct client_request request;
-
-    make_quota("count=-1,bytes=-1=;byteHardLimit=5;countHardLimit=2");
-    cr_assert_eq(ask_one(make_set("/q", "012345678", -1)), ZK_QUOTA_EXCEEDED,
-                 "shrinking while over is refused");
-    cr_assert_eq(ask_one(make_set("/q", "987654321x", -1)), ZK_OK,
-                 "a change of nothing is not looked at");
-    cr_assert_eq(ask_one(make_set("/q", "0123", 9)), ZK_BAD_VERSION,
-                 "no more than the limit");
-    cr_assert_eq(ask_one(make_set("/q", "0123", -1)), ZK_OK);
-    deliver_all(leader);
-    request = make_create("/q/a", 0);
-    request.create.data = text("");
-    cr_assert_eq(ask(leader, &request), ZK_OK);
-    /* What is in flight does not count yet, as in ZooKeeper. */
-    request.create.path = text("/q/b");
-    cr_assert_eq(ask(leader, &request), ZK_OK);
-    deliver_all(leader);
-    request.create.path = text("/q/c");
-    cr_assert_eq(ask(leader, &request), ZK_QUOTA_EXCEEDED);
-    leader->context.hard_quotas = false;
-    cr_assert_eq(ask(leader, &request), ZK_OK);
-}
-
-Test(znode_prep, soft_quotas_are_told_and_let_through)
-{
-    make_quota("count=1,bytes=-1");
-    cr_assert_eq(ask_one(make_set("/q", "x", -1)), ZK_OK);
-    cr_assert(slice_is_absent(leader->context.soft_quota_path));
-    cr_assert_eq(ask_create(leader, "/q/a", 0), ZK_OK);
-    cr_assert(slice_equal(leader->context.soft_quota_path, text("/q")));
-    cr_assert_eq(ask_create(leader, "/other", 0), ZK_OK);
-    cr_assert(slice_is_absent(leader->context.soft_quota_path));
-}
-
 Test(znode_prep, session_txns_carry_what_they_need)
 {
     static const uint8_t password[16] = "0123456789abcde";

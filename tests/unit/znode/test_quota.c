@@ -4,6 +4,8 @@
 
 #include "fixture.h"
 
+#include "znode/pending_usage.h"
+
 #include "base/clock.h"
 #include "znode/quota_text.h"
 
@@ -50,9 +52,15 @@ static void set_quota(const char *path, const char *limits)
 
 static enum zk_code check(const char *path, int64_t count, int64_t bytes)
 {
-    struct slice soft;
+    struct pending_usage usage;
+    bool refused;
 
-    return tree_quota_check(world.tree, text(path), count, bytes, true, &soft);
+    pending_usage_init(&usage, world.tree, 1);
+    pending_usage_add(&usage, text(path), (struct tree_usage){count, bytes});
+    refused = pending_usage_excess(&usage).hard;
+    pending_usage_undo(&usage);
+    pending_usage_finish(&usage);
+    return refused ? ZK_QUOTA_EXCEEDED : ZK_OK;
 }
 
 Test(znode_quota, usage_is_counted_and_kept_current_without_a_version)
@@ -97,7 +105,7 @@ Test(znode_quota, a_path_that_is_not_there_yet_counts_from_nothing)
         data_is(&world, "/zookeeper/quota/late" STATS, "count=1,bytes=3"));
 }
 
-Test(znode_quota, the_longest_prefix_decides_and_every_account_counts_all)
+Test(znode_quota, every_account_counts_its_whole_subtree)
 {
     apply_create(&world, "/a", "", 0);
     apply_create(&world, "/a/b", "", 0);
@@ -113,31 +121,6 @@ Test(znode_quota, the_longest_prefix_decides_and_every_account_counts_all)
     apply_delete(&world, "/zookeeper/quota/a/b" LIMITS);
     cr_assert_eq(check("/a/b/d", 1, 0), ZK_OK);
     cr_assert_eq(check("/a/b/d", 98, 0), ZK_QUOTA_EXCEEDED, "of /a");
-}
-
-Test(znode_quota, hard_takes_the_place_of_soft_and_soft_only_tells)
-{
-    struct slice soft;
-
-    apply_create(&world, "/a", "12345", 0);
-    set_quota("/a", "count=1,bytes=3=;byteHardLimit=10");
-    cr_assert_eq(tree_quota_check(world.tree, text("/a/b"), 1, 0, true, &soft),
-                 ZK_OK);
-    cr_assert(slice_equal_text(soft, "/a"));
-    cr_assert_eq(tree_quota_check(world.tree, text("/a"), 0, 5, true, &soft),
-                 ZK_OK);
-    cr_assert(slice_is_absent(soft), "10 bytes are allowed");
-    cr_assert_eq(tree_quota_check(world.tree, text("/a"), 0, 6, true, &soft),
-                 ZK_QUOTA_EXCEEDED);
-    cr_assert_eq(tree_quota_check(world.tree, text("/a"), 0, 6, false, &soft),
-                 ZK_OK);
-    cr_assert(slice_equal_text(soft, "/a"));
-    cr_assert_eq(tree_quota_check(world.tree, text("/b"), 1, 6, true, &soft),
-                 ZK_OK);
-    cr_assert(slice_is_absent(soft));
-    cr_assert_eq(check("/a", 0, 0), ZK_OK, "no change is not checked");
-    apply_set(&world, "/a", "12345678901234567890");
-    cr_assert_eq(check("/a", 0, -1), ZK_QUOTA_EXCEEDED, "still over");
 }
 
 Test(znode_quota, limits_follow_their_node)

@@ -1,0 +1,203 @@
+/* A leader keeps subtrees within their limits. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "leader.h"
+
+#define LIMITS "/zookeeper/quota/q/zookeeper_limits"
+
+static struct leader *leader;
+
+static void begin(void)
+{
+    leader = leader_create();
+}
+
+static void end(void)
+{
+    leader_destroy(leader);
+}
+
+TestSuite(znode_prep_quota, .init = begin, .fini = end);
+
+static enum zk_code ask_one(struct client_request request)
+{
+    return ask(leader, &request);
+}
+
+static struct client_request create(const char *path, const char *data)
+{
+    struct client_request request = make_create(path, ZK_PERSISTENT);
+
+    request.create.data = text(data);
+    return request;
+}
+
+static void make(const char *path, const char *data)
+{
+    cr_assert_eq(ask_one(create(path, data)), ZK_OK, "%s", path);
+    deliver_all(leader);
+}
+
+/* /q has ten bytes. */
+static void make_quota(const char *limits)
+{
+    make("/q", "0123456789");
+    make("/zookeeper/quota/q", "");
+    make(LIMITS, limits);
+}
+
+static size_t create_many(size_t count)
+{
+    size_t made = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        made += ask_create(leader, "/q/n", ZK_PERSISTENT_SEQUENTIAL) == ZK_OK;
+    }
+    return made;
+}
+
+Test(znode_prep_quota, creates_in_flight_count)
+{
+    make_quota("countHardLimit=3");
+    cr_expect_eq(create_many(300), 2);
+    deliver(leader, 1);
+    cr_expect_eq(create_many(1), 0, "each counts once");
+    deliver_all(leader);
+    cr_expect_eq(create_many(1), 0);
+    cr_expect(slice_equal_text(leader->context.quota_path, "/q"));
+    leader->context.hard_quotas = false;
+    cr_expect_eq(create_many(1), 1);
+}
+
+Test(znode_prep_quota, deletes_in_flight_make_room)
+{
+    make_quota("countHardLimit=2");
+    make("/q/a", "");
+    cr_assert_eq(ask_delete(leader, "/q/a"), ZK_OK);
+    cr_expect_eq(create_many(5), 1);
+}
+
+Test(znode_prep_quota, what_was_refused_or_abandoned_does_not_count)
+{
+    struct client_request parts[] = {create("/q/a", ""), make_check("/no", 0)};
+
+    make_quota("countHardLimit=2,byteHardLimit=20");
+    cr_assert_eq(ask_one(make_multi(parts, 2)), ZK_NO_NODE);
+    cr_assert_eq(ask_one(make_set("/q", "01234567890123456789", 7)),
+                 ZK_BAD_VERSION);
+    cr_assert_eq(create_many(1), 1);
+    abandon(leader);
+    cr_expect_eq(ask_one(create("/q/b", "0123456789")), ZK_OK);
+}
+
+Test(znode_prep_quota, a_multi_is_refused_whole_at_the_part_that_passes_it)
+{
+    static struct client_request parts[500];
+
+    make_quota("countHardLimit=3");
+    for (size_t i = 0; i < 500; i++) {
+        parts[i] = make_create("/q/n", ZK_PERSISTENT_SEQUENTIAL);
+    }
+    cr_expect_eq(ask_one(make_multi(parts, 500)), ZK_QUOTA_EXCEEDED);
+    cr_expect_eq(leader->failed_index, 2);
+    cr_expect_eq(create_many(3), 2);
+}
+
+Test(znode_prep_quota, a_multi_counts_by_its_net_result)
+{
+    struct client_request parts[] = {create("/q/new", "12345"),
+                                     make_delete("/q/old", -1)};
+
+    make_quota("countHardLimit=2,byteHardLimit=15");
+    make("/q/old", "12345");
+    cr_assert_eq(
+        ask_one(make_set(LIMITS, "countHardLimit=0,byteHardLimit=0", -1)),
+        ZK_OK);
+    deliver_all(leader);
+    parts[0] = create("/q/new", "123456");
+    cr_expect_eq(ask_one(make_multi(parts, 2)), ZK_QUOTA_EXCEEDED);
+    cr_expect_eq(leader->failed_index, 0);
+    parts[0] = create("/q/new", "12345");
+    cr_expect_eq(ask_one(make_multi(parts, 2)), ZK_OK);
+}
+
+Test(znode_prep_quota, what_does_not_grow_passes_above_the_limit)
+{
+    make_quota("byteHardLimit=5");
+    cr_expect_eq(ask_one(make_set("/q", "987654321x", -1)), ZK_OK);
+    cr_expect_eq(ask_one(make_set("/q", "012345678", -1)), ZK_OK);
+    cr_expect_eq(ask_one(make_set("/q", "0123456789", -1)), ZK_QUOTA_EXCEEDED);
+    cr_expect_eq(ask_one(create("/q/empty", "")), ZK_OK);
+}
+
+Test(znode_prep_quota, an_inner_limit_does_not_hide_the_outer_one)
+{
+    make_quota("countHardLimit=3");
+    make("/q/in", "");
+    make("/zookeeper/quota/q/in", "");
+    make("/zookeeper/quota/q/in/zookeeper_limits", "countHardLimit=100");
+    cr_expect_eq(ask_one(create("/q/in/a", "")), ZK_OK);
+    cr_expect_eq(ask_one(create("/q/in/b", "")), ZK_QUOTA_EXCEEDED);
+    cr_expect(slice_equal_text(leader->context.quota_path, "/q"));
+}
+
+Test(znode_prep_quota, soft_limits_are_reported_and_let_through)
+{
+    make_quota("count=1,bytes=3=;byteHardLimit=12");
+    cr_expect_eq(ask_one(make_set("/q", "012345678901", -1)), ZK_OK);
+    cr_expect(slice_is_absent(leader->context.quota_path),
+              "the hard limit replaces the soft one");
+    cr_expect_eq(ask_one(create("/q/a", "")), ZK_OK);
+    cr_expect(slice_equal_text(leader->context.quota_path, "/q"));
+    cr_expect_eq(ask_one(create("/other", "")), ZK_OK);
+    cr_expect(slice_is_absent(leader->context.quota_path));
+}
+
+Test(znode_prep_quota, requests_wait_for_a_limit_in_flight)
+{
+    make_quota("countHardLimit=100");
+    cr_assert_eq(create_many(1), 1);
+    cr_expect(prep_is_ready(leader->prep));
+    cr_assert_eq(ask_one(make_set(LIMITS, "countHardLimit=3", -1)), ZK_OK);
+    deliver(leader, 1);
+    cr_expect_not(prep_is_ready(leader->prep));
+    deliver(leader, 1);
+    cr_assert(prep_is_ready(leader->prep));
+    cr_expect_eq(create_many(5), 1);
+    cr_assert_eq(ask_delete(leader, LIMITS), ZK_OK);
+    abandon(leader);
+    cr_expect(prep_is_ready(leader->prep));
+}
+
+Test(znode_prep_quota, a_limit_may_end_with_its_session_before_later_writes)
+{
+    struct client_request limits = create(LIMITS, "countHardLimit=5");
+
+    make("/q", "");
+    make("/zookeeper/quota/q", "");
+    limits.create.flags = ZK_EPHEMERAL;
+    cr_assert_eq(ask_one(limits), ZK_OK);
+    deliver_all(leader);
+    ask_close(leader, 7);
+    cr_assert_eq(create_many(2), 2);
+    deliver(leader, 1);
+    cr_expect_eq(create_many(10), 10);
+    deliver_all(leader);
+}
+
+Test(znode_prep_quota, once_administrators_are_named_limits_are_theirs)
+{
+    struct zk_auth ops = make_auth("digest", "ops:1");
+
+    make_quota("countHardLimit=3");
+    leader->context.administrators = text("digest:ops:1\n");
+    cr_expect_eq(ask_delete(leader, LIMITS), ZK_NO_AUTH);
+    cr_expect_eq(ask_one(make_set(LIMITS, "", -1)), ZK_NO_AUTH);
+    cr_expect_eq(ask_one(create("/zookeeper/quota/other", "")), ZK_NO_AUTH);
+    cr_expect_eq(
+        ask_create(leader, "/zookeeper/quota/", ZK_PERSISTENT_SEQUENTIAL),
+        ZK_NO_AUTH);
+    leader->context.author = (struct acl_author){&ops, 1, 0};
+    cr_expect_eq(ask_delete(leader, LIMITS), ZK_OK);
+}

@@ -1,0 +1,302 @@
+/* Finds the fences above a path, and checks requests against them. */
+#include "znode/fence.h"
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "proto/path.h"
+#include "znode/acl.h"
+#include "znode/tree_internal.h"
+
+#define FENCES SLICE_LITERAL(FENCES_PATH)
+#define CONFIG SLICE_LITERAL("/zookeeper/config")
+#define ARENA_SIZE ((size_t)4096)
+
+void fences_init(struct fences *fences, uint64_t hash_seed)
+{
+    *fences = (struct fences){.changes = 1, .arena = arena_create(ARENA_SIZE)};
+    map_init(&fences->by_path, hash_seed);
+}
+
+static struct fence *fence_of(struct map_link *link)
+{
+    return link == NULL ? NULL : MAP_ENTRY(link, struct fence, link);
+}
+
+static void destroy(struct fences *fences, struct fence *fence)
+{
+    map_remove(&fences->by_path, &fence->link);
+    mem_free(fence);
+    if (!fences_exist(fences)) {
+        fences->lengths_count = 0;
+    }
+}
+
+void fences_clear(struct fences *fences)
+{
+    while (fences_exist(fences)) {
+        destroy(fences, fence_of(map_first(&fences->by_path)));
+    }
+    fences->enforced = 0;
+    fences->changes++;
+}
+
+void fences_finish(struct fences *fences)
+{
+    fences_clear(fences);
+    map_finish(&fences->by_path);
+    arena_destroy(fences->arena);
+}
+
+/* The path whose fences apply to this one. */
+static struct slice subject_of(struct slice path)
+{
+    return path_is_within(path, QUOTA_ROOT) ? slice_after(path, QUOTA_ROOT.len)
+                                            : path;
+}
+
+static struct fence *next_over(const struct fences *fences, struct slice path,
+                               size_t *at)
+{
+    while (*at < fences->lengths_count && fences->lengths[*at] <= path.len) {
+        size_t len = fences->lengths[(*at)++];
+        struct map_link *link;
+
+        if (len == path.len || path.ptr[len] == '/') {
+            link = map_find_bytes(&fences->by_path, slice_make(path.ptr, len));
+            if (link != NULL) {
+                return fence_of(link);
+            }
+        }
+    }
+    return NULL;
+}
+
+static void add_length(struct fences *fences, size_t len)
+{
+    size_t at = 0;
+
+    while (at < fences->lengths_count && fences->lengths[at] < len) {
+        at++;
+    }
+    if (at == fences->lengths_count || fences->lengths[at] != len) {
+        memmove(&fences->lengths[at + 1], &fences->lengths[at],
+                (fences->lengths_count++ - at) * sizeof(fences->lengths[0]));
+        fences->lengths[at] = (uint16_t)len;
+    }
+}
+
+/* Marks the fenced node and the place of its quotas, where they exist. */
+static void mark_nodes(struct tree *tree, struct slice key)
+{
+    uint8_t text[FENCE_PATH_MAX + 32];
+    struct slice paths[] = {key, slice_make(text, QUOTA_ROOT.len + key.len)};
+
+    memcpy(text, QUOTA_ROOT.ptr, QUOTA_ROOT.len);
+    memcpy(text + QUOTA_ROOT.len, key.ptr, key.len);
+    for (size_t i = 0; i < 2; i++) {
+        struct znode *node =
+            paths[i].len == 0 ? tree->root : tree_find_own(tree, paths[i]);
+
+        if (node != NULL) {
+            node->flags |= ZNODE_FENCED;
+        }
+    }
+}
+
+static struct fence *create(struct tree *tree, struct slice key)
+{
+    struct fences *fences = &tree->fences;
+    struct fence *fence = mem_zalloc(sizeof(*fence) + key.len);
+
+    for (struct map_link *link = map_first(&fences->by_path); link != NULL;
+         link = map_next(&fences->by_path, link)) {
+        fence->nests |= path_is_within(link->key.bytes, key);
+        fence_of(link)->nests |= path_is_within(key, link->key.bytes);
+    }
+    /* Paths in /zookeeper have rules of their own. */
+    fence->nests |= key.len == 0;
+    memcpy(fence->path, key.ptr, key.len);
+    map_add_bytes(&fences->by_path, &fence->link,
+                  slice_make(fence->path, key.len));
+    add_length(fences, key.len);
+    mark_nodes(tree, key);
+    return fence;
+}
+
+/* False: the node is no fence; only a damaged backup can have such a name. */
+static bool read_name(struct fences *fences, const struct znode *node,
+                      struct slice *key, enum fence_kind *kind)
+{
+    arena_reset(fences->arena);
+    if (!fence_name_parse(znode_name(node), fences->arena, key, kind)) {
+        return false;
+    }
+    key->len -= key->len == 1;
+    return true;
+}
+
+static void add(struct tree *tree, const struct znode *node)
+{
+    struct fences *fences = &tree->fences;
+    struct fence *fence;
+    enum fence_kind kind;
+    struct slice key;
+
+    if (!read_name(fences, node, &key, &kind)) {
+        return;
+    }
+    fence = fence_of(map_find_bytes(&fences->by_path, key));
+    if (fence == NULL) {
+        fence = create(tree, key);
+    }
+    fence->nodes[kind] = node;
+    fences->enforced += kind == FENCE_ENFORCED;
+    fences->changes++;
+}
+
+void fences_node_added(struct tree *tree, struct znode *node, struct slice path)
+{
+    const struct zk_acl *acl;
+    size_t count;
+
+    if ((node->parent->flags & ZNODE_FENCES) != 0) {
+        add(tree, node);
+    } else if (slice_equal(path, FENCES)) {
+        acl = tree_acl(tree, node->acl_id, &count);
+        node->flags |= ZNODE_FENCED;
+        if (fence_is_parent_acl(acl, count)) {
+            node->flags |= ZNODE_FENCES;
+        }
+    } else if (fences_exist(&tree->fences) &&
+               map_find_bytes(&tree->fences.by_path, subject_of(path)) !=
+                   NULL) {
+        node->flags |= ZNODE_FENCED;
+    }
+}
+
+void fences_node_changed(struct tree *tree)
+{
+    tree->fences.changes++;
+}
+
+void fences_node_removed(struct tree *tree, const struct znode *node)
+{
+    struct fences *fences = &tree->fences;
+    struct fence *fence;
+    enum fence_kind kind;
+    struct slice key;
+
+    if (!read_name(fences, node, &key, &kind)) {
+        return;
+    }
+    fence = fence_of(map_find_bytes(&fences->by_path, key));
+    CHECK(fence != NULL);
+    fence->nodes[kind] = NULL;
+    fences->enforced -= kind == FENCE_ENFORCED;
+    fences->changes++;
+    if (fence->nodes[FENCE_ENFORCED] == NULL &&
+        fence->nodes[FENCE_TRIAL] == NULL) {
+        destroy(fences, fence);
+    }
+}
+
+const struct fences *tree_fences(const struct tree *tree)
+{
+    return &tree->fences;
+}
+
+const struct fence *fences_next_over(const struct fences *fences,
+                                     struct slice path, size_t *at)
+{
+    /* Clients find the servers by it, and tools do before they log in. */
+    if (slice_equal(path, CONFIG)) {
+        return NULL;
+    }
+    return next_over(fences, subject_of(path), at);
+}
+
+bool fence_allows(const struct tree *tree, const struct fence *fence,
+                  enum fence_kind kind, const struct fence_request *request)
+{
+    const struct znode *node = fence->nodes[kind];
+    const struct zk_acl *acl;
+    size_t count;
+
+    if (node == NULL) {
+        return true;
+    }
+    acl = tree_acl(tree, node->acl_id, &count);
+    /* Data are rules of a later release, which may refuse anybody. */
+    if (node->data_len > 0 || count == 0) {
+        return acl_is_super(request->auth, request->auth_count);
+    }
+    return acl_allows(acl, count, request->perm, request->auth,
+                      request->auth_count);
+}
+
+enum fence_verdict fences_check(const struct tree *tree,
+                                const struct fence_request *request)
+{
+    enum fence_verdict verdict = FENCE_PASSES;
+    const struct fence *fence;
+    size_t at = 0;
+
+    if (!fences_exist(&tree->fences)) {
+        return FENCE_PASSES;
+    }
+    if (path_is_within(request->path, FENCES)) {
+        return acl_is_super(request->auth, request->auth_count) ? FENCE_PASSES
+                                                                : FENCE_REFUSES;
+    }
+    while ((fence = fences_next_over(&tree->fences, request->path, &at)) !=
+           NULL) {
+        if (!fence_allows(tree, fence, FENCE_ENFORCED, request)) {
+            return FENCE_REFUSES;
+        }
+        if (!fence_allows(tree, fence, FENCE_TRIAL, request)) {
+            verdict = FENCE_WOULD_REFUSE;
+        }
+    }
+    return verdict;
+}
+
+bool fences_all_readable(const struct tree *tree, const struct zk_auth *auth,
+                         size_t auth_count)
+{
+    const struct map *map = &tree->fences.by_path;
+    struct fence_request request = {
+        .perm = ZK_PERM_READ, .auth = auth, .auth_count = auth_count};
+
+    for (struct map_link *link = map_first(map); link != NULL;
+         link = map_next(map, link)) {
+        if (!fence_allows(tree, fence_of(link), FENCE_ENFORCED, &request)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+struct fence_pass fence_pass_for(const struct fences *fences, struct slice path)
+{
+    const struct fence *fence;
+    size_t at = 0;
+
+    while ((fence = next_over(fences, path, &at)) != NULL) {
+        if (!fence->nests) {
+            return (struct fence_pass){fence, fences->changes};
+        }
+    }
+    return (struct fence_pass){0};
+}
+
+bool fence_pass_covers(const struct fences *fences, struct fence_pass pass,
+                       struct slice path)
+{
+    return pass.changes == fences->changes &&
+           path_is_within(path, pass.fence->link.key.bytes);
+}
+
+bool znode_may_be_fenced(const struct znode *node)
+{
+    return (node->flags & ZNODE_FENCED) != 0;
+}

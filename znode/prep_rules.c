@@ -1,0 +1,122 @@
+/* On a leader: checks a write against the fences, and guards the nodes that say
+ * what fences and quotas there are. */
+#include "proto/path.h"
+#include "znode/prep_internal.h"
+#include "znode/quota.h"
+
+#define FENCES SLICE_LITERAL(FENCES_PATH)
+
+static bool passes(struct prep_work *work, struct slice path, enum zk_perm perm)
+{
+    struct prep_context *context = work->context;
+    struct fence_request request = {path, perm, context->author.auth,
+                                    context->author.auth_count};
+    enum fence_verdict verdict = fences_check(work->prep->tree, &request);
+
+    if (verdict > context->fence_verdict) {
+        context->fence_verdict = verdict;
+        context->fenced = request;
+    }
+    return verdict != FENCE_REFUSES;
+}
+
+bool prep_limits_are_open(const struct tree *tree, struct slice administrators)
+{
+    return administrators.len == 0 && tree_fences(tree)->enforced == 0;
+}
+
+static enum zk_code admit_to_quotas(struct prep_work *work, struct slice path,
+                                    enum zk_perm perm)
+{
+    const struct prep_context *context = work->context;
+
+    if (!passes(work, path, ZK_PERM_READ)) {
+        return ZK_NO_AUTH;
+    }
+    if (perm == ZK_PERM_READ) {
+        return ZK_OK;
+    }
+    work->changes_rules |= quota_is_limits(path);
+    return prep_limits_are_open(work->prep->tree, context->administrators) ||
+                   acl_is_named(context->administrators, context->author.auth,
+                                context->author.auth_count)
+               ? ZK_OK
+               : ZK_NO_AUTH;
+}
+
+enum zk_code prep_admit(struct prep_work *work, struct slice path,
+                        enum zk_perm perm)
+{
+    const struct acl_author *author = &work->context->author;
+
+    if (path_is_within(path, QUOTA_ROOT)) {
+        return admit_to_quotas(work, path, perm);
+    }
+    if (!path_is_within(path, FENCES)) {
+        return !fences_exist(tree_fences(work->prep->tree)) ||
+                       passes(work, path, perm)
+                   ? ZK_OK
+                   : ZK_NO_AUTH;
+    }
+    if (!acl_is_super(author->auth, author->auth_count)) {
+        return ZK_NO_AUTH;
+    }
+    work->changes_rules = true;
+    /* Fences have no data, and their parent keeps its ACL. */
+    return perm == ZK_PERM_WRITE ||
+                   (perm == ZK_PERM_ADMIN && path.len == FENCES.len)
+               ? ZK_BAD_ARGUMENTS
+               : ZK_OK;
+}
+
+static enum zk_code check_fence(struct prep_work *work, struct slice path)
+{
+    const struct pending *pending = &work->prep->pending;
+    const struct zk_acl *acl;
+    struct pending_view parent;
+    enum fence_kind kind;
+    struct slice fenced;
+    size_t count;
+
+    if (!pending_find(pending, FENCES, &parent)) {
+        return ZK_NO_NODE;
+    }
+    acl = pending_acl(pending, &parent, &count);
+    if (!fence_is_parent_acl(acl, count) ||
+        !slice_equal(path_parent(path), FENCES) ||
+        !fence_name_parse(path_name(path), work->arena, &fenced, &kind)) {
+        return ZK_BAD_ARGUMENTS;
+    }
+    return pending_children(pending, FENCES) < FENCES_MAX ? ZK_OK
+                                                          : ZK_QUOTA_EXCEEDED;
+}
+
+enum zk_code prep_create_acl(struct prep_work *work,
+                             const struct client_request *request,
+                             struct txn *txn)
+{
+    const struct zk_create_ttl_request *create = &request->create;
+    enum zk_code code = ZK_OK;
+
+    if (path_is_within(create->path, FENCES)) {
+        if (!work->context->fences_known) {
+            return ZK_UNIMPLEMENTED;
+        }
+        if (request->op == ZK_OP_CREATE_CONTAINER ||
+            create->flags != ZK_PERSISTENT || create->data.len > 0) {
+            return ZK_BAD_ARGUMENTS;
+        }
+        if (create->path.len == FENCES.len) {
+            txn->create.acl = &fence_parent_acl;
+            txn->create.acl_count = 1;
+            return fence_is_parent_acl(create->acl, create->acl_count)
+                       ? ZK_OK
+                       : ZK_INVALID_ACL;
+        }
+        code = check_fence(work, create->path);
+    }
+    return code != ZK_OK
+               ? code
+               : acl_fix(create->acl, create->acl_count, &work->context->author,
+                         work->arena, &txn->create.acl, &txn->create.acl_count);
+}
