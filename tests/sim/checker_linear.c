@@ -516,7 +516,7 @@ static void check_refused(struct clients *clients, const struct client *client,
         return;
     }
     if (reply->code == ZK_QUOTA_EXCEEDED) {
-        return; /* the disk is full */
+        return; /* the disk is full, or a quota */
     }
     if (zxid < ask->seen) {
         fail(clients, client, ask, zxid,

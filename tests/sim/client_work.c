@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "tests/sim/client_internal.h"
+#include "tests/sim/model_quota.h"
 
 #define PADDING_MAX 3000
 
@@ -293,6 +294,31 @@ static void ask_multi(struct clients *clients, struct client *client)
     client_request_encode(&request, &clients->out);
 }
 
+/* Sets, changes or removes the hard limits of a subtree. They are near what it
+ * has, so that requests in flight decide. */
+static void ask_limits(struct clients *clients, struct client *client)
+{
+    static const enum zk_op ops[] = {ZK_OP_CREATE, ZK_OP_CREATE, ZK_OP_SET_DATA,
+                                     ZK_OP_SET_DATA, ZK_OP_DELETE};
+    const char *path =
+        model_quota_paths[prng_below(&client->prng, MODEL_QUOTAS)];
+    int count_max = 2 + (int)prng_below(&client->prng, 40);
+    int bytes_max = 1 << (5 + prng_below(&client->prng, 12));
+    struct ask *ask =
+        work_ask(clients, client, ops[prng_below(&client->prng, 5)]);
+    char limits[64];
+
+    (void)snprintf(limits, sizeof(limits), MODEL_LIMITS_FORMAT, count_max,
+                   bytes_max);
+    work_path(&ask->one, "/zookeeper/quota%s%s", path,
+              ask->op == ZK_OP_CREATE && client_draw(client, 2)
+                  ? ""
+                  : "/zookeeper_limits");
+    work_send(clients, client, ask,
+              ask->op == ZK_OP_DELETE ? (struct slice){0}
+                                      : slice_from_text(limits));
+}
+
 static void draw_write(struct clients *clients, struct client *client)
 {
     uint64_t die = prng_below(&client->prng, 100);
@@ -332,7 +358,9 @@ static void draw_write(struct clients *clients, struct client *client)
         ask_create(clients, client, "/l/n-", ZK_EPHEMERAL_SEQUENTIAL);
     } else if (die < 94) {
         ask_multi(clients, client);
-    } else if (die < 97) {
+    } else if (die < 96) {
+        ask_limits(clients, client);
+    } else if (die < 98) {
         ask_set(clients, client, "/none", -1); /* always refused */
     } else {
         ask_create(clients, client, "/none/x", ZK_PERSISTENT);

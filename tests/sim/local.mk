@@ -18,6 +18,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/disk.c \
 	tests/sim/faults.c \
 	tests/sim/model.c tests/sim/model.h \
+	tests/sim/model_quota.c tests/sim/model_quota.h \
 	tests/sim/net.c \
 	tests/sim/packet.c \
 	tests/sim/replace.c \

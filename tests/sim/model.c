@@ -9,11 +9,11 @@
 #include "base/hash.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "tests/sim/model_quota.h"
 #include "znode/tree.h"
 
 #define STATES_MAX 256U /* for one path; a power of two */
 #define DEAD_MAX 4096U  /* paths of deleted nodes that are kept */
-#define CONFIG_PATH "/zookeeper/config"
 
 struct path {
     struct map_link link;
@@ -24,6 +24,7 @@ struct path {
     bool forgot; /* older states were dropped */
     uint64_t name_hash;
     uint64_t sequence; /* number in the last sequential name below it */
+    int64_t data_len;
     size_t len;
     uint8_t bytes[];
 };
@@ -41,6 +42,7 @@ struct model {
     zxid_t zxid, horizon; /* horizon: deleted paths before it may be unknown */
     void (*listener)(void *context, zxid_t zxid, const struct txn *txn);
     void *context;
+    struct model_quotas quotas;
     struct arena *arena;
     char wrong[400];
 };
@@ -157,11 +159,19 @@ static void revived(struct model *model, struct path *path)
     model->alive++;
 }
 
+static void add_builtin(struct model *model, const char *text)
+{
+    struct path *path = make_path(model, slice_from_text(text));
+
+    revived(model, path);
+    next_state(path, 0)->exists = true;
+}
+
 struct model *model_create(void)
 {
     struct model *model = MEM_NEW(struct model);
     struct model_state *state;
-    struct path *root, *config;
+    struct path *root;
 
     map_init(&model->paths, 1);
     map_init(&model->owners, 2);
@@ -173,10 +183,8 @@ struct model *model_create(void)
     state->exists = true;
     state->children = model_hash(SLICE_LITERAL("zookeeper"));
     state->children_count = 1;
-    /* Nodes that servers write themselves. */
-    config = make_path(model, SLICE_LITERAL(CONFIG_PATH));
-    revived(model, config);
-    next_state(config, 0)->exists = true;
+    add_builtin(model, "/zookeeper/config");
+    add_builtin(model, "/zookeeper/quota");
     return model;
 }
 
@@ -265,6 +273,15 @@ static struct slice parent_of(struct slice path)
     return slice_make(path.ptr, path.len > 1 ? path.len - 1 : 1);
 }
 
+/* count: 1 for a new node, -1 for one that goes. */
+static void use(struct model *model, struct path *node, int count,
+                struct slice data)
+{
+    model_quotas_change(&model->quotas, slice_make(node->bytes, node->len),
+                        count, (int64_t)data.len - node->data_len, data);
+    node->data_len = (int64_t)data.len;
+}
+
 static bool create(struct model *model, zxid_t zxid, const struct txn *txn,
                    uint64_t session_id)
 {
@@ -304,6 +321,7 @@ static bool create(struct model *model, zxid_t zxid, const struct txn *txn,
                                   .pzxid = zxid,
                                   .owner = id};
     child_changed(parent, zxid, node->name_hash, 1);
+    use(model, node, 1, txn->create.data);
     if (owner != NULL) {
         list_push_back(&owner->ephemerals, &node->in_owner);
     }
@@ -325,6 +343,7 @@ static bool remove_node(struct model *model, zxid_t zxid, struct slice path)
     }
     *next_state(node, zxid) = (struct model_state){.zxid = zxid};
     child_changed(parent, zxid, node->name_hash, -1);
+    use(model, node, -1, (struct slice){0});
     if (!list_empty(&node->in_owner)) {
         list_remove(&node->in_owner);
     }
@@ -355,6 +374,7 @@ static bool set_data(struct model *model, zxid_t zxid, const struct txn *txn)
     state->data = model_hash(txn->set_data.data);
     state->version = txn->set_data.version;
     state->mzxid = zxid;
+    use(model, node, 0, txn->set_data.data);
     return true;
 }
 
@@ -430,6 +450,7 @@ static bool apply_op(struct model *model, zxid_t zxid, const struct txn *txn,
 const char *model_apply(struct model *model, zxid_t zxid, const struct txn *txn)
 {
     const struct owner *owner = find_owner(model, txn->session_id);
+    const char *passed;
 
     if (zxid <= model->zxid) {
         (void)wrong(model, "0x%llx is committed behind 0x%llx",
@@ -453,6 +474,12 @@ const char *model_apply(struct model *model, zxid_t zxid, const struct txn *txn)
         return model->wrong;
     }
     if (!apply_op(model, zxid, txn, txn->session_id)) {
+        return model->wrong;
+    }
+    passed = model_quotas_end(&model->quotas);
+    if (passed != NULL) {
+        (void)wrong(model, "0x%llx takes %s past its hard limit",
+                    (unsigned long long)zxid, passed);
         return model->wrong;
     }
     if (model->listener != NULL) {
@@ -630,8 +657,7 @@ const char *model_compare(struct model *model, const struct tree *tree)
          node = znode_walk_next(root, node)) {
         struct slice path = znode_path(node, model->arena);
 
-        if (slice_starts_with(path, SLICE_LITERAL("/zookeeper")) &&
-            !slice_equal(path, SLICE_LITERAL(CONFIG_PATH))) {
+        if (slice_equal_text(path, "/zookeeper")) {
             continue;
         }
         seen++;
