@@ -8,20 +8,22 @@ counts the instructions of a whole process. So each server runs twice, with N
 and with 3 N requests, one after the other on one connection; the difference
 belongs to the requests. Timers run meanwhile and can only add to it, so the
 least of the rounds is printed. Exits with 1 when a request takes over 3 %
-more. Build both servers alike."""
+more. Build both servers alike. The older one needs no fences: gets behind and
+beside one are compared with its plain gets, and may take 5 % more."""
 
 import argparse
+import functools
 import os
 import re
 import sys
-from typing import Callable, Dict, List
+from typing import Callable, Dict, List, Tuple
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..')
 sys.path.insert(0, os.path.join(ROOT, 'tests', 'interop'))
 import zkwire  # noqa: E402
 from corral_server import CorralServer  # noqa: E402
 
-MOST = 1.03
+MOST, MOST_WITH_A_FENCE = 1.03, 1.05
 DATA = b'x' * 100
 
 
@@ -63,6 +65,21 @@ def get(server: CorralServer, count: int) -> None:
     conn.close()
 
 
+def get_with_a_fence(name: str, server: CorralServer, count: int) -> None:
+    """The fence lets this machine's clients in by their address."""
+    conn = connected(server)
+    with open(os.path.join(server.data_dir, 'operator.auth')) as file:
+        scheme, password = file.read().strip().split(':', 1)
+    conn.call(-4, 'auth', scheme=scheme, auth=password)
+    for path, acl in (('', (31, 'super', 'fences')),
+                      ('/%2F' + name, (31, 'ip', '127.0.0.1'))):
+        reply, _ = conn.call(1, 'create', path='/zookeeper/fences' + path,
+                             acl=[acl])
+        assert reply is not None and reply[2] == 0, reply
+    conn.close()
+    get(server, count)
+
+
 def set_data(server: CorralServer, count: int) -> None:
     conn = connected(server)
     made(conn)
@@ -78,12 +95,18 @@ def connect(server: CorralServer, count: int) -> None:
         conn.close()
 
 
-LOADS: Dict[str, Callable[[CorralServer, int], None]] = {
-    'get 100 B': get, 'set 100 B': set_data, 'connect and close': connect}
+Load = Callable[[CorralServer, int], None]
+# For the older server, and for ours.
+LOADS: Dict[str, Tuple[Load, Load]] = {
+    'get 100 B': (get, get),
+    'get behind a fence': (get, functools.partial(get_with_a_fence, 'n')),
+    'get beside a fence': (get, functools.partial(get_with_a_fence, 'o')),
+    'set 100 B': (set_data, set_data),
+    'connect and close': (connect, connect),
+}
 
 
-def per_request(corrald: str, load: Callable[[CorralServer, int], None],
-                count: int) -> float:
+def per_request(corrald: str, load: Load, count: int) -> float:
     counts = []
     for requests in count, 3 * count:
         server = Counted(corrald)
@@ -104,11 +127,13 @@ def main() -> int:
     args = parser.parse_args()
     more = False
     print('| instructions | old | new | ratio |\n|---|---|---|---|')
-    for name, load in LOADS.items():
+    for name, loads in LOADS.items():
         old, new = [min(per_request(corrald, load, args.count)
                         for _ in range(args.rounds))
-                    for corrald in (args.old, os.environ['CORRALD'])]
-        more = more or new / old > MOST
+                    for corrald, load in
+                    zip((args.old, os.environ['CORRALD']), loads)]
+        more |= new / old > (MOST if loads[0] is loads[1]
+                             else MOST_WITH_A_FENCE)
         print('| %s | %.0f | %.0f | %.3f |' % (name, old, new, new / old),
               flush=True)
     return 1 if more else 0
