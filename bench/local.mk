@@ -22,4 +22,7 @@ bench-clients: $(bench_programs)
 .PHONY: bench-clients
 EXTRA_DIST += bench/backup.py bench/client.py bench/guard.py bench/members.py bench/migrate.py \
 	bench/whole_copy.py bench/curve.py bench/everyday.py bench/large.py \
+	bench/holders.py bench/guard_holders/Holder.java \
+	bench/guard_holders/holder.c bench/guard_holders/holder.cjs \
+	bench/guard_holders/holder.go bench/guard_holders/kazoo_holder.py \
 	bench/loop_time.c bench/night.py bench/sessions.py bench/size.py bench/windows.py

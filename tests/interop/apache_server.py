@@ -1,5 +1,6 @@
 """A real Apache ZooKeeper (Debian's package) as the peer of a test: its own
-process, a fresh directory, an ephemeral port."""
+process, a fresh directory, an ephemeral port. APACHE_JARS names the folder of
+another release's jars."""
 
 import os
 import shutil
@@ -21,6 +22,8 @@ JARS = ('zookeeper zookeeper-jute slf4j-api slf4j-simple slf4j-nop netty-all '
 
 
 def class_path():
+    if 'APACHE_JARS' in os.environ:
+        return os.path.join(os.environ['APACHE_JARS'], '*')
     base = '/usr/share/java'
     # Debian's launcher knows its own list; any jar that is there is taken.
     jars = [os.path.join(base, name + '.jar') for name in JARS]

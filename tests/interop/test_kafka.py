@@ -18,6 +18,7 @@ import tempfile
 from typing import Dict, Set
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import maven  # noqa: E402
 from ensemble import Ensemble, Member, Ports, wait_for  # noqa: E402
 
 try:
@@ -31,17 +32,6 @@ except ImportError:
     sys.exit(77)
 
 VERSION = '3.9.2'
-POM = """<project xmlns="http://maven.apache.org/POM/4.0.0">
-  <modelVersion>4.0.0</modelVersion>
-  <groupId>corral</groupId><artifactId>kafka</artifactId><version>1</version>
-  <dependencies>%s</dependencies>
-</project>
-""" % ''.join(
-    '<dependency><groupId>%s</groupId><artifactId>%s</artifactId>'
-    '<version>%s</version></dependency>' % what for what in (
-        ('org.apache.kafka', 'kafka_2.13', VERSION),
-        ('org.apache.kafka', 'kafka-tools', VERSION),
-        ('org.slf4j', 'slf4j-reload4j', '1.7.36')))
 LOGGING = """log4j.rootLogger=INFO, out
 log4j.appender.out=org.apache.log4j.ConsoleAppender
 log4j.appender.out.target=System.err
@@ -64,14 +54,9 @@ def jars(directory: str) -> str:
     """The folder that has them; '' where they cannot be had."""
     if 'KAFKA_JARS' in os.environ:
         return os.environ['KAFKA_JARS']
-    pom = os.path.join(directory, 'pom.xml')
-    with open(pom, 'w') as out:
-        out.write(POM)
-    into = os.path.join(directory, 'jars')
-    done = subprocess.run(
-        ['mvn', '-q', '-B', '-f', pom, 'dependency:copy-dependencies',
-         '-DoutputDirectory=' + into], stdin=subprocess.DEVNULL, timeout=600)
-    return into if done.returncode == 0 else ''
+    return maven.jars(directory, 'org.apache.kafka:kafka_2.13:' + VERSION,
+                      'org.apache.kafka:kafka-tools:' + VERSION,
+                      'org.slf4j:slf4j-reload4j:1.7.36')
 
 
 class Kafka:
