@@ -9,7 +9,8 @@ workers are killed and paused, connections cut at every point.
 Everything is drawn from --seed. A violation is printed with the command that
 draws the same again, the histories are kept, and the exit status is 1.
 --bugs shows that the checks can fail: each deliberate bug of the worker is run
-until it is found."""
+until it is found. --guard runs the lock's workers under corral guard
+(recipes_guard.py)."""
 
 import argparse
 import collections
@@ -26,6 +27,7 @@ sys.dont_write_bytecode = True  # the sources may be read-only
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(HERE, '..', 'interop')]
 import recipes_faults  # noqa: E402
+from recipes_guard import GuardedRun  # noqa: E402
 from recipes_run import RECIPES, Rig, Run  # noqa: E402
 
 BUGS = [
@@ -51,6 +53,7 @@ BUGS = [
     ('partition', 'gives-first', 'gives a share up and works on'),
     ('cache', 'reads-once', 'does not read again after a reconnect'),
 ]
+GUARD_BUGS = [('lock', 'stray-job', 'has a job of which its guard is unaware')]
 FINDINGS_SHOWN = 5
 
 
@@ -71,10 +74,15 @@ def parse():
     parser.add_argument('--directory', help='of the histories that are kept')
     parser.add_argument('--bug', default='')
     parser.add_argument('--bugs', action='store_true')
+    parser.add_argument('--guard', action='store_true')
     parser.add_argument('--keep', action='store_true',
                         help='the histories of all runs')
     parser.add_argument('--verbose', action='store_true')
     options = parser.parse_args()
+    if options.guard:
+        if options.recipe not in ('all', 'lock'):
+            parser.error('--guard is for --recipe lock')
+        options.recipe = 'lock'
     if options.seed is None:
         options.seed = random.SystemRandom().randrange(1 << 31)
     options.say = (lambda text: print(text, flush=True)) \
@@ -92,7 +100,7 @@ def worker_path():
 class Totals:
     def __init__(self):
         self.runs = self.operations = self.faults = self.broken = 0
-        self.violations = 0
+        self.violations = self.outlived = self.freed = 0
         self.points = collections.defaultdict(set)
         self.slowest = 0.0
 
@@ -101,6 +109,9 @@ class Totals:
         self.operations += run.operations
         self.faults += run.faults
         self.violations += len(run.findings)
+        if isinstance(run, GuardedRun):
+            self.outlived += run.outlived
+            self.freed += run.freed
         self.slowest = max(self.slowest, seconds)
         for worker in run.workers:
             self.points[run.recipe].update(worker.done)
@@ -110,7 +121,10 @@ class Totals:
         reached = ['%s %d of %d' % (recipe, len(points),
                                     len(recipes_faults.points(recipe)))
                    for recipe, points in sorted(self.points.items())]
-        return '%s, points cut at: %s; the slowest run took %.0f s\n' \
+        guards = '%d jobs outlived a holder; guards freed %d locks before ' \
+            'any time-out\n' % (self.outlived, self.freed) \
+            if options.guard else ''
+        return guards + '%s, points cut at: %s; the slowest run took %.0f s\n' \
             '%d runs, %d operations, %d faults, %d breaks, %d violations; ' \
             'seed %d' % (options.kind, ', '.join(reached), self.slowest,
                          self.runs, self.operations, self.faults, self.broken,
@@ -125,9 +139,9 @@ def show(run, options):
     if len(run.findings) > FINDINGS_SHOWN:
         print('  and %d more' % (len(run.findings) - FINDINGS_SHOWN))
     print('the same again: recipes.py --recipe %s --kind %s --seed %d '
-          '--first %d --runs 1 --seconds %g%s' % (
+          '--first %d --runs 1 --seconds %g%s%s' % (
               options.recipe, options.kind, options.seed, run.number,
-              options.seconds,
+              options.seconds, ' --guard' if options.guard else '',
               ' --bug ' + options.bug if options.bug else ''), flush=True)
 
 
@@ -144,8 +158,9 @@ def keep_servers(rig, run):
 def one_run(rig, number, options, totals):
     names = RECIPES if options.recipe == 'all' else (options.recipe,)
     began = time.monotonic()
-    run = Run(rig, names[number % len(names)], number, number // len(names),
-              options).go()
+    run = (GuardedRun if options.guard else Run)(
+        rig, names[number % len(names)], number, number // len(names),
+        options).go()
     seconds = time.monotonic() - began
     totals.add(run, seconds)
     options.say('run %d %s: %.1f s, %d operations, %d faults, %d violations'
@@ -175,7 +190,7 @@ def bugs(rig, options):
     those that were not."""
     missed = 0
     number = options.first
-    for recipe, bug, what in BUGS:
+    for recipe, bug, what in GUARD_BUGS if options.guard else BUGS:
         if options.recipe not in ('all', recipe):
             continue
         options.bug = bug

@@ -7,7 +7,7 @@ may have done what it said it was about to do, or not. A session that ends takes
 until then to be gone for the others."""
 
 import collections
-from typing import Any, Dict, List, Optional
+from typing import Any, Dict, List, Optional, Tuple
 
 Row = Dict[str, Any]
 OK = 'CORRAL_OK'
@@ -184,6 +184,34 @@ def register_in_order(rows):
                 text_of(key_of(last))))
         last = row
     return findings
+
+
+def check_jobs(rows: List[Row], timeout_ms: int) -> Tuple[List[str], int, int]:
+    """A worker that dies with its lock keeps it until its job ends (x-job), or
+    until it may have been lost: two thirds of a time-out after the worker's
+    start at the earliest. Also returns how many such holds there were, and
+    after how many another worker had the lock before any time-out."""
+    holds = read_claims(rows)
+    starts = {who(row): row['t'] for row in rows if row['e'] == 'start'}
+    jobs = {who(row): row['t'] for row in rows if row['e'] == 'x-job'}
+    released = {key_of(row) for row in rows if row['e'] == 'release'}
+    findings: List[str] = []
+    outlived = freed = 0
+    for key, hold in holds.items():
+        if key in released or hold.over or not hold.first or \
+                key[:2] not in jobs:
+            continue
+        start = starts[key[:2]]
+        kept = min(jobs[key[:2]], start + timeout_ms * 2000 // 3)
+        after = min((other for other in holds.values() if hold.before(other)),
+                    key=lambda other: other.start, default=None)
+        outlived += kept > hold.end
+        if after is not None and after.start < kept:
+            findings.append('held while the job of a dead holder lived, until '
+                            '%d: %s; %s' % (kept, hold, after))
+        elif after is not None and after.start < start + timeout_ms * 1000:
+            freed += 1
+    return findings, outlived, freed
 
 
 # ---- shares of a job

@@ -6,7 +6,7 @@ import os
 import signal
 import subprocess
 import time
-from typing import Optional
+from typing import List, Optional
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
@@ -117,19 +117,23 @@ class Worker:
         self.offset = 0
         self.done, self.broken = [], 0  # of its door, at the end
 
+    def seed(self) -> int:
+        return hash_of('%s %d %d' % (self.run.key, self.number, self.life))
+
+    def command(self) -> List[str]:
+        """What all lives have in common."""
+        return [self.run.rig.worker, '--recipe', self.run.recipe,
+                '--path', self.run.path, '--id', str(self.number),
+                '--timeout', str(self.run.timeout_ms),
+                '--count', str(self.run.count), '--layout', self.run.layout,
+                '--bug', self.run.bug]
+
     def start(self):
         self.life += 1
         self.start_at = None
-        seed = abs(hash_of('%s %d %d' % (self.run.key, self.number,
-                                         self.life)))
-        command = ['setpriv', '--pdeathsig', 'KILL', self.run.rig.worker,
-                   '--recipe', self.run.recipe, '--hosts', self.door.hosts,
-                   '--path', self.run.path, '--id', str(self.number),
-                   '--life', str(self.life), '--seed', str(seed),
-                   '--timeout', str(self.run.timeout_ms),
-                   '--count', str(self.run.count),
-                   '--layout', self.run.layout,
-                   '--bug', self.run.bug]
+        command = ['setpriv', '--pdeathsig', 'KILL'] + self.command() + [
+            '--hosts', self.door.hosts, '--life', str(self.life),
+            '--seed', str(self.seed())]
         with open(self.path, 'ab') as out, open(self.errors, 'ab') as err:
             self.process = subprocess.Popen(
                 command, stdin=subprocess.PIPE, stdout=out, stderr=err,
@@ -210,6 +214,8 @@ def hash_of(text):
 
 
 class Run:
+    worker_type = Worker
+
     def __init__(self, rig, recipe, number, turn, options):
         self.rig = rig
         self.recipe = recipe
@@ -245,7 +251,8 @@ class Run:
 
     def go(self):
         self.prepare()
-        self.workers = [Worker(self, i) for i in range(faults.WORKERS)]
+        self.workers = [self.worker_type(self, i)
+                        for i in range(faults.WORKERS)]
         cuts = faults.planned_cuts(recipes_proxy.Cut, self.seed, self.recipe,
                                    self.turn)
         for worker in self.workers:
