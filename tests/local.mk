@@ -107,6 +107,7 @@ EXTRA_DIST += \
 	tests/chaos/recipes.py \
 	tests/chaos/recipes_check.py \
 	tests/chaos/recipes_faults.py \
+	tests/chaos/recipes_guard.py \
 	tests/chaos/recipes_proxy.py \
 	tests/chaos/recipes_run.py \
 	tests/chaos/recover.py \
@@ -138,6 +139,8 @@ EXTRA_DIST += \
 	tests/interop/test_leader_work.py \
 	tests/interop/test_hostile.py \
 	tests/interop/test_java.py \
+	tests/interop/maven.py \
+	tests/interop/test_ghosts.py \
 	tests/interop/test_kafka.py \
 	tests/interop/test_kubernetes.py \
 	tests/interop/test_audit.py \
