@@ -33,8 +33,10 @@ static void destroy(struct fences *fences, struct fence *fence)
 
 void fences_clear(struct fences *fences)
 {
-    while (fences_exist(fences)) {
-        destroy(fences, fence_of(map_first(&fences->by_path)));
+    struct map_link *link;
+
+    while ((link = map_first(&fences->by_path)) != NULL) {
+        destroy(fences, fence_of(link));
     }
     fences->enforced = 0;
     fences->changes++;
