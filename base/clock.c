@@ -36,15 +36,10 @@ int64_t clock_thread_cpu_us(void)
     return read_us(CLOCK_THREAD_CPUTIME_ID);
 }
 
-struct timespec clock_after_us(int64_t us)
-{
-    int64_t at = clock_monotonic_us() + us;
-
-    return (struct timespec){.tv_sec = at / 1000000,
-                             .tv_nsec = at % 1000000 * 1000};
-}
-
 struct timespec clock_after(int64_t ms)
 {
-    return clock_after_us((ms > 0 ? ms : 0) * 1000);
+    int64_t us = clock_monotonic_us() + (ms > 0 ? ms : 0) * 1000;
+
+    return (struct timespec){.tv_sec = us / 1000000,
+                             .tv_nsec = us % 1000000 * 1000};
 }

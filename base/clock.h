@@ -16,6 +16,5 @@ int64_t clock_thread_cpu_us(void); /* CPU time of the calling thread */
 /* When ms have passed, for a wait on CLOCK_MONOTONIC; less than 0 counts as
  * 0. */
 struct timespec clock_after(int64_t ms);
-struct timespec clock_after_us(int64_t us);
 
 #endif

@@ -29,13 +29,6 @@
  * space is checked this often, and when store_space_is_old(). */
 #define IDLE_MS 100
 
-/* Clients whose writes were in one batch, or came while it ran, are likely to
- * write again soon. The next batch waits for as many operations, so that they
- * share one sync: for twice the time that the last one took, but no longer than
- * this. A lone client never waits, nor does a batch of GATHER_MAX. */
-#define GATHER_US_MAX 400
-#define GATHER_MAX 8
-
 /* Most appends that one result acknowledges. */
 #define APPENDS_AT_ONCE 128
 
@@ -81,9 +74,7 @@ struct shared_part {
     struct store_space space;
     /* Slowest batch of the log since the last answers; -1: there was none. */
     int64_t slowest_ms;
-    /* The disk thread sleeps until this many operations are submitted; 0: it
-     * is awake. */
-    size_t wakes_at;
+    bool waiting; /* the disk thread sleeps on work */
     bool stopping;
     bool loop_sleeps; /* and must be woken for results */
     disk_appended_fn *appended;
@@ -98,8 +89,6 @@ struct own_part {
     struct store_result *results;
     size_t ops_capacity, results_capacity;
     size_t fences; /* in both lanes */
-    size_t batch;  /* operations of the log that ran just now */
-    int64_t batch_us;
     uint64_t next_order;
     int64_t looked_ms; /* at the free space */
     int64_t tidied_ms; /* last call of store_idle() or store_tidy() */
@@ -212,12 +201,11 @@ void disk_take(struct disk *disk)
 /* Unlocks the mutex, and wakes the disk thread if it sleeps. */
 static void unlock_with_news(struct disk *disk)
 {
-    size_t at = disk->shared.wakes_at;
-    bool wakes = at == 1 || (at > 1 && disk->shared.submitted.count >= at);
+    bool waiting = disk->shared.waiting;
 
-    disk->shared.wakes_at = wakes ? 0 : at;
+    disk->shared.waiting = false;
     CHECK(pthread_mutex_unlock(&disk->shared.mutex) == 0);
-    if (wakes) {
+    if (waiting) {
         CHECK(sem_post(&disk->work) == 0);
     }
 }
@@ -324,8 +312,7 @@ static void take_from_checkpointer(struct disk *disk)
 static void run_some(struct disk *disk, struct ring *lane, size_t count)
 {
     bool is_log = lane == &disk->own.log;
-    int64_t began_us = clock_monotonic_us();
-    int64_t took_us;
+    int64_t began_ms = clock_monotonic_ms();
 
     disk->own.ops = mem_grow(disk->own.ops, &disk->own.ops_capacity, count,
                              sizeof(*disk->own.ops));
@@ -339,13 +326,8 @@ static void run_some(struct disk *disk, struct ring *lane, size_t count)
     atomic_fetch_add(&disk->pulses[DISK_LOG].moves, 1);
     store_run(disk->store, disk->own.ops, count, disk->own.results);
     atomic_fetch_add(&disk->pulses[DISK_LOG].moves, 1);
-    took_us = clock_monotonic_us() - began_us;
-    if (is_log) {
-        disk->own.batch = count;
-        disk->own.batch_us = took_us;
-    }
     answer(disk, disk->own.ops, disk->own.results, count,
-           is_log ? took_us / 1000 : -1);
+           is_log ? clock_monotonic_ms() - began_ms : -1);
 }
 
 /* How many of the lane's next items may run now: those before the next
@@ -490,48 +472,24 @@ static bool has_news(const struct disk *disk)
            (disk->shared.stopping && !disk->own.checkpointer_has);
 }
 
-/* Sleeps until this many operations are submitted. Called with the mutex held,
- * which it releases meanwhile. False: the time came first. */
-static bool sleep_until(struct disk *disk, size_t submitted,
-                        const struct timespec *time)
-{
-    bool woken;
-
-    disk->shared.wakes_at = submitted;
-    CHECK(pthread_mutex_unlock(&disk->shared.mutex) == 0);
-    woken = sem_clockwait(&disk->work, CLOCK_MONOTONIC, time) == 0;
-    CHECK(woken || errno == ETIMEDOUT || errno == EINTR);
-    woken = woken || errno == EINTR;
-    CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
-    disk->shared.wakes_at = 0;
-    return woken;
-}
-
-/* True: IDLE_MS passed without work. */
+/* Called with the mutex held, which it releases meanwhile. True: IDLE_MS passed
+ * without work. */
 static bool wait_for_work(struct disk *disk)
 {
     struct timespec until = clock_after(IDLE_MS);
+    bool late = false;
 
-    while (!has_news(disk) && sleep_until(disk, 1, &until)) {
+    while (!has_news(disk) && !late) {
+        disk->shared.waiting = true;
+        CHECK(pthread_mutex_unlock(&disk->shared.mutex) == 0);
+        if (sem_clockwait(&disk->work, CLOCK_MONOTONIC, &until) != 0) {
+            CHECK(errno == ETIMEDOUT || errno == EINTR);
+            late = errno == ETIMEDOUT;
+        }
+        CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
     }
+    disk->shared.waiting = false;
     return !has_news(disk) && !disk->own.checkpointer_has;
-}
-
-/* Waits for the clients of the last batch, which ran just now. */
-static void gather(struct disk *disk)
-{
-    size_t expected = disk->own.batch + disk->shared.submitted.count;
-    int64_t wait_us = 2 * disk->own.batch_us;
-    struct timespec until;
-
-    expected = expected < GATHER_MAX ? expected : GATHER_MAX;
-    if (expected <= 1 || disk->own.log.count + disk->own.slow.count > 0) {
-        return;
-    }
-    until = clock_after_us(wait_us < GATHER_US_MAX ? wait_us : GATHER_US_MAX);
-    while (disk->shared.submitted.count < expected && !disk->shared.stopping &&
-           sleep_until(disk, expected, &until)) {
-    }
 }
 
 static void end_checkpointer(struct disk *disk)
@@ -555,10 +513,6 @@ static void *run(void *arg)
         bool stopping;
 
         CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
-        if (disk->own.batch > 0) {
-            gather(disk);
-            disk->own.batch = 0;
-        }
         if (!busy) {
             idle = wait_for_work(disk);
         }

@@ -6,8 +6,7 @@
  * of the checkpoint runs beside the log, which does not wait for it; a fence
  * waits for both lanes and holds both; an idle disk is told so; damage is
  * marked behind all else; a failed write ends the process before anything else
- * is answered; an append that the disk thread has dealt with wakes nobody; a
- * batch waits for as many writes as the last one had, but not for long.
+ * is answered; an append that the disk thread has dealt with wakes nobody.
  */
 #include <event2/event.h>
 #include <pthread.h>
@@ -34,12 +33,10 @@ struct call {
 struct store {
     pthread_mutex_t mutex;
     pthread_cond_t go;
-    bool held;                  /* store_run() waits inside */
-    bool inside;                /* it does */
-    bool slow;                  /* it takes a millisecond */
-    int64_t began_us, ended_us; /* when it last ran */
-    bool beside_held;           /* store_run_checkpoint() waits inside */
-    bool beside;                /* it does */
+    bool held;        /* store_run() waits inside */
+    bool inside;      /* it does */
+    bool beside_held; /* store_run_checkpoint() waits inside */
+    bool beside;      /* it does */
     uint64_t fail_seq;
     struct call calls[100000];
     size_t count;
@@ -72,18 +69,13 @@ void store_run(struct store *store, const struct store_op *ops, size_t count,
                struct store_result *results)
 {
     CHECK(pthread_mutex_lock(&store->mutex) == 0);
-    store->began_us = clock_monotonic_us();
     store->inside = true;
     CHECK(pthread_cond_broadcast(&store->go) == 0);
     while (store->held) {
         CHECK(pthread_cond_wait(&store->go, &store->mutex) == 0);
     }
-    if (store->slow) {
-        (void)usleep(1000);
-    }
     store->inside = false;
     write_down(store, ops, count, results);
-    store->ended_us = clock_monotonic_us();
     CHECK(pthread_mutex_unlock(&store->mutex) == 0);
 }
 
@@ -496,41 +488,6 @@ static void the_loop_sleeps_on_until_an_append_needs_it(void)
     rig_finish(&rig);
 }
 
-/* Submits appends together, and gives the time between the last batch and
- * theirs. */
-static int64_t pause_before(struct rig *rig, size_t count)
-{
-    struct store_op ops[4] = {0};
-    int64_t ended_us = rig->store->ended_us;
-
-    for (size_t i = 0; i < count; i++) {
-        ops[i] = (struct store_op){.type = STORE_APPEND,
-                                   .seq = rig->answers + i + 1};
-    }
-    disk_submit(rig->disk, ops, count);
-    run_until(rig, rig->answers + count);
-    return rig->store->began_us - ended_us;
-}
-
-static void a_batch_waits_for_the_clients_of_the_last_one(void)
-{
-    struct rig rig;
-
-    rig_init(&rig);
-    rig.store->slow = true;
-    for (int i = 0; i < 50; i++) {
-        (void)pause_before(&rig, 4);
-        CHECK(pause_before(&rig, 1) >= 400); /* three are missing */
-    }
-    /* These need not wait, but a busy machine may be late. */
-    do {
-        (void)pause_before(&rig, 4);
-    } while (pause_before(&rig, 4) >= 400);
-    while (pause_before(&rig, 1) >= 400) {
-    }
-    rig_finish(&rig);
-}
-
 static void stopping_finishes_what_was_submitted(void)
 {
     struct rig rig;
@@ -596,7 +553,6 @@ int main(void)
     a_fence_waits_for_both_lanes_and_holds_both();
     an_idle_disk_is_told_so();
     the_loop_sleeps_on_until_an_append_needs_it();
-    a_batch_waits_for_the_clients_of_the_last_one();
     stopping_finishes_what_was_submitted();
     damage_is_marked_when_all_else_is_done();
     (void)puts("disk thread: ok");
