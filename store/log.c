@@ -20,7 +20,6 @@ enum {
     SEGMENT_SMALL = 64 << 10, /* a segment on a nearly full disk */
     PAGE = 4096,
     PAGES_AHEAD = 64,
-    ZEROS_FOR_BATCH = 1024, /* bytes: smaller batches often share a block */
     /* Kept free at a segment's end, for batches without records. */
     SETTLE_ROOM = 4 * LOG_HEADER_SIZE,
 };
@@ -68,9 +67,9 @@ static bool is_old(const struct log *log, int64_t ms)
 
 /* Syncing blocks that were allocated but never written commits the file
  * system's journal; syncing written blocks does not. So write zeros ahead: it
- * halves time and CPU of each batch. One page at a time: Linux keeps what was
- * written at once as one folio, and counts all of it as written again for each
- * batch in it. */
+ * halves the time of each batch that begins a block. One page at a time: Linux
+ * keeps what was written at once as one folio, and counts all of it as written
+ * again for each batch in it. */
 static int zero_ahead(struct log *log, struct segment *last)
 {
     static const uint8_t zeros[PAGE];
@@ -78,7 +77,7 @@ static int zero_ahead(struct log *log, struct segment *last)
     uint64_t at = end - end % PAGE;
     int err = 0;
 
-    if (end <= last->zeroed || log->staging.len < ZEROS_FOR_BATCH) {
+    if (end <= last->zeroed || log->staging.len == LOG_HEADER_SIZE) {
         return 0;
     }
     at += at < last->end ? PAGE : 0; /* that page has records */

@@ -34,6 +34,25 @@ Test(store_log, what_was_appended_is_read_back)
     expect_log(&bench, E1 + 200, E1 + 201, E1 + 500);
 }
 
+/* A sync of a block that was only allocated commits the journal, too. */
+Test(store_log, small_batches_go_into_blocks_that_were_written_before)
+{
+    struct store_stats before, after;
+
+    bench_open(&bench);
+    store_stats(bench.store, &before);
+    put_sized(&bench, E1 + 1, 100);
+    store_stats(bench.store, &after);
+    cr_assert_geq(after.bytes_written, before.bytes_written + 256 * 1024);
+    before = after;
+    for (zxid_t i = 2; i <= 50; i++) {
+        put_sized(&bench, E1 + i, 100);
+    }
+    store_stats(bench.store, &after);
+    cr_assert_lt(after.bytes_written, before.bytes_written + 50 * 200);
+    expect_log(&bench, 0, E1 + 1, E1 + 50);
+}
+
 Test(store_log, what_was_appended_is_there_after_a_restart)
 {
     const struct durable_state *durable;
