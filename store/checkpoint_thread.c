@@ -112,12 +112,12 @@ int store_own_damage(struct store *store, int err)
     return ERR_IO;
 }
 
-void store_find_merge_room(struct store *store)
+void store_find_merge_room(struct store *store, uint64_t free_bytes)
 {
     const struct reserve *reserve = &store->reserves[0];
 
-    store->checkpoint.merge_room = reserve_spare(reserve);
-    store->checkpoint.merge_room_briefly = reserve_briefly(reserve);
+    store->checkpoint.merge_room = reserve_spare(reserve, free_bytes);
+    store->checkpoint.merge_room_briefly = reserve_briefly(reserve, free_bytes);
 }
 
 void store_finish_checkpoint(struct store *store, const struct store_op *op,
@@ -132,7 +132,7 @@ void store_finish_checkpoint(struct store *store, const struct store_op *op,
         result->err = store_own_damage(store, result->err);
     }
     if (op->type == STORE_CHECKPOINT) {
-        store_find_merge_room(store);
+        store_find_merge_room(store, reserve_free(&store->reserves[0]));
     }
     store->log.checkpoint = checkpoint_durable(checkpoint);
     checkpoint->log_is_long =

@@ -194,18 +194,14 @@ int reserve_keep(struct reserve *reserve)
     return err == ERR_BUSY ? 0 : err;
 }
 
-uint64_t reserve_spare(const struct reserve *reserve)
+uint64_t reserve_spare(const struct reserve *reserve, uint64_t now)
 {
-    uint64_t now = reserve_free(reserve);
-
     return reserve->released || now < enough(reserve) ? 0
                                                       : now - enough(reserve);
 }
 
-uint64_t reserve_briefly(const struct reserve *reserve)
+uint64_t reserve_briefly(const struct reserve *reserve, uint64_t now)
 {
-    uint64_t now = reserve_free(reserve);
-
     uint64_t room = reserve->held ? now : now / 2;
     bool low = reserve->released || now < reserve->size;
 
@@ -213,7 +209,7 @@ uint64_t reserve_briefly(const struct reserve *reserve)
 }
 
 /* A disk that was full is low until the reserve is back, too. */
-bool reserve_low(const struct reserve *reserve)
+bool reserve_low(const struct reserve *reserve, uint64_t now)
 {
-    return reserve->released || reserve_free(reserve) < reserve->size;
+    return reserve->released || now < reserve->size;
 }

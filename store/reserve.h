@@ -31,11 +31,12 @@ int reserve_keep(struct reserve *reserve);
 bool reserve_release(struct reserve *reserve);
 /* Free bytes, without the reserve. */
 uint64_t reserve_free(const struct reserve *reserve);
+/* Below, now is what reserve_free() has given. */
 /* Bytes that may be taken for a while without making the disk low. */
-uint64_t reserve_spare(const struct reserve *reserve);
+uint64_t reserve_spare(const struct reserve *reserve, uint64_t now);
 /* Bytes that may be taken for a moment, on a low disk too; one that is not low
  * stays so. The log still has the reserve or, without one, as much again. */
-uint64_t reserve_briefly(const struct reserve *reserve);
-bool reserve_low(const struct reserve *reserve);
+uint64_t reserve_briefly(const struct reserve *reserve, uint64_t now);
+bool reserve_low(const struct reserve *reserve, uint64_t now);
 
 #endif

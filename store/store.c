@@ -289,16 +289,18 @@ void store_run(struct store *store, const struct store_op *ops, size_t count,
 
 int store_tidy(struct store *store)
 {
+    uint64_t free_bytes;
     int err;
 
     if (store->failed || store->volume.read_only) {
         return store->failed ? ERR_IO : 0;
     }
+    free_bytes = reserve_free(&store->reserves[0]);
     /* On a low disk few checkpoints come, and a merge goes on with them. */
-    if (reserve_low(&store->reserves[0])) {
+    if (reserve_low(&store->reserves[0], free_bytes)) {
         checkpoint_merge_drop(&store->checkpoint);
     }
-    store_find_merge_room(store);
+    store_find_merge_room(store, free_bytes);
     err = log_prepare(&store->log);
     if (err == 0) {
         err = log_collect(&store->log);

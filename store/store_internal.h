@@ -67,7 +67,7 @@ int store_room_to_stage(struct store *store, int err);
  * store_failure() then names file and offset. */
 int store_own_damage(struct store *store, int err);
 /* While no operation of the checkpoint runs. */
-void store_find_merge_room(struct store *store);
+void store_find_merge_room(struct store *store, uint64_t free_bytes);
 
 /* ---- store.c */
 /* Returns whether that freed space. */
