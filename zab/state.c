@@ -147,9 +147,10 @@ uint64_t zab_synced_learners(const struct zab *zab)
     return synced;
 }
 
+/* While members change, the ACKs that are here already may be a quorum. */
 bool zab_appends_may_wait(const struct zab *zab)
 {
-    if (zab->phase != ZAB_PHASE_LEADING ||
+    if (zab->phase != ZAB_PHASE_LEADING || zab->records.count > 1 ||
         quorum_holds(&zab->quorum, zab_bit(zab->self))) {
         return false;
     }

@@ -301,11 +301,53 @@ static void stepped(struct sim *sim, struct server *server,
     }
 }
 
+/* Would corrald's loop sleep on after this result (server/asleep.c)? ack: what
+ * its disk thread sends then; of type 0 if nothing. */
+static bool sleeps_through(const struct replica *replica,
+                           const struct replica_input *input,
+                           struct peer_msg *ack)
+{
+    int64_t due_ms = replica_due_ms(replica);
+
+    *ack = (struct peer_msg){0};
+    return input->type == REPLICA_STORE_RESULT &&
+           input->result->type == STORE_APPEND && input->result->err == 0 &&
+           !replica_has_work(replica) &&
+           (due_ms == 0 || input->now_ms < due_ms) &&
+           (replica_appends_may_wait(replica) ||
+            replica_only_acks_appends(replica, ack));
+}
+
+/* Asleep: no client and no commit waits for such a result, and that ACK is the
+ * right one. Other effects are chores that any step does. */
+static void check_slept(struct sim *sim, const struct server *server,
+                        const struct peer_msg *ack, zxid_t zxid, size_t from)
+{
+    for (size_t i = from; i < server->effects.count; i++) {
+        const struct replica_effect *e = &server->effects.items[i];
+        bool wrong = e->type == REPLICA_SEND_CLIENT;
+
+        if (e->type == REPLICA_SEND_PEER && e->message.type == PEER_ACK) {
+            wrong = ack->type != PEER_ACK || e->message.epoch != ack->epoch ||
+                    e->message.zxid != zxid;
+        } else if (e->type == REPLICA_SEND_PEER) {
+            wrong = e->message.type == PEER_COMMIT ||
+                    e->message.type == PEER_INFORM;
+        }
+        if (wrong) {
+            sim_fail(sim, "Asleep: server %u: nothing wakes it for 0x%llx",
+                     server->id, (unsigned long long)zxid);
+        }
+    }
+}
+
 void server_input(struct sim *sim, struct server *server,
                   struct replica_input *input)
 {
     size_t from = server->effects.count;
     uint64_t us = monotonic_us(sim, server);
+    struct peer_msg ack;
+    bool sleeps;
 
     CHECK(server->up);
     CHECK(!server->paused);
@@ -316,7 +358,11 @@ void server_input(struct sim *sim, struct server *server,
     input->wall_ms =
         WALL_BASE_MS + (int64_t)(sim->now_us / 1000) + server->wall_offset_ms;
     trace_input(sim, server, input);
+    sleeps = sleeps_through(server->replica, input, &ack);
     replica_step(server->replica, input, &server->effects);
+    if (sleeps) {
+        check_slept(sim, server, &ack, input->result->zxid, from);
+    }
     stepped(sim, server, input, from);
 }
 
