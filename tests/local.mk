@@ -133,6 +133,7 @@ EXTRA_DIST += \
 	tests/interop/statefulset.py \
 	tests/interop/java/Client.java \
 	tests/interop/test_clients.py \
+	tests/interop/test_commits.py \
 	tests/interop/test_config.py \
 	tests/interop/test_ensemble.py \
 	tests/interop/test_first_members.py \
