@@ -28,6 +28,10 @@ Test(sasl, logins_under_faults_lose_and_reorder_nothing)
 
         sim_options_draw(seed, &options);
         options.sasl = true;
+        if (options.spares > 0) {
+            /* As corral-sim does: a change may leave no follower to feed. */
+            options.fed = options.unnamed = false;
+        }
         sim = sim_create(&options);
         cr_expect(sim_run(sim, 20 * SIM_SECOND) && sim_must_settle(sim),
                   "seed %u: %s", (unsigned)seed,
