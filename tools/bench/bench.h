@@ -39,6 +39,7 @@ enum bench_to {
 struct bench_access {
     struct secure *secure;  /* NULL: plain connections */
     struct sasl_user *user; /* NULL: no SASL */
+    const char *digest;     /* "USER:PASSWORD", or NULL */
 };
 
 struct bench_server {
@@ -149,6 +150,7 @@ struct bench_options {
     struct bench_servers servers; /* found by hosts and to */
     const char *work;             /* name of the workload */
     const char *path;             /* root of all nodes it uses */
+    const char *digest;           /* for struct bench_access */
     uint64_t connections, depth, size, keys, per_parent;
     uint64_t requests;            /* 0: by time */
     double seconds, warmup, rate; /* rate 0: as fast as possible */

@@ -189,10 +189,23 @@ static void on_write(evutil_socket_t fd, short what, void *arg)
     bench_conn_flush(conn);
 }
 
+/* The server closes the connection if it refuses. */
+static void send_digest(struct bench_conn *conn, const char *digest)
+{
+    struct client_request request = {.op = ZK_OP_AUTH, .xid = ZK_XID_AUTH};
+
+    request.auth.scheme = SLICE_LITERAL("digest");
+    request.auth.auth = slice_from_text(digest);
+    client_request_encode(&request, &conn->out);
+}
+
 static void logged_in(struct bench_conn *conn)
 {
     sasl_destroy(conn->sasl);
     conn->sasl = NULL;
+    if (conn->server->access->digest != NULL) {
+        send_digest(conn, conn->server->access->digest);
+    }
     conn->state = BENCH_OPEN;
     conn->events->opened(conn);
 }
@@ -243,8 +256,7 @@ static void take_hello(struct bench_conn *conn, struct slice frame)
         step_sasl(conn, slice_make("", 0));
         return;
     }
-    conn->state = BENCH_OPEN;
-    conn->events->opened(conn);
+    logged_in(conn);
 }
 
 static void take_token(struct bench_conn *conn, struct slice frame)
@@ -305,7 +317,7 @@ static void take_frame(struct bench_conn *conn, struct slice frame)
         }
         return;
     }
-    if (header.xid == ZK_XID_PING) {
+    if (header.xid == ZK_XID_PING || header.xid == ZK_XID_AUTH) {
         return;
     }
     if (oldest == NULL || oldest->xid != header.xid) {

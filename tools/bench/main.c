@@ -52,6 +52,8 @@ static const char usage[] =
     "      --path PATH          root of the keys: /corral-bench\n"
     "      --per-parent N       keys below one parent: 10000\n"
     "      --timeout MS         of the sessions: 30000\n"
+    "      --digest USER:PASSWORD\n"
+    "                           each connection authenticates so\n"
     "      --seed N             of the draws: 1\n"
     "  -p, --pid PID[,PID...]   of the servers: their CPU and memory are "
     "shown\n"
@@ -102,6 +104,7 @@ static const struct parameter {
     {"path", 0, PATH, AT(path), 0, 0},
     {"per-parent", 0, NUMBER, AT(per_parent), 1, 1e7},
     {"timeout", 0, MS, AT(timeout_ms), 1, INT32_MAX},
+    {"digest", 0, TEXT, AT(digest), 0, 0},
     {"seed", 0, NUMBER, AT(seed), 0, (double)UINT64_MAX},
     {"marks", 0, SWITCH, AT(marks), true, 0},
     {"filled", 0, SWITCH, AT(filled), true, 0},
@@ -325,6 +328,7 @@ int main(int argc, char **argv)
     }
     (void)signal(SIGPIPE, SIG_IGN);
     make_access(&given, &access);
+    access.digest = options.digest;
     if (bench_servers_find(&options.servers, options.hosts, options.to,
                            &access) != 0) {
         bench_servers_finish(&options.servers);
