@@ -211,9 +211,13 @@ struct peer_msg {
             /* A COMMIT for which no client of the sender waits may come a
              * moment later. Older releases never say so. */
             bool lazy;
+            /* Hash of the identity that has sent requests since the last
+             * STATUS; 0: none, or an older release; 1: several. */
+            uint64_t identity;
         } status;
         struct { /* at zxid */
             uint64_t tree, sessions;
+            bool turns; /* several identities are active in the ensemble */
         } digest;
     };
 };

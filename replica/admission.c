@@ -3,6 +3,10 @@
 #include "replica/activity.h"
 #include "replica/replica_internal.h"
 
+/* A connection whose frames wait for their turn is read up to this size of its
+ * inbox, so that its pings are answered. */
+#define INBOX_BYTES_MAX ((size_t)64 * 1024)
+
 /* The local session is being upgraded to a global one: local_sessions.c. */
 static bool is_upgrading(const struct conn *conn)
 {
@@ -31,8 +35,13 @@ static enum frame_outcome take(struct replica *r, struct conn *conn,
         case CONN_HANDSHAKE:
             return FRAME_DEFERRED;
         case CONN_OPEN:
-            return is_served(r, conn, frame) ? client_take(r, conn, frame)
-                                             : FRAME_DEFERRED;
+            if (!is_served(r, conn, frame)) {
+                return FRAME_DEFERRED;
+            }
+            return conn->identity == r->identities.alone &&
+                           conn->identity != NULL
+                       ? client_take(r, conn, frame)
+                       : turn_take(r, conn, frame);
         case CONN_READ_ONLY:
             return client_take(r, conn, frame);
         case CONN_CLOSING:
@@ -42,18 +51,24 @@ static enum frame_outcome take(struct replica *r, struct conn *conn,
     return FRAME_TAKEN;
 }
 
-/* server/ reads no more from the connection while its inbox has frames. */
+/* server/ reads no more from the connection while its inbox has frames, unless
+ * they only wait for their turn. */
 static void hold_frame(struct replica *r, struct conn *conn,
-                       const struct client_frame *frame)
+                       const struct client_frame *frame, enum frame_outcome why)
 {
     if (conn->state == CONN_GONE) {
         return;
     }
-    if (list_empty(&conn->inbox)) {
+    if (conn->inbox_bytes > INBOX_BYTES_MAX) {
+        conn_pause(r, conn, PAUSE_INBOX);
+    } else if (list_empty(&conn->inbox) && why == FRAME_DEFERRED) {
         list_push_back(&r->conns.inboxes, &conn->in_inboxes);
         conn_pause(r, conn, PAUSE_INBOX);
     }
     inbox_add(r, conn, frame);
+    if (why == FRAME_OUT_OF_TURN) {
+        turn_wait(r, conn);
+    }
 }
 
 /* No leader has heard from this session for so long that it may be expired. */
@@ -68,6 +83,7 @@ void admit_frame(struct replica *r, const struct replica_input *input)
 {
     struct conn *conn = conn_find(r, input->conn_id);
     struct client_frame frame;
+    enum frame_outcome outcome;
     uint64_t output;
 
     /* The server may have closed the connection while the frame was on its
@@ -88,9 +104,11 @@ void admit_frame(struct replica *r, const struct replica_input *input)
         return;
     }
     output = conn->output;
-    if (frames_wait(r) || !list_empty(&conn->inbox) ||
-        take(r, conn, &frame) == FRAME_DEFERRED) {
-        hold_frame(r, conn, &frame);
+    outcome = frames_wait(r) || !list_empty(&conn->inbox)
+                  ? FRAME_DEFERRED
+                  : take(r, conn, &frame);
+    if (outcome != FRAME_TAKEN) {
+        hold_frame(r, conn, &frame, outcome);
     }
     if (--r->activity->until_sample == 0) {
         activity_sample(r, conn, &frame, conn->output - output);
@@ -104,10 +122,19 @@ static bool take_inbox(struct replica *r, struct conn *conn)
     while (!list_empty(&conn->inbox) && !frames_wait(r) && r->budget > 0) {
         struct held_frame *held =
             LIST_ENTRY(conn->inbox.next, struct held_frame, link);
+        enum frame_outcome outcome;
 
         list_remove(&held->link);
-        if (take(r, conn, &held->frame) == FRAME_DEFERRED &&
-            conn->state != CONN_GONE) {
+        outcome = take(r, conn, &held->frame);
+        if (outcome == FRAME_OUT_OF_TURN) {
+            list_push_front(&conn->inbox, &held->link);
+            turn_wait(r, conn);
+            if (conn->inbox_bytes <= INBOX_BYTES_MAX / 2) {
+                conn_resume(r, conn, PAUSE_INBOX);
+            }
+            return true;
+        }
+        if (outcome == FRAME_DEFERRED && conn->state != CONN_GONE) {
             list_push_front(&conn->inbox, &held->link);
             return conn->state == CONN_HANDSHAKE || is_upgrading(conn) ||
                    conn->sasl == SASL_CHECKING || to_leader_possible(r);
@@ -120,6 +147,29 @@ static bool take_inbox(struct replica *r, struct conn *conn)
         conn_resume(r, conn, PAUSE_INBOX);
     }
     return true;
+}
+
+/* Leaves the connection in the list for what its next frame waits for. */
+static void take_conn(struct replica *r, struct conn *conn)
+{
+    list_remove(&conn->in_inboxes);
+    list_push_back(&r->conns.inboxes, &conn->in_inboxes);
+    if (!take_inbox(r, conn)) {
+        list_remove(&conn->in_inboxes);
+        list_push_back(&r->conns.writers, &conn->in_inboxes);
+    }
+}
+
+static void take_turns(struct replica *r, enum turn_kind kind)
+{
+    while (r->budget > 0 && turn_begin(r, kind)) {
+        struct conn *conn;
+
+        while (r->budget > 0 && (conn = turn_next(r)) != NULL) {
+            take_conn(r, conn);
+        }
+        turn_end(r);
+    }
 }
 
 /* Stops when no write can be proposed: many connections may wait, and there is
@@ -153,14 +203,7 @@ static void take_inboxes(struct replica *r)
     list_push_back(&r->conns.inboxes, &todo);
     list_remove(&r->conns.inboxes);
     while (!list_empty(&todo)) {
-        struct conn *conn = LIST_ENTRY(todo.next, struct conn, in_inboxes);
-
-        list_remove(&conn->in_inboxes);
-        list_push_back(&r->conns.inboxes, &conn->in_inboxes);
-        if (!take_inbox(r, conn)) {
-            list_remove(&conn->in_inboxes);
-            list_push_back(&r->conns.writers, &conn->in_inboxes);
-        }
+        take_conn(r, LIST_ENTRY(todo.next, struct conn, in_inboxes));
         if (r->budget <= 0) {
             break;
         }
@@ -182,8 +225,21 @@ void admit_inboxes(struct replica *r)
     }
     take_writers(r);
     take_inboxes(r);
+    take_turns(r, TURN_WRITES);
     /* The budget may have ended in the middle of an inbox. */
     if (r->budget <= 0 && inboxes_hold(r)) {
         r->conns.inboxes_wake = true;
     }
+}
+
+/* Reads do not wait for deliveries or jobs, which may go on for long. */
+void admit_turns(struct replica *r)
+{
+    int budget = r->budget;
+
+    take_turns(r, TURN_READS);
+    if (r->budget <= 0 || !list_empty(&r->turns.lanes[TURN_WRITES])) {
+        r->conns.inboxes_wake = true;
+    }
+    r->budget = budget;
 }

@@ -73,6 +73,7 @@ bool auth_admits(struct replica *r, struct conn *conn,
 /* Ids count as memory that is held for the client. */
 static void count_ids(struct replica *r, struct conn *conn)
 {
+    identity_changed(r, conn);
     r->conns.held -= conn->auth_bytes;
     conn->auth_bytes = auth_list_bytes(&conn->auth);
     r->conns.held += conn->auth_bytes;

@@ -200,13 +200,15 @@ void conn_wait_turn(struct replica *r, struct conn *conn)
 }
 
 /* Over the limit, each connection that sends is paused, as with ZooKeeper's
- * globalOutstandingLimit. */
+ * globalOutstandingLimit. While identities take turns, a connection does not
+ * pay for the others' requests with its only one. */
 void conn_outstanding(struct replica *r, struct conn *conn)
 {
     conn->outstanding++;
     r->conns.outstanding++;
     if (r->conns.outstanding >= r->config.outstanding_max &&
-        (conn->pauses & PAUSE_OUTSTANDING) == 0) {
+        (conn->pauses & PAUSE_OUTSTANDING) == 0 &&
+        (conn->outstanding > 1 || !identities_several(r))) {
         conn_pause(r, conn, PAUSE_OUTSTANDING);
         list_push_back(&r->conns.paused, &conn->in_paused);
     }
@@ -251,6 +253,7 @@ void conns_unwatch(struct replica *r)
 static void free_conn(struct replica *r, struct conn *conn)
 {
     r->conns.held -= conn->auth_bytes;
+    identity_unref(r, conn->identity);
     reply_queue_destroy(conn->replies);
     auth_list_finish(&conn->auth);
     mem_free(conn);

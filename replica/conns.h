@@ -48,7 +48,8 @@ struct client_frame {
 /* What the caller does with the frame. */
 enum frame_outcome {
     FRAME_TAKEN,
-    FRAME_DEFERRED /* keep it in the inbox, and offer it again */
+    FRAME_DEFERRED,   /* keep it in the inbox, and offer it again */
+    FRAME_OUT_OF_TURN /* the same, in its turn: turns.c */
 };
 
 struct held_frame {
@@ -71,7 +72,8 @@ struct conn_counts {
 struct conn {
     struct map_link by_id;
     struct list inbox; /* struct held_frame */
-    /* In replica->conns.inboxes or ->writers while inbox is not empty. */
+    /* While inbox is not empty: in replica->conns.inboxes or ->writers, or in a
+     * lane of its identity. */
     struct list in_inboxes;
     struct list in_paused; /* in replica->conns.paused: PAUSE_OUTSTANDING */
     /* In the waiters of replica->conns, ->linear or ->questions. */
@@ -80,6 +82,8 @@ struct conn {
     /* Valid while the state is OPEN; a session of replica->locals if attachment
      * is 0. */
     struct session *session;
+    struct client_identity
+        *identity; /* NULL: no request since it authenticated */
     uint64_t session_id;
     /* The origin_request of its handshake, which together with our server id
      * names the connection to the leader. 0: the leader does not know its
@@ -152,6 +156,8 @@ struct wait {
     zxid_t zxid_seen;   /* RESUME: highest zxid that the client has seen */
     struct blob *frame; /* SYNC: the request, for its path */
     struct blob *audit; /* WRITE, with an audit log: from audit_keep() */
+    struct client_identity *identity; /* counts it as in flight; or NULL */
+    uint32_t sent_ms, weight;         /* with identity; the clock's low bits */
     int32_t xid;
     uint32_t bytes; /* size of the request */
     enum zk_op op;
@@ -408,5 +414,7 @@ void handshake_on_reply(struct replica *r, const struct peer_msg *msg);
 void admit_frame(struct replica *r, const struct replica_input *input);
 /* Processes waiting frames until the budget is used up. */
 void admit_inboxes(struct replica *r);
+/* Once in a round: the turns of reads, which have a budget of their own. */
+void admit_turns(struct replica *r);
 
 #endif

@@ -71,6 +71,7 @@ void digest_send(struct replica *r)
             msg->zxid = ours->zxid;
             msg->digest.tree = ours->digest;
             msg->digest.sessions = ours->sessions;
+            msg->digest.turns = identities_several(r);
         }
     }
 }
@@ -79,6 +80,9 @@ void digest_send(struct replica *r)
  * from then on. */
 void digest_on_message(struct replica *r, const struct peer_msg *msg)
 {
+    if (msg->digest.turns) {
+        identities_told_several(r);
+    }
     r->digests.leaders = *msg;
     r->digests.leaders.payloads_count = 0;
     compare(r);

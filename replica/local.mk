@@ -25,6 +25,7 @@ replica_libreplica_a_SOURCES = \
 	replica/from_leader.c \
 	replica/from_learners.c \
 	replica/handshake.c \
+	replica/identities.c \
 	replica/inbox.c \
 	replica/inspect.c replica/inspect.h \
 	replica/members_record.c \
@@ -60,6 +61,7 @@ replica_libreplica_a_SOURCES = \
 	replica/to_clients.c \
 	replica/to_leader.c \
 	replica/to_peers.c \
+	replica/turns.c replica/turns.h \
 	replica/wait.c \
 	replica/write.c
 EXTRA_DIST += replica/README

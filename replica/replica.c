@@ -85,6 +85,8 @@ static struct replica *create(const struct replica_config *config,
     containers_init(r);
     learner_queue_init(r);
     conns_init(r, seed(config, 2));
+    identities_init(r, seed(config, 2));
+    turns_init(r);
     /* Request ids start at a random number in each process, so that an old log
      * record never matches a client that waits now. */
     waits_init(r, (seed(config, 3) | 1) << 32);
@@ -148,6 +150,7 @@ void replica_destroy(struct replica *r)
     learner_queue_finish(r);
     conns_finish(r);
     waits_finish(r);
+    identities_finish(r);
     route_finish(r);
     feed_finish(r);
     slow_finish(r);
@@ -202,6 +205,7 @@ static void tick(struct replica *r, uint32_t ticks_late)
     feed_tick(r);
     long_lists_tick(r);
     activity_tick(r);
+    identities_tick(r);
     r->conns.inboxes_wake = inboxes_hold(r);
 }
 
@@ -351,6 +355,7 @@ static void step(struct replica *r, const struct replica_input *input)
             tick(r, input->ticks_late);
             break;
         case REPLICA_CONTINUE:
+            admit_turns(r);
             break;
         case REPLICA_CLIENT_OPENED:
             conn_opened(r, input);
@@ -503,6 +508,7 @@ static void run(struct replica *r)
             return;
         }
         if (!run_one(r)) {
+            r->server.work_left = turns_due(r);
             return;
         }
     }
@@ -536,6 +542,7 @@ void replica_step(struct replica *r, const struct replica_input *input,
     }
     if (effects->count == 0) {
         effects->merge_at = 0;
+        r->turns.round++;
     }
     if (!r->server.started) {
         r->server.started = true;
@@ -553,8 +560,10 @@ void replica_step(struct replica *r, const struct replica_input *input,
     r->budget = (int)r->config.slice_units;
     arena_reset(r->arena);
     step(r, input);
-    if (input->type == REPLICA_CONTINUE ||
-        (!r->server.work_left && something_waits(r))) {
+    if (input->type == REPLICA_CONTINUE) {
+        run(r);
+        r->turns.round++; /* it is the last step of a wake-up */
+    } else if (!r->server.work_left && something_waits(r)) {
         run(r);
     }
     if (status_outdated(r)) {

@@ -12,7 +12,8 @@
  *     wait, so that the tree does not change; other frames are processed, and
  *     so are deliveries that leave a long list of children unchanged.
  * A waiting frame is copied to its connection's inbox, and the connection is
- * paused: what waits is bounded by what the server had read. */
+ * paused: what waits is bounded by what the server had read. Frames also wait
+ * for their turn: turns.h. */
 #ifndef CORRAL_REPLICA_INTERNAL_H
 #define CORRAL_REPLICA_INTERNAL_H
 
@@ -23,6 +24,7 @@
 #include "replica/jobs.h"
 #include "replica/leader.h"
 #include "replica/learner.h"
+#include "replica/turns.h"
 #include "znode/acl.h"
 #include "znode/watch.h"
 
@@ -85,6 +87,8 @@ struct replica {
     struct replica_members members;
     struct operators operators;
     struct conns conns;
+    struct identities identities;
+    struct turns turns;
     struct linear linear;
     struct questions questions;
     struct replica_fences fences;
@@ -139,7 +143,15 @@ static inline bool leads_only(const struct replica *r)
 
 static inline bool inboxes_hold(const struct replica *r)
 {
-    return !list_empty(&r->conns.inboxes) || !list_empty(&r->conns.writers);
+    return !list_empty(&r->conns.inboxes) || !list_empty(&r->conns.writers) ||
+           !list_empty(&r->turns.lanes[TURN_READS]) ||
+           !list_empty(&r->turns.lanes[TURN_WRITES]);
+}
+
+/* True while several identities are active in the ensemble, and take turns. */
+static inline bool identities_several(const struct replica *r)
+{
+    return r->now_ms < r->identities.several_until_ms;
 }
 
 /* Limits of work that is done at once, and of one slice of longer work. */

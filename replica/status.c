@@ -15,6 +15,7 @@ void status_begin(struct replica *r)
     r->status.ticks = 0;
     r->status.due = true;
     r->status.lazy = false;
+    r->identities.for_status = IDENTITY_NONE;
     r->digests.leaders.zxid = 0;
 }
 
@@ -60,6 +61,7 @@ static void send_status(struct replica *r)
 
         msg->status.disk_low = r->server.disk_low;
         msg->status.lazy = r->status.lazy;
+        msg->status.identity = r->identities.for_status;
         msg->status.owned = size > 0 && r->status.version >= PEER_VERSION_OWNED;
         if (size > 0) {
             peer_payload(r, msg, payload_of(r, slice_make(touched.ptr, size)));
@@ -67,6 +69,7 @@ static void send_status(struct replica *r)
         touched = slice_after(touched, size);
     } while (touched.len > 0);
     buf_clear(&r->status.touched);
+    r->identities.for_status = IDENTITY_NONE;
     r->status.number++;
     /* Report also when there is enough space again. */
     r->status.due = r->server.disk_low;
@@ -79,17 +82,30 @@ static void touch_if_unread(struct replica *r, struct conn *conn)
     }
 }
 
+static void touch_inboxes(struct replica *r, const struct list *conns)
+{
+    LIST_EACH (conns, at, after) {
+        touch_if_unread(r, LIST_ENTRY(at, struct conn, in_inboxes));
+    }
+}
+
+static void touch_lanes(struct replica *r, const struct list *lanes)
+{
+    LIST_EACH (lanes, at, after) {
+        touch_inboxes(r, &LIST_ENTRY(at, struct turn_lane, link)->conns);
+    }
+}
+
 /* Reports clients whose pings we do not read because they have to wait: for a
  * frame in their inbox, for their own request, or for the limit of all
  * requests. */
 static void touch_unread(struct replica *r)
 {
-    LIST_EACH (&r->conns.inboxes, at, after) {
-        touch_if_unread(r, LIST_ENTRY(at, struct conn, in_inboxes));
-    }
-    LIST_EACH (&r->conns.writers, at, after) {
-        touch_if_unread(r, LIST_ENTRY(at, struct conn, in_inboxes));
-    }
+    touch_inboxes(r, &r->conns.inboxes);
+    touch_inboxes(r, &r->conns.writers);
+    touch_lanes(r, &r->turns.lanes[TURN_READS]);
+    touch_lanes(r, &r->turns.lanes[TURN_WRITES]);
+    touch_lanes(r, &r->turns.full);
     LIST_EACH (&r->conns.paused, at, after) {
         touch_if_unread(r, LIST_ENTRY(at, struct conn, in_paused));
     }
@@ -177,7 +193,8 @@ void status_tick(struct replica *r)
     }
     r->status.ticks = 0;
     if (r->status.touched.len > 0 || r->status.due || r->server.disk_low ||
-        r->status.lazy != is_lazy(r)) {
+        r->status.lazy != is_lazy(r) ||
+        r->identities.for_status != IDENTITY_NONE) {
         send_status(r);
     }
 }
@@ -214,6 +231,7 @@ void status_on_message(struct replica *r, uint64_t server_id,
     size_t size = peer_status_size(msg);
     struct origin origin = {.id = server_id};
 
+    identities_reported(r, msg->status.identity);
     if (msg->observer == 0) {
         note_disk(r, server_id, msg->status.disk_low);
         replica_zab(

@@ -54,6 +54,9 @@ bool wait_take(struct replica *r, uint64_t origin_request, struct wait *wait)
         ring_at(&r->waits.entries, (size_t)(origin_request - r->waits.first));
     *wait = *entry;
     r->waits.bytes -= entry->bytes;
+    if (entry->identity != NULL) {
+        identity_write_ended(r, entry);
+    }
     entry->kind = WAIT_NOBODY;
     entry->frame = NULL;
     entry->audit = NULL;
@@ -67,6 +70,9 @@ static void drop_all(struct replica *r)
     while (r->waits.entries.count > 0) {
         struct wait *entry = ring_at(&r->waits.entries, 0);
 
+        if (entry->kind != WAIT_NOBODY && entry->identity != NULL) {
+            identity_write_ended(r, entry);
+        }
         blob_unref(entry->frame);
         blob_unref(entry->audit);
         ring_pop(&r->waits.entries);

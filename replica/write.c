@@ -60,6 +60,9 @@ static void register_wait(struct replica *r, struct conn *conn,
     } else if (!slice_is_absent(r->config.audit_user)) {
         wait.audit = audit_keep(r, conn, frame->bytes);
     }
+    if (identities_several(r)) {
+        identity_write_sent(r, conn, &wait);
+    }
     origin->request = wait_add(r, &wait);
     reply_queue_push_waiting(conn_order(r, conn), origin->request);
     conn_outstanding(r, conn);

@@ -161,8 +161,12 @@ static const struct sample samples[] = {
     {.msg = {.type = PEER_STATUS, .status = {.owned = true, .lazy = true}},
      .payloads_count = 1,
      .payloads = {TEXT("sessionAattachmAsessionBattachmB")}},
+    {.msg = {.type = PEER_STATUS, .status = {.identity = MAX64}}},
     {.msg = {.type = PEER_DIGEST}},
-    {.msg = {.type = PEER_DIGEST, .zxid = MAX64, .digest = {MAX64, MAX64 - 1}}},
+    {.msg = {.type = PEER_DIGEST, .digest = {.turns = true}}},
+    {.msg = {.type = PEER_DIGEST,
+             .zxid = MAX64,
+             .digest = {.tree = MAX64, .sessions = MAX64 - 1}}},
 };
 
 size_t peer_samples_count(void)
@@ -323,10 +327,13 @@ static bool replicas_are_equal(const struct peer_msg *a,
             return a->sync_reply.origin_request == b->sync_reply.origin_request;
         case PEER_STATUS:
             return a->status.disk_low == b->status.disk_low &&
-                   a->status.owned == b->status.owned;
+                   a->status.owned == b->status.owned &&
+                   a->status.lazy == b->status.lazy &&
+                   a->status.identity == b->status.identity;
         case PEER_DIGEST:
             return a->digest.tree == b->digest.tree &&
-                   a->digest.sessions == b->digest.sessions;
+                   a->digest.sessions == b->digest.sessions &&
+                   a->digest.turns == b->digest.turns;
         default:
             return sessions_are_equal(a, b);
     }

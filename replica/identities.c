@@ -1,0 +1,239 @@
+/* The identities of clients: whether several are active, and what each has used
+ * of its share. turns.h has the idea. */
+#include "base/check.h"
+#include "base/hash.h"
+#include "base/mem.h"
+#include "replica/replica_internal.h"
+
+/* Two identities that ask within OVERLAP_MS begin turns, which last for
+ * SEVERAL_MS: also a client that asks rarely finds them in force. */
+#define OVERLAP_MS 1000
+#define SEVERAL_MS 10000
+/* The leader repeats its word with each DIGEST. */
+#define TOLD_MS 1000
+
+/* An identity's work in one round is this part of a slice, about 60 us. */
+#define ROUND_PART 16
+#define COST_SOCKET 32 /* to read a connection's socket, and to write it */
+#define COST_REQUEST 2
+#define BYTES_PER_UNIT 1024
+
+/* Writes in flight. Slow disks and links need more of them for the same rate,
+ * so the limit grows by as many for each FLIGHT_MS of the fastest write. */
+#define FLIGHT_WRITES 128U
+#define FLIGHT_MS 2
+#define FLIGHT_BYTES 1024 /* count as one more write */
+#define FLIGHT_SOCKET 3U  /* a connection with writes counts as so many more */
+#define FASTEST_PERIOD_MS 100
+
+void identities_init(struct replica *r, uint64_t seed)
+{
+    map_init(&r->identities.by_hash, seed);
+    r->identities.period_fastest_ms = UINT32_MAX;
+}
+
+void identities_finish(struct replica *r)
+{
+    CHECK(map_count(&r->identities.by_hash) == 0);
+    map_finish(&r->identities.by_hash);
+}
+
+void identities_tick(struct replica *r)
+{
+    struct identities *all = &r->identities;
+
+    all->alone = NULL; /* its next request shows that it is still active */
+    if (r->now_ms - all->period_ms >= FASTEST_PERIOD_MS &&
+        all->period_fastest_ms != UINT32_MAX) {
+        all->fastest_ms = all->period_fastest_ms;
+        all->period_fastest_ms = UINT32_MAX;
+        all->period_ms = r->now_ms;
+    }
+}
+
+/* ---- who is active ------------------------------------------------------- */
+
+/* Of the first id that the client has proved, else of its address. A digest id
+ * includes the password's hash, so a client cannot use another's turns by
+ * giving its name. */
+static uint64_t hash_of(const struct conn *conn)
+{
+    uint64_t hash = 0;
+
+    for (size_t i = 0; i < conn->auth.count; i++) {
+        const struct zk_auth *auth = &conn->auth.items[i];
+
+        hash = hash_bytes(hash_bytes(0, auth->scheme), auth->id);
+        if (!slice_equal_text(auth->scheme, "ip")) {
+            break;
+        }
+    }
+    return hash > IDENTITY_SEVERAL ? hash : IDENTITY_SEVERAL + 1;
+}
+
+static struct client_identity *find_or_create(struct replica *r, uint64_t hash)
+{
+    struct map_link *link = map_find_number(&r->identities.by_hash, hash);
+    struct client_identity *identity;
+
+    if (link != NULL) {
+        return MAP_ENTRY(link, struct client_identity, by_hash);
+    }
+    identity = MEM_NEW(struct client_identity);
+    map_add_number(&r->identities.by_hash, &identity->by_hash, hash);
+    for (size_t i = 0; i < TURN_KINDS; i++) {
+        list_init(&identity->lanes[i].conns);
+        list_init(&identity->lanes[i].link);
+    }
+    return identity;
+}
+
+void identity_unref(struct replica *r, struct client_identity *identity)
+{
+    if (identity == NULL || --identity->refs > 0) {
+        return;
+    }
+    for (size_t i = 0; i < TURN_KINDS; i++) {
+        CHECK(list_empty(&identity->lanes[i].conns));
+        list_remove(&identity->lanes[i].link);
+    }
+    if (r->identities.alone == identity) {
+        r->identities.alone = NULL;
+    }
+    map_remove(&r->identities.by_hash, &identity->by_hash);
+    mem_free(identity);
+}
+
+static void several_for(struct replica *r, int64_t ms)
+{
+    r->identities.alone = NULL;
+    if (r->identities.several_until_ms < r->now_ms + ms) {
+        r->identities.several_until_ms = r->now_ms + ms;
+    }
+}
+
+void identities_told_several(struct replica *r)
+{
+    several_for(r, TOLD_MS);
+}
+
+void identities_reported(struct replica *r, uint64_t hash)
+{
+    struct identities *all = &r->identities;
+
+    if (hash == IDENTITY_NONE) {
+        return;
+    }
+    if (hash == IDENTITY_SEVERAL ||
+        (hash != all->last && all->last != IDENTITY_NONE &&
+         r->now_ms - all->last_ms < OVERLAP_MS)) {
+        several_for(r, SEVERAL_MS);
+    }
+    all->last = hash;
+    all->last_ms = r->now_ms;
+}
+
+struct client_identity *identity_active(struct replica *r, struct conn *conn)
+{
+    struct identities *all = &r->identities;
+    uint64_t hash;
+
+    if (conn->identity == NULL) {
+        conn->identity = find_or_create(r, hash_of(conn));
+        conn->identity->refs++;
+    }
+    hash = conn->identity->by_hash.key.number;
+    all->for_status =
+        all->for_status == IDENTITY_NONE || all->for_status == hash
+            ? hash
+            : IDENTITY_SEVERAL;
+    identities_reported(r, hash);
+    if (!identities_several(r)) {
+        all->alone = conn->identity;
+    }
+    return conn->identity;
+}
+
+void identity_changed(struct replica *r, struct conn *conn)
+{
+    if (!list_empty(&conn->inbox)) { /* it may wait in a lane */
+        list_remove(&conn->in_inboxes);
+        list_push_back(&r->conns.inboxes, &conn->in_inboxes);
+        r->conns.inboxes_wake = true;
+    }
+    identity_unref(r, conn->identity);
+    conn->identity = NULL;
+}
+
+/* ---- shares -------------------------------------------------------------- */
+
+bool spent_has_room(const struct replica *r, const struct turn_spent *spent)
+{
+    return !identities_several(r) || spent->round != r->turns.round ||
+           spent->units <= r->config.slice_units / ROUND_PART;
+}
+
+void spent_add(const struct replica *r, struct turn_spent *spent,
+               uint64_t conn_id, size_t bytes)
+{
+    if (spent->round != r->turns.round) {
+        *spent = (struct turn_spent){.round = r->turns.round};
+    }
+    spent->units += COST_REQUEST + bytes / BYTES_PER_UNIT +
+                    (conn_id != spent->conn_id ? COST_SOCKET : 0);
+    spent->conn_id = conn_id;
+}
+
+/* Half of globalOutstandingLimit is left for the others. */
+bool identity_may_write(const struct replica *r,
+                        const struct client_identity *identity)
+{
+    uint64_t times = 1 + (uint64_t)r->identities.fastest_ms / FLIGHT_MS;
+
+    return !identities_several(r) || identity->in_flight == 0 ||
+           (identity->in_flight < times * FLIGHT_WRITES &&
+            identity->in_flight < r->config.outstanding_max / 2);
+}
+
+void identity_write_sent(struct replica *r, const struct conn *conn,
+                         struct wait *wait)
+{
+    wait->identity = conn->identity;
+    wait->sent_ms = (uint32_t)r->now_ms;
+    wait->weight = 1 + wait->bytes / FLIGHT_BYTES +
+                   (conn->outstanding == 0 ? FLIGHT_SOCKET : 0);
+    conn->identity->refs++;
+    conn->identity->in_flight += wait->weight;
+}
+
+static void note_time(struct identities *all, uint32_t took_ms)
+{
+    if (took_ms < all->fastest_ms) {
+        all->fastest_ms = took_ms;
+    }
+    if (took_ms < all->period_fastest_ms) {
+        all->period_fastest_ms = took_ms;
+    }
+}
+
+/* Writes are committed in batches. The step ends when an identity has had its
+ * share of answers, so that others' reads come between them. */
+void identity_write_ended(struct replica *r, const struct wait *wait)
+{
+    struct client_identity *identity = wait->identity;
+    struct turn_lane *lane = &identity->lanes[TURN_WRITES];
+
+    identity->in_flight -= wait->weight;
+    note_time(&r->identities, (uint32_t)r->now_ms - wait->sent_ms);
+    if (lane->full && identity_may_write(r, identity)) {
+        lane->full = false;
+        list_remove(&lane->link);
+        list_push_back(&r->turns.lanes[TURN_WRITES], &lane->link);
+        r->conns.inboxes_wake = true;
+    }
+    spent_add(r, &identity->answers, wait->conn_id, 0);
+    if (!spent_has_room(r, &identity->answers)) {
+        r->budget = 0;
+    }
+    identity_unref(r, identity);
+}

@@ -1,0 +1,149 @@
+/* Decides whose turn it is. turns.h has the idea. */
+#include "replica/replica_internal.h"
+
+void turns_init(struct replica *r)
+{
+    for (size_t i = 0; i < TURN_KINDS; i++) {
+        list_init(&r->turns.lanes[i]);
+    }
+    list_init(&r->turns.full);
+}
+
+static enum turn_kind kind_of(const struct client_frame *frame)
+{
+    return frame->op != NULL && (frame->op->kind == ZK_OP_WRITE ||
+                                 frame->op->kind == ZK_OP_SYNC_KIND)
+               ? TURN_WRITES
+               : TURN_READS;
+}
+
+/* In its turn a connection goes on with frames of both kinds, and the lane of
+ * that turn pays for them. But a write never passes the identity's waiting
+ * writes. Nor does it pass the deliveries, unless it is the only one: these
+ * would never end, and all less urgent work waits for them. */
+static bool may_take(const struct replica *r,
+                     const struct client_identity *identity,
+                     enum turn_kind kind, bool in_turn)
+{
+    bool first = list_empty(&identity->lanes[kind].conns);
+
+    if (kind == TURN_READS) {
+        return in_turn || first;
+    }
+    return identity_may_write(r, identity) && to_leader_possible(r) &&
+           ((in_turn && r->turns.kind == TURN_WRITES) ||
+            (first && (identity->in_flight == 0 || r->route.queue.count == 0)));
+}
+
+enum frame_outcome turn_take(struct replica *r, struct conn *conn,
+                             const struct client_frame *frame)
+{
+    enum turn_kind kind = kind_of(frame);
+    uint64_t output = conn->output;
+    enum frame_outcome outcome;
+    struct client_identity *identity;
+    struct turn_spent *spent;
+    bool in_turn;
+
+    /* A client that authenticates has not shown its identity yet. */
+    if (frame->op != NULL && frame->op->kind == ZK_OP_SESSION) {
+        return client_take(r, conn, frame);
+    }
+    identity = identity_active(r, conn);
+    if (!identities_several(r)) {
+        return client_take(r, conn, frame);
+    }
+    in_turn = r->turns.identity == identity && r->turns.conn == conn;
+    spent = &identity->lanes[in_turn ? r->turns.kind : kind].spent;
+    if (!spent_has_room(r, spent) || !may_take(r, identity, kind, in_turn)) {
+        return FRAME_OUT_OF_TURN;
+    }
+    outcome = client_take(r, conn, frame);
+    spent_add(r, spent, conn_id(conn),
+              frame->bytes.len + (size_t)(conn->output - output));
+    return outcome;
+}
+
+/* A write is possible when the deliveries are done. */
+bool turns_due(const struct replica *r)
+{
+    return (!list_empty(&r->turns.lanes[TURN_READS]) ||
+            (!list_empty(&r->turns.lanes[TURN_WRITES]) &&
+             r->route.queue.count == 0 && to_leader_possible(r))) &&
+           !frames_wait(r);
+}
+
+void turn_wait(struct replica *r, struct conn *conn)
+{
+    enum turn_kind kind =
+        kind_of(&LIST_ENTRY(conn->inbox.next, struct held_frame, link)->frame);
+    struct turn_lane *lane = &conn->identity->lanes[kind];
+
+    list_remove(&conn->in_inboxes);
+    list_push_back(&lane->conns, &conn->in_inboxes);
+    if (list_empty(&lane->link)) {
+        list_push_back(&r->turns.lanes[kind], &lane->link);
+        r->server.work_left |= turns_due(r);
+    }
+}
+
+static bool has_room(const struct replica *r,
+                     const struct client_identity *identity,
+                     enum turn_kind kind)
+{
+    return spent_has_room(r, &identity->lanes[kind].spent) && !frames_wait(r) &&
+           (kind == TURN_READS || to_leader_possible(r));
+}
+
+/* A lane goes to the back with its turn. So if the first one has had its share
+ * of this round, the others have had theirs, or have just come. */
+bool turn_begin(struct replica *r, enum turn_kind kind)
+{
+    struct list *lanes = &r->turns.lanes[kind];
+
+    while (!list_empty(lanes)) {
+        struct turn_lane *lane =
+            LIST_ENTRY(lanes->next, struct turn_lane, link);
+        struct client_identity *identity =
+            LIST_ENTRY(lane - kind, struct client_identity, lanes);
+
+        if (list_empty(&lane->conns)) {
+            list_remove(&lane->link);
+        } else if (kind == TURN_WRITES && !identity_may_write(r, identity)) {
+            list_remove(&lane->link);
+            list_push_back(&r->turns.full, &lane->link);
+            lane->full = true;
+        } else if (has_room(r, identity, kind)) {
+            list_remove(&lane->link);
+            list_push_back(lanes, &lane->link);
+            identity->refs++;
+            r->turns.identity = identity;
+            r->turns.kind = kind;
+            return true;
+        } else {
+            break;
+        }
+    }
+    return false;
+}
+
+struct conn *turn_next(struct replica *r)
+{
+    const struct client_identity *identity = r->turns.identity;
+    const struct list *conns = &identity->lanes[r->turns.kind].conns;
+    struct conn *conn;
+
+    if (list_empty(conns) || !has_room(r, identity, r->turns.kind) ||
+        (r->turns.kind == TURN_WRITES && !identity_may_write(r, identity))) {
+        return NULL;
+    }
+    conn = LIST_ENTRY(conns->next, struct conn, in_inboxes);
+    r->turns.conn = conn;
+    return conn;
+}
+
+void turn_end(struct replica *r)
+{
+    identity_unref(r, r->turns.identity);
+    r->turns.identity = NULL;
+}

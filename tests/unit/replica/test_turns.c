@@ -1,0 +1,448 @@
+/* Identities take turns, then the connections of one identity. The rig holds
+ * effects, as the loop does during one wake-up. */
+#include <criterion/criterion.h>
+
+#include "tests/unit/replica/peers.h"
+
+#define LOUD 20
+#define FLIGHT 125 /* writes of one identity, on one connection */
+
+static struct peers peers;
+static struct rig *const rig = &peers.rig;
+static struct test_client *loud[LOUD], *quiet;
+
+static void begin_alone(void)
+{
+    rig_init(rig);
+}
+
+static void end_alone(void)
+{
+    rig_finish(rig);
+}
+
+static void begin_ensemble(void)
+{
+    peers_init(&peers, 3, 3, 0);
+}
+
+static void end_ensemble(void)
+{
+    peers_finish(&peers);
+}
+
+TestSuite(replica_turns, .init = begin_alone, .fini = end_alone);
+TestSuite(replica_turns_ensemble, .init = begin_ensemble, .fini = end_ensemble);
+
+static void get(struct test_client *client, int count)
+{
+    for (int i = 0; i < count; i++) {
+        rig_send(rig, client, request_watch(ZK_OP_EXISTS, "/", false));
+    }
+}
+
+static void set(struct test_client *client, int count)
+{
+    for (int i = 0; i < count; i++) {
+        rig_send(rig, client, request_set("/", "", -1));
+    }
+}
+
+/* The client's answers are counted from here on. */
+static struct test_client *known_as(struct test_client *client,
+                                    const char *user)
+{
+    if (user != NULL) {
+        rig_send(rig, client, request_auth("digest", user));
+    }
+    client->answers = 0;
+    buf_clear(&client->text);
+    return client;
+}
+
+/* The loud ones have only their address, and have not asked yet. */
+static void serve(void)
+{
+    rig_serve(rig);
+    for (size_t i = 0; i < LOUD; i++) {
+        loud[i] = known_as(rig_connect(rig), NULL);
+    }
+    quiet = known_as(rig_connect(rig), "quiet:secret");
+}
+
+static void begin_turns(void)
+{
+    get(loud[0], 1);
+    get(quiet, 1);
+    (void)known_as(loud[0], NULL);
+    (void)known_as(quiet, NULL);
+}
+
+static size_t loud_answers(void)
+{
+    size_t sum = 0;
+
+    for (size_t i = 0; i < LOUD; i++) {
+        sum += loud[i]->answers;
+    }
+    return sum;
+}
+
+/* In one wake-up. */
+static void all_get(int count)
+{
+    rig->hold = true;
+    for (size_t i = 0; i < LOUD; i++) {
+        get(loud[i], count);
+    }
+    rig_flush(rig);
+}
+
+static void work_without_disk(void)
+{
+    while (replica_has_work(rig->replica)) {
+        rig_continue(rig);
+    }
+}
+
+Test(replica_turns, an_identity_alone_has_no_limits)
+{
+    serve();
+    all_get(50);
+    cr_assert_eq(loud_answers(), LOUD * 50);
+    set(loud[0], 4 * FLIGHT);
+    cr_assert_eq(rig_view(rig).outstanding, 4 * FLIGHT);
+}
+
+Test(replica_turns, connections_that_authenticate_alike_are_one_identity)
+{
+    serve();
+    for (size_t i = 0; i < LOUD; i++) {
+        get(known_as(loud[i], "loud:secret"), 1);
+    }
+    all_get(50);
+    cr_assert_eq(loud_answers(), LOUD * 51);
+}
+
+Test(replica_turns, a_name_with_another_password_is_another_identity)
+{
+    serve();
+    for (size_t i = 0; i < LOUD; i++) {
+        (void)known_as(loud[i], "quiet:guess");
+    }
+    begin_turns();
+    all_get(50);
+    get(quiet, 1);
+    cr_assert_eq(quiet->answers, 1);
+    cr_assert_lt(loud_answers(), 200);
+}
+
+Test(replica_turns, a_read_passes_the_reads_of_another_identity)
+{
+    serve();
+    begin_turns();
+    all_get(50);
+    get(quiet, 1);
+    cr_assert_eq(quiet->answers, 1);
+    cr_assert_lt(loud_answers(), 200);
+    rig_settle(rig);
+    cr_assert_eq(loud_answers(), LOUD * 50);
+}
+
+Test(replica_turns, one_connection_gets_as_much_as_twenty)
+{
+    serve();
+    begin_turns();
+    all_get(150);
+    rig->hold = true;
+    get(quiet, 500);
+    rig_flush(rig);
+    while (quiet->answers < 500) {
+        cr_assert(replica_has_work(rig->replica));
+        rig_continue(rig);
+    }
+    cr_assert_geq(loud_answers(), 400);
+    cr_assert_leq(loud_answers(), 600);
+}
+
+Test(replica_turns, connections_of_an_identity_take_turns)
+{
+    serve();
+    begin_turns();
+    rig->hold = true;
+    get(loud[0], 500);
+    get(loud[1], 1);
+    rig_flush(rig);
+    while (loud[1]->answers == 0) {
+        rig_continue(rig);
+    }
+    cr_assert_lt(loud[0]->answers, 400);
+}
+
+Test(replica_turns, a_write_passes_the_writes_of_another_identity)
+{
+    serve();
+    begin_turns();
+    for (size_t i = 0; i < LOUD; i++) {
+        set(loud[i], 200);
+    }
+    set(quiet, 1);
+    work_without_disk();
+    cr_assert_eq(rig_view(rig).outstanding, FLIGHT + 1);
+    rig_settle(rig);
+    cr_assert_not_null(memmem(quiet->text.data, quiet->text.len, " v126 ", 6));
+    cr_assert_eq(loud_answers(), LOUD * 200);
+}
+
+Test(replica_turns, reads_go_on_while_the_identity_s_writes_wait)
+{
+    serve();
+    begin_turns();
+    set(loud[0], 2 * FLIGHT);
+    get(loud[1], 1);
+    cr_assert_eq(loud[1]->answers, 1);
+    cr_assert_eq(loud[0]->answers, 0);
+}
+
+Test(replica_turns, a_connection_keeps_its_order)
+{
+    struct buf expected = {0};
+
+    serve();
+    begin_turns();
+    rig->hold = true;
+    for (int i = 0; i < 200; i++) {
+        set(loud[1], 1);
+        get(loud[1], 1);
+        buf_printf(&expected, "%d setData z%d v%d c1\n%d exists z%d v%d c1\n",
+                   2 * i + 1, LOUD + 2 + i, i + 1, 2 * i + 2, LOUD + 2 + i,
+                   i + 1);
+    }
+    rig_flush(rig);
+    rig_settle(rig);
+    *buf_extend(&expected, 1) = '\0';
+    rig_expect(loud[1], (const char *)expected.data);
+    buf_finish(&expected);
+}
+
+Test(replica_turns, pings_are_answered_while_frames_wait)
+{
+    serve();
+    begin_turns();
+    set(loud[0], FLIGHT);
+    set(loud[1], 100);
+    cr_assert(!loud[1]->paused);
+    rig_send(rig, loud[1], request_plain(ZK_OP_PING));
+    rig_expect(loud[1], "-2 ping z0\n");
+}
+
+Test(replica_turns, a_full_inbox_pauses_its_connection)
+{
+    size_t sent = 0;
+
+    serve();
+    begin_turns();
+    for (; !loud[0]->paused; sent++) {
+        cr_assert_lt(sent, 2000);
+        set(loud[0], 1);
+    }
+    cr_assert_gt(sent, FLIGHT + 500);
+    rig_settle(rig);
+    cr_assert(!loud[0]->paused);
+    cr_assert_eq(loud[0]->answers, sent);
+}
+
+Test(replica_turns, others_reads_come_between_the_answers_of_a_batch)
+{
+    serve();
+    begin_turns();
+    for (size_t i = 0; i < LOUD; i++) {
+        set(loud[i], 1);
+    }
+    rig->hold = true;
+    while (rig_disk(rig)) {
+    }
+    rig_flush(rig);
+    cr_assert_gt(loud_answers(), 0);
+    cr_assert_lt(loud_answers(), LOUD);
+    rig_settle(rig);
+    cr_assert_eq(loud_answers(), LOUD);
+}
+
+Test(replica_turns, large_writes_count_for_several)
+{
+    static char data[128 * 1024];
+
+    memset(data, 'x', sizeof(data) - 1);
+    serve();
+    begin_turns();
+    for (size_t i = 0; i < LOUD; i++) {
+        rig_send(rig, loud[i], request_set("/", data, -1));
+        cr_assert(!loud[i]->paused);
+    }
+    work_without_disk();
+    cr_assert_eq(rig_view(rig).outstanding, 1);
+}
+
+Test(replica_turns, a_slow_disk_allows_more_writes_in_flight)
+{
+    serve();
+    begin_turns();
+    set(quiet, 1);
+    rig->now_ms += 4;
+    rig_settle(rig);
+    rig_pass(rig, 20);
+    set(loud[0], 500);
+    work_without_disk();
+    cr_assert_eq(rig_view(rig).outstanding, FLIGHT + 2 * 128);
+}
+
+Test(replica_turns, the_limit_of_all_requests_spares_a_quiet_connection)
+{
+    rig->config.outstanding_max = 10;
+    serve();
+    begin_turns();
+    set(loud[0], 1);
+    get(loud[0], 20);
+    cr_assert(loud[0]->paused);
+    set(quiet, 1);
+    cr_assert(!quiet->paused);
+}
+
+Test(replica_turns, turns_end_when_one_identity_is_left)
+{
+    serve();
+    begin_turns();
+    set(loud[0], 400);
+    rig->now_ms += 10000; /* without a tick, so the sessions stay */
+    cr_assert(rig_disk(rig));
+    work_without_disk();
+    cr_assert_eq(rig_view(rig).outstanding + loud[0]->answers, 400);
+    rig_settle(rig);
+    cr_assert_eq(loud[0]->answers, 400);
+}
+
+Test(replica_turns, a_connection_changes_its_identity_behind_waiting_frames)
+{
+    serve();
+    begin_turns();
+    set(loud[0], 2 * FLIGHT);
+    rig_send(rig, loud[0], request_auth("digest", "other:secret"));
+    set(loud[0], 2 * FLIGHT);
+    rig_settle(rig);
+    cr_assert_eq(loud[0]->asked_count, 0);
+    cr_assert_eq(rig_view(rig).outstanding, 0);
+}
+
+Test(replica_turns, closed_connections_leave_their_writes_in_flight)
+{
+    serve();
+    begin_turns();
+    set(loud[0], 2 * FLIGHT);
+    rig_hang_up(rig, loud[0]);
+    set(loud[1], 1);
+    work_without_disk();
+    cr_assert_eq(rig_view(rig).outstanding, 0);
+    rig_settle(rig);
+    cr_assert_eq(loud[1]->answers, 1);
+}
+
+/* ---- ensembles */
+
+static void report(uint64_t from, uint64_t identity)
+{
+    struct peer_msg msg = {.type = PEER_STATUS};
+
+    msg.status.identity = identity;
+    peers_say(&peers, from, &msg);
+}
+
+/* The leader sends a DIGEST after each 128th txn. */
+static bool digest_says_turns(void)
+{
+    uint64_t session = peers_session(&peers, 1, 100);
+
+    for (uint64_t i = 1; i <= 128; i++) {
+        peers_request(&peers, 1, session, 100, 100 + i,
+                      request_set("/", "", -1));
+        peers_settle(&peers);
+    }
+    cr_assert_eq(peers.last[PEER_DIGEST].type, PEER_DIGEST);
+    return peers.last[PEER_DIGEST].digest.turns;
+}
+
+Test(replica_turns_ensemble, one_identity_at_two_learners_is_alone)
+{
+    peers_lead(&peers);
+    report(1, 77);
+    report(2, 77);
+    report(2, 0);
+    cr_assert(!digest_says_turns());
+}
+
+Test(replica_turns_ensemble, the_leader_tells_of_identities_at_two_learners)
+{
+    peers_lead(&peers);
+    report(1, 77);
+    report(2, 78);
+    cr_assert(digest_says_turns());
+}
+
+static void follow(void)
+{
+    peers_follow(&peers, 1);
+    loud[0] = known_as(peers_connect(&peers, 1), NULL);
+    quiet = known_as(peers_connect(&peers, 2), "quiet:secret");
+}
+
+Test(replica_turns_ensemble, a_learner_reports_who_is_active)
+{
+    follow();
+    get(loud[0], 1);
+    peers_pass(&peers, 100);
+    cr_assert_gt(peers.last[PEER_STATUS].status.identity, 1);
+    begin_turns();
+    peers_pass(&peers, 100);
+    cr_assert_eq(peers.last[PEER_STATUS].status.identity, 1);
+    rig_send(rig, quiet, request_plain(ZK_OP_PING));
+    peers_pass(&peers, 100);
+    cr_assert_eq(peers.last[PEER_STATUS].status.identity, 0);
+}
+
+Test(replica_turns_ensemble, a_learner_holds_writes_at_its_leader_s_word)
+{
+    follow();
+    peers_say(&peers, 1,
+              &(struct peer_msg){.type = PEER_DIGEST, .digest.turns = true});
+    set(loud[0], 2 * FLIGHT);
+    work_without_disk();
+    cr_assert_eq(rig_view(rig).outstanding, FLIGHT);
+}
+
+Test(replica_turns_ensemble, half_of_a_learner_s_limit_is_left_for_others)
+{
+    rig->config.outstanding_max = 20;
+    follow();
+    begin_turns();
+    set(loud[0], 100);
+    set(quiet, 1);
+    work_without_disk();
+    cr_assert_eq(rig_view(rig).outstanding, 7 + 1); /* one counts as four */
+    cr_assert(!loud[0]->paused);
+}
+
+Test(replica_turns_ensemble, a_learner_reports_a_paused_client_as_alive)
+{
+    follow();
+    begin_turns();
+    set(quiet, FLIGHT); /* the leader does not answer */
+    loud[1] = known_as(peers_connect(&peers, 3), "quiet:secret");
+    while (!loud[1]->paused) {
+        set(loud[1], 1);
+    }
+    peers_pass(&peers, 200);
+    peers_forget(&peers);
+    peers_pass(&peers, 600);
+    cr_assert_not_null(
+        memmem(peers.lines.data, peers.lines.len, "0x300000000000003", 17));
+}
