@@ -74,6 +74,12 @@ static const char *address_of(const struct config_admin *admin)
     return admin->address != NULL ? admin->address : "127.0.0.1";
 }
 
+/* 0.0.0.0 is every address, of IPv6 too, as for the client port and in Java. */
+static const char *address_to_bind(const char *address)
+{
+    return address != NULL && config_is_any(address) ? NULL : address;
+}
+
 static bool uses_tls(const struct config_admin *admin)
 {
     return admin->unified || admin->https_only;
@@ -130,7 +136,7 @@ static void open_main(struct web *web)
 {
     const struct config_admin *admin = &web->config->admin;
     struct http_settings settings = {
-        .address = address_of(admin),
+        .address = address_to_bind(address_of(admin)),
         .port = admin->port,
         .names = admin->names,
         .speaks = admin->https_only ? HTTP_TLS
@@ -163,12 +169,12 @@ static void open_main(struct web *web)
 static void open_metrics(struct web *web)
 {
     const struct config_admin *admin = &web->config->admin;
-    struct http_settings settings = {.address = admin->metrics_address,
-                                     .port = admin->metrics_port,
-                                     .nice = NICE,
-                                     .connections_max =
-                                         descriptors_share(web->config).metrics,
-                                     .memory_max = memory_max(web->config)};
+    struct http_settings settings = {
+        .address = address_to_bind(admin->metrics_address),
+        .port = admin->metrics_port,
+        .nice = NICE,
+        .connections_max = descriptors_share(web->config).metrics,
+        .memory_max = memory_max(web->config)};
     struct buf why = {0};
 
     if (http_open(&settings, &web->metrics, &why) != 0) {
