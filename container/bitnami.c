@@ -286,7 +286,7 @@ void bitnami_take(struct settings *settings)
     };
     const char *servers = settings_get(settings, "ZOO_SERVERS", "");
 
-    settings->config_dir = "/opt/bitnami/zookeeper/conf";
+    settings->config_dir = SETTINGS_BITNAMI_CONFIG_DIR;
     settings->my_id =
         mem_copy_text(settings_get(settings, "ZOO_SERVER_ID", "1"));
     settings_set_text(settings, "dataDir", "/bitnami/zookeeper/data");

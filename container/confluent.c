@@ -49,7 +49,7 @@ void confluent_take(struct settings *settings)
         {"ZOOKEEPER_AUTH_PROVIDER_SASL", "authProvider.sasl", NULL, false},
     };
 
-    settings->config_dir = "/conf"; /* it has no place for one */
+    settings->config_dir = SETTINGS_CONFIG_DIR; /* it has no place for one */
     settings->my_id =
         mem_copy_text(settings_get(settings, "ZOOKEEPER_SERVER_ID", NULL));
     settings_set_text(settings, "dataDir", "/var/lib/zookeeper/data");

@@ -34,6 +34,7 @@ LINKS = {
     'usr/bin/zkServer.sh': 'corral-container',
     'usr/bin/zkCli.sh': 'corral-container',
     'usr/bin/zookeeper-shell': 'corral-container',
+    'usr/bin/cub': 'corral-container',
     'usr/bin/nc': 'nc.openbsd',
     'entrypoint.sh': '/usr/bin/corral-container',
     'run.sh': '/usr/bin/corral-container',
@@ -56,6 +57,7 @@ VOLUMES = ['/data', '/datalog', '/var/lib/zookeeper/data',
            '/var/lib/zookeeper/log']
 # Anybody may write there: the engine gives a new volume the same mode.
 WRITABLE = [path[1:] for path in VOLUMES] + [
+    'var/lib/zookeeper',  # the dataDir of many a zoo.cfg
     'conf', 'logs', 'tmp', 'bitnami/zookeeper/data',
     'opt/bitnami/zookeeper/conf']
 DIRECTORIES = 'dev', 'proc', 'run', 'sys', 'root', 'usr/sbin'

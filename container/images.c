@@ -33,18 +33,13 @@ static void check_ids(struct settings *settings)
     }
 }
 
-/* Nobody else has this variable. Such files often have some of another image
- * beside it, which this one ignores. */
-static bool is_official(const struct settings *settings)
+enum image image_only(unsigned images)
 {
-    return settings->input->is_official ||
-           (settings_has(settings, "ZOO_MY_ID") &&
-            !settings_has(settings, "ZOO_SERVER_ID") &&
-            !settings_has(settings, "ZOOKEEPER_SERVER_ID"));
+    return (images & (images - 1)) == 0 ? (enum image)images : IMAGE_NONE;
 }
 
-void settings_read(struct settings *settings,
-                   const struct settings_input *input)
+/* The images that would start with these variables. */
+static unsigned find_possible(const struct settings *settings)
 {
     /* The first two of each are those without which that image does not start.
      */
@@ -54,16 +49,80 @@ void settings_read(struct settings *settings,
     static const char *const bitnami[] = {"ALLOW_ANONYMOUS_LOGIN",
                                           "ZOO_ENABLE_AUTH", "ZOO_SERVER_ID",
                                           "ZOO_PORT_NUMBER", NULL};
-    bool official;
+
+    return IMAGE_OFFICIAL | (has_any(settings, bitnami) ? IMAGE_BITNAMI : 0U) |
+           (has_any(settings, confluent) ? IMAGE_CONFLUENT : 0U);
+}
+
+static bool has_official_id(const struct settings *settings)
+{
+    return settings_has(settings, "ZOO_MY_ID") &&
+           !settings_has(settings, "ZOO_SERVER_ID") &&
+           !settings_has(settings, "ZOOKEEPER_SERVER_ID");
+}
+
+static bool differs(const struct settings *settings, const char *name,
+                    const char *standard)
+{
+    return strcasecmp(settings_peek(settings, name, standard), standard) != 0;
+}
+
+/* The images without whose variables the server would have other peers, ports
+ * or users. A variable that somebody left from another image seldom says more
+ * than what holds anyway. */
+static unsigned find_needed(const struct settings *settings)
+{
+    const char *servers = settings_peek(settings, "ZOO_SERVERS", "");
+    bool has_keys = strchr(servers, '=') != NULL;
+    bool official = has_official_id(settings) &&
+                    (has_keys || settings_has(settings, "ZOO_DATA_DIR"));
+    bool bitnami = (*servers != '\0' && !has_keys) ||
+                   differs(settings, "ZOO_ENABLE_AUTH", "no") ||
+                   differs(settings, "ZOO_PORT_NUMBER", "2181");
+    bool confluent = settings_has(settings, "ZOOKEEPER_SERVERS") ||
+                     settings_has(settings, "ZOOKEEPER_SECURE_CLIENT_PORT") ||
+                     (!has_official_id(settings) &&
+                      differs(settings, "ZOOKEEPER_CLIENT_PORT", "2181"));
+
+    return (official ? IMAGE_OFFICIAL : 0U) | (bitnami ? IMAGE_BITNAMI : 0U) |
+           (confluent ? IMAGE_CONFLUENT : 0U);
+}
+
+/* Each image ignores the variables of the others, so files often have some. */
+static enum image choose(const struct settings *settings)
+{
+    unsigned possible = find_possible(settings);
+    const enum image signs[] = {
+        /* the surest first */
+        settings->input->filled_by,
+        image_only(find_needed(settings) & possible),
+        settings->input->mounted_for,
+        has_official_id(settings) ? IMAGE_OFFICIAL : IMAGE_NONE,
+        IMAGE_CONFLUENT,
+        IMAGE_BITNAMI,
+    };
+
+    for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++) {
+        if ((signs[i] & possible) != 0) {
+            return signs[i];
+        }
+    }
+    return IMAGE_OFFICIAL;
+}
+
+void settings_read(struct settings *settings,
+                   const struct settings_input *input)
+{
+    enum image image;
 
     settings_begin(settings, input);
     settings_take_java_options(settings, "KAFKA_OPTS");
     settings_take_java_options(settings, "SERVER_JVMFLAGS");
     settings_take_java_options(settings, "JVMFLAGS");
-    official = is_official(settings);
-    if (!official && has_any(settings, confluent)) {
+    image = choose(settings);
+    if (image == IMAGE_CONFLUENT) {
         confluent_take(settings);
-    } else if (!official && has_any(settings, bitnami)) {
+    } else if (image == IMAGE_BITNAMI) {
         bitnami_take(settings);
     } else {
         official_take(settings);

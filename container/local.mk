@@ -11,7 +11,8 @@ container_libcontainer_a_SOURCES = \
 noinst_PROGRAMS += corral-container
 corral_container_SOURCES = \
 	container/main.c \
-	container/prepare.c container/prepare.h
+	container/prepare.c container/prepare.h \
+	container/volumes.c container/volumes.h
 corral_container_LDADD = container/libcontainer.a $(server_libs)
 corral_container_LDFLAGS = $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) $(CORRAL_LTO)
 EXTRA_DIST += container/.clang-tidy container/README container/image.py

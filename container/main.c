@@ -130,17 +130,19 @@ static int act_as_server_script(const char *const *words)
 /* With the user of Bitnami's variables, if there is one. */
 static int act_as_client_script(const char *const *words, size_t count)
 {
-    const char *user = getenv("ZOO_CLIENT_USER");
-    const char *password = getenv("ZOO_CLIENT_PASSWORD");
+    char *user = prepare_variable("ZOO_CLIENT_USER");
+    char *password = prepare_variable("ZOO_CLIENT_PASSWORD");
     const char **all = MEM_ARRAY(const char *, count + 2);
 
-    if (user != NULL && *user != '\0' && password != NULL) {
+    if (user != NULL && password != NULL) {
         char *login = text_printf("DIGEST-MD5:%s", user);
 
         (void)setenv("CORRAL_SASL", login, 0);
         (void)setenv("CORRAL_SASL_PASSWORD", password, 0);
         mem_free(login);
     }
+    mem_free(user);
+    mem_free(password);
     all[0] = "corral";
     memcpy(all + 1, words, count * sizeof(*words));
     return run(all);
@@ -159,6 +161,17 @@ static int act_as_shell_script(const char *const *words, size_t count)
     all[0] = "-server";
     memcpy(all + 1, words, count * sizeof(*words));
     return act_as_client_script(all, count + 1);
+}
+
+/* Confluent's health check: cub zk-ready HOST:PORT SECONDS. */
+static int act_as_utility_belt(const char *const *words, size_t count)
+{
+    if (count != 3 || strcmp(words[0], "zk-ready") != 0) {
+        (void)fputs("usage: cub zk-ready HOST:PORT SECONDS\n", stderr);
+        return EXIT_USAGE;
+    }
+    return run((const char *[]){"corral", "--servers", words[1], "--timeout",
+                                words[2], "sync", "/", NULL});
 }
 
 static int start(const char *const *words, size_t count)
@@ -206,6 +219,9 @@ int main(int argc, char **argv)
     }
     if (strcmp(name, "zookeeper-shell") == 0) {
         return act_as_shell_script(words, count);
+    }
+    if (strcmp(name, "cub") == 0) {
+        return act_as_utility_belt(words, count);
     }
     /* What the images of Bitnami and Confluent start. */
     if (strcmp(name, "run.sh") == 0 || strcmp(name, "run") == 0) {

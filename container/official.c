@@ -73,7 +73,8 @@ void official_take(struct settings *settings)
     const char *port = settings_get(settings, "ZOO_PORT", "2181"); /* of 3.4 */
     const char *servers = settings_get(settings, "ZOO_SERVERS", "");
 
-    settings->config_dir = settings_get(settings, "ZOO_CONF_DIR", "/conf");
+    settings->config_dir =
+        settings_get(settings, "ZOO_CONF_DIR", SETTINGS_CONFIG_DIR);
     settings->my_id = mem_copy_text(id);
     SETTINGS_TAKE_ROWS(settings, rows);
     settings_take_level(settings, "ZOO_LOG4J_PROP");

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <grp.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +16,7 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "container/settings.h"
+#include "container/volumes.h"
 #include "server/config/config.h"
 
 #define FILE_MAX ((size_t)1024 * 1024)
@@ -61,77 +61,14 @@ static void report_nothing(void *arg, bool error, const char *line)
     (void)line;
 }
 
-/* The engine names a volume that nobody asked for by 64 hexadecimal digits. */
-static bool is_nameless(const char *source)
-{
-    while (*source != '\0') {
-        size_t digits = strspn(source, "0123456789abcdef");
-
-        if (digits >= 64) {
-            return true;
-        }
-        source += digits > 0 ? digits : 1;
-    }
-    return false;
-}
-
-static bool is_in(const char *path, const char *const *dirs)
-{
-    for (; *dirs != NULL; dirs++) {
-        size_t len = strlen(*dirs);
-
-        if (strncmp(path, *dirs, len) == 0 &&
-            (path[len] == '/' || path[len] == '\0')) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Somebody asked for this volume, or ZooKeeper has filled it. */
-static bool counts(const char *source, const char *place)
-{
-    char *data = text_printf("%s/version-2", place);
-    bool filled = access(data, F_OK) == 0;
-
-    mem_free(data);
-    return filled || !is_nameless(source);
-}
-
-/* Are there volumes where the official image has them, and not where others do?
- */
-static bool has_official_volumes(void)
-{
-    static const char *const official[] = {"/data", "/datalog", NULL};
-    static const char *const others[] = {"/bitnami", "/var/lib/zookeeper",
-                                         NULL};
-    char source[PATH_MAX], place[PATH_MAX];
-    FILE *mounts = fopen("/proc/self/mountinfo", "re"); /* see proc(5) */
-    bool has = false, has_others = false;
-    char *line = NULL;
-    size_t size = 0;
-
-    while (mounts != NULL && getline(&line, &size, mounts) > 0) {
-        if (sscanf(line, "%*s %*s %*s %4095s %4095s", source, place) == 2 &&
-            counts(source, place)) {
-            has = has || is_in(place, official);
-            has_others = has_others || is_in(place, others);
-        }
-    }
-    free(line);
-    if (mounts != NULL) {
-        (void)fclose(mounts); /* read only */
-    }
-    return has && !has_others;
-}
-
 static void read_variables(struct settings *settings,
                            void (*reporter)(void *, bool, const char *))
 {
     const struct settings_input input = {.environment = environ,
                                          .read_file = read_variable_file,
                                          .report = reporter,
-                                         .is_official = has_official_volumes()};
+                                         .mounted_for = volumes_mounted_for(),
+                                         .filled_by = volumes_filled_by()};
 
     settings_read(settings, &input);
 }
@@ -212,9 +149,9 @@ static int write_config(const struct settings *settings, const char *dir)
 }
 
 /* A zoo.cfg that somebody mounted or wrote. NULL: there is none. */
-static char *find_mounted(const struct settings *settings)
+static char *find_mounted_in(const char *dir)
 {
-    char *path = text_printf("%s/zoo.cfg", settings->config_dir);
+    char *path = text_printf("%s/zoo.cfg", dir);
     struct buf text = {0};
     bool mounted =
         access(path, F_OK) == 0 && (getenv(PREPARED_VARIABLE) != NULL ||
@@ -224,6 +161,21 @@ static char *find_mounted(const struct settings *settings)
     if (!mounted) {
         mem_free(path);
         return NULL;
+    }
+    return path;
+}
+
+/* Also where another image has it: the variables may have misled us. */
+static char *find_mounted(const struct settings *settings)
+{
+    const char *dir = settings->config_dir;
+    char *path = find_mounted_in(dir);
+
+    if (path == NULL && strcmp(dir, SETTINGS_CONFIG_DIR) == 0) {
+        return find_mounted_in(SETTINGS_BITNAMI_CONFIG_DIR);
+    }
+    if (path == NULL && strcmp(dir, SETTINGS_BITNAMI_CONFIG_DIR) == 0) {
+        return find_mounted_in(SETTINGS_CONFIG_DIR);
     }
     return path;
 }
@@ -268,13 +220,15 @@ static bool make_id(const struct settings *settings)
 {
     char *path = text_printf("%s/myid", settings_find(settings, "dataDir"));
     struct buf before = {0}, text = {0};
+    const char *why;
     int err = 0;
 
     if (settings->my_id == NULL) {
         mem_free(path);
         return true;
     }
-    if (!read_file(path, &before)) {
+    /* A power cut or a full disk may have left it empty. */
+    if (text_file_read(path, FILE_MAX, &before, &why) != 0 || before.len == 0) {
         buf_printf(&text, "%s\n", settings->my_id);
         err = write_file(path, buf_bytes(&text));
         if (err == 0) {
@@ -393,20 +347,46 @@ static bool can_write(const char *dir)
     struct stat status = {0};
     int err;
 
-    if (eaccess(dir, W_OK | X_OK) == 0) {
+    /* eaccess() looks at the mode alone when root acts as another user. */
+    if (faccessat(AT_FDCWD, dir, W_OK | X_OK, AT_EACCESS) == 0) {
         return true;
     }
     err = errno;
     (void)stat(dir, &status); /* it may be missing */
     (void)fprintf(stderr,
                   "corral-container: user %u cannot write into %s, which "
-                  "belongs to user %u: %s\n",
+                  "belongs to user %u: %s. %s\n",
                   (unsigned)geteuid(), dir, (unsigned)status.st_uid,
-                  strerrordesc_np(err));
+                  strerrordesc_np(err),
+                  err == EROFS ? "Mount a volume there"
+                               : "Change its owner, or the container's user");
     return false;
 }
 
 /* ---- all ---- */
+
+/* Would a first start serve an empty tree, while a volume has ZooKeeper's data?
+ * Then it says so. */
+static bool overlooks_data(const char *data_dir, const char *log_dir)
+{
+    char *lock = text_printf("%s/lock", data_dir), *other = NULL;
+
+    if (access(lock, F_OK) != 0 && !volumes_have_data(data_dir) &&
+        !volumes_have_data(log_dir)) {
+        other = volumes_find_data();
+    }
+    mem_free(lock);
+    if (other == NULL) {
+        return false;
+    }
+    (void)fprintf(stderr,
+                  "corral-container: ZooKeeper's data are in %s, but this "
+                  "server's are to be in %s. Mount them there to take them "
+                  "over, or leave their volume out to begin without them\n",
+                  other, data_dir);
+    mem_free(other);
+    return true;
+}
 
 /* False: the reason was printed. */
 static bool write_files(const struct settings *settings, const char *log_dir,
@@ -447,6 +427,10 @@ char *prepare(bool serves)
     data_dir = settings_find(&settings, "dataDir");
     log_dir = settings_find(&settings, "dataLogDir");
     log_dir = log_dir != NULL ? log_dir : data_dir;
+    if (serves && config == NULL && overlooks_data(data_dir, log_dir)) {
+        settings_finish(&settings);
+        return NULL;
+    }
     user = choose_user(data_dir);
     make_directory(data_dir);
     make_directory(log_dir);
@@ -473,13 +457,27 @@ char *prepare_find(void)
     char *path;
 
     read_variables(&settings, report_nothing);
-    path = text_printf("%s/zoo.cfg", settings.config_dir);
+    path = find_mounted(&settings);
+    if (path == NULL) {
+        path = text_printf("%s/zoo.cfg", settings.config_dir);
+    }
     if (access(path, F_OK) != 0) {
         mem_free(path);
         path = text_printf("%s/zoo.cfg", settings_find(&settings, "dataDir"));
     }
     settings_finish(&settings);
     return path;
+}
+
+char *prepare_variable(const char *name)
+{
+    struct settings settings;
+    char *value;
+
+    read_variables(&settings, report_nothing);
+    value = mem_copy_text(settings_peek(&settings, name, NULL));
+    settings_finish(&settings);
+    return value;
 }
 
 int prepare_check(void)

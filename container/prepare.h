@@ -13,6 +13,8 @@
 char *prepare(bool serves);
 /* The path of the zoo.cfg that the server has. Writes nothing. */
 char *prepare_find(void);
+/* Gives a variable as the server reads it, also from NAME_FILE. NULL: unset. */
+char *prepare_variable(const char *name);
 /* Prints the zoo.cfg that the variables mean. Returns the exit status. */
 int prepare_check(void);
 

@@ -187,6 +187,14 @@ bool settings_has(const struct settings *settings, const char *name)
     return find(settings, name) != NULL;
 }
 
+const char *settings_peek(const struct settings *settings, const char *name,
+                          const char *standard)
+{
+    const struct variable *variable = find(settings, name);
+
+    return variable != NULL ? variable->value : standard;
+}
+
 const char *settings_get(struct settings *settings, const char *name,
                          const char *standard)
 {

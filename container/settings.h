@@ -8,6 +8,16 @@
 
 #include "base/buf.h"
 
+/* ZooKeeper's images. Each is a bit, so that they make sets. */
+enum image {
+    IMAGE_NONE = 0,
+    IMAGE_OFFICIAL = 1,
+    IMAGE_BITNAMI = 2,
+    IMAGE_CONFLUENT = 4,
+};
+/* The image of a set that has exactly one, else IMAGE_NONE. */
+enum image image_only(unsigned images);
+
 struct settings_input {
     char *const *environment; /* NAME=VALUE; the last one is NULL */
     /* Gives the text of the file that NAME_FILE names; NULL: *why, which is
@@ -16,9 +26,9 @@ struct settings_input {
     /* An error stops the start; what is no error belongs into the log. */
     void (*report)(void *arg, bool error, const char *line);
     void *arg; /* of both */
-    /* The volumes are those of a compose file for the official image. It
-     * ignores the variables of other images, which such files often have. */
-    bool is_official;
+    /* Files often have variables of several images. Then the volumes tell: see
+     * volumes.h. */
+    enum image mounted_for, filled_by;
 };
 
 struct settings {
@@ -37,6 +47,8 @@ struct settings {
 
 #define SETTINGS_JAAS_FILE "jaas.conf"
 #define SETTINGS_SECRET_FILE "quorum.secret"
+#define SETTINGS_CONFIG_DIR "/conf"
+#define SETTINGS_BITNAMI_CONFIG_DIR "/opt/bitnami/zookeeper/conf"
 #define SETTINGS_BLANKS " \t\r\n"
 
 /* Reads the whole environment: images.c. The caller finishes the settings, also
@@ -63,6 +75,9 @@ void settings_error(struct settings *settings, char *line);
 void settings_note(struct settings *settings, char *line);
 
 bool settings_has(const struct settings *settings, const char *name);
+/* As settings_get(), but the variable does not count as used. */
+const char *settings_peek(const struct settings *settings, const char *name,
+                          const char *standard);
 /* The value of a variable, or standard if it is not set or empty. */
 const char *settings_get(struct settings *settings, const char *name,
                          const char *standard);

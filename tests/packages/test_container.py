@@ -224,6 +224,79 @@ def test_volumes_of_zookeeper() -> None:
         server.fill_volume('/datalog', place + '/log/version-2', 1000)
         with client(server.start().wait_healthy()) as kazoo:
             assert kazoo.get('/old')[0] == b'kept'
+    with compose('alone') as services:
+        server = services['leftovers']
+        for part in 'data', 'log':
+            server.fill_volume('/bitnami/zookeeper/data',
+                               '%s/%s/version-2' % (place, part), 1001)
+        with client(server.start().wait_healthy()) as kazoo:
+            assert kazoo.get('/old')[0] == b'kept'
+        server = services['plain']  # of an image that we do not know
+        server.service['volumes'] = ['other:/opt/zookeeper/data']
+        server.fill_volume('/opt/zookeeper/data', place + '/data/version-2', 0)
+        assert server.start().wait() == 1
+        assert "ZooKeeper's data are in /opt/zookeeper/data" in server.said()
+
+
+def give_file(server: Container, path: str, content: bytes) -> None:
+    """In a volume for its directory."""
+    directory, name = os.path.split(path)
+    server.service.setdefault('volumes', []).append(name + ':' + directory)
+    with open(os.path.join(PLACE, name), 'wb') as file:
+        file.write(content)
+    server.fill_volume(directory, file.name, 1000)
+
+
+def test_password_from_a_file_of_windows() -> None:
+    with compose('alone') as services:
+        server = services['users']
+        give_file(server, '/run/secrets/password', 'pw\r\n'.encode('utf-16'))
+        server.service['environment'] = dict(
+            ZOO_ENABLE_AUTH='yes', ZOO_SERVER_USERS='a', ZOO_CLIENT_USER='a',
+            ZOO_SERVER_PASSWORDS_FILE='/run/secrets/password',
+            ZOO_CLIENT_PASSWORD_FILE='/run/secrets/password')
+        cli = server.start().wait_healthy().exec('zkCli.sh', 'create', '/a')
+        assert cli.returncode == 0, cli
+
+
+def test_myid_that_a_power_cut_left_empty() -> None:
+    with compose('alone') as services:
+        server = services['plain']
+        give_file(server, '/data/myid', b'')
+        server.service['environment'] = {'ZOO_STANDALONE_ENABLED': 'false'}
+        server.start().wait_healthy()
+
+
+def test_read_only_root_without_a_volume() -> None:
+    with compose('alone') as services:
+        server = services['users']
+        server.service['read_only'] = True
+        assert server.start().wait() == 1
+        assert 'Mount a volume there' in server.said(), server.said()
+
+
+def test_zoo_cfg_counts_beside_variables_of_another_image() -> None:
+    with compose('alone') as services:
+        server = services['plain']
+        server.service['environment'] = {'ALLOW_ANONYMOUS_LOGIN': 'yes'}
+        give_file(server, '/conf/zoo.cfg', b'\xef\xbb\xbfclientPort=2999\r\n'
+                  b'dataDir=/var/lib/zookeeper')
+        with client(server.start().wait_healthy(), port=2999) as kazoo:
+            kazoo.create('/a')
+
+
+def test_with_ipv6_and_without() -> None:
+    """Where pods have IPv6 addresses, the probes come to these."""
+    with compose('alone') as services:
+        server = services['plain']
+        for off, host in (1, '127.0.0.1'), (0, '[::1]'):
+            subprocess.run([*NETWORK.prefix(server.node), 'sh', '-c', 'echo '
+                            '%d >/proc/sys/net/ipv6/conf/all/disable_ipv6' %
+                            off], check=True)
+            server.start().wait_healthy()
+            asked = server.exec('wget', '-O-', 'http://%s:8080/livez' % host)
+            assert asked.returncode == 0, asked
+            server.end()
 
 
 def test_full_volume() -> None:
@@ -270,7 +343,7 @@ if __name__ == '__main__':
     PLACE = tempfile.mkdtemp(prefix='corral-container-')
     try:
         IMAGE = made_image()
-        with netns.Network(5) as NETWORK:
+        with netns.Network(6) as NETWORK:
             status = named_tests.main(globals())
     finally:
         shutil.rmtree(PLACE, ignore_errors=True)

@@ -1,0 +1,77 @@
+/* Files with the variables of several images: which one were they written for?
+ */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "container/settings.h"
+#include "rig.h"
+
+#define OFFICIAL "/data"
+#define BITNAMI "/bitnami/zookeeper/data"
+#define CONFLUENT "/var/lib/zookeeper/data"
+
+static void ignore(void *arg, bool error, const char *line)
+{
+    (void)arg;
+    cr_expect_not(error, "%s", line);
+}
+
+/* variables: with blanks between them. */
+static void expect_dir(const char *variables, enum image mounted_for,
+                       enum image filled_by, const char *data_dir)
+{
+    char *text = mem_copy_text(variables), *rest = text;
+    char *environment[ENVIRONMENT_MAX + 1] = {NULL};
+    const struct settings_input input = {.environment = environment,
+                                         .report = ignore,
+                                         .mounted_for = mounted_for,
+                                         .filled_by = filled_by};
+    struct settings settings;
+
+    for (size_t i = 0; rest != NULL && i < ENVIRONMENT_MAX; i++) {
+        environment[i] = strsep(&rest, " ");
+    }
+    settings_read(&settings, &input);
+    cr_expect_str_eq(settings_find(&settings, "dataDir"), data_dir, "%s",
+                     variables);
+    settings_finish(&settings);
+    mem_free(text);
+}
+
+Test(container_images, the_volumes_tell)
+{
+    static const char all[] =
+        "ZOO_MY_ID=1 ALLOW_ANONYMOUS_LOGIN=yes ZOOKEEPER_CLIENT_PORT=2181";
+
+    expect_dir(all, IMAGE_NONE, IMAGE_NONE, OFFICIAL);
+    expect_dir(all, IMAGE_BITNAMI, IMAGE_NONE, BITNAMI);
+    expect_dir(all, IMAGE_CONFLUENT, IMAGE_NONE, CONFLUENT);
+    expect_dir(all, IMAGE_OFFICIAL, IMAGE_BITNAMI, BITNAMI);
+}
+
+Test(container_images, but_not_of_an_image_that_would_not_have_started)
+{
+    expect_dir("ZOO_MY_ID=1", IMAGE_CONFLUENT, IMAGE_NONE, OFFICIAL);
+}
+
+Test(container_images, peers_ports_and_users_count_more_than_an_empty_volume)
+{
+    expect_dir("ZOOKEEPER_CLIENT_PORT=32181", IMAGE_OFFICIAL, IMAGE_NONE,
+               CONFLUENT);
+    expect_dir("ZOOKEEPER_CLIENT_PORT=2181 ZOOKEEPER_SERVER_ID=1 "
+               "ZOOKEEPER_SERVERS=a:2888:3888;b:2888:3888;c:2888:3888",
+               IMAGE_OFFICIAL, IMAGE_NONE, CONFLUENT);
+    expect_dir("ZOOKEEPER_CLIENT_PORT=2181 ZOO_ENABLE_AUTH=yes "
+               "ZOO_SERVER_USERS=a ZOO_SERVER_PASSWORDS=b",
+               IMAGE_OFFICIAL, IMAGE_NONE, BITNAMI);
+    expect_dir("ZOO_MY_ID=1 ZOOKEEPER_CLIENT_PORT=2181 "
+               "ZOO_SERVERS=server.1=a:2888:3888",
+               IMAGE_CONFLUENT, IMAGE_NONE, OFFICIAL);
+}
+
+Test(container_images, and_less_than_a_filled_one)
+{
+    expect_dir("ZOOKEEPER_CLIENT_PORT=32181", IMAGE_OFFICIAL, IMAGE_OFFICIAL,
+               OFFICIAL);
+}
