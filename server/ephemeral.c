@@ -113,10 +113,9 @@ int ephemeral_begin(struct ephemeral *ephemeral)
             return 0;
         }
     }
-    (void)fprintf(stderr,
-                  "corrald: --ephemeral: no room in /dev/shm, $TMPDIR, "
-                  "/tmp or the working directory: %s\n",
-                  strerrordesc_np(errno));
+    (void)fputs("corrald: --ephemeral needs 48 MB that it may write to, in "
+                "/dev/shm, $TMPDIR, /tmp or the working directory\n",
+                stderr);
     return -1;
 }
 
