@@ -140,9 +140,36 @@ def test_volumes_that_grow() -> None:
         client.close()
 
 
+def test_start_on_a_volume_without_a_free_byte() -> None:
+    """Somebody else has filled it, and the pod gets another zoo.cfg."""
+    with service(volume_mb=40) as pods:
+        last = pods.pods[-1]
+        pods.lose(last.number, 0)
+        subprocess.run(['cp', '/dev/zero', last.volume + '/full'],
+                       stderr=subprocess.DEVNULL)
+        pods.template = dict(pods.template, CONFIG='tickTime=1000')
+        pods.until(lambda: pods.ready(last.number), 'the pod', RNG)
+        with open(last.log) as log:
+            assert 'cannot write /data/zoo.cfg' in log.read()
+
+
+def test_wrong_variables_are_named() -> None:
+    for name, value, said in (
+            ('SERVICE', '', 'SERVICE must be'),
+            ('REPLICAS', '08', 'REPLICAS is the number of pods'),
+            ('CORRAL_AUTH', 'digest:super:a\r\nb\r\n', 'more than one line')):
+        with tempfile.TemporaryDirectory(prefix='rollout-') as directory:
+            pod = Pod(0, directory, NAMES)
+            pod.env[name] = value
+            pod.start()
+            assert pod.process is not None and pod.process.wait(30) == 2
+            with open(pod.log) as log:
+                assert said in log.read(), name
+
+
 if __name__ == '__main__':
     if not names.enter():
         print('skipped: no networks')
         sys.exit(77)
     NAMES = Names()
-    named_tests.main(globals())
+    sys.exit(named_tests.main(globals()))
