@@ -165,6 +165,27 @@ def test_accepted_with_all_values() -> None:
                         '-f', '-', text=text)
 
 
+def test_values_as_people_write_them() -> None:
+    """Helm reads the numbers of a file as floats, and takes any key."""
+    def helm(values: str) -> 'subprocess.CompletedProcess[str]':
+        return subprocess.run(
+            ['helm', 'template', 'corral', CHART, '--values', '-'],
+            input=values, capture_output=True, text=True, timeout=60)
+
+    find_programs()
+    good = helm('uid: 1000680000\r\nsecret: "2026"\r\nconfig: |\r\n'
+                '  tickTime=1000\r\n  maxClientCnxns=0\r\n').stdout
+    assert 'runAsUser: 1000680000\n' in good, good
+    plane().kubectl('apply', '--dry-run=server', '-f', '-', text=good)
+    for key, values in (('replicaCount', 'replicaCount: 5'),
+                        ('image', 'image: {tag: "0.3.0"}'),
+                        ('config', 'config: {tickTime: 1000}'),
+                        ('size', 'storage: {size: 10}'),
+                        ('tls', 'tls: true')):
+        done = helm(values)
+        assert done.returncode != 0 and key in done.stderr, (values, done)
+
+
 def enlarge_volumes(count: int) -> None:
     """As the page says, after a provisioner has bound them."""
     for number in range(count):

@@ -75,7 +75,7 @@ spec:
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
-        {{- with .Values.uid }}
+        {{- with .Values.uid | int64 }}
         runAsUser: {{ . }}
         runAsGroup: {{ . }}
         fsGroup: {{ . }}
@@ -110,7 +110,7 @@ spec:
             - name: PASSWORD
               valueFrom:
                 secretKeyRef:
-                  name: {{ .Values.secret }}
+                  name: {{ toYaml .Values.secret }}
                   key: password
             - name: CORRAL_AUTH
               value: digest:super:$(PASSWORD)
@@ -171,7 +171,7 @@ spec:
       volumes:
         - name: tls
           secret:
-            secretName: {{ . }}
+            secretName: {{ toYaml . }}
       {{- end }}
   volumeClaimTemplates:
     - metadata:
@@ -179,7 +179,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.class }}
-        storageClassName: {{ . }}
+        storageClassName: {{ toYaml . }}
         {{- end }}
         resources:
           requests:
