@@ -70,11 +70,9 @@ class Names:
 
     def set(self, number: int, there: bool) -> None:
         with self.lock:
-            if there:
-                self.there.add(number)
-            else:
-                self.there.discard(number)
-            self.write()
+            if there != (number in self.there):
+                self.there ^= {number}
+                self.write()
 
 
 def address(number: int) -> str:
@@ -167,7 +165,7 @@ class Pod:
                         return [int(first)]
             return []
 
-        found: List[int] = wait_for(find, 'the container', 10)
+        found: List[int] = wait_for(find, 'the container', 60)
         return found[0]
 
     def inside(self, *command: str) -> subprocess.CompletedProcess[str]:

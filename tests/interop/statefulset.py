@@ -11,6 +11,7 @@ from corral_server import wait_for
 from pods import MANIFEST, Names, Pod
 
 DEADLINE_S = 90
+ROUND_S = 0.1  # each asks all probes, which takes more CPU than the pods do
 
 
 class Health:
@@ -162,7 +163,10 @@ class Controller:
               rng: random.Random) -> None:
         def looked() -> bool:
             self.look(rng)
-            return condition()
+            if condition():
+                return True
+            time.sleep(ROUND_S)
+            return False
         wait_for(looked, what, DEADLINE_S)
 
     def all_serve(self) -> bool:

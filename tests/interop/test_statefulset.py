@@ -5,18 +5,25 @@ While a majority of the voters' volumes is kept, one ensemble comes back by
 itself, with all that was written. Else nobody serves, each pod's log names the
 command that helps, and that command does.
 
-    test_statefulset.py [--sequences 2] [--seed N]
+    test_statefulset.py [--sequences 2] [--seed N] [--jobs 10]
+
+More than 50 sequences are run in batches with seeds of their own, several at a
+time, as they mostly wait.
 
 Exit status 77 where no networks can be made."""
 
 import argparse
+import collections
+import concurrent.futures
 import os
 import random
+import re
 import signal
+import subprocess
 import sys
 import tempfile
 import time
-from typing import Dict, List
+from typing import Counter, Dict, List, Set, Tuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(HERE, '..', '..', 'bench')]
@@ -26,17 +33,40 @@ from pods import Names, Pod, address, end_all  # noqa: E402
 from statefulset import Controller  # noqa: E402
 
 HELP = 'corrald --new-ensemble'
+BATCH = 50
+
+
+def names_at(pod: Pod) -> Set[str]:
+    """Below the root, once the pod has all that was committed."""
+    def listed() -> str:
+        return pod.corral('ls', '/').stdout \
+            if pod.corral('sync', '/').returncode == 0 else ''
+
+    return set(wait_for(listed, 'pod %d to answer' % pod.number, 30).split())
+
+
+def check_epochs(pods: List[Pod]) -> None:
+    """A second ensemble would have had a leader of its own, also one that is
+    gone again: in an epoch that was over already."""
+    led: List[Tuple[str, int, int]] = []
+    for pod in pods:
+        if os.path.exists(pod.log):
+            with open(pod.log) as log:
+                led += [(when, int(epoch), pod.number) for when, epoch in
+                        re.findall(r'^ts=(\S+) .*event=leading epoch=(\d+)',
+                                   log.read(), re.MULTILINE)]
+    epochs = [epoch for _, epoch, _ in sorted(led)]
+    assert epochs and epochs == sorted(set(epochs)), sorted(led)
 
 
 def check_one_ensemble(pods: List[Pod], written: List[str]) -> None:
     """All that was written is everywhere, and so is what is written now."""
     written.append('/w%d' % len(written))
-    wait_for(lambda: pods[0].corral('create', written[-1]).returncode == 0,
-             'a write', 30)
+    # Status 4: it exists, as the answer to an earlier try came too late.
+    wait_for(lambda: pods[0].corral('create', written[-1]).returncode in
+             (0, 4), 'a write', 30)
     for pod in pods:
-        pod.corral('sync', '/')
-        there = set(pod.corral('ls', '/').stdout.split())
-        missing = {path[1:] for path in written} - there
+        missing = {path[1:] for path in written} - names_at(pod)
         assert not missing, 'pod %d lacks %s' % (pod.number, missing)
 
 
@@ -89,7 +119,7 @@ def sequence(control: Controller, rng: random.Random, written: List[str],
     done = left.inside('corral-pod', 'new-ensemble')
     assert done.returncode == 0, done
     control.until(control.all_serve, 'all to come back by the command', rng)
-    there = set(left.corral('ls', '/').stdout.split())
+    there = names_at(left)
     # What only the lost ones had acknowledged is gone.
     written[:] = [path for path in written if path[1:] in there]
     assert written, 'the new ensemble is empty'
@@ -191,6 +221,7 @@ def run(rng: random.Random, sequences: int, said: List[str]) -> Dict[str, int]:
                 for _ in range(min(sequences, 10)):
                     end = rng.choice([sequence, orders])(
                         control, rng, written, said)
+                    check_epochs(pods)
                     ends[end] = ends.get(end, 0) + 1
                     sequences -= 1
             except BaseException:
@@ -208,13 +239,42 @@ def run(rng: random.Random, sequences: int, said: List[str]) -> Dict[str, int]:
     return ends
 
 
+def summary(ends: Dict[str, int]) -> str:
+    return ', '.join('%d %s' % (count, end) for end, count in ends.items())
+
+
+def run_batches(sequences: int, seed: int, jobs: int) -> int:
+    """Each is this program, in a network of its own. Gives the exit status."""
+    def batch(first: int) -> 'subprocess.CompletedProcess[str]':
+        done = subprocess.run(
+            [sys.executable, __file__, '--seed', str(seed + first),
+             '--sequences', str(min(BATCH, sequences - first))], text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        print('seed %d: %s' % (seed + first, done.stdout), end='', flush=True)
+        return done
+
+    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+        batches = list(pool.map(batch, range(0, sequences, BATCH)))
+    ends: Counter[str] = collections.Counter()
+    for done in batches:
+        if done.returncode == 0:
+            ends.update({end: int(count) for count, end in re.findall(
+                r'(\d+) ([a-z ]+),', done.stdout.splitlines()[-1])})
+    print('statefulset: %d of %d sequences: %s' % (
+        sum(ends.values()), sequences, summary(ends)))
+    return next((done.returncode for done in batches if done.returncode), 0)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser()
     parser.add_argument('--sequences', type=int,
                         default=1000 if os.environ.get('LONG') else 2)
     parser.add_argument('--seed', type=int,
                         default=random.SystemRandom().randrange(1 << 31))
+    parser.add_argument('--jobs', type=int, default=10)
     args = parser.parse_args()
+    if args.sequences > BATCH:
+        return run_batches(args.sequences, args.seed, args.jobs)
     if '--seed' not in sys.argv:
         sys.argv += ['--seed', str(args.seed)]  # enter() starts us again
     if not names.enter():
@@ -227,9 +287,8 @@ def main() -> int:
     except BaseException:
         print('\n'.join(said), '\nseed %d' % args.seed)
         raise
-    print('statefulset: ok, %s, %.0f s' % (
-        ', '.join('%d %s' % (count, end) for end, count in ends.items()),
-        time.monotonic() - began))
+    print('statefulset: ok, %s, %.0f s' % (summary(ends),
+                                           time.monotonic() - began))
     return 0
 
 
