@@ -15,6 +15,7 @@ perf: as root, or with kernel.perf_event_paranoid=-1."""
 
 import argparse
 import contextlib
+import json
 import os
 import re
 import statistics
@@ -132,7 +133,7 @@ def compare(ensembles: Dict[str, Ensemble], names: List[str],
     return verdict.status()
 
 
-def count(e: Ensemble, work: Work, requests: int) -> Dict[str, List[float]]:
+def count(e: Ensemble, work: Work, seconds: float) -> Dict[str, List[float]]:
     """Calls for an operation, by their names; a column for each server."""
     owner = {int(thread): column for column, m in enumerate(e.servers)
              for thread in os.listdir('/proc/%d/task' % m.pid)}
@@ -143,14 +144,15 @@ def count(e: Ensemble, work: Work, requests: int) -> Dict[str, List[float]]:
         ['perf', 'stat', '--per-thread', '-x', ',', '-e', ','.join(events),
          '-p', ','.join(str(m.pid) for m in e.servers), '--',
          rig.bench_path(), '-s', rig.hosts(e.servers), '--no-progress',
-         '--keep', '-k', '10', '-w', '0', '-n', str(requests),
+         '--json', '--keep', '-k', '10', '-w', '0', '-t', str(seconds),
          *work.arguments.split()],
-        stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     lines = re.findall(r'^.*-(\d+),(\d+),,\w+:sys_enter_?(\w*),', done.stderr,
                        re.M)
     if done.returncode != 0 or not lines:
         raise SystemExit('perf stat: status %d: %s' % (
             done.returncode, done.stderr))
+    requests = json.loads(done.stdout)['operations']
     calls: Dict[str, List[float]] = {}
     for thread, number, call in lines:
         row = calls.setdefault(call or 'all', [0.0] * len(e.servers))
@@ -163,7 +165,7 @@ def print_calls(ensembles: Dict[str, Ensemble], names: List[str],
     for name in names:
         for side, e in ensembles.items():
             e.servers.sort(key=lambda m: m.mode() != 'leader')
-            calls = count(e, WORKS[name], args.requests)
+            calls = count(e, WORKS[name], args.seconds)
             print('\n| %s, %s: calls each | all servers | leader | follower '
                   '| follower |\n|---|---|---|---|---|' % (
                       WORKS[name].label, side))
@@ -191,8 +193,6 @@ def main() -> int:
                         help='seconds to warm up the JVM, twice: 10')
     parser.add_argument('--calls', action='store_true',
                         help='count system calls')
-    parser.add_argument('--requests', type=int, default=3000,
-                        help='of --calls: 3000')
     args = parser.parse_args()
     names = args.only.split(',') if args.only else list(WORKS)
     if not set(names) <= set(WORKS):
