@@ -68,6 +68,7 @@ static void set_options(struct corral *client,
     mine->tls_ca = mine->tls_cert = mine->tls_key = mine->tls_password = NULL;
     mine->sasl = mine->sasl_user = mine->sasl_password = NULL;
     mine->sasl_service = mine->sasl_keytab = NULL;
+    mine->state_file = mine->helper = NULL;
     if (mine->timeout_ms <= 0) {
         mine->timeout_ms = TIMEOUT_DEFAULT_MS;
     }
@@ -104,6 +105,19 @@ static uint64_t entropy(void)
     return number;
 }
 
+static int init_guarded(struct corral *client,
+                        const struct corral_options *options)
+{
+    struct buf warning = {0};
+    int code = guarded_init(&client->guarded, options, &warning);
+
+    if (warning.len > 0) {
+        client_log(client, CORRAL_LOG_WARN, "%s", buf_text(&warning));
+    }
+    buf_finish(&warning);
+    return code;
+}
+
 int client_create(const struct corral_options *options, enum driver driver,
                   struct corral **client)
 {
@@ -129,12 +143,16 @@ int client_create(const struct corral_options *options, enum driver driver,
     if (code == CORRAL_OK) {
         code = sasl_user_create(options, &user);
     }
+    if (code == CORRAL_OK) {
+        code = init_guarded(made, options);
+    }
     if (code != CORRAL_OK) {
         client_log(made, CORRAL_LOG_ERROR, "%s", corral_reason());
     } else {
         code = init_shared(made);
     }
     if (code != CORRAL_OK) {
+        guarded_finish(&made->guarded);
         secure_release(secure);
         sasl_user_destroy(user);
         hosts_destroy(hosts);
@@ -165,6 +183,10 @@ void client_destroy(struct corral *client)
     if (!client->closed) {
         client_finish(client);
     }
+    if (client->close.ending == ENDING_LEAVE) {
+        guarded_forget(&client->guarded);
+    }
+    guarded_finish(&client->guarded);
     conn_finish(&client->conn);
     hosts_destroy(client->new_hosts);
     buf_finish(&client->inbox.bytes);
@@ -350,6 +372,7 @@ int corral_set_hosts(struct corral *client, const char *text)
         hosts_destroy(hosts);
         return reason_bad("another chroot than before");
     }
+    helper_tell(client->guarded.helper, HELPER_HOSTS, slice_from_text(text));
     (void)pthread_mutex_lock(&client->lock);
     old = client->new_hosts;
     client->new_hosts = hosts;

@@ -16,6 +16,7 @@
 #include "base/list.h"
 #include "client-lib/conn.h"
 #include "client-lib/drive.h"
+#include "client-lib/guarded.h"
 #include "client-lib/sent.h"
 #include "proto/client.h"
 
@@ -114,6 +115,7 @@ struct corral {
     pthread_t thread;  /* of DRIVER_THREAD */
     struct loop *loop; /* of DRIVER_BASE */
     struct drive_hooks hooks;
+    struct guarded guarded;
 
     /* Under the lock. */
     pthread_mutex_t lock;

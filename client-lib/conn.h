@@ -26,7 +26,7 @@ enum conn_phase {
     CONN_DIALING,   /* connect() is in progress */
     CONN_TLS,       /* the TLS handshake is in progress */
     CONN_HANDSHAKE, /* the handshake was sent */
-    CONN_LOGIN,     /* SASL is in progress */
+    CONN_LOGIN,     /* SASL is in progress, or the end of a ghost */
     CONN_UP,
     CONN_OVER /* the session has expired, was refused or closed */
 };
@@ -76,6 +76,8 @@ struct link {
     int fd;                 /* -1: none */
     struct tls_stream *tls; /* on fd; NULL: plain */
     struct login login;
+    uint64_t ghost;           /* the session that it is to end; 0: none */
+    bool ghost_closes;        /* closeSession was sent for that */
     int64_t attempt_until_ms; /* for connect and handshake */
     int64_t handshake_ms;     /* when the handshake was sent */
     int64_t up_since_ms, heard_ms, sent_ms;
@@ -132,6 +134,7 @@ struct session {
     bool seen_writable; /* the session exists on a server with a quorum */
     bool begun;         /* the program knows of the session */
     uint64_t last_zxid;
+    int ghost_resumes; /* of the ghost that is ended before it begins */
     struct watches *watches;
     struct list auths;
 };
@@ -205,6 +208,10 @@ void handshake_begin(struct corral *client, int64_t now_ms);
 void handshake_read(struct corral *client, struct slice frame);
 /* The session can be used: reports it to the program. */
 void handshake_done(struct corral *client);
+/* Handles a frame after the closeSession of a ghost. */
+void handshake_ghost_answer(struct corral *client, struct slice frame);
+/* Tells the helper of the session and its credentials. */
+void handshake_tell_helper(struct corral *client);
 /* Keeps credentials for every later connection; returns them. Owned by conn. */
 struct auth *handshake_keep_auth(struct corral *client, struct slice frame,
                                  const struct pending *pending);

@@ -1,5 +1,7 @@
 /* The handshake, and what follows it on each connection: credentials and
- * watches. */
+ * watches. Before the first one, the ghosts of the program's last run. */
+#include <errno.h>
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -11,6 +13,108 @@
 #define PASSWORD_SIZE 16
 /* Limit of the paths in one setWatches frame, as in Java's client. */
 #define WATCHES_BYTES_MAX ((size_t)128 << 10)
+/* Each resume renews a session's time-out. */
+#define GHOST_RESUMES_MAX 3
+#define GHOST_XID 1
+
+/* ---- ghosts -------------------------------------------------------------- */
+
+/* Takes a connection for each, as only that of a session can end it. Where the
+ * server wants credentials that we do not have, the ghost ends by the shortest
+ * time-out that the server allows. */
+static void ask_for_ghost(struct corral *client, struct saved_session *ghost,
+                          struct zk_connect_request *request)
+{
+    if (client->guarded.own != NULL &&
+        own_sessions_ghost(client->guarded.own, ghost)) {
+        client->conn.link.ghost = ghost->id;
+        request->timeout = 1;
+        request->session_id = ghost->id;
+        request->password = slice_make(ghost->password, PASSWORD_SIZE);
+    }
+}
+
+static void ghost_is_over(struct corral *client)
+{
+    struct conn *conn = &client->conn;
+
+    own_sessions_remove(client->guarded.own, conn->link.ghost);
+    conn->session.ghost_resumes = 0;
+    if (client->guarded.ghosts_only) {
+        conn_end(client, CORRAL_STATE_EXPIRED, CORRAL_SESSION_EXPIRED);
+        return;
+    }
+    conn_hang_up(client);
+    conn->phase = CONN_IDLE;
+    conn->search.idle_until_ms = 0;
+    conn->search.succeeded = true;
+}
+
+static void close_ghost(struct corral *client)
+{
+    struct link *link = &client->conn.link;
+    const struct client_request request = {.xid = GHOST_XID,
+                                           .op = ZK_OP_CLOSE_SESSION};
+
+    LIST_EACH (&client->conn.session.auths, at, after) {
+        buf_append(&link->urgent,
+                   buf_bytes(&LIST_ENTRY(at, struct auth, link)->frame));
+    }
+    client_request_encode(&request, &link->urgent);
+    link->ghost_closes = true;
+    link->attempt_until_ms = clock_boot_ms() + corral_timeout_ms(client) / 3;
+    client->conn.phase = CONN_LOGIN;
+}
+
+static void take_ghost(struct corral *client, bool lives)
+{
+    if (!lives || ++client->conn.session.ghost_resumes > GHOST_RESUMES_MAX) {
+        ghost_is_over(client);
+    } else if (client->conn.user != NULL) {
+        login_begin(client);
+    } else {
+        close_ghost(client);
+    }
+}
+
+void handshake_ghost_answer(struct corral *client, struct slice frame)
+{
+    struct zk_reply_header header;
+
+    if (client_reply_header_decode(frame, &header) != 0) {
+        conn_break(client, "a frame shorter than a header");
+    } else if (header.xid == GHOST_XID || header.err != ZK_OK) {
+        client_log(client,
+                   header.err == ZK_OK ? CORRAL_LOG_INFO : CORRAL_LOG_WARN,
+                   "the end of the last run's session 0x%" PRIx64 ": %s",
+                   client->conn.link.ghost, corral_code_text(header.err));
+        ghost_is_over(client);
+    }
+}
+
+/* ---- the session --------------------------------------------------------- */
+
+void handshake_tell_helper(struct corral *client)
+{
+    struct buf frames = {0};
+
+    if (client->conn.phase == CONN_UP && !client->conn.link.read_only &&
+        !guarded_keep(&client->guarded, &client->session,
+                      corral_timeout_ms(client))) {
+        client_log(client, CORRAL_LOG_WARN,
+                   "state_file: %s; the next start will not know this session",
+                   strerrordesc_np(errno));
+    }
+    if (client->guarded.helper == NULL) {
+        return;
+    }
+    LIST_EACH (&client->conn.session.auths, at, after) {
+        buf_append(&frames,
+                   buf_bytes(&LIST_ENTRY(at, struct auth, link)->frame));
+    }
+    helper_tell(client->guarded.helper, HELPER_AUTHS, buf_bytes(&frames));
+    buf_wipe(&frames);
+}
 
 void handshake_begin(struct corral *client, int64_t now_ms)
 {
@@ -28,6 +132,7 @@ void handshake_begin(struct corral *client, int64_t now_ms)
         .read_only = client->options.read_only,
     };
     static const uint8_t nothing[PASSWORD_SIZE];
+    struct saved_session ghost;
 
     /* A server without a quorum creates a session that no other server knows.
      */
@@ -35,6 +140,9 @@ void handshake_begin(struct corral *client, int64_t now_ms)
         connect.request.session_id = (uint64_t)client->session.id;
     } else {
         connect.request.password = slice_make(nothing, PASSWORD_SIZE);
+    }
+    if (client->guarded.session == 0) {
+        ask_for_ghost(client, &ghost, &connect.request);
     }
     conn->phase = CONN_HANDSHAKE;
     link->handshake_ms = now_ms;
@@ -87,6 +195,10 @@ void handshake_done(struct corral *client)
     struct link *link = &conn->link;
     int64_t now_ms = clock_boot_ms();
 
+    if (link->ghost != 0) {
+        close_ghost(client);
+        return;
+    }
     if (!link->read_only) {
         atomic_store(&client->alive_since_ms, link->handshake_ms);
     }
@@ -97,6 +209,7 @@ void handshake_done(struct corral *client)
     link->probe.at_ms = now_ms;
     conn->session.begun = true;
     hosts_succeeded(search->hosts);
+    handshake_tell_helper(client);
     resend_auths(client);
     if (client->closing && client->close.ending == ENDING_CLOSE) {
         conn_send_close(client);
@@ -116,6 +229,10 @@ void handshake_read(struct corral *client, struct slice frame)
         conn_break(client, "a handshake that does not parse");
         return;
     }
+    if (conn->link.ghost != 0) {
+        take_ghost(client, response.timeout > 0 && !read_only);
+        return;
+    }
     if (response.timeout <= 0 && session->seen_writable && !session->begun) {
         /* It was made on a connection on which SASL was not done in time. */
         session->seen_writable = false;
@@ -124,6 +241,7 @@ void handshake_read(struct corral *client, struct slice frame)
     }
     if (response.timeout <= 0) {
         client_log(client, CORRAL_LOG_WARN, "the session has expired");
+        guarded_forget(&client->guarded);
         conn_end(client, CORRAL_STATE_EXPIRED, CORRAL_SESSION_EXPIRED);
         return;
     }

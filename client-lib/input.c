@@ -126,6 +126,7 @@ static void on_auth(struct corral *client, int32_t code)
         return;
     }
     handshake_drop_double(client, auth);
+    handshake_tell_helper(client);
 }
 
 /* The answer to a request that is too long has the server's limit after the
@@ -183,6 +184,7 @@ static void on_answer(struct corral *client, struct slice frame,
                    "an answer that does not parse (op %d)", (int)pending.op);
     }
     if (pending.op == ZK_OP_CLOSE_SESSION) {
+        guarded_forget(&client->guarded);
         client->close_until_ms = 0; /* nothing is left to wait for */
         return;
     }
@@ -200,6 +202,10 @@ static void on_frame(struct corral *client, struct slice frame)
 
     if (conn->phase == CONN_HANDSHAKE) {
         handshake_read(client, frame);
+        return;
+    }
+    if (link->ghost_closes) {
+        handshake_ghost_answer(client, frame);
         return;
     }
     if (conn->phase == CONN_LOGIN) {

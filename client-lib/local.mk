@@ -6,7 +6,7 @@ client_pure_sources = \
 	base/mem.c base/mem_more.c base/prng.c base/slice.h \
 	base/text_file.c base/utf8.c \
 	proto/client.c proto/client_op.c proto/digest_md5.c proto/frame.c \
-	proto/jute.c proto/path.c
+	proto/jute.c proto/path.c proto/session_file.c
 client_sources = \
 	client-lib/answer.c \
 	client-lib/api.c client-lib/api.h \
@@ -20,7 +20,9 @@ client_sources = \
 	client-lib/blocking_job.c client-lib/blocking_job.h \
 	client-lib/find_server.c client-lib/find_server.h \
 	client-lib/find_nodes.h \
+	client-lib/guarded.c client-lib/guarded.h \
 	client-lib/handshake.c \
+	client-lib/helper.c client-lib/helper.h \
 	client-lib/hosts.c client-lib/hosts.h \
 	client-lib/input.c \
 	client-lib/kerberos.c client-lib/kerberos.h \
@@ -31,6 +33,7 @@ client_sources = \
 	client-lib/make_path.c client-lib/make_path.h \
 	client-lib/multi.c \
 	client-lib/names.c client-lib/names.h \
+	client-lib/own_sessions.c client-lib/own_sessions.h \
 	client-lib/acl_text.c client-lib/acl_text.h \
 	client-lib/quota_text.c client-lib/quota_text.h \
 	client-lib/reason.c client-lib/reason.h client-lib/report.h \
@@ -39,6 +42,7 @@ client_sources = \
 	client-lib/secure.c client-lib/secure.h \
 	client-lib/sent.c client-lib/sent.h \
 	client-lib/sized.c client-lib/sized.h \
+	client-lib/state_file.c client-lib/state_file.h \
 	client-lib/take.c \
 	client-lib/thread.c \
 	client-lib/wait.c client-lib/wait.h \

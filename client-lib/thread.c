@@ -5,7 +5,7 @@
 #include "client-lib/loop.h"
 #include "client-lib/sized.h"
 
-SIZED_IS_FULL(struct corral_options, sasl_keytab);
+SIZED_IS_FULL(struct corral_options, helper);
 
 static void *run(void *arg)
 {
@@ -105,6 +105,10 @@ void corral_close(struct corral *client)
 
 void corral_leave(struct corral *client)
 {
+    if (client != NULL) {
+        /* On the client's own thread, the process may end before the rest. */
+        guarded_forget(&client->guarded);
+    }
     end(client, ENDING_LEAVE);
 }
 

@@ -5,9 +5,9 @@
 #define CORRAL_GUARD_LINK_H
 
 #include "base/list.h"
+#include "client-lib/state_file.h"
 #include "guard/dial.h"
 #include "guard/half.h"
-#include "guard/state.h"
 
 enum link_phase {
     LINK_BEGINS,  /* reads the client's first bytes */

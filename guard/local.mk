@@ -3,11 +3,11 @@ guard_libguard_a_SOURCES = \
 	guard/dial.c guard/dial.h \
 	guard/frames.c guard/frames.h \
 	guard/half.c guard/half.h \
-	guard/keeper.c guard/keeper.h \
+	guard/helper_main.c guard/helper_main.h \
+	guard/keeper.c guard/keeper.h guard/keeper_start.c \
 	guard/link.c guard/link.h \
 	guard/peer_user.c guard/peer_user.h \
 	guard/relay.c guard/relay.h \
-	guard/state.c guard/state.h \
 	guard/timer.h
 guard_libguard_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS)
 guard_libs = guard/libguard.a $(client_libs) proto/libproto.a $(base_libs)

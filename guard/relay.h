@@ -10,7 +10,7 @@
 #include <sys/types.h>
 
 #include "client-lib/hosts.h"
-#include "guard/state.h"
+#include "client-lib/state_file.h"
 
 struct relay;
 

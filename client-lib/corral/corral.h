@@ -329,11 +329,19 @@ struct corral_options {
      * host, or "zookeeper/zk.example.com" for all. */
     const char *sasl_service;
     const char *sasl_keytab; /* of GSSAPI; NULL: the tickets of kinit */
+    /* A dead program holds nothing (docs/client.md). The session is written to
+     * this file, and what the last run has left there is ended before the
+     * client connects. NULL: no file. */
+    const char *state_file;
+    /* The program `corral`, which is started to end the session as soon as this
+     * process and its children are gone. NULL: with a state_file the one in
+     * PATH, else none; "": none. */
+    const char *helper;
 };
 
 /* Opens a client without waiting for a connection. *client is set before the
- * first callback. BAD_ARGUMENTS (hosts do not parse), SYSTEM_ERROR (no thread,
- * no descriptors). */
+ * first callback. BAD_ARGUMENTS (hosts do not parse, a file cannot be used),
+ * SYSTEM_ERROR (no thread, no descriptors, the named helper does not start). */
 CORRAL_SIZED int corral_open(const struct corral_options *options,
                              struct corral **client);
 

@@ -47,7 +47,10 @@ EXTRA_DIST += tests/interop/corral_cli.py \
 	tests/interop/test_corral_find.py \
 	tests/interop/test_corral_recipes.py \
 	tests/interop/test_corral_shell.py \
-	tests/interop/guard_holder.py tests/interop/test_guard.py \
+	tests/interop/guard_holder.py tests/interop/guard_support.py \
+	tests/interop/test_guard.py \
+	tests/interop/test_guard_commands.py \
+	tests/interop/test_guard_library.py \
 	tests/interop/test_letters.py \
 	tests/interop/test_top.py
 
@@ -66,6 +69,10 @@ tests_access_st_SOURCES = tests/interop/access_dropin.c
 tests_access_st_CPPFLAGS = -I$(srcdir)/client-lib/compat
 tests_access_st_CFLAGS = $(access_cflags)
 tests_access_st_LDADD = libzookeeper_st.la
+check_PROGRAMS += tests/guarded-client
+tests_guarded_client_SOURCES = tests/interop/guarded_client.c
+tests_guarded_client_CFLAGS = $(access_cflags)
+tests_guarded_client_LDADD = libcorral.la
 EXTRA_DIST += tests/interop/test_access.py
 EXTRA_DIST += tests/interop/kerberos.py tests/interop/test_sasl.py
 

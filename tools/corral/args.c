@@ -49,7 +49,7 @@ static int take(struct parser *parser, const struct cli_option *option,
                 char *value)
 {
     const char **given;
-    int64_t wait_ms;
+    int64_t ms;
 
     if (option->id == CLI_OPTION_GLOBAL + 'h' && parser->command != NULL) {
         cli_help(parser->cli, parser->command);
@@ -66,13 +66,14 @@ static int take(struct parser *parser, const struct cli_option *option,
                            option->name);
     }
     *given = value == NULL ? "" : value;
-    if (option->id == CLI_OPTION_WAIT) {
-        if (!cli_parse_time(value, INT_MAX, &wait_ms)) {
+    if (option->id == CLI_OPTION_WAIT || option->id == CLI_OPTION_DELAY) {
+        if (!cli_parse_time(value, INT_MAX, &ms)) {
             return cli_error_about(parser->cli, CLI_USAGE,
                                    "not a time (10s, 500ms, 5m, 2h, 1d)",
                                    value);
         }
-        parser->args->wait_ms = (int)wait_ms;
+        *(option->id == CLI_OPTION_WAIT ? &parser->args->wait_ms
+                                        : &parser->args->delay_ms) = (int)ms;
     }
     return CLI_OK;
 }

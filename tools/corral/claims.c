@@ -17,16 +17,16 @@
 #define LOOK_EVERY_MS 200
 
 /* What all of them take, and how help shows it. */
-#define CLAIM_OPTIONS                            \
-    {CLI_OPTION_WAIT, "wait", "TIME"},           \
-        {CLI_OPTION_LAYOUT, "layout", "LAYOUT"}, \
-        {CLI_OPTION_DATA, "data", "DATA"},       \
-    {                                            \
-        CLI_OPTION_REVOCABLE, "revocable", NULL  \
+#define CLAIM_OPTIONS                                        \
+    {CLI_OPTION_WAIT, "wait", "TIME"},                       \
+        {CLI_OPTION_LAYOUT, "layout", "LAYOUT"},             \
+        {CLI_OPTION_DATA, "data", "DATA"}, CLI_DELAY_OPTION, \
+    {                                                        \
+        CLI_OPTION_REVOCABLE, "revocable", NULL              \
     }
 #define CLAIM_USAGE                                          \
     "[--wait TIME] [--layout kazoo|curator] [--data DATA]\n" \
-    "       [--revocable] PATH [-- COMMAND...]"
+    "       [--revocable] [--release-delay TIME] PATH [-- COMMAND...]"
 
 static const struct cli_option lock_options[] = {
     {'r', "read", NULL}, {'w', "write", NULL}, CLAIM_OPTIONS, {0}};

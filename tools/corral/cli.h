@@ -74,6 +74,11 @@ struct cli {
     struct corral *client; /* cli_client() */
     struct corral
         *root_client; /* the same without the chroot: cli_root_client() */
+    /* Of the command that runs: the client needs a helper if it has a COMMAND.
+     */
+    bool wants_helper;
+    int release_delay_ms;
+    int helper_fd; /* its socket then, for keepers; -1: it did not start */
     struct corral_result *answer; /* cli_answer() */
     struct cli_barrier *barriers;
     _Atomic bool connected; /* has the last client ever been? */
@@ -138,6 +143,7 @@ enum {
     CLI_OPTION_NO_ACL,
     CLI_OPTION_RENUMBER,
     CLI_OPTION_KEEP_NUMBERS,
+    CLI_OPTION_DELAY,
     CLI_OPTION_LAST,         /* from here on: those of one file alone */
     CLI_OPTION_GLOBAL = 512, /* from here on: options before the command */
     CLI_OPTION_ACCESS = 2048 /* and enum access_option */
@@ -151,8 +157,14 @@ struct cli_args {
     int count;
     char **command;     /* after "--", or NULL */
     int wait_ms;        /* --wait; -1: without it */
+    int delay_ms;       /* --release-delay */
     bool dash_is_stdin; /* "-" as data is stdin: not in the shell */
 };
+
+#define CLI_DELAY_OPTION                          \
+    {                                             \
+        CLI_OPTION_DELAY, "release-delay", "TIME" \
+    }
 
 enum cli_flags {
     CLI_RUNS = 1,       /* may end in "-- COMMAND..." */

@@ -9,7 +9,9 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client-lib/client.h"
 #include "client-lib/result.h"
+#include "guard/keeper.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes.h"
 
@@ -270,11 +272,46 @@ static struct corral *connected(struct cli *cli, struct corral *client,
     return NULL;
 }
 
+static void tell_helper(void *client)
+{
+    handshake_tell_helper(client);
+}
+
+/* Not by an option, as the shell's client is open before it is known to need
+ * one. */
+static void add_helper(struct cli *cli)
+{
+    struct guarded *guarded = &cli->client->guarded;
+    struct corral_options options = access_options(&cli->access);
+    struct helper *helper;
+    char delay[16];
+
+    options.hosts = cli->hosts;
+    if (guarded->helper == NULL) {
+        cli->helper_fd = -1;
+        if (helper_start(keeper_program(), HELPER_CHILD, &options, &helper) !=
+            CORRAL_OK) {
+            cli_notice(cli,
+                       "%s; after a kill the session waits for its time-out",
+                       corral_reason());
+            return;
+        }
+        cli->helper_fd = helper_fd(helper);
+        guarded->helper = helper;
+        corral_post(cli->client, 0, tell_helper, cli->client);
+    }
+    (void)snprintf(delay, sizeof(delay), "%d", cli->release_delay_ms);
+    helper_tell(guarded->helper, HELPER_DELAY, slice_from_text(delay));
+}
+
 struct corral *cli_client_opened(struct cli *cli)
 {
     open_again(cli, &cli->client);
     if (cli->client == NULL) {
         cli->client = open_client(cli, cli->hosts);
+    }
+    if (cli->client != NULL && cli->wants_helper) {
+        add_helper(cli);
     }
     return cli->client;
 }

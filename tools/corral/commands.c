@@ -201,11 +201,14 @@ static int run_words(struct cli *cli, char **words, int count)
     args.dash_is_stdin = !cli->shell;
     reason_set(""); /* from an earlier command */
     drop_slash(command, &args);
+    cli->wants_helper = args.command != NULL;
+    cli->release_delay_ms = args.delay_ms;
     if ((command->flags & CLI_CLIENT) != 0 &&
         cli_client(cli, &status) == NULL) {
         return status;
     }
     status = command->run(cli, &args);
+    cli->wants_helper = false;
     (void)cli_answer(cli); /* frees the last one */
     return status;
 }

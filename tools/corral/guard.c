@@ -2,8 +2,6 @@
  * processes are gone. */
 #include <errno.h>
 #include <event2/event.h>
-#include <fcntl.h>
-#include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +10,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/clock.h"
 #include "base/mem.h"
 #include "guard/keeper.h"
 #include "guard/relay.h"
@@ -24,18 +21,17 @@
 
 enum {
     USERS_MAX = 16,
-    END_MS = 5000,  /* to end sessions: a service manager waits for it */
-    LOOK_MS = 50,   /* at the lock of a command that is not our child */
-    DYING_MS = 500, /* for processes that were just killed */
+    END_MS = 5000, /* to end sessions: a service manager waits for it */
+    LOOK_MS = 50,  /* at the lock of a command that is not our child */
 };
 
-enum { GUARD_LISTEN = CLI_OPTION_LAST, GUARD_STATE, GUARD_USER, GUARD_DELAY };
+enum { GUARD_LISTEN = CLI_OPTION_LAST, GUARD_STATE, GUARD_USER };
 
 static const struct cli_option guard_options[] = {
     {GUARD_LISTEN, "listen", "HOST:PORT"},
     {GUARD_STATE, "state", "FILE"},
     {GUARD_USER, "user", "NAMES"},
-    {GUARD_DELAY, "release-delay", "TIME"},
+    CLI_DELAY_OPTION,
     {0}};
 
 struct guard {
@@ -45,7 +41,6 @@ struct guard {
     uint16_t port; /* --listen; 0: any */
     uid_t users[USERS_MAX];
     size_t users_count;
-    int64_t delay_ms;
     struct state state;
     struct event_base *base;
     struct relay *relay;
@@ -120,7 +115,6 @@ static int take_options(struct guard *guard)
 {
     struct cli *cli = guard->cli;
     const char *listen = cli_value(guard->args, GUARD_LISTEN);
-    const char *delay = cli_value(guard->args, GUARD_DELAY);
     const char *reason;
 
     if (cli->shell) {
@@ -134,10 +128,6 @@ static int take_options(struct guard *guard)
     if (listen != NULL && !parse_listen(listen, &guard->port)) {
         return cli_error_about(
             cli, CLI_USAGE, "guard: it listens on 127.0.0.1:PORT only", listen);
-    }
-    if (delay != NULL && !cli_parse_time(delay, INT32_MAX, &guard->delay_ms)) {
-        return cli_error_about(cli, CLI_USAGE,
-                               "not a time (10s, 500ms, 5m, 2h, 1d)", delay);
     }
     if (hosts_create(cli->hosts, true, 0, &guard->hosts, &reason) != 0) {
         return cli_error_about(cli, CLI_USAGE, reason, cli->hosts);
@@ -269,44 +259,28 @@ static char *servers_variable(const struct guard *guard)
 
 static int start_command(struct guard *guard)
 {
-    char *const *command = guard->args->command;
     struct session_file *file = &guard->state.file;
-    char program[] = "corral", name[] = "_keep", report[16];
     char *variable = servers_variable(guard);
     char **env = cli_run_env((char *[]){variable, NULL});
-    size_t count = 0;
-    char **argv;
-    int fds[2], err;
-    pid_t pid = 0;
+    struct keeper keeper;
+    int status = cli_keeper_start(guard->cli,
+                                  &(struct keeper_options){
+                                      .command = guard->args->command,
+                                      .env = env,
+                                      .mask = &guard->mask,
+                                      .stdin_fd = -1,
+                                      .fd = guard->state.fd,
+                                  },
+                                  &keeper);
 
-    while (command[count] != NULL) {
-        count++;
+    if (status == CLI_OK) {
+        guard->keeper = keeper.pid;
+        file->processes[0] = saved_process_of(keeper.pid);
+        file->processes[1] = saved_process_of(keeper.command);
     }
-    CHECK(pipe2(fds, O_CLOEXEC) == 0);
-    (void)snprintf(report, sizeof(report), "%d", fds[1]);
-    argv = MEM_ARRAY(char *, count + 4);
-    argv[0] = program;
-    argv[1] = name;
-    argv[2] = report;
-    memcpy(argv + 3, command, count * sizeof(*argv));
-    err = keeper_start(&(struct keeper_options){.argv = argv,
-                                                .env = env,
-                                                .mask = &guard->mask,
-                                                .lock_fd = guard->state.fd,
-                                                .report_fd = fds[1]},
-                       &guard->keeper);
-    (void)close(fds[1]);
-    if (err == 0 && read(fds[0], &pid, sizeof(pid)) == sizeof(pid)) {
-        file->processes[0] = saved_process_of(guard->keeper);
-        file->processes[1] = saved_process_of(pid);
-    }
-    (void)close(fds[0]);
-    mem_free(argv);
     mem_free(env);
     mem_free(variable);
-    return err == 0 ? CLI_OK
-                    : cli_error(guard->cli, CLI_FAILED, "no process: %s",
-                                strerror(err));
+    return status;
 }
 
 /* ---- the phases ---------------------------------------------------------- */
@@ -432,10 +406,10 @@ static int run_command(struct guard *guard)
 
 static void release(struct guard *guard)
 {
-    if (guard->delay_ms > 0) {
+    if (guard->args->delay_ms > 0) {
         guard->may_stop = true;
         guard->signal = 0;
-        timer_set(guard->timer, guard->delay_ms);
+        timer_set(guard->timer, guard->args->delay_ms);
         (void)event_base_dispatch(guard->base);
         guard->may_stop = false;
         if (guard->signal != 0) {
@@ -464,20 +438,6 @@ static int final_status(struct guard *guard, int signalled)
                            "with the guard that started it");
 }
 
-/* False: the command of another guard lives. */
-static bool take_lock(struct guard *guard)
-{
-    int64_t until = clock_monotonic_ms() + DYING_MS;
-
-    while (!state_lock(&guard->state)) {
-        if (clock_monotonic_ms() >= until) {
-            return false;
-        }
-        (void)poll(NULL, 0, DYING_MS / 50);
-    }
-    return true;
-}
-
 static int guard_command(struct guard *guard)
 {
     char ours[SESSION_FILE_COMMAND_MAX + 1];
@@ -486,7 +446,7 @@ static int guard_command(struct guard *guard)
 
     session_file_set_command(&text, guard->args->command);
     memcpy(ours, text.command, sizeof(ours));
-    guard->adopted = !take_lock(guard);
+    guard->adopted = !state_lock_wait(&guard->state);
     if (guard->adopted && strcmp(ours, guard->state.file.command) != 0) {
         return cli_error_about(guard->cli, CLI_FAILED,
                                "guard: another command has this state file: "
@@ -533,30 +493,10 @@ static int run_guard(struct cli *cli, const struct cli_args *args)
     return status;
 }
 
-/* In the process that keeper_start() creates. */
-static int run_keeper(struct cli *cli, const struct cli_args *args)
-{
-    int64_t report_fd;
-    int status, err;
-
-    if (args->count < 2 ||
-        !cli_parse_int(args->words[0], 3, INT32_MAX, &report_fd)) {
-        return cli_error(cli, CLI_USAGE, "_keep: for corral guard only");
-    }
-    status = keeper_run(args->words + 1, (int)report_fd, &err);
-    return err == 0
-               ? status
-               : cli_error(cli,
-                           err == ENOENT ? CLI_NOT_FOUND : CLI_NOT_EXECUTABLE,
-                           "%.512s: %s", args->words[1], strerror(err));
-}
-
 const struct cli_command cli_guard_commands[] = {
     {"guard",
      "[--listen 127.0.0.1:PORT] [--state FILE] [--user NAMES]\n"
      "       [--release-delay TIME] -- COMMAND...",
      "Runs any program; its sessions end when all of its processes are gone.",
      guard_options, 0, 0, run_guard, CLI_RUNS | CLI_MUST_RUN},
-    {"_keep", "FD COMMAND...", "The parent of a command, for guard.", NULL, 0,
-     -1, run_keeper, CLI_HIDDEN | CLI_OWN_WORDS},
     {0}};

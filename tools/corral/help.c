@@ -11,13 +11,17 @@
     "  -v, --version N      only if the node still has this version\n"
 #define STAT_OPTION "  -s, --stat           prints the stat, too\n"
 #define WATCH_OPTION "  -w, --watch          then waits for a change\n"
+#define DELAY_OPTION                                                        \
+    "      --release-delay TIME\n"                                          \
+    "                       if corral is killed, its session ends so much " \
+    "later\n"
 #define HOLD_OPTIONS                                                           \
     "      --wait TIME      gives up after this time (status 121); 0: tries "  \
     "once\n"                                                                   \
     "      --layout LAYOUT  kazoo (the default) or curator: whose locks it "   \
     "excludes\n"                                                               \
     "      --data DATA      shown by 'corral line', in place of who runs it\n" \
-    "      --revocable      'corral revoke' ends the command\n"
+    "      --revocable      'corral revoke' ends the command\n" DELAY_OPTION
 #define MEMBER_OPTIONS \
     "      --wait TIME      gives up after this time; without it, never\n"
 #define CONDITIONS                                                         \
@@ -129,7 +133,10 @@ static const struct cli_details details[] = {
      "is left\n"
      "      --user NAMES     others who may connect: kafka,www\n"
      "      --release-delay TIME\n"
-     "                       waits before the sessions end\n",
+     "                       waits before the sessions end\n"
+     "With --tls..., --sasl... or --auth the command's connections get TLS and "
+     "these\n"
+     "logins on their way to the servers: it needs neither itself.\n",
      "guard -s alpha:2181,beta:2181 -- ./worker"},
     {"line", "", "line /locks/deploy"},
     {"revoke", "", "revoke /locks/deploy"},
@@ -138,7 +145,7 @@ static const struct cli_details details[] = {
      "queue put /jobs 'resize 17.png'"},
     {"queue take",
      "      --wait TIME      gives up after this time (status 121)\n"
-     "      --repeat         goes on with the next item\n",
+     "      --repeat         goes on with the next item\n" DELAY_OPTION,
      "queue take --repeat /jobs -- ./worker"},
     {"queue count", "", "queue count /jobs"},
     {"barrier raise", "", "barrier raise /maintenance"},
@@ -149,11 +156,13 @@ static const struct cli_details details[] = {
      "barrier enter /start 3 -- ./step"},
     {"barrier leave", "      --wait TIME      gives up after this time\n",
      "barrier leave /start"},
-    {"member join", "      --data DATA      shown by 'corral member list'\n",
+    {"member join",
+     "      --data DATA      shown by 'corral member list'\n" DELAY_OPTION,
      "member join --data 'port 8080' /workers alpha -- ./worker"},
     {"member list", "", "member list /workers"},
     {"member watch", "", "member watch /workers"},
-    {"partition", "      --data DATA      shown by 'corral member list'\n",
+    {"partition",
+     "      --data DATA      shown by 'corral member list'\n" DELAY_OPTION,
      "partition /jobs/mail 8 -- ./worker"},
     {"counter", "      --layout LAYOUT  kazoo (the default) or curator\n",
      "counter /visits 1"},

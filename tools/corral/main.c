@@ -8,6 +8,9 @@
 
 #include "base/mem.h"
 #include "base/text_file.h"
+#include "client-lib/helper.h"
+#include "guard/helper_main.h"
+#include "guard/keeper.h"
 #include "tools/corral/names.h"
 #include "tools/corral/output.h"
 
@@ -92,7 +95,7 @@ static int finish(struct cli *cli, int status)
     return status;
 }
 
-int main(int argc, char **argv)
+static int run(int argc, char **argv)
 {
     struct cli cli = {.tables = tables,
                       .hosts = default_hosts,
@@ -120,4 +123,17 @@ int main(int argc, char **argv)
         (void)kill(cli.had_terminal ? 0 : getpid(), SIGINT);
     }
     return status;
+}
+
+/* Keepers and helpers have the environment of others, which says nothing to
+ * them. */
+int main(int argc, char **argv)
+{
+    if (argc > 1 && strcmp(argv[1], KEEPER_WORD) == 0) {
+        return keeper_main(argv + 2);
+    }
+    if (argc > 1 && strcmp(argv[1], HELPER_WORD) == 0) {
+        return helper_main(argv + 2);
+    }
+    return run(argc, argv);
 }

@@ -126,7 +126,7 @@ static void read_mail(struct parts *parts)
     }
 }
 
-/* Tells the guards until when their commands may live, except those of lost
+/* Tells the keepers until when their commands may live, except those of lost
  * shares. */
 static void watch_clock(struct parts *parts)
 {

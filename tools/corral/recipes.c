@@ -19,9 +19,10 @@ static const struct cli_option put_options[] = {
 static const struct cli_option take_options[] = {
     {CLI_OPTION_WAIT, "wait", "TIME"},
     {CLI_OPTION_REPEAT, "repeat", NULL},
+    CLI_DELAY_OPTION,
     {0}};
 static const struct cli_option join_options[] = {
-    {CLI_OPTION_DATA, "data", "DATA"}, {0}};
+    {CLI_OPTION_DATA, "data", "DATA"}, CLI_DELAY_OPTION, {0}};
 static const struct cli_option counter_options[] = {
     {CLI_OPTION_LAYOUT, "layout", "LAYOUT"}, {0}};
 
@@ -457,7 +458,9 @@ const struct cli_command cli_recipe_commands[] = {
     {"queue put", "[--priority 0-999] PATH DATA | -f FILE",
      "Puts an item into a queue; smaller priorities come first.", put_options,
      1, 2, run_put, 0},
-    {"queue take", "[--wait TIME] [--repeat] PATH [-- COMMAND...]",
+    {"queue take",
+     "[--wait TIME] [--repeat] [--release-delay TIME] PATH\n"
+     "       [-- COMMAND...]",
      "Takes an item; a command has it as stdin, and must succeed.",
      take_options, 1, 1, run_take, CLI_RUNS},
     {"queue count", "PATH", "Counts a queue's items.", NULL, 1, 1,
@@ -474,7 +477,9 @@ const struct cli_command cli_recipe_commands[] = {
     {"barrier leave", "[--wait TIME] PATH",
      "Goes out of what was entered, together.", cli_wait_options, 1, 2,
      cli_barrier_leave, CLI_SHELL},
-    {"member join", "[--data DATA] PATH NAME [-- COMMAND...]",
+    {"member join",
+     "[--data DATA] [--release-delay TIME] PATH NAME\n"
+     "       [-- COMMAND...]",
      "Is a member of a group until it ends.", join_options, 2, 2, run_join,
      CLI_RUNS | CLI_CLIENT},
     {"member list", "[PATH]",
@@ -482,7 +487,9 @@ const struct cli_command cli_recipe_commands[] = {
      run_members, 0},
     {"member watch", "PATH", "Prints who joins and leaves, until it is ended.",
      NULL, 1, 1, run_group_watch, CLI_CLIENT},
-    {"partition", "[--data DATA] PATH SHARES [-- COMMAND...]",
+    {"partition",
+     "[--data DATA] [--release-delay TIME] PATH SHARES\n"
+     "       [-- COMMAND...]",
      "Runs a command for each share of a job that falls to this member.",
      join_options, 2, 2, cli_partition, CLI_RUNS},
     {"counter", "[--layout kazoo|curator] PATH [NUMBER]",

@@ -1,21 +1,23 @@
 /* Runs a command only while something, such as a lock, is held.
  *
- * The command has its own process group, which gets our signals and is killed
- * when the lock is lost. A second process, the guard, gets the time until which
- * the command may live, again and again. It kills the group when that time has
- * passed, or when this process was killed (kill -9) or stopped: so no command
- * outlives its lock. */
+ * The command has its own process group, which gets our signals. Its parent,
+ * the keeper, gets the time until which the command may live, again and again.
+ * It kills all that the command has started when that time has passed, or when
+ * this process was killed (kill -9) or stopped: so nothing outlives its lock.
+ * After a kill, the client's helper ends the session when all keepers are done.
+ */
 #ifndef CORRAL_TOOLS_CORRAL_RUN_H
 #define CORRAL_TOOLS_CORRAL_RUN_H
 
 #include <sys/types.h>
 
+#include "guard/keeper.h"
 #include "tools/corral/cli.h"
 
 struct cli_run {
     pid_t pid; /* of the command; also its process group */
-    pid_t guard;
-    int guard_fd;
+    struct keeper keeper;
+    bool killed;         /* by KILL: it could not end what it has started */
     int terminal_fd;     /* the command is in its foreground; -1: none */
     bool wants_terminal; /* stopped until it gets the terminal */
 };
@@ -30,8 +32,10 @@ struct cli_run_options {
 /* Our environment, with extra's variables in the place of older ones. Gives the
  * array only. */
 char **cli_run_env(char *const *extra);
-/* 0, CLI_NOT_EXECUTABLE, CLI_NOT_FOUND or CLI_FAILED: it was said why. Signals
- * must have been taken. */
+/* 0, CLI_NOT_EXECUTABLE, CLI_NOT_FOUND or CLI_FAILED: it was said why. */
+int cli_keeper_start(struct cli *cli, const struct keeper_options *options,
+                     struct keeper *keeper);
+/* The same results. Signals must have been taken. */
 int cli_run_start(struct cli *cli, const struct cli_run_options *options,
                   struct cli_run *run);
 void cli_run_live_until(struct cli_run *run, int64_t ms);
@@ -42,7 +46,7 @@ bool cli_run_ended(struct cli *cli, struct cli_run *run, int *status);
 /* Another process of our group wants the terminal: it gets it until the command
  * reads again. */
 void cli_run_share_terminal(struct cli_run *run);
-/* After it has ended. kill_rest: what else is in its group goes, too. */
+/* After it has ended. kill_rest: all that it has started goes, too. */
 void cli_run_finish(struct cli_run *run, bool kill_rest);
 
 /* What must stay held while the command runs. */

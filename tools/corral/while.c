@@ -126,7 +126,8 @@ int cli_run_while(struct cli *cli, const struct cli_holding *holding,
         }
         read_mail(&look);
     }
-    /* If this process was stopped for long, the guard has ended the command. */
+    /* If this process was stopped for long, the keeper has ended the command.
+     */
     look.lost = look.lost || clock_monotonic_ms() >= look.kill_at;
     cli_run_finish(&look.run, look.lost);
     cli_signals_stop(false);

@@ -1,25 +1,26 @@
 /* Opens, locks and writes the file of sessions. */
-#include "guard/state.h"
+#include "client-lib/state_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/text_file.h"
 
 /* Programs count from 0, and shells use the numbers up to 255. */
 #define DESCRIPTOR_MIN 300
+#define DYING_MS 500
 #define READ_SIZE ((size_t)64 * 1024)
 
-/* Among the numbers that the command's own files will not take, if the limit
- * allows it. */
-static int move_up(int fd)
+int descriptor_move_up(int fd)
 {
     int moved = fcntl(fd, F_DUPFD_CLOEXEC, DESCRIPTOR_MIN);
 
@@ -80,7 +81,7 @@ int state_open(const char *path, struct state *state, const char **why)
         *why = strerrordesc_np(errno);
         return ERR_IO;
     }
-    state->fd = move_up(state->fd);
+    state->fd = descriptor_move_up(state->fd);
     err = check(state->fd, why);
     if (err == 0) {
         err = read_file(state, why);
@@ -166,4 +167,17 @@ bool state_lock(struct state *state)
     }
     /* Whoever had the lock may have written since. */
     return read_file(state, &why) == 0;
+}
+
+bool state_lock_wait(struct state *state)
+{
+    int64_t until = clock_monotonic_ms() + DYING_MS;
+
+    while (!state_lock(state)) {
+        if (clock_monotonic_ms() >= until) {
+            return false;
+        }
+        (void)poll(NULL, 0, DYING_MS / 50);
+    }
+    return true;
 }

@@ -1,7 +1,8 @@
-/* The file of a program's sessions, as the guard keeps it. The program and all
- * that it starts inherit a lock on it, so it is free when they are gone. */
-#ifndef CORRAL_GUARD_STATE_H
-#define CORRAL_GUARD_STATE_H
+/* The file of a program's sessions, as libcorral and the guard keep it. The
+ * program and all that it starts inherit a lock on it, so it is free when they
+ * are gone. */
+#ifndef CORRAL_CLIENT_STATE_FILE_H
+#define CORRAL_CLIENT_STATE_FILE_H
 
 #include "proto/session_file.h"
 
@@ -20,6 +21,12 @@ int state_save(const struct state *state);
 /* Takes the lock, and reads the file again. False: one of the processes, or of
  * those that they have started, lives. */
 bool state_lock(struct state *state);
+/* The same, but gives processes that were just killed a moment to end. */
+bool state_lock_wait(struct state *state);
+
+/* For a descriptor that children inherit: gives one in its place among the
+ * numbers that their own files will not take, if the limit allows it. */
+int descriptor_move_up(int fd);
 
 /* True: the process lives, and it is no later one with the same number. */
 bool saved_process_lives(const struct saved_process *process);

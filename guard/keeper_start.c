@@ -1,0 +1,148 @@
+/* Starts a keeper, and talks to it. */
+#include <errno.h>
+#include <poll.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/auxv.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "guard/keeper.h"
+
+/* A killed process may hang in the kernel, such as on a lost file server. */
+#define KILLED_MS 5000
+
+const char *keeper_program(void)
+{
+    static const char self[] = "/proc/self/exe";
+
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): as getauxval(3) says */
+    return access(self, X_OK) == 0 ? self : (const char *)getauxval(AT_EXECFN);
+}
+
+/* corral _keep bound|free SOCKET FD COMMAND... */
+static int spawn(const struct keeper_options *options, int socket_fd,
+                 pid_t *pid)
+{
+    char program[] = "corral", word[] = KEEPER_WORD, mode[8], fds[2][16];
+    char *first[] = {program, word, mode, fds[0], fds[1]};
+    const size_t first_count = sizeof(first) / sizeof(first[0]);
+    posix_spawn_file_actions_t actions;
+    posix_spawnattr_t attributes;
+    size_t count = 0;
+    char **argv;
+    int err;
+
+    while (options->command[count] != NULL) {
+        count++;
+    }
+    (void)snprintf(mode, sizeof(mode), "%s", options->bound ? "bound" : "free");
+    (void)snprintf(fds[0], sizeof(fds[0]), "%d", socket_fd);
+    (void)snprintf(fds[1], sizeof(fds[1]), "%d", options->fd);
+    argv = MEM_ARRAY(char *, first_count + count + 1);
+    memcpy(argv, first, sizeof(first));
+    memcpy(argv + first_count, options->command, count * sizeof(*argv));
+    CHECK(posix_spawnattr_init(&attributes) == 0);
+    CHECK(posix_spawnattr_setsigmask(&attributes, options->mask) == 0);
+    /* What kills or stops the starter's process group must not hit it. */
+    CHECK(posix_spawnattr_setflags(
+              &attributes, options->bound
+                               ? POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETPGROUP
+                               : POSIX_SPAWN_SETSIGMASK) == 0);
+    /* To itself: it stays open then. */
+    CHECK(posix_spawn_file_actions_init(&actions) == 0);
+    CHECK(posix_spawn_file_actions_adddup2(&actions, socket_fd, socket_fd) ==
+          0);
+    if (options->fd >= 0) {
+        CHECK(posix_spawn_file_actions_adddup2(&actions, options->fd,
+                                               options->fd) == 0);
+    }
+    if (options->stdin_fd >= 0) {
+        CHECK(posix_spawn_file_actions_adddup2(&actions, options->stdin_fd,
+                                               STDIN_FILENO) == 0);
+    }
+    err = posix_spawn(pid, keeper_program(), &actions, &attributes, argv,
+                      options->env);
+    CHECK(posix_spawn_file_actions_destroy(&actions) == 0);
+    CHECK(posix_spawnattr_destroy(&attributes) == 0);
+    mem_free(argv);
+    return err;
+}
+
+static ssize_t receive(const struct keeper *keeper, int *number, int flags)
+{
+    ssize_t n;
+
+    do {
+        n = recv(keeper->fd, number, sizeof(*number), flags);
+    } while (n < 0 && errno == EINTR);
+    return n;
+}
+
+void keeper_live_until(const struct keeper *keeper, int64_t ms)
+{
+    /* If somebody has killed the keeper, keeper_news() says it. */
+    (void)send(keeper->fd, &ms, sizeof(ms), MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+int keeper_start(const struct keeper_options *options, struct keeper *keeper)
+{
+    int fds[2], err, answer = -ECHILD;
+
+    *keeper = (struct keeper){.fd = -1};
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
+        return errno;
+    }
+    keeper->fd = fds[0];
+    if (options->bound) {
+        keeper_live_until(keeper, options->live_until_ms);
+    }
+    err = spawn(options, fds[1], &keeper->pid);
+    (void)close(fds[1]);
+    if (err == 0) {
+        (void)receive(keeper, &answer, 0);
+        keeper->command = answer > 0 ? answer : 0;
+        err = answer > 0 ? 0 : -answer;
+    } else {
+        keeper->pid = 0;
+    }
+    if (keeper->pid == 0 || !options->bound) {
+        (void)close(keeper->fd);
+        keeper->fd = -1;
+    }
+    return err;
+}
+
+bool keeper_news(const struct keeper *keeper, int *how)
+{
+    ssize_t n = receive(keeper, how, MSG_DONTWAIT);
+
+    if (n < 0 && errno == EAGAIN) {
+        return false;
+    }
+    if (n != sizeof(*how)) {
+        /* The keeper was killed, and the kernel has killed its command. */
+        (void)kill(-keeper->command, SIGKILL);
+        *how = W_EXITCODE(0, SIGKILL);
+    }
+    return true;
+}
+
+void keeper_finish(struct keeper *keeper, bool kill_rest)
+{
+    struct pollfd end = {.fd = keeper->fd}; /* only POLLHUP */
+    int ready;
+
+    keeper_live_until(keeper, kill_rest ? KEEPER_KILL_REST : KEEPER_LEAVE_REST);
+    do {
+        ready = poll(&end, 1, KILLED_MS);
+    } while (ready < 0 && errno == EINTR);
+    (void)close(keeper->fd);
+    keeper->fd = -1;
+    while (ready > 0 && waitpid(keeper->pid, NULL, 0) < 0 && errno == EINTR) {
+    }
+}
