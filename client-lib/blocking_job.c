@@ -11,7 +11,8 @@
 struct blocking_job {
     struct blocking_work work; /* its arg is the thread's until done is set */
     pthread_mutex_t lock;
-    struct corral *client; /* under the lock; NULL: the client is closed */
+    void (*wake)(void *arg); /* under the lock; NULL: nobody waits any more */
+    void *wake_arg;
     _Atomic bool done;
     _Atomic int owners;
 };
@@ -32,24 +33,25 @@ static void *run(void *arg)
     job->work.run(job, job->work.arg);
     atomic_store(&job->done, true);
     (void)pthread_mutex_lock(&job->lock);
-    /* The client exists: it takes this lock before it frees the job. */
-    if (job->client != NULL) {
-        client_wake(job->client);
+    /* The owner exists: it takes this lock before it frees the job. */
+    if (job->wake != NULL) {
+        job->wake(job->wake_arg);
     }
     (void)pthread_mutex_unlock(&job->lock);
     unref(job);
     return NULL;
 }
 
-struct blocking_job *blocking_job_start(struct corral *client,
-                                        const struct blocking_work *work)
+struct blocking_job *blocking_job_start_for(void (*wake)(void *arg), void *arg,
+                                            const struct blocking_work *work)
 {
     struct blocking_job *job = MEM_NEW(struct blocking_job);
     pthread_t thread;
 
     job->work = *work;
     (void)pthread_mutex_init(&job->lock, NULL);
-    job->client = client;
+    job->wake = wake;
+    job->wake_arg = arg;
     job->owners = 2;
     if (thread_try(&thread, run, job)) {
         (void)pthread_detach(thread);
@@ -58,6 +60,17 @@ struct blocking_job *blocking_job_start(struct corral *client,
     job->owners = 1;
     unref(job);
     return NULL;
+}
+
+static void wake_client(void *client)
+{
+    client_wake(client);
+}
+
+struct blocking_job *blocking_job_start(struct corral *client,
+                                        const struct blocking_work *work)
+{
+    return blocking_job_start_for(wake_client, client, work);
 }
 
 bool blocking_job_is_done(struct blocking_job *job)
@@ -76,7 +89,7 @@ void blocking_job_destroy(struct blocking_job *job)
         return;
     }
     (void)pthread_mutex_lock(&job->lock);
-    job->client = NULL;
+    job->wake = NULL;
     (void)pthread_mutex_unlock(&job->lock);
     unref(job);
 }
@@ -89,7 +102,7 @@ bool blocking_job_is_wanted(struct blocking_job *job)
     bool wanted;
 
     (void)pthread_mutex_lock(&job->lock);
-    wanted = job->client != NULL;
+    wanted = job->wake != NULL;
     (void)pthread_mutex_unlock(&job->lock);
     return wanted;
 }

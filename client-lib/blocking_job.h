@@ -17,6 +17,10 @@ struct blocking_work {
 /* Takes work->arg. NULL: no thread could be started, and arg is freed. */
 struct blocking_job *blocking_job_start(struct corral *client,
                                         const struct blocking_work *work);
+/* The same without a client: calls wake, on the job's thread, when it is done.
+ */
+struct blocking_job *blocking_job_start_for(void (*wake)(void *arg), void *arg,
+                                            const struct blocking_work *work);
 /* For run(): does the client still want the result? */
 bool blocking_job_is_wanted(struct blocking_job *job);
 /* The client is woken when the job is done. */

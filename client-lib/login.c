@@ -3,48 +3,17 @@
 #include <stdio.h>
 
 #include "base/clock.h"
-#include "base/mem.h"
 #include "client-lib/blocking_job.h"
 #include "client-lib/client.h"
 #include "client-lib/sasl.h"
 
-/* Passed to the job's thread and back. */
-struct turn {
-    struct sasl *sasl;
-    struct buf token; /* the server's, then ours */
-    enum sasl_turn result;
-};
-
-static void run_turn(struct blocking_job *job, void *arg)
-{
-    struct turn *turn = arg;
-    struct buf ours = {.len = 0};
-
-    (void)job;
-    turn->result = sasl_step(turn->sasl, buf_bytes(&turn->token), &ours);
-    buf_finish(&turn->token);
-    turn->token = ours;
-}
-
-static void free_turn(void *arg)
-{
-    struct turn *turn = arg;
-
-    sasl_destroy(turn->sasl);
-    buf_finish(&turn->token);
-    mem_free(turn);
-}
-
 static void begin_turn(struct corral *client, struct slice token)
 {
     struct login *login = &client->conn.link.login;
-    struct turn *turn = MEM_NEW(struct turn);
+    struct blocking_work work = sasl_work(login->sasl, token);
 
-    turn->sasl = login->sasl;
     login->sasl = NULL;
-    buf_append(&turn->token, token);
-    login->turn = blocking_job_start(
-        client, &(struct blocking_work){run_turn, free_turn, turn});
+    login->turn = blocking_job_start(client, &work);
     if (login->turn == NULL) {
         conn_break(client, "no thread for SASL");
     }
@@ -68,10 +37,6 @@ static void send_token(struct corral *client, struct slice token)
 {
     struct client_request request = {.op = ZK_OP_SASL, .token.token = token};
 
-    if (token.len == 0) {
-        /* Java's servers want an empty token, and fail without one. */
-        request.token.token = slice_make("", 0);
-    }
     request.xid = client_next_xid(client);
     client->conn.link.login.xid = request.xid;
     client_request_encode(&request, &client->conn.link.urgent);
@@ -88,19 +53,19 @@ void login_tick(struct corral *client)
 {
     struct search *search = &client->conn.search;
     struct login *login = &client->conn.link.login;
-    struct turn *turn;
+    enum sasl_turn result;
+    struct slice token;
 
     if (login->turn == NULL || !blocking_job_is_done(login->turn)) {
         return;
     }
-    turn = blocking_job_arg(login->turn);
-    login->sasl = turn->sasl;
-    turn->sasl = NULL;
-    switch (turn->result) {
+    result =
+        sasl_work_result(blocking_job_arg(login->turn), &login->sasl, &token);
+    switch (result) {
         case SASL_TURN_MORE:
         case SASL_TURN_LAST:
-            login->last = turn->result == SASL_TURN_LAST;
-            send_token(client, buf_bytes(&turn->token));
+            login->last = result == SASL_TURN_LAST;
+            send_token(client, token);
             break;
         case SASL_TURN_DONE:
             login_end(login);

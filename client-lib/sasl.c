@@ -258,3 +258,53 @@ const char *sasl_reason(const struct sasl *sasl)
 {
     return sasl->reason;
 }
+
+/* ---- on a thread of its own ---------------------------------------------- */
+
+/* Passed to the job's thread and back. */
+struct turn {
+    struct sasl *sasl;
+    struct buf token; /* the server's, then ours */
+    enum sasl_turn result;
+};
+
+static void run_turn(struct blocking_job *job, void *arg)
+{
+    struct turn *turn = arg;
+    struct buf ours = {.len = 0};
+
+    (void)job;
+    turn->result = sasl_step(turn->sasl, buf_bytes(&turn->token), &ours);
+    buf_finish(&turn->token);
+    turn->token = ours;
+}
+
+static void free_turn(void *arg)
+{
+    struct turn *turn = arg;
+
+    sasl_destroy(turn->sasl);
+    buf_finish(&turn->token);
+    mem_free(turn);
+}
+
+struct blocking_work sasl_work(struct sasl *sasl, struct slice token)
+{
+    struct turn *turn = MEM_NEW(struct turn);
+
+    turn->sasl = sasl;
+    buf_append(&turn->token, token);
+    return (struct blocking_work){run_turn, free_turn, turn};
+}
+
+enum sasl_turn sasl_work_result(void *arg, struct sasl **sasl,
+                                struct slice *token)
+{
+    struct turn *turn = arg;
+
+    *sasl = turn->sasl;
+    turn->sasl = NULL;
+    /* Java's servers want an empty token, and fail without one. */
+    *token = turn->token.len == 0 ? slice_make("", 0) : buf_bytes(&turn->token);
+    return turn->result;
+}

@@ -7,6 +7,7 @@
 #include <corral/corral.h>
 
 #include "base/buf.h"
+#include "client-lib/blocking_job.h"
 
 struct sasl_user; /* the client's identity: never changes */
 struct sasl;      /* one exchange; one thread at a time */
@@ -32,5 +33,12 @@ enum sasl_turn {
 enum sasl_turn sasl_step(struct sasl *sasl, struct slice token,
                          struct buf *out);
 const char *sasl_reason(const struct sasl *sasl); /* static text */
+
+/* A step as a blocking job. Takes sasl. */
+struct blocking_work sasl_work(struct sasl *sasl, struct slice token);
+/* arg: of such a job that is done. Gives *sasl back; *token is ours, and lives
+ * as long as the job. */
+enum sasl_turn sasl_work_result(void *arg, struct sasl **sasl,
+                                struct slice *token);
 
 #endif

@@ -10,17 +10,22 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/err.h"
 #include "base/mem.h"
+#include "client-lib/secure.h"
 #include "guard/timer.h"
 #include "threads/resolver.h"
+#include "tls/tls.h"
 
 #define ADDRESSES_MAX 16 /* of a name, in one family */
 #define LOOKUP_MS 5000
 #define CONNECT_MS 2000
+#define TLS_MS 3000 /* for each answer in its handshake */
 
 struct servers {
-    struct event_base *base;
+    struct servers_settings settings; /* with a reference of secure */
     const struct host_name *names;
+    char **warnings; /* the last one of each server, or NULL */
     size_t count, next;
 };
 
@@ -35,17 +40,20 @@ struct dial {
     struct host_address addresses[ADDRESSES_MAX];
     size_t count, at;
     int fd; /* connects; -1: none */
+    bool plain;
+    struct tls_stream *tls; /* on fd */
     struct event *event;
 };
 
-struct servers *servers_create(struct event_base *base,
-                               const struct hosts *hosts)
+struct servers *servers_create(const struct servers_settings *settings)
 {
     struct servers *servers = MEM_NEW(struct servers);
     uint32_t random = 0;
 
-    servers->base = base;
-    servers->names = hosts_names(hosts, &servers->count);
+    servers->settings = *settings;
+    servers->settings.secure = secure_ref(settings->secure);
+    servers->names = hosts_names(settings->hosts, &servers->count);
+    servers->warnings = MEM_ARRAY(char *, servers->count);
     /* So that the programs of a fleet do not all use the same one. */
     (void)!getrandom(&random, sizeof(random), 0);
     servers->next = random % servers->count;
@@ -54,12 +62,37 @@ struct servers *servers_create(struct event_base *base,
 
 void servers_destroy(struct servers *servers)
 {
+    for (size_t i = 0; i < servers->count; i++) {
+        mem_free(servers->warnings[i]);
+    }
+    mem_free(servers->warnings);
+    secure_release(servers->settings.secure);
     mem_free(servers);
 }
 
 void servers_prefer(struct servers *servers, size_t server)
 {
     servers->next = server;
+}
+
+const char *servers_name(const struct servers *servers, size_t server)
+{
+    return servers->names[server].name;
+}
+
+void servers_warn(struct servers *servers, size_t server, const char *what,
+                  const char *why)
+{
+    const struct host_name *name = &servers->names[server];
+    char *text = text_printf("%s:%u: %s: %s", name->name, (unsigned)name->port,
+                             what, why);
+    char **last = &servers->warnings[server];
+
+    if (*last == NULL || strcmp(*last, text) != 0) {
+        servers->settings.warn(servers->settings.arg, text);
+    }
+    mem_free(*last);
+    *last = text;
 }
 
 /* ---- a dial -------------------------------------------------------------- */
@@ -82,9 +115,20 @@ static void stop_waiting(struct dial *dial)
 static void wait_for(struct dial *dial, int fd, short what, int timeout_ms,
                      event_callback_fn ready)
 {
-    dial->event = event_new(dial->servers->base, fd, what, ready, dial);
+    dial->event =
+        event_new(dial->servers->settings.base, fd, what, ready, dial);
     CHECK(dial->event != NULL);
     timer_set(dial->event, timeout_ms);
+}
+
+static void hang_up(struct dial *dial)
+{
+    tls_stream_destroy(dial->tls);
+    dial->tls = NULL;
+    if (dial->fd >= 0) {
+        (void)close(dial->fd);
+    }
+    dial->fd = -1;
 }
 
 void dial_cancel(struct dial *dial)
@@ -93,18 +137,18 @@ void dial_cancel(struct dial *dial)
         return;
     }
     stop_waiting(dial);
-    if (dial->fd >= 0) {
-        (void)close(dial->fd);
-    }
+    hang_up(dial);
     mem_free(dial);
 }
 
 static void finish(struct dial *dial)
 {
+    struct tls_stream *tls = dial->tls;
     int fd = dial->fd;
 
     dial->fd = -1;
-    dial->done(dial->arg, fd, current_server(dial));
+    dial->tls = NULL;
+    dial->done(dial->arg, fd, tls, current_server(dial));
     dial_cancel(dial);
 }
 
@@ -157,12 +201,45 @@ static bool begin_connect(struct dial *dial, const struct host_address *address)
         errno == EINPROGRESS) {
         return true;
     }
-    (void)close(dial->fd);
-    dial->fd = -1;
+    hang_up(dial);
     return false;
 }
 
 static void advance(struct dial *dial);
+
+static void on_secured(evutil_socket_t fd, short what, void *arg)
+{
+    struct dial *dial = arg;
+    bool late = (what & EV_TIMEOUT) != 0;
+    int err = late ? ERR_CLOSED : tls_handshake(dial->tls);
+
+    stop_waiting(dial);
+    if (err == 0) {
+        finish(dial);
+    } else if (err == ERR_BUSY) {
+        wait_for(dial, fd, tls_has_output(dial->tls) ? EV_WRITE : EV_READ,
+                 TLS_MS, on_secured);
+    } else {
+        servers_warn(dial->servers, current_server(dial), "TLS",
+                     late ? "no answer in time" : tls_reason(dial->tls));
+        hang_up(dial);
+        advance(dial);
+    }
+}
+
+static void begin_tls(struct dial *dial)
+{
+    struct servers *servers = dial->servers;
+    size_t server = current_server(dial);
+
+    if (secure_renew(&servers->settings.secure) != CORRAL_OK) {
+        servers_warn(servers, server, "the TLS files of before are used",
+                     corral_reason());
+    }
+    dial->tls = secure_stream(servers->settings.secure, dial->fd,
+                              servers_name(servers, server));
+    on_secured(dial->fd, EV_WRITE, dial);
+}
 
 static void on_connected(evutil_socket_t fd, short what, void *arg)
 {
@@ -171,14 +248,15 @@ static void on_connected(evutil_socket_t fd, short what, void *arg)
     int err = ETIMEDOUT;
 
     stop_waiting(dial);
-    if ((what & EV_WRITE) != 0 &&
-        getsockopt(fd, SOL_SOCKET, SO_ERROR, &err, &len) == 0 && err == 0) {
+    if ((what & EV_WRITE) == 0 ||
+        getsockopt(fd, SOL_SOCKET, SO_ERROR, &err, &len) != 0 || err != 0) {
+        hang_up(dial);
+        advance(dial);
+    } else if (dial->plain || dial->servers->settings.secure == NULL) {
         finish(dial);
-        return;
+    } else {
+        begin_tls(dial);
     }
-    (void)close(dial->fd);
-    dial->fd = -1;
-    advance(dial);
 }
 
 static void on_found(evutil_socket_t fd, short what, void *arg)
@@ -246,5 +324,8 @@ struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg)
 struct dial *dial_server(struct servers *servers, size_t server, dial_fn *done,
                          void *arg)
 {
-    return start(servers, server, 1, done, arg);
+    struct dial *dial = start(servers, server, 1, done, arg);
+
+    dial->plain = true;
+    return dial;
 }

@@ -8,22 +8,37 @@
 #include "client-lib/hosts.h"
 
 struct event_base;
+struct secure;
 struct servers;
 struct dial;
+struct tls_stream;
 
-/* hosts is borrowed. */
-struct servers *servers_create(struct event_base *base,
-                               const struct hosts *hosts);
+struct servers_settings {
+    struct event_base *base;
+    const struct hosts *hosts; /* borrowed */
+    struct secure *secure;     /* NULL: no TLS; borrowed */
+    void (*warn)(void *arg, const char *text);
+    void *arg;
+};
+
+struct servers *servers_create(const struct servers_settings *settings);
 void servers_destroy(struct servers *servers); /* no dial is left */
 /* The next connection goes to this one. */
 void servers_prefer(struct servers *servers, size_t server);
+const char *servers_name(const struct servers *servers, size_t server);
+/* Says what has failed with a server, unless that was the last thing said of
+ * it.
+ */
+void servers_warn(struct servers *servers, size_t server, const char *what,
+                  const char *why);
 
-/* fd: connected and non-blocking, gives; -1: none accepts. The dial is over. */
-typedef void dial_fn(void *arg, int fd, size_t server);
+/* fd: connected and non-blocking, gives; -1: none accepts. tls: on fd, after
+ * its handshake, gives; or NULL. The dial is over. */
+typedef void dial_fn(void *arg, int fd, struct tls_stream *tls, size_t server);
 
 /* Never calls back before it returns. */
 struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg);
-/* The same for one server. */
+/* The same for one server, and without TLS: is it there? */
 struct dial *dial_server(struct servers *servers, size_t server, dial_fn *done,
                          void *arg);
 /* Before it has called back. NULL is fine. */

@@ -8,8 +8,12 @@
 #include "base/buf.h"
 #include "guard/frames.h"
 
+struct tls_stream;
+
 struct half {
-    int fd; /* -1: none */
+    int fd;                 /* -1: none */
+    struct tls_stream *tls; /* on fd; NULL: plain */
+    bool broken;            /* a send has failed */
     struct event *readable, *writable;
     struct buf unsent;
     size_t sent; /* of unsent */
@@ -22,9 +26,12 @@ struct half_events {
     void *arg;
 };
 
-/* fd: taken. Reads at once; is writable only while something is unsent. */
-void half_open(struct half *half, int fd, const struct half_events *events);
+/* fd, tls: taken. Reads at once; is writable only while something is unsent. */
+void half_open(struct half *half, int fd, struct tls_stream *tls,
+               const struct half_events *events);
 void half_close(struct half *half); /* also if it is closed */
+/* As recv(). EPROTO: see tls_reason(). */
+ssize_t half_receive(struct half *half, void *bytes, size_t size);
 /* Sends, and keeps what the socket does not take. An error shows when it is
  * read. */
 void half_send(struct half *half, struct slice bytes);

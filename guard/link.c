@@ -5,11 +5,13 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "guard/timer.h"
 #include "proto/client.h"
 #include "proto/frame.h"
+#include "tls/tls.h"
 
 /* Of the relay's own requests: clients count from 1. */
 #define XID_TEST 0x7ffffffe
@@ -19,9 +21,10 @@
 #define LATE_MS 5000
 /* Servers limit the connections of a machine, often to 60. */
 #define HELD_MAX 5
-#define DYING_MS 100   /* from a connection's end to that of the program */
-#define ANSWER_MS 1000 /* for a server to resume and close a session */
-#define PAUSE_MS 200   /* before the next server is tried */
+#define DYING_MS 100    /* from a connection's end to that of the program */
+#define ANSWER_MS 1000  /* for a server to resume and close a session */
+#define GREETS_MS 60000 /* clients have given up by then */
+#define PAUSE_MS 200    /* before the next server is tried */
 /* Nothing has it, so the request changes nothing. But a leader refuses the
  * write of a connection whose session has moved, which it does not do with
  * closeSession on ZooKeeper's servers. */
@@ -50,6 +53,8 @@ void link_destroy(struct link *link)
     event_active(link->links->changed, EV_TIMEOUT, 0);
     list_remove(&link->link);
     dial_cancel(link->dial);
+    relay_login_destroy(link->login);
+    buf_wipe(&link->answer);
     half_close(&link->client);
     half_close(&link->server);
     buf_wipe(&link->first);
@@ -77,7 +82,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    if (link->phase == LINK_RESUMES) {
+    if (link->phase == LINK_RESUMES || link->phase == LINK_GREETS) {
         link_destroy(link);
     } else {
         forget(link);
@@ -135,16 +140,75 @@ static void learn(struct link *link, const struct zk_connect_response *response)
     move(link, link->phase); /* one that is held can be ended from now on */
 }
 
+/* What was held back goes both ways. */
+static void begin_passing(struct link *link)
+{
+    (void)event_del(link->timer);
+    if (link->answer.len > 0) {
+        half_send(&link->client, buf_bytes(&link->answer));
+    }
+    if (link->first.len > 0) {
+        half_send(&link->server, buf_bytes(&link->first));
+    }
+    buf_wipe(&link->answer);
+    buf_wipe(&link->first);
+    half_read(&link->client, !half_has_unsent(&link->server));
+    move(link, LINK_PASSES);
+}
+
+/* The protocol has no way to tell a client of a failure that is not its own: to
+ * the program it is a server that hangs up. */
+static void on_logged_in(void *arg, const char *failure)
+{
+    struct link *link = arg;
+
+    if (failure != NULL) {
+        servers_warn(link->links->servers, link->server_index, "cannot log in",
+                     failure);
+        /* A ghost ends by its short time-out now. The program does not know a
+         * new session, so that holds nothing. */
+        if (link->asked == 0) {
+            forget(link);
+        } else {
+            link_destroy(link);
+        }
+        return;
+    }
+    relay_login_destroy(link->login);
+    link->login = NULL;
+    if (link->phase == LINK_RESUMES) {
+        timer_set(link->timer, ANSWER_MS);
+        close_session(link);
+    } else {
+        begin_passing(link);
+    }
+}
+
+static void log_in(struct link *link)
+{
+    const struct links *links = link->links;
+
+    (void)event_del(link->timer);
+    link->login = relay_login_start(&(struct relay_login_settings){
+        .base = links->base,
+        .credentials = links->credentials,
+        .server = &link->server,
+        .host = servers_name(links->servers, link->server_index),
+        .done = on_logged_in,
+        .arg = link,
+    });
+}
+
 /* False: the link is no more. */
 static bool take_handshake(struct link *link)
 {
     struct zk_connect_response response;
-    bool read_only;
+    bool ghost = link->phase == LINK_RESUMES, read_only;
     int err = client_connect_decode_reply(frames_head(&link->server.frames),
                                           &response, &read_only);
 
     if (err != 0 || response.timeout <= 0 || response.session_id == 0) {
-        if (link->phase == LINK_RESUMES) {
+        if (ghost) {
             forget(link); /* it has ended before */
             return false;
         }
@@ -152,14 +216,19 @@ static bool take_handshake(struct link *link)
         if (session_file_remove(&link->links->state->file, link->asked)) {
             save(link->links);
         }
+        if (link->phase == LINK_GREETS) {
+            begin_passing(link);
+        }
         return true;
     }
-    if (link->phase == LINK_RESUMES) {
+    if (credentials_exist(link->links->credentials)) {
+        log_in(link);
+    } else if (ghost) {
         close_session(link);
-        return true;
     }
     /* Without a quorum, it is known to that server only. */
-    if (!read_only && response.password.len == SESSION_PASSWORD_SIZE) {
+    if (!ghost && !read_only &&
+        response.password.len == SESSION_PASSWORD_SIZE) {
         learn(link, &response);
     }
     return true;
@@ -217,10 +286,11 @@ static void look_at_client(struct link *link, struct slice bytes)
 
 /* ---- ends of connections ------------------------------------------------- */
 
-static void on_checked(void *arg, int fd, size_t server)
+static void on_checked(void *arg, int fd, struct tls_stream *tls, size_t server)
 {
     struct link *link = arg;
 
+    (void)tls;
     (void)server;
     link->dial = NULL;
     if (fd < 0) {
@@ -236,6 +306,11 @@ static void on_checked(void *arg, int fd, size_t server)
  * to another one. */
 static void server_ended(struct link *link)
 {
+    if (link->login != NULL) {
+        half_read(&link->server, false);
+        relay_login_server_ended(link->login);
+        return;
+    }
     switch (link->phase) {
         case LINK_TESTS:
         case LINK_CLOSES:
@@ -247,6 +322,7 @@ static void server_ended(struct link *link)
             return;
         case LINK_BEGINS:
         case LINK_DIALS:
+        case LINK_GREETS:
         case LINK_PASSES:
         case LINK_HELD:
         case LINK_ASKS:
@@ -312,22 +388,36 @@ static void pass(struct half *from, struct half *to, struct slice bytes)
 static void on_server_readable(evutil_socket_t fd, short what, void *arg)
 {
     struct link *link = arg;
-    ssize_t n = recv(fd, link->links->chunk, LINK_CHUNK, 0);
+    ssize_t n = half_receive(&link->server, link->links->chunk, LINK_CHUNK);
     struct slice bytes = slice_make(link->links->chunk, n > 0 ? (size_t)n : 0);
+    bool greets = link->phase == LINK_GREETS;
 
+    (void)fd;
     (void)what;
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
         return;
+    }
+    /* TLS 1.3 refuses our certificate after its handshake. */
+    if (n < 0 && link->server.tls != NULL && link->server.frames.count == 0) {
+        servers_warn(link->links->servers, link->server_index, "TLS",
+                     tls_reason(link->server.tls));
     }
     if (n <= 0) {
         server_ended(link);
         return;
     }
+    if (link->login != NULL) {
+        relay_login_take(link->login, bytes);
+        return;
+    }
+    if (greets) {
+        buf_append(&link->answer, bytes);
+    }
     if (link->asks_role && slice_equal(bytes, SLICE_LITERAL("rw"))) {
         servers_prefer(link->links->servers, link->server_index);
     }
     /* The file has the session before the program does. */
-    if (link->raw || look_at_server(link, bytes)) {
+    if ((link->raw || look_at_server(link, bytes)) && !greets) {
         pass(&link->server, &link->client, bytes);
     }
 }
@@ -339,7 +429,7 @@ static void on_server_writable(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     half_flush(&link->server);
-    if (link->client.fd >= 0 && !half_has_unsent(&link->server)) {
+    if (link->phase == LINK_PASSES && !half_has_unsent(&link->server)) {
         half_read(&link->client, true);
     }
 }
@@ -356,7 +446,20 @@ static void on_client_writable(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-static void on_dialled(void *arg, int fd, size_t server)
+/* The program's requests wait for the login, also those that it has sent behind
+ * its handshake. */
+static void send_handshake(struct link *link)
+{
+    struct buf all = link->first;
+    size_t size = 4 + (size_t)bytes_load32(all.data);
+
+    half_send(&link->server, slice_make(all.data, size));
+    link->first = (struct buf){0};
+    buf_append(&link->first, slice_after(buf_bytes(&all), size));
+    buf_wipe(&all);
+}
+
+static void on_dialled(void *arg, int fd, struct tls_stream *tls, size_t server)
 {
     struct link *link = arg;
     const struct half_events events = {link->links->base, on_server_readable,
@@ -373,13 +476,16 @@ static void on_dialled(void *arg, int fd, size_t server)
         }
         return;
     }
-    half_open(&link->server, fd, &events);
-    half_send(&link->server, buf_bytes(&link->first));
-    if (link->phase == LINK_DIALS) {
-        half_read(&link->client, !half_has_unsent(&link->server));
-        move(link, LINK_PASSES);
+    half_open(&link->server, fd, tls, &events);
+    if (link->phase == LINK_RESUMES) {
+        send_handshake(link);
+    } else if (!link->raw && credentials_exist(link->links->credentials)) {
+        send_handshake(link);
+        timer_set(link->timer, GREETS_MS);
+        move(link, LINK_GREETS);
+    } else {
+        begin_passing(link);
     }
-    buf_wipe(&link->first);
 }
 
 /* Until it is clear what they are. */
@@ -432,8 +538,10 @@ static void on_client_readable(evutil_socket_t fd, short what, void *arg)
         return;
     }
     if (n == 0 && link->raw) {
-        /* "echo ruok | nc" waits for the answer. */
-        (void)shutdown(link->server.fd, SHUT_WR);
+        /* "echo ruok | nc" waits for the answer. TLS has no half close. */
+        if (link->server.tls == NULL) {
+            (void)shutdown(link->server.fd, SHUT_WR);
+        }
         half_read(&link->client, false);
     } else if (n <= 0) {
         client_ended(link);
@@ -455,7 +563,7 @@ void link_create(struct links *links, int fd)
     const struct half_events events = {links->base, on_client_readable,
                                        on_client_writable, link};
 
-    half_open(&link->client, fd, &events);
+    half_open(&link->client, fd, NULL, &events);
 }
 
 void link_resume(struct links *links, const struct saved_session *session)

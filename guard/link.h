@@ -8,10 +8,13 @@
 #include "client-lib/state_file.h"
 #include "guard/dial.h"
 #include "guard/half.h"
+#include "guard/login.h"
 
 enum link_phase {
     LINK_BEGINS,  /* reads the client's first bytes */
     LINK_DIALS,   /* waits for a server */
+    LINK_GREETS,  /* with credentials: waits for the handshake's answer, logs in
+                   */
     LINK_PASSES,  /* bytes go both ways */
     LINK_HELD,    /* the client is gone; the server may not know it */
     LINK_ASKS,    /* the server has hung up: is it still there? */
@@ -26,6 +29,7 @@ struct links {
     struct event_base *base;
     struct servers *servers;
     struct state *state;
+    const struct credentials *credentials;
     struct event *changed; /* active after a link has changed its phase */
     uint8_t *chunk;        /* of LINK_CHUNK bytes, for what passes */
     bool save_failed;
@@ -40,7 +44,9 @@ struct link {
     struct half client, server;
     struct dial *dial;
     size_t server_index;
-    struct buf first; /* what came before there was a server */
+    struct buf first;          /* what came before the server could take it */
+    struct relay_login *login; /* NULL: none is in progress */
+    struct buf answer;         /* to the handshake, while it is held back */
     bool raw;         /* a four-letter word, or TLS: nothing to understand */
     bool asks_role;   /* the word is isro */
     bool closing;     /* the client has closed the session itself */

@@ -6,6 +6,7 @@ guard_libguard_a_SOURCES = \
 	guard/helper_main.c guard/helper_main.h \
 	guard/keeper.c guard/keeper.h guard/keeper_start.c \
 	guard/link.c guard/link.h \
+	guard/login.c guard/login.h \
 	guard/peer_user.c guard/peer_user.h \
 	guard/relay.c guard/relay.h \
 	guard/timer.h

@@ -192,6 +192,7 @@ static size_t end_links(struct relay *relay)
         switch (link->phase) {
             case LINK_BEGINS:
             case LINK_DIALS:
+            case LINK_GREETS: /* its session is resumed then */
                 link_destroy(link);
                 break;
             case LINK_PASSES:
@@ -287,6 +288,11 @@ int relay_create(const struct relay_settings *settings, struct relay **relay,
 {
     struct relay *made = MEM_NEW(struct relay);
     struct event_base *base = settings->base;
+    const struct servers_settings servers = {.base = base,
+                                             .hosts = settings->hosts,
+                                             .secure = settings->secure,
+                                             .warn = settings->warn,
+                                             .arg = settings->arg};
 
     made->settings = *settings;
     made->fds[IPV4] = made->fds[IPV6] = -1;
@@ -303,7 +309,8 @@ int relay_create(const struct relay_settings *settings, struct relay **relay,
     made->open_limit = evtimer_new(base, on_open_limit, made);
     made->links = (struct links){
         .base = base,
-        .servers = servers_create(base, settings->hosts),
+        .servers = servers_create(&servers),
+        .credentials = &made->settings.credentials,
         .state = settings->state,
         .changed = evtimer_new(base, on_changed, made),
         .chunk = mem_alloc(LINK_CHUNK),

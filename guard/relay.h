@@ -11,15 +11,19 @@
 
 #include "client-lib/hosts.h"
 #include "client-lib/state_file.h"
+#include "guard/login.h"
 
 struct relay;
+struct secure;
 
 struct relay_settings {
     struct event_base *base;
-    const struct hosts *hosts; /* the ensemble */
-    struct state *state;       /* has the sessions and the port */
-    uint16_t port;             /* 0: any */
-    const uid_t *users;        /* who may connect */
+    const struct hosts *hosts;      /* the ensemble */
+    struct secure *secure;          /* TLS to it; NULL: none */
+    struct credentials credentials; /* for each connection */
+    struct state *state;            /* has the sessions and the port */
+    uint16_t port;                  /* 0: any */
+    const uid_t *users;             /* who may connect */
     size_t users_count;
     void (*warn)(void *arg, const char *text);
     void *arg;

@@ -191,34 +191,49 @@ static bool choose_tls(struct access *access, const char *text)
     return false;
 }
 
+/* Passwords are kept for access_options(); the others are set. */
+static const struct {
+    const char *name;
+    enum access_option option;
+} variables[] = {
+    {"CORRAL_TLS", ACCESS_TLS},
+    {"CORRAL_TLS_CA", ACCESS_TLS_CA},
+    {"CORRAL_TLS_CERT", ACCESS_TLS_CERT},
+    {"CORRAL_TLS_KEY", ACCESS_TLS_KEY},
+    {"CORRAL_TLS_PASSWORD", ACCESS_TLS_PASSWORD},
+    {"CORRAL_SASL", ACCESS_SASL},
+    {"CORRAL_SASL_KEYTAB", ACCESS_SASL_KEYTAB},
+    {"CORRAL_SASL_SERVICE", ACCESS_SASL_SERVICE},
+    {"CORRAL_SASL_PASSWORD", ACCESS_SASL_PASSWORD},
+};
+#define VARIABLES (sizeof(variables) / sizeof(variables[0]))
+
 bool access_take_environment(struct access *access)
 {
-    static const struct {
-        const char *variable;
-        enum access_option option;
-    } items[] = {
-        {"CORRAL_TLS_CA", ACCESS_TLS_CA},
-        {"CORRAL_TLS_CERT", ACCESS_TLS_CERT},
-        {"CORRAL_TLS_KEY", ACCESS_TLS_KEY},
-        {"CORRAL_SASL", ACCESS_SASL},
-        {"CORRAL_SASL_KEYTAB", ACCESS_SASL_KEYTAB},
-        {"CORRAL_SASL_SERVICE", ACCESS_SASL_SERVICE},
-    };
-    char **values = access->variables;
-    bool known;
+    bool known = true;
 
-    values[ACCESS_TLS] = text_of_variable("CORRAL_TLS");
-    known = values[ACCESS_TLS] == NULL || values[ACCESS_TLS][0] == '\0' ||
-            choose_tls(access, values[ACCESS_TLS]);
-    for (size_t i = 0; known && i < sizeof(items) / sizeof(items[0]); i++) {
-        char *value = text_of_variable(items[i].variable);
+    for (size_t i = 0; known && i < VARIABLES; i++) {
+        enum access_option option = variables[i].option;
+        char *value = text_of_variable(variables[i].name);
 
-        values[items[i].option] = value;
-        if (value != NULL && value[0] != '\0') {
-            (void)access_set(access, items[i].option, value);
+        access->variables[option] = value;
+        if (value != NULL && value[0] != '\0' &&
+            option != ACCESS_TLS_PASSWORD && option != ACCESS_SASL_PASSWORD) {
+            known = option == ACCESS_TLS ? choose_tls(access, value)
+                                         : access_set(access, option, value);
         }
     }
-    values[ACCESS_TLS_PASSWORD] = text_of_variable("CORRAL_TLS_PASSWORD");
-    values[ACCESS_SASL_PASSWORD] = text_of_variable("CORRAL_SASL_PASSWORD");
     return known;
+}
+
+bool access_is_variable(const char *item)
+{
+    struct slice name = slice_make(item, strcspn(item, "="));
+
+    for (size_t i = 0; i < VARIABLES; i++) {
+        if (slice_equal_text(name, variables[i].name)) {
+            return true;
+        }
+    }
+    return false;
 }

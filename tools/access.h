@@ -53,6 +53,8 @@ bool access_set(struct access *access, enum access_option option,
                 const char *value);
 /* Takes what the environment says. */
 bool access_take_environment(struct access *access);
+/* Is NAME=VALUE one of the variables that it takes? */
+bool access_is_variable(const char *item);
 /* With what is set: tls, tls_... and sasl..., for corral_open(). Lives as long
  * as access. */
 struct corral_options access_options(const struct access *access);

@@ -48,7 +48,7 @@ EXTRA_DIST += tests/interop/corral_cli.py \
 	tests/interop/test_corral_recipes.py \
 	tests/interop/test_corral_shell.py \
 	tests/interop/guard_holder.py tests/interop/guard_support.py \
-	tests/interop/test_guard.py \
+	tests/interop/test_guard.py tests/interop/test_guard_access.py \
 	tests/interop/test_guard_commands.py \
 	tests/interop/test_guard_library.py \
 	tests/interop/test_letters.py \

@@ -2,141 +2,29 @@
 """corral guard: a dead program's sessions end at once, those of a living one
 never. On Corral and on Apache ZooKeeper.
 
-    CORRALD=... CORRAL=... test_guard.py [NAME...]
+    CORRALD=... CORRAL=... test_guard.py [NAME...]"""
 
-The sessions have a time-out of 40 s, and their nodes must be gone within 20 s;
-the test prints when they were."""
-
-import contextlib
 import os
 import re
 import signal
 import socket
 import subprocess
 import sys
-import tempfile
 import threading
 import time
-from typing import Any, Dict, Iterator, List, Optional
+from typing import Any
 
 import named_tests
 from claim_servers import KINDS, Server, each_server, main
-from corral_cli import CORRAL, Cli, end_hard, equal
+from corral_cli import CORRAL, Cli, equal
 from corral_server import RawClient, next_line, wait_for
 from ensemble import Ensemble
+from guard_support import (HOLDER, Guard, holder, process_ids, saved,
+                           state_file, stop, wait_gone)
 from kazoo.client import KazooClient
 from proxy import Proxy
 
 PING = b'\xff\xff\xff\xfe\0\0\0\x0b'
-HOLDER = os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                      'guard_holder.py')
-
-
-class Guard:
-    """corral guard with a command, whose standard input and output are
-    ours."""
-
-    def __init__(self, hosts: str, state: str, *command: str,
-                 options: Any = (), prefix: Any = ()) -> None:
-        self.process = subprocess.Popen(
-            [*prefix, CORRAL, 'guard', '--servers', hosts, '--state', state,
-             *options, '--', *command],
-            env={key: value for key, value in os.environ.items()
-                 if not key.startswith('CORRAL_')},
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE)
-        self.others: List[int] = []
-
-    def line(self) -> str:
-        text: bytes = next_line(self.process, 'a line')
-        return text.decode().strip()
-
-    def tell(self, word: str) -> None:
-        assert self.process.stdin is not None
-        self.process.stdin.write(word.encode() + b'\n')
-        self.process.stdin.flush()
-
-    def held(self) -> int:
-        """Of a holder: its pid. session is the one it has."""
-        name, pid, session = self.line().split()
-        equal(name, 'held')
-        self.session = int(session)
-        self.others.append(int(pid))
-        return int(pid)
-
-    def ask(self) -> None:
-        self.tell('ask')
-        equal(self.line(), 'mine')
-
-    def wait(self) -> int:
-        return self.process.wait(30)
-
-    def rest(self) -> bytes:
-        assert self.process.stdout is not None
-        return self.process.stdout.read()
-
-    def errors(self) -> str:
-        assert self.process.stderr is not None
-        return self.process.stderr.read().decode()
-
-    def kill(self) -> None:
-        """Also what it has started."""
-        end_hard(self.process)
-        for pid in self.others:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGKILL)
-
-    def __enter__(self) -> 'Guard':
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.kill()
-
-
-@contextlib.contextmanager
-def state_file() -> Iterator[str]:
-    with tempfile.TemporaryDirectory() as directory:
-        yield os.path.join(directory, 'state')
-
-
-def holder(s: Any, state: str, path: str, hosts: Optional[str] = None,
-           **more: Any) -> Guard:
-    return Guard(hosts or s.hosts, state, sys.executable, HOLDER, path, **more)
-
-
-def wait_gone(s: Any, path: str, what: str) -> None:
-    began = time.monotonic()
-    wait_for(lambda: s.zk.exists(path) is None, 'the end of ' + path)
-    print('        %s, %s: its node is gone after %.0f ms' % (
-        s.kind, what, 1000 * (time.monotonic() - began)))
-
-
-def saved(state: str) -> Dict[str, List[str]]:
-    """The words of its lines by their first one."""
-    found: Dict[str, List[str]] = {}
-    with open(state) as lines:
-        for line in lines:
-            name, _, rest = line.strip().partition(' ')
-            found.setdefault(name, []).append(rest)
-    return found
-
-
-def process_ids(state: str) -> List[int]:
-    return [int(line.split()[0]) for line in saved(state)['process']]
-
-
-def stop(pid: int) -> None:
-    """And waits until no thread of it runs."""
-    def stopped() -> bool:
-        threads = '/proc/%d/task' % pid
-        states = set()
-        for thread in os.listdir(threads):
-            with open('%s/%s/stat' % (threads, thread)) as stat:
-                states.add(stat.read().rpartition(')')[2].split()[0])
-        return states == {'T'}
-
-    os.kill(pid, signal.SIGSTOP)
-    wait_for(stopped, 'the stop of %d' % pid)
 
 
 # ---- deaths -----------------------------------------------------------------
@@ -594,7 +482,8 @@ def test_refusals() -> None:
                 (state, ('--listen', port), 'in use'),
                 (state, ('--listen', '0.0.0.0:2181'), '127.0.0.1:PORT'),
                 (state, ('--user', 'no-such-user'), 'no-such-user'),
-                (state, ('--tls',), 'without TLS'),
+                (state, ('--tls-ca', '/no/such'), '/no/such'),
+                (state, ('--sasl', 'DIGEST-MD5:bob'), 'a password'),
                 (state, ('--release-delay', 'soon'), 'soon'),
                 (other, (), 'another kind of file')):
             with Guard('127.0.0.1:1', path, 'echo', 'started',

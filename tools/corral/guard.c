@@ -11,9 +11,12 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "client-lib/sasl.h"
+#include "client-lib/secure.h"
 #include "guard/keeper.h"
 #include "guard/relay.h"
 #include "guard/timer.h"
+#include "proto/client.h"
 #include "tools/corral/output.h"
 #include "tools/corral/own_file.h"
 #include "tools/corral/run.h"
@@ -38,7 +41,10 @@ struct guard {
     struct cli *cli;
     const struct cli_args *args;
     struct hosts *hosts;
-    uint16_t port; /* --listen; 0: any */
+    struct secure *secure;
+    struct sasl_user *sasl_user;
+    struct buf auths; /* as requests */
+    uint16_t port;    /* --listen; 0: any */
     uid_t users[USERS_MAX];
     size_t users_count;
     struct state state;
@@ -120,11 +126,6 @@ static int take_options(struct guard *guard)
     if (cli->shell) {
         return cli_error(cli, CLI_USAGE, "guard: not in the shell");
     }
-    if (access_options(&cli->access).tls != CORRAL_TLS_OFF) {
-        return cli_error(cli, CLI_USAGE,
-                         "guard: it reaches the servers without TLS: give "
-                         "their plain clientPort, and no TLS options");
-    }
     if (listen != NULL && !parse_listen(listen, &guard->port)) {
         return cli_error_about(
             cli, CLI_USAGE, "guard: it listens on 127.0.0.1:PORT only", listen);
@@ -133,6 +134,30 @@ static int take_options(struct guard *guard)
         return cli_error_about(cli, CLI_USAGE, reason, cli->hosts);
     }
     return take_users(guard, cli_value(guard->args, GUARD_USER));
+}
+
+/* TLS and logins, which the relay adds. */
+static int take_access(struct guard *guard)
+{
+    struct cli *cli = guard->cli;
+    struct corral_options options;
+
+    access_ask(&cli->access);
+    options = access_options(&cli->access);
+    if (secure_create(&options, &guard->secure) != CORRAL_OK ||
+        sasl_user_create(&options, &guard->sasl_user) != CORRAL_OK) {
+        return cli_error(cli, CLI_USAGE, "%s", corral_reason());
+    }
+    for (size_t i = 0; i < cli->auths_count; i++) {
+        const struct client_request request = {
+            .xid = ZK_XID_AUTH,
+            .op = ZK_OP_AUTH,
+            .auth = {.scheme = slice_from_text(cli->auths[i].scheme),
+                     .auth = slice_from_text(cli->auths[i].cert)}};
+
+        client_request_encode(&request, &guard->auths);
+    }
+    return CLI_OK;
 }
 
 /* By default the file has the command's name. */
@@ -257,22 +282,39 @@ static char *servers_variable(const struct guard *guard)
                        port, (int)chroot.len, (const char *)chroot.ptr);
 }
 
+/* The command needs no secret of ours, and its way to the relay is plain. */
+static void drop_access(char **env)
+{
+    char **kept = env;
+
+    for (; *env != NULL; env++) {
+        if (!access_is_variable(*env) &&
+            !slice_starts_with(slice_from_text(*env),
+                               SLICE_LITERAL("CORRAL_AUTH="))) {
+            *kept++ = *env;
+        }
+    }
+    *kept = NULL;
+}
+
 static int start_command(struct guard *guard)
 {
     struct session_file *file = &guard->state.file;
     char *variable = servers_variable(guard);
     char **env = cli_run_env((char *[]){variable, NULL});
     struct keeper keeper;
-    int status = cli_keeper_start(guard->cli,
-                                  &(struct keeper_options){
-                                      .command = guard->args->command,
-                                      .env = env,
-                                      .mask = &guard->mask,
-                                      .stdin_fd = -1,
-                                      .fd = guard->state.fd,
-                                  },
-                                  &keeper);
+    int status;
 
+    drop_access(env);
+    status = cli_keeper_start(guard->cli,
+                              &(struct keeper_options){
+                                  .command = guard->args->command,
+                                  .env = env,
+                                  .mask = &guard->mask,
+                                  .stdin_fd = -1,
+                                  .fd = guard->state.fd,
+                              },
+                              &keeper);
     if (status == CLI_OK) {
         guard->keeper = keeper.pid;
         file->processes[0] = saved_process_of(keeper.pid);
@@ -297,6 +339,8 @@ static int start_relay(struct guard *guard)
     struct relay_settings settings = {
         .base = guard->base,
         .hosts = guard->hosts,
+        .secure = guard->secure,
+        .credentials = {guard->sasl_user, buf_bytes(&guard->auths)},
         .state = &guard->state,
         .port = guard->adopted ? guard->state.file.port : guard->port,
         .users = guard->users,
@@ -472,6 +516,7 @@ static int run_guard(struct cli *cli, const struct cli_args *args)
     int status = take_options(&guard);
     int signal_fd;
 
+    status = status == CLI_OK ? take_access(&guard) : status;
     status = status == CLI_OK ? open_state(&guard) : status;
     if (status == CLI_OK) {
         guard.base = event_base_new();
@@ -490,6 +535,9 @@ static int run_guard(struct cli *cli, const struct cli_args *args)
     }
     state_close(&guard.state);
     hosts_destroy(guard.hosts);
+    secure_release(guard.secure);
+    sasl_user_destroy(guard.sasl_user);
+    buf_wipe(&guard.auths);
     return status;
 }
 
