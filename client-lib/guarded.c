@@ -75,7 +75,13 @@ int guarded_init(struct guarded *guarded, const struct corral_options *options,
     int code = CORRAL_OK;
 
     if (options->state_file != NULL) {
-        code = own_sessions_open(options->state_file, &guarded->own);
+        struct buf doubts = {0};
+
+        code = own_sessions_open(options->state_file, &guarded->own, &doubts);
+        if (doubts.len > 0) {
+            buf_printf(warning, "state_file: %s", buf_text(&doubts));
+        }
+        buf_finish(&doubts);
     }
     /* Something that the last run has started may live on for ever. That must
      * not keep the program from starting. */

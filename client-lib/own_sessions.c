@@ -102,7 +102,8 @@ static int take_file(struct own_sessions *own, const char *path)
     return CORRAL_OK;
 }
 
-int own_sessions_open(const char *path, struct own_sessions **own)
+int own_sessions_open(const char *path, struct own_sessions **own,
+                      struct buf *doubts)
 {
     struct own_sessions *made = create();
     const char *why;
@@ -120,6 +121,7 @@ int own_sessions_open(const char *path, struct own_sessions **own)
     if (*own != NULL) {
         (*own)->clients++;
     } else if (code == CORRAL_OK) {
+        state_doubts(&made->state, doubts);
         list_push_back(&files, &made->link);
         *own = made;
     }

@@ -9,8 +9,10 @@
 struct own_sessions;
 
 /* What the last run has left in the file is ghosts. BAD_ARGUMENTS: the file
- * cannot be used; BUSY: another process has it. See corral_reason(). */
-int own_sessions_open(const char *path, struct own_sessions **own);
+ * cannot be used; BUSY: another process has it. See corral_reason(). Appends to
+ * doubts as state_doubts() does. */
+int own_sessions_open(const char *path, struct own_sessions **own,
+                      struct buf *doubts);
 /* Without a file: has just this ghost. */
 struct own_sessions *own_sessions_of_ghost(const struct saved_session *ghost);
 void own_sessions_close(struct own_sessions *own); /* NULL is fine */

@@ -31,28 +31,29 @@ int descriptor_move_up(int fd)
     return moved;
 }
 
-static int check(int fd, const char **why)
+/* A copy has no lock, and its sessions may be those of a living program. After
+ * a boot, other processes have the same numbers and starts. */
+static void drop_foreign(struct state *state, const struct stat *status)
 {
-    struct stat status;
+    struct session_file *file = &state->file;
+    struct buf boot = {0};
+    const char *why;
 
-    if (fstat(fd, &status) != 0) {
-        *why = strerrordesc_np(errno);
-        return ERR_IO;
+    state->copied = file->inode != 0 && file->inode != status->st_ino;
+    if (state->copied) {
+        session_file_finish(file);
     }
-    if (!S_ISREG(status.st_mode)) {
-        *why = "not a file";
-        return ERR_MALFORMED;
+    file->inode = status->st_ino;
+    if (text_file_line("/proc/sys/kernel/random/boot_id", &boot, &why) == 0) {
+        if (file->boot[0] != '\0' && strcmp(file->boot, buf_text(&boot)) != 0) {
+            memset(file->processes, 0, sizeof(file->processes));
+        }
+        (void)snprintf(file->boot, sizeof(file->boot), "%s", buf_text(&boot));
     }
-    /* Whoever has the passwords can use the sessions. */
-    if ((status.st_mode & 077) != 0 && fchmod(fd, 0600) != 0) {
-        *why = "others may read it, and it is not ours to change that";
-        return ERR_IO;
-    }
-    return 0;
+    buf_finish(&boot);
 }
 
-/* In the place of what is known. */
-static int read_file(struct state *state, const char **why)
+static int read_text(struct state *state, const char **why)
 {
     struct buf text = {0};
     ssize_t n;
@@ -71,6 +72,47 @@ static int read_file(struct state *state, const char **why)
     return err;
 }
 
+/* In the place of what is known. */
+static int read_file(struct state *state, const char **why)
+{
+    struct stat status;
+    int err;
+
+    if (fstat(state->fd, &status) != 0) {
+        *why = strerrordesc_np(errno);
+        return ERR_IO;
+    }
+    if (!S_ISREG(status.st_mode)) {
+        *why = "not a file";
+        return ERR_MALFORMED;
+    }
+    err = read_text(state, why);
+    if (err != 0) {
+        return err;
+    }
+    /* Whoever has the passwords can use the sessions. */
+    if ((status.st_mode & 077) != 0 && fchmod(state->fd, 0600) != 0) {
+        *why = "others may read it, and it is not ours to change that";
+        return ERR_IO;
+    }
+    drop_foreign(state, &status);
+    return 0;
+}
+
+void state_doubts(const struct state *state, struct buf *text)
+{
+    if (state->copied) {
+        buf_append_text(text,
+                        "it is a copy of another file, whose sessions are "
+                        "left alone");
+    } else if (state->file.bad_line != 0) {
+        buf_printf(text,
+                   "line %zu is not \"session 0xID PASSWORD TIMEOUT\" and a "
+                   "newline: that session is left to its time-out",
+                   state->file.bad_line);
+    }
+}
+
 int state_open(const char *path, struct state *state, const char **why)
 {
     int err;
@@ -82,10 +124,7 @@ int state_open(const char *path, struct state *state, const char **why)
         return ERR_IO;
     }
     state->fd = descriptor_move_up(state->fd);
-    err = check(state->fd, why);
-    if (err == 0) {
-        err = read_file(state, why);
-    }
+    err = read_file(state, why);
     if (err != 0) {
         state_close(state);
     }

@@ -9,11 +9,14 @@
 struct state {
     int fd;
     struct session_file file; /* state_save() after changes */
+    bool copied;              /* from another file: file has nothing of it */
 };
 
 /* Creates the file if it is missing. ERR_IO, ERR_MALFORMED (another kind of
  * file): *why says it, static or until this thread's next error. */
 int state_open(const char *path, struct state *state, const char **why);
+/* Appends what the user should know of the file as it was read, if anything. */
+void state_doubts(const struct state *state, struct buf *text);
 void state_close(struct state *state);
 /* Writes the file in place, as the lock belongs to it. ERR_IO: errno. No sync:
  * after a power cut the time-outs have passed for what is lost. */

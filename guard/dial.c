@@ -27,6 +27,7 @@ struct servers {
     const struct host_name *names;
     char **warnings; /* the last one of each server, or NULL */
     size_t count, next;
+    bool preferred; /* next is */
 };
 
 struct dial {
@@ -73,6 +74,7 @@ void servers_destroy(struct servers *servers)
 void servers_prefer(struct servers *servers, size_t server)
 {
     servers->next = server;
+    servers->preferred = true;
 }
 
 const char *servers_name(const struct servers *servers, size_t server)
@@ -318,7 +320,18 @@ struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg)
     size_t first = servers->next;
 
     servers->next = (first + 1) % servers->count;
+    servers->preferred = false;
     return start(servers, first, servers->count, done, arg);
+}
+
+struct dial *dial_after(struct servers *servers, size_t server, dial_fn *done,
+                        void *arg)
+{
+    if (servers->preferred && servers->next != server) {
+        return dial_start(servers, done, arg);
+    }
+    return start(servers, (server + 1) % servers->count, servers->count, done,
+                 arg);
 }
 
 struct dial *dial_server(struct servers *servers, size_t server, dial_fn *done,

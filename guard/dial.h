@@ -38,6 +38,10 @@ typedef void dial_fn(void *arg, int fd, struct tls_stream *tls, size_t server);
 
 /* Never calls back before it returns. */
 struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg);
+/* The same for a session that has left this server, which may be silent: that
+ * one comes last. */
+struct dial *dial_after(struct servers *servers, size_t server, dial_fn *done,
+                        void *arg);
 /* The same for one server, and without TLS: is it there? */
 struct dial *dial_server(struct servers *servers, size_t server, dial_fn *done,
                          void *arg);

@@ -21,10 +21,10 @@
 #define LATE_MS 5000
 /* Servers limit the connections of a machine, often to 60. */
 #define HELD_MAX 5
-#define DYING_MS 100    /* from a connection's end to that of the program */
-#define ANSWER_MS 1000  /* for a server to resume and close a session */
-#define GREETS_MS 60000 /* clients have given up by then */
-#define PAUSE_MS 200    /* before the next server is tried */
+#define DYING_MS 100   /* from a connection's end to that of the program */
+#define ANSWER_MS 1000 /* for a server to resume and close a session */
+#define BEGIN_MS 60000 /* until bytes pass: clients have given up by then */
+#define PAUSE_MS 200   /* before the next server is tried */
 /* Nothing has it, so the request changes nothing. But a leader refuses the
  * write of a connection whose session has moved, which it does not do with
  * closeSession on ZooKeeper's servers. */
@@ -82,7 +82,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    if (link->phase == LINK_RESUMES || link->phase == LINK_GREETS) {
+    if (link->phase == LINK_RESUMES) {
         link_destroy(link);
     } else {
         forget(link);
@@ -126,7 +126,8 @@ static void close_session(struct link *link)
 static void learn(struct link *link, const struct zk_connect_response *response)
 {
     struct saved_session session = {.id = response->session_id,
-                                    .timeout_ms = response->timeout};
+                                    .timeout_ms = response->timeout,
+                                    .server = (uint32_t)link->server_index + 1};
     struct link *older = link_find(link->links, session.id);
 
     memcpy(session.password, response->password.ptr, SESSION_PASSWORD_SIZE);
@@ -464,7 +465,13 @@ static void on_dialled(void *arg, int fd, struct tls_stream *tls, size_t server)
     struct link *link = arg;
     const struct half_events events = {link->links->base, on_server_readable,
                                        on_server_writable, link};
+    struct saved_session *saved = session_file_find(
+        &link->links->state->file,
+        link->phase == LINK_RESUMES ? link->session : link->asked);
 
+    if (saved != NULL) {
+        saved->server = (uint32_t)server + 1;
+    }
     link->dial = NULL;
     link->server_index = server;
     if (link->phase == LINK_RESUMES) {
@@ -481,10 +488,37 @@ static void on_dialled(void *arg, int fd, struct tls_stream *tls, size_t server)
         send_handshake(link);
     } else if (!link->raw && credentials_exist(link->links->credentials)) {
         send_handshake(link);
-        timer_set(link->timer, GREETS_MS);
         move(link, LINK_GREETS);
     } else {
         begin_passing(link);
+    }
+}
+
+/* A session goes from server to server, as its client would. */
+static void find_server(struct link *link, uint64_t session)
+{
+    struct links *links = link->links;
+    const struct saved_session *saved =
+        session_file_find(&links->state->file, session);
+
+    link->dial =
+        saved == NULL || saved->server == 0
+            ? dial_start(links->servers, on_dialled, link)
+            : dial_after(links->servers, saved->server - 1, on_dialled, link);
+}
+
+/* The program has come back for its session. An attempt that it has given up
+ * must not take the session away again when a slow server has answered. */
+static void drop_older(const struct link *link)
+{
+    LIST_EACH (&link->links->all, at, after) {
+        struct link *older = LIST_ENTRY(at, struct link, link);
+
+        if (older->phase == LINK_DIALS || older->phase == LINK_GREETS
+                ? older->asked == link->asked
+                : older->session == link->asked && older->client.fd < 0) {
+            link_destroy(older);
+        }
     }
 }
 
@@ -492,7 +526,6 @@ static void on_dialled(void *arg, int fd, struct tls_stream *tls, size_t server)
 static void take_first_bytes(struct link *link, struct slice bytes)
 {
     struct client_connect connect;
-    struct link *older = NULL;
     struct slice frame;
     size_t used;
     const char *word;
@@ -514,16 +547,15 @@ static void take_first_bytes(struct link *link, struct slice bytes)
         case FRAME_WHOLE:
             if (client_connect_decode(frame, &connect) == 0) {
                 link->asked = connect.request.session_id;
-                older = link_find(link->links, link->asked);
             }
-            if (older != NULL && older->client.fd < 0) {
-                link_destroy(older); /* the program has come back */
+            if (link->asked != 0) {
+                drop_older(link);
             }
             look_at_client(link, buf_bytes(&link->first));
             break;
     }
     half_read(&link->client, false);
-    link->dial = dial_start(link->links->servers, on_dialled, link);
+    find_server(link, link->asked);
     move(link, LINK_DIALS);
 }
 
@@ -564,6 +596,7 @@ void link_create(struct links *links, int fd)
                                        on_client_writable, link};
 
     half_open(&link->client, fd, NULL, &events);
+    timer_set(link->timer, BEGIN_MS);
 }
 
 void link_resume(struct links *links, const struct saved_session *session)
@@ -581,7 +614,7 @@ void link_resume(struct links *links, const struct saved_session *session)
 
     link->session = session->id;
     client_connect_encode(&connect, &link->first);
-    link->dial = dial_start(links->servers, on_dialled, link);
+    find_server(link, session->id);
 }
 
 void link_end(struct link *link)

@@ -126,6 +126,10 @@ static bool may_connect(struct relay *relay, int fd)
                            "refused a connection of user %u: --user lets "
                            "another one in",
                            (unsigned)user);
+        } else if (errno == EMFILE || errno == ENFILE) {
+            (void)snprintf(text, sizeof(text),
+                           "refused a connection, as no descriptor is left: "
+                           "each takes two (ulimit -Hn)");
         } else {
             (void)snprintf(text, sizeof(text),
                            "refused a connection, as the kernel does not say "

@@ -80,10 +80,10 @@ void session_file_set_command(struct session_file *file, char *const *words)
 /* -1: not a digit of hexadecimal numbers */
 static int hex_value(char digit)
 {
-    static const char digits[] = "0123456789abcdef";
+    static const char digits[] = "0123456789abcdef0123456789ABCDEF";
     const char *at = digit == '\0' ? NULL : strchr(digits, digit);
 
-    return at == NULL ? -1 : (int)(at - digits);
+    return at == NULL ? -1 : (int)(at - digits) % 16;
 }
 
 static bool parse_password(const char *text,
@@ -103,11 +103,23 @@ static bool parse_password(const char *text,
     return true;
 }
 
-static void parse_line(const char *line, struct session_file *file)
+static bool parse_session(const char *line, struct session_file *file)
 {
     struct saved_session session = {0};
-    struct saved_process process;
     char password[2 * SESSION_PASSWORD_SIZE + 2];
+
+    if (sscanf(line, "session 0x%" SCNx64 " %33s %" SCNd32, &session.id,
+               password, &session.timeout_ms) != 3 ||
+        session.id == 0 || !parse_password(password, session.password)) {
+        return false;
+    }
+    session_file_add(file, &session);
+    return true;
+}
+
+static void parse_line(const char *line, struct session_file *file)
+{
+    struct saved_process process;
     size_t at = 0;
 
     if (strncmp(line, "command ", 8) == 0) {
@@ -122,41 +134,44 @@ static void parse_line(const char *line, struct session_file *file)
         if (at < SESSION_FILE_PROCESSES) {
             file->processes[at] = process;
         }
-    } else if (sscanf(line, "session 0x%" SCNx64 " %33s %" SCNd32, &session.id,
-                      password, &session.timeout_ms) == 3 &&
-               session.id != 0 && parse_password(password, session.password)) {
-        session_file_add(file, &session);
     } else {
         (void)sscanf(line, "port %" SCNu16, &file->port);
+        (void)sscanf(line, "inode %" SCNu64, &file->inode);
+        (void)sscanf(line, "boot %36s", file->boot);
     }
 }
 
 /* What follows "end" may be the rest of an older and longer text, and a last
- * line without its end was not written whole. */
+ * line without its end may not have been written whole. */
 int session_file_parse(struct slice text, struct session_file *file)
 {
+    const struct slice mark = SLICE_LITERAL("\xef\xbb\xbf");
     char line[SESSION_FILE_COMMAND_MAX + 16] = "";
-    bool begun = false;
 
-    while (text.len > 0) {
+    if (slice_starts_with(text, mark)) {
+        text = slice_after(text, mark.len);
+    }
+    for (size_t number = 1; text.len > 0; number++) {
         const uint8_t *end = memchr(text.ptr, '\n', text.len);
         size_t len = end == NULL ? text.len : (size_t)(end - text.ptr);
 
-        if (end == NULL && begun) {
-            break;
-        }
         (void)snprintf(line, sizeof(line), "%.*s",
                        (int)min_size(len, sizeof(line) - 1),
                        (const char *)text.ptr);
+        line[strcspn(line, "\r")] = '\0';
         text = slice_after(text, end == NULL ? len : len + 1);
-        if (!begun && strcmp(line, first_line) != 0) {
+        if (number == 1 && strcmp(line, first_line) != 0) {
             return ERR_MALFORMED;
         }
         if (strcmp(line, "end") == 0) {
             break;
         }
-        begun = true;
-        parse_line(line, file);
+        if (strncmp(line, "session", 7) != 0) {
+            parse_line(end == NULL ? "" : line, file);
+        } else if ((end == NULL || !parse_session(line, file)) &&
+                   file->bad_line == 0) {
+            file->bad_line = number;
+        }
     }
     explicit_bzero(line, sizeof(line));
     return 0;
@@ -165,6 +180,12 @@ int session_file_parse(struct slice text, struct session_file *file)
 void session_file_format(const struct session_file *file, struct buf *out)
 {
     buf_printf(out, "%s\n", first_line);
+    if (file->inode != 0) {
+        buf_printf(out, "inode %" PRIu64 "\n", file->inode);
+    }
+    if (file->boot[0] != '\0') {
+        buf_printf(out, "boot %s\n", file->boot);
+    }
     if (file->command[0] != '\0') {
         buf_printf(out, "command %s\n", file->command);
     }

@@ -11,12 +11,15 @@
 #define SESSION_PASSWORD_SIZE 16
 #define SESSION_FILE_PROCESSES 2
 #define SESSION_FILE_COMMAND_MAX 200 /* of the command's text */
+#define SESSION_FILE_BOOT_SIZE 37
 #define SESSION_FILE_SIZE_MAX ((size_t)16 * 1024 * 1024)
 
 struct saved_session {
     uint64_t id;
     uint8_t password[SESSION_PASSWORD_SIZE];
     int32_t timeout_ms;
+    uint32_t
+        server; /* where a relay has tried it last, from 1; not in the text */
 };
 
 /* One that must have ended before the sessions may. A number is used again, its
@@ -28,11 +31,15 @@ struct saved_process {
 
 /* A zeroed one is empty. */
 struct session_file {
+    uint64_t inode; /* of the file that it was written to; 0: not said */
+    char boot[SESSION_FILE_BOOT_SIZE]; /* that of the processes; "": not said */
     char command[SESSION_FILE_COMMAND_MAX + 1];
     struct saved_process processes[SESSION_FILE_PROCESSES];
     uint16_t port; /* of the relay; 0: none */
     struct saved_session *sessions;
     size_t count, capacity;
+    size_t
+        bad_line; /* the first of a session that could not be read; 0: none */
 };
 
 void session_file_finish(struct session_file *file);

@@ -12,10 +12,11 @@ import subprocess
 import sys
 import threading
 import time
+import uuid
 from typing import Any
 
 import named_tests
-from claim_servers import KINDS, Server, each_server, main
+from claim_servers import KINDS, Server, each_server, main, servers
 from corral_cli import CORRAL, Cli, equal
 from corral_server import RawClient, next_line, wait_for
 from ensemble import Ensemble
@@ -468,6 +469,45 @@ def test_statuses_and_signals() -> None:
             equal(guard.line(), 'usr1')
             guard.process.send_signal(signal.SIGTERM)
             equal(guard.wait(), 5)
+
+
+def test_standard_descriptors() -> None:
+    """Notices that nobody reads end nothing, and go to no socket."""
+    s = servers('corral')
+    path = s.path()
+    with state_file() as state:
+        leave_ghost(s, state, path)
+        with holder(s, state, path) as guard:
+            assert guard.process.stderr is not None
+            guard.process.stderr.close()
+            guard.held()
+            guard.ask()
+            os.kill(guard.others[0], signal.SIGKILL)
+            equal(guard.wait(), 128 + signal.SIGKILL)
+        with Guard(s.hosts, state, 'sh', '-c',
+                   'test -e /proc/$$/fd/0 -o -e /proc/$$/fd/2 || echo closed;'
+                   'exec sleep 1000',
+                   prefix=('sh', '-c', 'exec "$@" <&- 2>&-', 'sh')) as guard:
+            equal(guard.line(), 'closed')
+            equal([os.readlink('/proc/%d/fd/%d' % (guard.process.pid, fd))
+                   for fd in (0, 2)], ['/dev/null'] * 2)
+            guard.process.terminate()
+            equal(guard.wait(), 128 + signal.SIGTERM)
+
+
+def test_processes_of_another_boot() -> None:
+    """One with the same number and start lives: the test itself."""
+    with open('/proc/self/stat') as stat, \
+            open('/proc/sys/kernel/random/boot_id') as boot:
+        start = stat.read().rpartition(')')[2].split()[19]
+        this = boot.read().strip()
+    for boot_id, wanted in (this, 1), (str(uuid.uuid4()), 0):
+        with state_file() as state:
+            with open(state, 'w') as file:
+                file.write('corral sessions 1\nboot %s\nprocess %d %s\n' % (
+                    boot_id, os.getpid(), start))
+            with Guard('127.0.0.1:1', state, 'true') as guard:
+                equal(guard.wait(), wanted)
 
 
 def test_refusals() -> None:

@@ -5,6 +5,7 @@
 #include <pwd.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -261,9 +262,11 @@ static void take_signals(struct guard *guard)
 
     (void)signal(SIGCHLD, SIG_DFL);
     keeper_signals(&set);
-    CHECK(pthread_sigmask(SIG_BLOCK, &set, &guard->mask) == 0);
     fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
     CHECK(fd >= 0);
+    /* A notice that nobody reads must not end the relay. */
+    CHECK(sigaddset(&set, SIGPIPE) == 0);
+    CHECK(pthread_sigmask(SIG_BLOCK, &set, &guard->mask) == 0);
     guard->signals =
         event_new(guard->base, fd, EV_READ | EV_PERSIST, on_signal, guard);
     CHECK(event_add(guard->signals, NULL) == 0);
@@ -396,7 +399,13 @@ static int prepare(struct guard *guard)
 {
     struct session_file *file = &guard->state.file;
     size_t count = file->count;
+    struct buf doubts = {0};
 
+    state_doubts(&guard->state, &doubts);
+    if (doubts.len > 0) {
+        cli_notice(guard->cli, "guard: the state file: %s", buf_text(&doubts));
+    }
+    buf_finish(&doubts);
     guard->may_stop = true;
     (void)end_sessions(guard);
     guard->may_stop = false;
@@ -422,6 +431,17 @@ static int prepare(struct guard *guard)
                            strerror(errno));
 }
 
+/* The relay needs two for each connection. The command keeps its own limit. */
+static void allow_descriptors(void)
+{
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+        limit.rlim_cur = limit.rlim_max;
+        (void)setrlimit(RLIMIT_NOFILE, &limit); /* else with fewer */
+    }
+}
+
 /* Until the whole tree is gone. */
 static int run_command(struct guard *guard)
 {
@@ -434,6 +454,7 @@ static int run_command(struct guard *guard)
     if (status != CLI_OK) {
         return status;
     }
+    allow_descriptors();
     guard->phase = WHILE;
     if (guard->adopted) {
         relay_open(guard->relay);
@@ -531,6 +552,7 @@ static int run_guard(struct cli *cli, const struct cli_args *args)
         (void)close(signal_fd);
         event_free(guard.timer);
         event_base_free(guard.base);
+        CHECK(sigaddset(&guard.mask, SIGPIPE) == 0); /* one may be pending */
         CHECK(pthread_sigmask(SIG_SETMASK, &guard.mask, NULL) == 0);
     }
     state_close(&guard.state);

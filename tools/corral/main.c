@@ -1,5 +1,6 @@
 /* corral: the command line for nodes and recipes. Runs one command or a
  * shell. Only this file knows all commands. */
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -95,6 +96,18 @@ static int finish(struct cli *cli, int status)
     return status;
 }
 
+/* A socket must not take the number of a closed stdin, stdout or stderr. They
+ * still fail when they are used, and commands find them closed. */
+static void reserve_standard_fds(void)
+{
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+        if (fcntl(fd, F_GETFD) < 0) {
+            (void)open("/dev/null",
+                       (fd == STDIN_FILENO ? O_WRONLY : O_RDONLY) | O_CLOEXEC);
+        }
+    }
+}
+
 static int run(int argc, char **argv)
 {
     struct cli cli = {.tables = tables,
@@ -135,5 +148,6 @@ int main(int argc, char **argv)
     if (argc > 1 && strcmp(argv[1], HELPER_WORD) == 0) {
         return helper_main(argv + 2);
     }
+    reserve_standard_fds();
     return run(argc, argv);
 }

@@ -6,6 +6,8 @@
 
 #define PASSWORD "00112233445566778899aabbccddeeff"
 static const char text[] = "corral sessions 1\n"
+                           "inode 1311234\n"
+                           "boot 6f1c0f2e-3b1a-4c57-9d1e-0a5b8c2d7e41\n"
                            "command ./serve --port 80\n"
                            "process 4711 889342\n"
                            "process 4712 889343\n"
@@ -55,6 +57,7 @@ Test(proto_session_file, skips_what_is_unknown_broken_or_old)
 
     cr_assert_eq(file.count, 1);
     cr_expect_eq(file.sessions[0].id, 4);
+    cr_expect_eq(file.bad_line, 3);
     session_file_finish(&file);
     /* Whoever wrote it was killed. */
     file = parse("corral sessions 1\nsession 0x4 " PASSWORD " 30\n"
@@ -63,6 +66,22 @@ Test(proto_session_file, skips_what_is_unknown_broken_or_old)
     session_file_finish(&file);
     file = parse("");
     cr_expect_eq(file.count, 0);
+}
+
+Test(proto_session_file, takes_what_editors_write)
+{
+    struct session_file file =
+        parse("\xef\xbb\xbf"
+              "corral sessions 1\r\n"
+              "session  0xA\t00112233445566778899AABBCCDDEEFF 1 \r\n"
+              "end\r\n"
+              "session 0x5 " PASSWORD " 1\r\n");
+
+    cr_assert_eq(file.count, 1);
+    cr_expect_eq(file.sessions[0].id, 10);
+    cr_expect_eq(file.sessions[0].password[15], 0xff);
+    cr_expect_eq(file.bad_line, 0);
+    session_file_finish(&file);
 }
 
 Test(proto_session_file, knows_other_files)
