@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -162,6 +163,15 @@ int state_save(const struct state *state)
 
 /* ---- processes ----------------------------------------------------------- */
 
+/* That of another PID namespace has other processes under our numbers. */
+static bool proc_is_ours(void)
+{
+    char self[32] = "";
+
+    return readlink("/proc/self", self, sizeof(self) - 1) > 0 &&
+           strtol(self, NULL, 10) == getpid();
+}
+
 struct saved_process saved_process_of(int64_t pid)
 {
     struct saved_process process = {0};
@@ -170,7 +180,7 @@ struct saved_process saved_process_of(int64_t pid)
     const char *rest;
 
     (void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/stat", pid);
-    if (pid > 0 && text_file_bytes(path, 4096, &text) == 0 &&
+    if (pid > 0 && proc_is_ours() && text_file_bytes(path, 4096, &text) == 0 &&
         (rest = strrchr(buf_text(&text), ')')) != NULL &&
         sscanf(rest,
                ") %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d "

@@ -5,6 +5,7 @@
 #include <event2/event.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -27,7 +28,8 @@ struct servers {
     const struct host_name *names;
     char **warnings; /* the last one of each server, or NULL */
     size_t count, next;
-    bool preferred; /* next is */
+    bool unreachable; /* that was said, and none was reached since */
+    bool preferred;   /* next is */
 };
 
 struct dial {
@@ -40,8 +42,9 @@ struct dial {
     struct lookup *lookup;
     struct host_address addresses[ADDRESSES_MAX];
     size_t count, at;
-    int fd; /* connects; -1: none */
-    bool plain;
+    int fd;                 /* connects; -1: none */
+    bool only_looks;        /* dial_server() */
+    const char *why;        /* the last failure, unless it was said; static */
     struct tls_stream *tls; /* on fd */
     struct event *event;
 };
@@ -146,8 +149,21 @@ void dial_cancel(struct dial *dial)
 static void finish(struct dial *dial)
 {
     struct tls_stream *tls = dial->tls;
+    struct servers *servers = dial->servers;
     int fd = dial->fd;
 
+    if (fd >= 0) {
+        servers->unreachable = false;
+    } else if (!dial->only_looks && !servers->unreachable &&
+               dial->why != NULL) {
+        const struct host_name *last = &servers->names[current_server(dial)];
+        char *text = text_printf("no server can be reached (%s:%u: %s)",
+                                 last->name, (unsigned)last->port, dial->why);
+
+        servers->unreachable = true;
+        servers->settings.warn(servers->settings.arg, text);
+        mem_free(text);
+    }
     dial->fd = -1;
     dial->tls = NULL;
     dial->done(dial->arg, fd, tls, current_server(dial));
@@ -179,6 +195,9 @@ static void next_step(struct dial *dial)
     int error;
 
     dial->count = dial->at = 0;
+    if (!second) {
+        dial->why = "its name has no address";
+    }
     if (!name->is_address) {
         dial->lookup = lookup_start(name->name, second ? AF_INET6 : AF_INET);
     } else if (!second) {
@@ -187,14 +206,37 @@ static void next_step(struct dial *dial)
     }
 }
 
+static bool is_relay(const struct servers *servers,
+                     const struct host_address *address)
+{
+    static const char *const own[] = {"127.0.0.1", "0.0.0.0", "[::1]", "[::]"};
+    char text[64], ours[64];
+
+    host_address_text((const struct sockaddr *)&address->addr, text,
+                      sizeof(text));
+    for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
+        (void)snprintf(ours, sizeof(ours), "%s:%u", own[i],
+                       (unsigned)servers->settings.own_port);
+        if (strcmp(text, ours) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* False: it has failed at once. */
 static bool begin_connect(struct dial *dial, const struct host_address *address)
 {
     const int on = 1;
 
+    if (is_relay(dial->servers, address)) {
+        dial->why = "that is the relay itself";
+        return false;
+    }
     dial->fd = socket(address->addr.ss_family,
                       SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (dial->fd < 0) {
+        dial->why = strerrordesc_np(errno);
         return false;
     }
     (void)setsockopt(dial->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
@@ -203,6 +245,7 @@ static bool begin_connect(struct dial *dial, const struct host_address *address)
         errno == EINPROGRESS) {
         return true;
     }
+    dial->why = strerrordesc_np(errno);
     hang_up(dial);
     return false;
 }
@@ -224,6 +267,7 @@ static void on_secured(evutil_socket_t fd, short what, void *arg)
     } else {
         servers_warn(dial->servers, current_server(dial), "TLS",
                      late ? "no answer in time" : tls_reason(dial->tls));
+        dial->why = NULL;
         hang_up(dial);
         advance(dial);
     }
@@ -252,9 +296,10 @@ static void on_connected(evutil_socket_t fd, short what, void *arg)
     stop_waiting(dial);
     if ((what & EV_WRITE) == 0 ||
         getsockopt(fd, SOL_SOCKET, SO_ERROR, &err, &len) != 0 || err != 0) {
+        dial->why = strerrordesc_np(err);
         hang_up(dial);
         advance(dial);
-    } else if (dial->plain || dial->servers->settings.secure == NULL) {
+    } else if (dial->only_looks || dial->servers->settings.secure == NULL) {
         finish(dial);
     } else {
         begin_tls(dial);
@@ -339,6 +384,6 @@ struct dial *dial_server(struct servers *servers, size_t server, dial_fn *done,
 {
     struct dial *dial = start(servers, server, 1, done, arg);
 
-    dial->plain = true;
+    dial->only_looks = true;
     return dial;
 }

@@ -16,6 +16,7 @@ struct tls_stream;
 struct servers_settings {
     struct event_base *base;
     const struct hosts *hosts; /* borrowed */
+    uint16_t own_port;         /* of the relay, which is no server */
     struct secure *secure;     /* NULL: no TLS; borrowed */
     void (*warn)(void *arg, const char *text);
     void *arg;

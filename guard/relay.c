@@ -292,11 +292,11 @@ int relay_create(const struct relay_settings *settings, struct relay **relay,
 {
     struct relay *made = MEM_NEW(struct relay);
     struct event_base *base = settings->base;
-    const struct servers_settings servers = {.base = base,
-                                             .hosts = settings->hosts,
-                                             .secure = settings->secure,
-                                             .warn = settings->warn,
-                                             .arg = settings->arg};
+    struct servers_settings servers = {.base = base,
+                                       .hosts = settings->hosts,
+                                       .secure = settings->secure,
+                                       .warn = settings->warn,
+                                       .arg = settings->arg};
 
     made->settings = *settings;
     made->fds[IPV4] = made->fds[IPV6] = -1;
@@ -309,6 +309,7 @@ int relay_create(const struct relay_settings *settings, struct relay **relay,
         made->accepts[i] = event_new(base, made->fds[i], EV_READ | EV_PERSIST,
                                      on_accept, made);
     }
+    servers.own_port = made->port;
     made->limit = evtimer_new(base, on_limit, made);
     made->open_limit = evtimer_new(base, on_open_limit, made);
     made->links = (struct links){

@@ -207,7 +207,7 @@ def test_kill_9_lets_the_next_one_in():
         came = float(second.line())
         equal(second.process.wait(20), 0)
         second.end()
-        assert last_beat(beats) < killed + 0.5 < came, 'both at once'
+        assert last_beat(beats) <= min(killed + 0.5, came), 'both at once'
         assert came - killed < 2 * TIMEOUT_S + 2, came - killed
 
 

@@ -230,7 +230,7 @@ complete_line %s dele
 complete_line %s get /ap
 complete_line %s -s %s get /apples/
 complete_line %s barrier e
-complete_line %s queue take --r
+complete_line %s queue take --rep
 complete_line %s -- noth
 ''' % (SOURCE, CORRAL, CORRAL, CORRAL, server.hosts, CORRAL, CORRAL, CORRAL)
         env = dict(cli.env)

@@ -10,12 +10,14 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import uuid
 from typing import Any
 
 import named_tests
+from apache_server import free_port
 from claim_servers import KINDS, Server, each_server, main, servers
 from corral_cli import CORRAL, Cli, equal
 from corral_server import RawClient, next_line, wait_for
@@ -98,8 +100,9 @@ def test_servers_that_come_back_have_no_ghosts() -> None:
         s.server.kill()
         with holder(s, state, '/ghost') as guard:
             assert guard.process.stderr is not None
-            assert b'wait for that' in next_line(
-                guard.process, 'the notice', stream=guard.process.stderr)
+            for wanted in b'no server can be reached', b'wait for that':
+                assert wanted in next_line(guard.process, 'a notice',
+                                           stream=guard.process.stderr)
             s.server.start()
             guard.held()
 
@@ -510,6 +513,47 @@ def test_processes_of_another_boot() -> None:
                 equal(guard.wait(), wanted)
 
 
+def test_servers_that_cannot_be_reached() -> None:
+    """The guard says why, once. 127.1 is another way to write its address."""
+    port = free_port()
+    for hosts, wanted in (('127.0.0.1:1', 'Connection refused'),
+                          ('no..name:1', 'its name has no address'),
+                          ('127.1:%d' % port, 'that is the relay itself')):
+        with state_file() as state, Guard(
+                hosts, state, 'sh', '-c', 'echo; read end',
+                options=('--listen', str(port))) as guard:
+            guard.line()
+            for _ in range(3):
+                with RawClient(('127.0.0.1', port)) as client:
+                    equal(client.connect(), None)
+            guard.tell('end')
+            equal(guard.errors(), 'corral: guard: no server can be reached '
+                  '(%s: %s)\n' % (hosts, wanted))
+
+
+def test_the_proc_of_another_namespace() -> None:
+    inside = ('unshare', '--pid', '--fork')
+    if subprocess.run(inside + ('true',), capture_output=True).returncode != 0:
+        raise named_tests.Skip('no PID namespaces here')
+    with state_file() as state:
+        for _ in range(2):
+            with Guard('127.0.0.1:1', state, 'echo', 'started',
+                       prefix=inside) as guard:
+                equal((guard.line(), guard.wait()), ('started', 0))
+
+
+def test_the_default_file() -> None:
+    with tempfile.TemporaryDirectory() as home:
+        for env, command, status, wanted in (
+                (home, '', 127, b'No such file'),
+                (home, '/tmp/', 126, b'/tmp/: Permission denied'),
+                ('/dev/null', 'true', 1, b'--state FILE says where')):
+            code, _, err = Cli('127.0.0.1:1').result(
+                'guard', '--', command,
+                env={'HOME': env, 'XDG_STATE_HOME': ''})
+            equal((code, wanted in err), (status, True))
+
+
 def test_refusals() -> None:
     """Before the command starts."""
     taken = socket.create_server(('127.0.0.1', 0))
@@ -524,6 +568,9 @@ def test_refusals() -> None:
                 (state, ('--user', 'no-such-user'), 'no-such-user'),
                 (state, ('--tls-ca', '/no/such'), '/no/such'),
                 (state, ('--sasl', 'DIGEST-MD5:bob'), 'a password'),
+                (state, ('--listen', '1'), 'its own server'),
+                (state, ('--user', 'root', '--user', 'nobody'), 'twice'),
+                (state, ('--user', 'root, nobody'), "' nobody'"),
                 (state, ('--release-delay', 'soon'), 'soon'),
                 (other, (), 'another kind of file')):
             with Guard('127.0.0.1:1', path, 'echo', 'started',

@@ -8,6 +8,7 @@ want a client certificate and a login.
 import contextlib
 import functools
 import os
+import shutil
 import signal
 import socket
 import struct
@@ -29,7 +30,7 @@ from proxy import Proxy
 
 STACK = contextlib.ExitStack()
 AUTH = ('--auth', 'digest:alice:hers')
-WHOAMI = (CORRAL, '-t', '40s', 'whoami')
+WHOAMI = (CORRAL, '--quiet', 'whoami')
 
 
 class Place:
@@ -39,6 +40,8 @@ class Place:
         self.dir = STACK.enter_context(tempfile.TemporaryDirectory())
         self.authority = Authority(self.dir)
         self.server = self.authority.issue('server', san='IP:127.0.0.1')
+        # ZooKeeper knows the kind of a file by its name.
+        self.trusted = shutil.copy(self.authority.file, self.dir + '/ca.pem')
         self.cert = self.authority.issue('me')
         self.tls = ('--tls-ca', self.authority.file, '--tls-cert', self.cert)
         self.sasl = ('--sasl', 'DIGEST-MD5:bob', '--sasl-password-file',
@@ -70,15 +73,17 @@ class Strict:
         config = [
             'secureClientPort=%d' % self.port, 'minSessionTimeout=40000',
             'maxSessionTimeout=40000', 'enforce.auth.enabled=true',
-            'enforce.auth.schemes=sasl,digest',
+            'enforce.auth.schemes=sasl,digest']
+        stores = [
             'ssl.keyStore.location=' + place().server,
-            'ssl.trustStore.location=' + place().authority.file]
+            'ssl.trustStore.location=' + place().trusted]
         jaas = 'java.security.auth.login.config=' + place().jaas
         if kind == 'corral':
             server = STACK.enter_context(CorralServer('\n'.join(
-                config + [jaas, 'tickTime=2000'])))
+                config + stores + [jaas, 'tickTime=2000'])))
         else:
-            server = apache_server.ApacheServer(properties=[jaas], config=[
+            server = apache_server.ApacheServer(properties=[
+                jaas, *('zookeeper.' + line for line in stores)], config=[
                 *config, 'serverCnxnFactory=org.apache.zookeeper.server.'
                 'NettyServerCnxnFactory', 'authProvider.sasl=org.apache.'
                 'zookeeper.server.auth.SASLAuthenticationProvider']).start()
@@ -300,4 +305,5 @@ def test_a_killed_program_in_c() -> None:
 
 if __name__ == '__main__':
     with STACK:
-        sys.exit(named_tests.main(globals()))
+        status = named_tests.main(globals())
+    sys.exit(status)

@@ -20,7 +20,8 @@ struct parser {
  * lost. */
 static bool is_list(const struct cli_option *option)
 {
-    return option->id == CLI_OPTION_ADD || option->id == CLI_OPTION_REMOVE;
+    return option->id == CLI_OPTION_ADD || option->id == CLI_OPTION_REMOVE ||
+           option->id == CLI_OPTION_USERS;
 }
 
 static int usage_error(struct parser *parser, const char *text,

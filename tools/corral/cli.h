@@ -144,6 +144,7 @@ enum {
     CLI_OPTION_RENUMBER,
     CLI_OPTION_KEEP_NUMBERS,
     CLI_OPTION_DELAY,
+    CLI_OPTION_USERS,
     CLI_OPTION_LAST,         /* from here on: those of one file alone */
     CLI_OPTION_GLOBAL = 512, /* from here on: options before the command */
     CLI_OPTION_ACCESS = 2048 /* and enum access_option */

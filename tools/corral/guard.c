@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/text_file.h"
 #include "client-lib/sasl.h"
 #include "client-lib/secure.h"
 #include "guard/keeper.h"
@@ -29,12 +30,12 @@ enum {
     LOOK_MS = 50,  /* at the lock of a command that is not our child */
 };
 
-enum { GUARD_LISTEN = CLI_OPTION_LAST, GUARD_STATE, GUARD_USER };
+enum { GUARD_LISTEN = CLI_OPTION_LAST, GUARD_STATE };
 
 static const struct cli_option guard_options[] = {
     {GUARD_LISTEN, "listen", "HOST:PORT"},
     {GUARD_STATE, "state", "FILE"},
-    {GUARD_USER, "user", "NAMES"},
+    {CLI_OPTION_USERS, "user", "NAMES"},
     CLI_DELAY_OPTION,
     {0}};
 
@@ -108,14 +109,35 @@ static int take_users(struct guard *guard, const char *names)
     guard->users[guard->users_count++] = getuid();
     while (names != NULL && status == CLI_OK &&
            (name = strsep(&rest, ",")) != NULL) {
-        if (guard->users_count == USERS_MAX ||
-            !find_user(name, &guard->users[guard->users_count++])) {
-            status = cli_error_about(guard->cli, CLI_USAGE,
-                                     "guard: no such user, or too many", name);
+        if (guard->users_count == USERS_MAX) {
+            status = cli_error(guard->cli, CLI_USAGE,
+                               "guard: --user takes %d names at most",
+                               USERS_MAX - 1);
+        } else if (!find_user(name, &guard->users[guard->users_count++])) {
+            status = cli_error(guard->cli, CLI_USAGE,
+                               "guard: no such user: '%.64s' (--user takes "
+                               "names or numbers, with commas between)",
+                               name);
         }
     }
     mem_free(copy);
     return status;
+}
+
+/* As after a forgotten --servers. Other names of it show when they are dialled.
+ */
+static bool is_own_server(const struct guard *guard)
+{
+    size_t count;
+    const struct host_name *names = hosts_names(guard->hosts, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        if (names[i].port == guard->port &&
+            text_has_word("127.0.0.1 localhost ::1", names[i].name)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static int take_options(struct guard *guard)
@@ -134,7 +156,13 @@ static int take_options(struct guard *guard)
     if (hosts_create(cli->hosts, true, 0, &guard->hosts, &reason) != 0) {
         return cli_error_about(cli, CLI_USAGE, reason, cli->hosts);
     }
-    return take_users(guard, cli_value(guard->args, GUARD_USER));
+    if (is_own_server(guard)) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "guard: the relay would be its own server: "
+                               "--servers names the ensemble",
+                               cli->hosts);
+    }
+    return take_users(guard, cli_value(guard->args, CLI_OPTION_USERS));
 }
 
 /* TLS and logins, which the relay adds. */
@@ -167,7 +195,10 @@ static int open_state(struct guard *guard)
     const char *given = cli_value(guard->args, GUARD_STATE);
     const char *command = guard->args->command[0];
     const char *slash = strrchr(command, '/');
-    char *name = text_printf("guard/%s", slash == NULL ? command : slash + 1);
+    const char *last = slash == NULL ? command : slash + 1;
+    /* What has no name cannot be executed, which is said later. */
+    char *name =
+        text_printf("guard/%s", last[strspn(last, ".")] == '\0' ? "_" : last);
     char *path = given == NULL ? cli_own_file(name) : mem_copy_text(given);
     int status = CLI_OK;
     const char *why;
@@ -177,8 +208,10 @@ static int open_state(struct guard *guard)
                            "guard: there is no HOME: --state FILE says where "
                            "to keep the sessions");
     } else if (state_open(path, &guard->state, &why) != 0) {
-        status =
-            cli_error(guard->cli, CLI_FAILED, "guard: %.512s: %s", path, why);
+        status = cli_error(
+            guard->cli, CLI_FAILED, "guard: %.512s: %s%s", path, why,
+            given == NULL ? " (--state FILE says where to keep the sessions)"
+                          : "");
     }
     mem_free(path);
     mem_free(name);
