@@ -72,18 +72,10 @@ static bool is_named(const struct sim *sim, unsigned by, unsigned id)
            change_machine(sim, number) == id;
 }
 
-/* An observer that the others' files omit, until a change has named it. */
-static bool is_hidden(const struct sim *sim, unsigned from, unsigned id)
-{
-    return sim->options.unnamed && sim->servers[id].fed &&
-           !is_named(sim, from, id);
-}
-
 bool change_links(const struct sim *sim, unsigned a, unsigned b)
 {
     return sim->options.spares == 0 ||
            (sim->servers[a].number != sim->servers[b].number &&
-            !is_hidden(sim, a, b) && !is_hidden(sim, b, a) &&
             (is_named(sim, a, b) || is_named(sim, b, a)));
 }
 

@@ -352,8 +352,7 @@ void sim_peer_mesh_due(struct sim *sim, const struct event *event)
     struct wire *wire;
 
     if (event->stamp != server->mesh_stamp[peer] || !server->up ||
-        (sim->options.spares == 0 && sim->options.unnamed &&
-         (server->fed || sim->servers[peer].fed))) {
+        (sim->options.unnamed && (server->fed || sim->servers[peer].fed))) {
         return; /* it is connected when the server starts */
     }
     if (server->paused) {
