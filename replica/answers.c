@@ -7,6 +7,7 @@
 /* A held read is stored behind the time when it came and its round (linear.c),
  * 8 bytes each. */
 #define HELD_PREFIX ((size_t)16)
+#define BYTES_PER_UNIT 512 /* of a reply, which is copied */
 
 void answer_reply(struct replica *r, struct conn *conn,
                   struct client_reply *reply, int64_t taken_ms)
@@ -205,6 +206,8 @@ void answers_drained(struct replica *r, struct conn *conn)
     }
 }
 
+/* The reads run even if the client has not taken earlier answers: later they
+ * would show the write, and the write must not wait for a slow client. */
 bool answers_run_reads(struct replica *r, struct conn *conn)
 {
     struct reply_queue_head head;
@@ -217,12 +220,11 @@ bool answers_run_reads(struct replica *r, struct conn *conn)
            head.type != REPLY_QUEUE_WAITING) {
         if (head.type == REPLY_QUEUE_REPLY) {
             reply_send_packet(r, conn, blob_bytes(head.bytes));
-        } else if (conn->output >= r->config.output_mark) {
-            return true; /* a slow reader must not delay others */
         } else if (r->budget <= 0) {
             return false;
         } else {
             struct client_frame frame = held_frame(head.bytes);
+            uint64_t output = conn->output;
 
             if (!read_run(r, conn, &frame)) {
                 if (r->job.type == JOB_NONE) {
@@ -234,7 +236,8 @@ bool answers_run_reads(struct replica *r, struct conn *conn)
                 }
                 return false;
             }
-            r->budget -= COST_FRAME;
+            r->budget -=
+                COST_FRAME + (int)((conn->output - output) / BYTES_PER_UNIT);
             conn_answered(r, conn);
         }
         reply_queue_pop(conn->replies);

@@ -152,16 +152,32 @@ Test(replica_limits, held_reads_wait_for_a_slow_reader)
     for (int i = 0; i < 4; i++) {
         rig_send(&rig, client, request_watch(ZK_OP_GET_DATA, "/a", false));
     }
-    rig_send(&rig, client, request_set("/", "", -1));
     rig_settle(&rig);
     /* An answer of the write, 88 bytes, and one of 102. */
     cr_assert_eq(client->answers, 2);
     drained.conn_id = client->conn_id;
     for (size_t answers = 3; answers <= 5; answers++) {
         rig_step(&rig, &drained);
-        cr_assert_eq(client->answers, answers == 5 ? 6 : answers);
+        cr_assert_eq(client->answers, answers);
     }
     cr_assert_eq(rig_view(&rig).outstanding, 0);
+}
+
+Test(replica_limits, reads_of_a_slow_reader_show_no_later_write_of_its_own)
+{
+    struct test_client *client;
+
+    rig.config.output_mark = 10;
+    client = serve();
+    rig_make(&rig, client, "/a", "");
+    rig_send(&rig, client, request_set("/a", "one", -1));
+    rig_send(&rig, client, request_watch(ZK_OP_GET_DATA, "/a", false));
+    rig_send(&rig, client, request_set("/a", "two", -1));
+    rig_settle(&rig);
+    rig_step(&rig, &(struct replica_input){.type = REPLICA_CLIENT_DRAINED,
+                                           .conn_id = client->conn_id});
+    rig_expect(client, "2 setData z3 v1 c0\n3 getData z3 'one' v1 c0\n"
+                       "4 setData z4 v2 c0\n");
 }
 
 Test(replica_limits, answers_over_the_limit_become_an_error)
