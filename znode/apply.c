@@ -147,7 +147,10 @@ static void apply_delete(struct applying *applying, struct znode *node,
 
     CHECK((node->flags & ZNODE_BUILTIN) == 0);
     CHECK(node->children_count == 0);
-    add_event(tree, ZK_EVENT_DELETED, path, node->acl_id);
+    /* The ACL of a fence says nothing about its own node. */
+    add_event(tree, ZK_EVENT_DELETED, path,
+              (parent->flags & ZNODE_FENCES) != 0 ? parent->acl_id
+                                                  : node->acl_id);
     add_event(tree, ZK_EVENT_CHILDREN_CHANGED, path_parent(path),
               parent->acl_id);
     if (node_is_ephemeral(node)) {
