@@ -407,8 +407,7 @@ bool tree_limit_next(const struct tree *tree, struct slice path,
         .path = path_of(account),
         .used = {account->count, account->bytes},
         .hard = {limits->count_hard, limits->bytes_hard},
-        .soft = {limits->count_hard < 0 ? limits->count_soft : -1,
-                 limits->bytes_hard < 0 ? limits->bytes_soft : -1},
+        .soft = {limits->count_soft, limits->bytes_soft},
         .account = account,
     };
     return true;

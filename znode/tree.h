@@ -110,8 +110,7 @@ struct tree_limit {
     uint64_t id; /* no other quota has it while this one exists */
     struct slice path;
     struct tree_usage used;
-    struct tree_usage hard,
-        soft; /* below 0: none; a hard one replaces the soft */
+    struct tree_usage hard, soft; /* below 0: none */
     struct quota_account *account;
 };
 bool tree_limit_next(const struct tree *tree, struct slice path,

@@ -144,10 +144,12 @@ Test(znode_prep_quota, an_inner_limit_does_not_hide_the_outer_one)
 
 Test(znode_prep_quota, soft_limits_are_reported_and_let_through)
 {
-    make_quota("count=1,bytes=3=;byteHardLimit=12");
+    make_quota("count=1,bytes=11=;byteHardLimit=12");
+    cr_expect_eq(ask_one(make_set("/q", "01234567890", -1)), ZK_OK);
+    cr_expect(slice_is_absent(leader->context.quota_path));
     cr_expect_eq(ask_one(make_set("/q", "012345678901", -1)), ZK_OK);
-    cr_expect(slice_is_absent(leader->context.quota_path),
-              "the hard limit replaces the soft one");
+    cr_expect(slice_equal_text(leader->context.quota_path, "/q"),
+              "it warns before the hard limit");
     cr_expect_eq(ask_one(create("/q/a", "")), ZK_OK);
     cr_expect(slice_equal_text(leader->context.quota_path, "/q"));
     cr_expect_eq(ask_one(create("/other", "")), ZK_OK);
