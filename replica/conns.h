@@ -164,9 +164,10 @@ struct wait {
     enum wait_kind kind;
 };
 struct waits {
-    struct ring entries; /* struct wait; request ids without gaps */
-    uint64_t first;      /* request id of the oldest entry */
-    size_t bytes;        /* sum of all requests' sizes */
+    struct ring entries;    /* struct wait; request ids without gaps */
+    uint64_t first;         /* request id of the oldest entry */
+    size_t bytes;           /* sum of all requests' sizes */
+    uint64_t rules_request; /* the last one that changes fences or limits */
 };
 
 /* ---- linear.c: one round at a time */

@@ -19,7 +19,7 @@ static bool is_question(enum peer_msg_type type)
 
 static bool may_take(const struct replica *r)
 {
-    return propose_possible(r) && !r->delivery.active &&
+    return propose_takes_requests(r) && !r->delivery.active &&
            r->server.inspections == 0;
 }
 

@@ -132,9 +132,10 @@ void members_report(struct replica *r);
 void members_record_store(const struct replica *r, struct buf *list);
 
 /* ---- propose.c */
-/* This server leads, its queue has room, and no change of fences or limits is
- * in flight. */
+/* This server leads, and its queue has room. */
 bool propose_possible(const struct replica *r);
+/* For clients' requests also no change of fences or limits is in flight. */
+bool propose_takes_requests(const struct replica *r);
 void propose_context(const struct replica *r, const struct origin *origin,
                      struct prep_context *context);
 /* Checks a request, and proposes its transaction or refuses it. */

@@ -8,7 +8,12 @@
 bool propose_possible(const struct replica *r)
 {
     return r->role.leading && r->route.ends_queued == 0 &&
-           zab_can_propose(r->zab) && prep_is_ready(r->prep);
+           zab_can_propose(r->zab);
+}
+
+bool propose_takes_requests(const struct replica *r)
+{
+    return propose_possible(r) && prep_is_ready(r->prep);
 }
 
 static unsigned acl_schemes(const struct replica_config *config)

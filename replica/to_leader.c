@@ -16,7 +16,7 @@ static bool link_possible(const struct replica *r)
 bool to_leader_possible(const struct replica *r)
 {
     return r->role.leading
-               ? propose_possible(r) && r->waits.bytes < WAITS_BYTES_MAX
+               ? propose_takes_requests(r) && r->waits.bytes < WAITS_BYTES_MAX
                : link_possible(r);
 }
 

@@ -73,6 +73,7 @@ enum frame_outcome write_take(struct replica *r, struct conn *conn,
 {
     struct client_request request;
     struct origin origin = conn_origin(r, conn);
+    bool changes_rules;
 
     if (!to_leader_possible(r)) {
         return FRAME_DEFERRED;
@@ -83,6 +84,11 @@ enum frame_outcome write_take(struct replica *r, struct conn *conn,
              peer_frame_max(r->status.version) - PEER_HEAD_ROOM)) {
         answer_malformed(r, conn, frame);
         return FRAME_TAKEN;
+    }
+    /* Each holds all other writes back at the leader, so only one at a time. */
+    changes_rules = prep_changes_rules(&request);
+    if (changes_rules && wait_find(r, r->waits.rules_request) != NULL) {
+        return FRAME_DEFERRED;
     }
     if (request.op == ZK_OP_END_SESSION) {
         if (end_local(r, conn, frame, &request)) {
@@ -106,6 +112,9 @@ enum frame_outcome write_take(struct replica *r, struct conn *conn,
         return FRAME_TAKEN; /* its connection was closed */
     }
     register_wait(r, conn, frame, WAIT_WRITE, &origin);
+    if (changes_rules) {
+        r->waits.rules_request = origin.request;
+    }
     origin.cxid = request.xid;
     conn->close_taken = request.op == ZK_OP_CLOSE_SESSION;
     to_leader_request(r, &origin, &request, frame->bytes);

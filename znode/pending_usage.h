@@ -2,8 +2,8 @@
  * leader checks a request against the usage at its place in the order. For
  * znode/prep*.c only.
  *
- * The ephemerals of a session count until its close is committed: the usage is
- * never too low. */
+ * What the leader deletes by itself (ephemerals, containers) counts until that
+ * is committed: the usage is never too low. */
 #ifndef CORRAL_ZNODE_PENDING_USAGE_H
 #define CORRAL_ZNODE_PENDING_USAGE_H
 

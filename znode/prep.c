@@ -522,7 +522,7 @@ enum zk_code prep_request(struct prep *prep,
     if (code == ZK_OK && !prep_fits(&work, txn)) {
         code = ZK_MARSHALLING_ERROR;
     }
-    if (code == ZK_OK && work.changes_rules) {
+    if (code == ZK_OK && prep_changes_rules(request)) {
         prep->rules_zxid = context->zxid;
     }
     return end(prep, code);
@@ -610,8 +610,6 @@ enum zk_code prep_delete_container(struct prep *prep,
     txn->request_op = ZK_OP_DELETE_CONTAINER;
     txn->remove.path = path;
     pending_delete(&prep->pending, path);
-    pending_usage_add(&prep->usage, path,
-                      (struct tree_usage){-1, -(int64_t)view.data_len});
     return end(prep, ZK_OK);
 }
 

@@ -48,8 +48,10 @@ struct prep_context {
 struct prep *prep_create(const struct tree *tree, uint64_t hash_seed);
 void prep_destroy(struct prep *prep); /* prep may be NULL */
 
-/* False while a change of fences or limits is in flight: no request may be
- * prepared, because the tree alone says which there are. */
+/* True if the request changes fences or limits, should it succeed. */
+bool prep_changes_rules(const struct client_request *request);
+/* False while such a change is in flight: prep_request() must not be called,
+ * because the tree alone says which rules there are. */
 bool prep_is_ready(const struct prep *prep);
 /* True while anybody may change limits, as in ZooKeeper: no administrator is
  * named, and nothing is fenced. */

@@ -19,8 +19,7 @@ struct prep_work {
     struct prep *prep;
     struct prep_context *context;
     struct arena *arena;
-    bool nested;        /* a part of a multi */
-    bool changes_rules; /* fences or limits */
+    bool nested; /* a part of a multi */
     /* Encoded bytes of the txn so far: a lower and an upper limit. */
     size_t size_min, size_max;
 };

@@ -20,6 +20,33 @@ static bool passes(struct prep_work *work, struct slice path, enum zk_perm perm)
     return verdict != FENCE_REFUSES;
 }
 
+bool prep_changes_rules(const struct client_request *request)
+{
+    struct slice path;
+
+    switch ((int)request->op) {
+        case ZK_OP_MULTI:
+            for (size_t i = 0; i < request->multi.count; i++) {
+                if (prep_changes_rules(&request->multi.ops[i])) {
+                    return true;
+                }
+            }
+            return false;
+        case ZK_OP_CREATE:
+        case ZK_OP_CREATE2:
+        case ZK_OP_CREATE_CONTAINER:
+        case ZK_OP_CREATE_TTL:
+        case ZK_OP_DELETE:
+        case ZK_OP_SET_DATA:
+        case ZK_OP_SET_ACL:
+            path = request->path.path; /* all of their records begin with it */
+            return slice_starts_with(path, SLICE_LITERAL("/zookeeper/")) &&
+                   (quota_is_limits(path) || path_is_within(path, FENCES));
+        default:
+            return false;
+    }
+}
+
 bool prep_limits_are_open(const struct tree *tree, struct slice administrators)
 {
     return administrators.len == 0 && tree_fences(tree)->enforced == 0;
@@ -36,7 +63,6 @@ static enum zk_code admit_to_quotas(struct prep_work *work, struct slice path,
     if (perm == ZK_PERM_READ) {
         return ZK_OK;
     }
-    work->changes_rules |= quota_is_limits(path);
     return prep_limits_are_open(work->prep->tree, context->administrators) ||
                    acl_is_named(context->administrators, context->author.auth,
                                 context->author.auth_count)
@@ -61,7 +87,6 @@ enum zk_code prep_admit(struct prep_work *work, struct slice path,
     if (!acl_is_super(author->auth, author->auth_count)) {
         return ZK_NO_AUTH;
     }
-    work->changes_rules = true;
     /* Fences have no data, and their parent keeps its ACL. */
     return perm == ZK_PERM_WRITE ||
                    (perm == ZK_PERM_ADMIN && path.len == FENCES.len)

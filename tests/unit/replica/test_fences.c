@@ -193,6 +193,40 @@ Test(replica_fences, a_write_behind_a_fence_in_flight_is_checked_against_it)
     cr_expect_eq(code_in(lines_of(outsider)), ZK_NO_AUTH);
 }
 
+Test(replica_fences, changes_of_limits_in_a_row_let_other_writes_through)
+{
+    static const char limits[] = "/zookeeper/quota/shop/zookeeper_limits";
+
+    serve();
+    cr_assert_eq(create(outsider, "/zookeeper/quota/shop"), 0);
+    cr_assert_eq(create(outsider, limits), 0);
+    outsider->answers = bob->answers = 0;
+    peers_by_hand(&peers);
+    for (int i = 0; i < 20; i++) {
+        rig_send(rig, outsider, request_set(limits, "count=5", -1));
+    }
+    rig_send(rig, bob, request_set("/shopping", "", -1));
+    while (bob->answers == 0) {
+        rig_settle(rig);
+        cr_assert(peers_next(&peers));
+    }
+    cr_expect_leq(outsider->answers, 3);
+    peers_settle(&peers);
+    cr_expect_eq(outsider->answers, 20);
+}
+
+Test(replica_fences, the_end_of_the_last_one_is_no_event_for_others)
+{
+    struct client_request all =
+        request_type(ZK_OP_ADD_WATCH, "/", ZK_ADD_WATCH_PERSISTENT_RECURSIVE);
+
+    serve();
+    cr_assert_eq(code(outsider, all), 0);
+    cr_assert_eq(create(super, SHOP), 0);
+    cr_assert_eq(code(super, request_delete(SHOP, -1)), 0);
+    cr_expect_str_eq(lines_of(outsider), "");
+}
+
 Test(replica_fences, events_stay_inside)
 {
     struct client_request all =
