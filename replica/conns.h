@@ -54,6 +54,8 @@ enum frame_outcome {
 
 struct held_frame {
     struct list link;
+    void *block; /* its memory, if no later frame is in there; else NULL */
+    size_t room; /* unused bytes behind it */
     struct client_frame frame;
     uint8_t bytes[];
 };

@@ -3,11 +3,46 @@
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
+#define BLOCK_SIZE_MAX ((size_t)4096)
+
+static size_t size_of(size_t len)
+{
+    size_t align = _Alignof(struct held_frame);
+
+    return (sizeof(struct held_frame) + len + align - 1) / align * align;
+}
+
+/* Frames of a pipeline share blocks, which grow with the inbox: an allocation
+ * for each would cost more than to answer it. */
+static struct held_frame *place(struct conn *conn, size_t size)
+{
+    size_t block_size =
+        max_size(size, min_size(conn->inbox_bytes, BLOCK_SIZE_MAX));
+    struct held_frame *held;
+
+    if (!list_empty(&conn->inbox)) {
+        struct held_frame *last =
+            LIST_ENTRY(conn->inbox.prev, struct held_frame, link);
+
+        if (last->room >= size) {
+            held = (void *)((uint8_t *)last + size_of(last->frame.bytes.len));
+            held->block = last->block;
+            held->room = last->room - size;
+            last->block = NULL;
+            return held;
+        }
+    }
+    held = mem_alloc(block_size);
+    held->block = held;
+    held->room = block_size - size;
+    return held;
+}
+
 void inbox_add(struct replica *r, struct conn *conn,
                const struct client_frame *frame)
 {
     size_t len = frame->bytes.len;
-    struct held_frame *held = mem_alloc(sizeof(*held) + len);
+    struct held_frame *held = place(conn, size_of(len));
 
     held->frame = *frame;
     held->frame.bytes = slice_make(held->bytes, len);
@@ -23,7 +58,7 @@ void inbox_free(struct replica *r, struct conn *conn, struct held_frame *held)
 {
     conn->inbox_bytes -= sizeof(*held) + held->frame.bytes.len;
     r->conns.held -= sizeof(*held) + held->frame.bytes.len;
-    mem_free(held);
+    mem_free(held->block);
 }
 
 void inbox_drop(struct replica *r, struct conn *conn)

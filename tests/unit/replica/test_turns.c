@@ -246,7 +246,7 @@ Test(replica_turns, a_full_inbox_pauses_its_connection)
         cr_assert_lt(sent, 2000);
         set(loud[0], 1);
     }
-    cr_assert_gt(sent, FLIGHT + 500);
+    cr_assert_gt(sent, FLIGHT + 400);
     rig_settle(rig);
     cr_assert(!loud[0]->paused);
     cr_assert_eq(loud[0]->answers, sent);
