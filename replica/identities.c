@@ -12,10 +12,11 @@
 /* The leader repeats its word with each DIGEST. */
 #define TOLD_MS 1000
 
-/* An identity's work in one round is this part of a slice, about 60 us. */
-#define ROUND_PART 16
+/* An identity's work in one round is this part of a slice, about 30 us. */
+#define ROUND_PART 32
 #define COST_SOCKET 32 /* to read a connection's socket, and to write it */
-#define COST_REQUEST 2
+#define COST_READ 2
+#define COST_WRITE 6 /* to propose it, and again to apply it */
 #define BYTES_PER_UNIT 1024
 
 /* Writes in flight. Slow disks and links need more of them for the same rate,
@@ -174,12 +175,13 @@ bool spent_has_room(const struct replica *r, const struct turn_spent *spent)
 }
 
 void spent_add(const struct replica *r, struct turn_spent *spent,
-               uint64_t conn_id, size_t bytes)
+               uint64_t conn_id, enum turn_kind kind, size_t bytes)
 {
     if (spent->round != r->turns.round) {
         *spent = (struct turn_spent){.round = r->turns.round};
     }
-    spent->units += COST_REQUEST + bytes / BYTES_PER_UNIT +
+    spent->units += (kind == TURN_READS ? COST_READ : COST_WRITE) +
+                    bytes / BYTES_PER_UNIT +
                     (conn_id != spent->conn_id ? COST_SOCKET : 0);
     spent->conn_id = conn_id;
 }
@@ -231,7 +233,7 @@ void identity_write_ended(struct replica *r, const struct wait *wait)
         list_push_back(&r->turns.lanes[TURN_WRITES], &lane->link);
         r->conns.inboxes_wake = true;
     }
-    spent_add(r, &identity->answers, wait->conn_id, 0);
+    spent_add(r, &identity->answers, wait->conn_id, TURN_WRITES, wait->bytes);
     if (!spent_has_room(r, &identity->answers)) {
         r->budget = 0;
     }

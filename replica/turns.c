@@ -59,7 +59,7 @@ enum frame_outcome turn_take(struct replica *r, struct conn *conn,
         return FRAME_OUT_OF_TURN;
     }
     outcome = client_take(r, conn, frame);
-    spent_add(r, spent, conn_id(conn),
+    spent_add(r, spent, conn_id(conn), kind,
               frame->bytes.len + (size_t)(conn->output - output));
     return outcome;
 }

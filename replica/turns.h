@@ -86,7 +86,7 @@ void identity_unref(struct replica *r,
 bool spent_has_room(const struct replica *r, const struct turn_spent *spent);
 /* Counts a request and the bytes that it moved. */
 void spent_add(const struct replica *r, struct turn_spent *spent,
-               uint64_t conn_id, size_t bytes);
+               uint64_t conn_id, enum turn_kind kind, size_t bytes);
 bool identity_may_write(const struct replica *r,
                         const struct client_identity *identity);
 /* Count a write as in flight, and no longer. */
