@@ -9,16 +9,18 @@ counts from the time when a request was due. The ratio compares its p99 beside
 the loud one with its p99 on the same servers without any other client, which
 is measured before and after. Exits with 1 when a ratio of CORRALD is over 3.
 
-Needs CORRALD and CORRAL_BENCH, and root for the priorities: the clients share
-the machine with the servers, and must not be what is measured. So the quiet
-one runs at real-time priority, and the loud one at a lower priority than the
-servers."""
+Needs CORRALD and CORRAL_BENCH, and root. Clients and servers share a machine
+here, and their fight for it must not be what is measured. So the event loop of
+the quiet one's server has a core to itself. On the other cores the quiet one
+runs at real-time priority, and the loud one in the time that is left."""
 
 import argparse
 import contextlib
+import ctypes
 import json
 import os
 import statistics
+import struct
 import subprocess
 import sys
 from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
@@ -29,6 +31,10 @@ from ensemble import Ensemble, Member, wait_for
 MOST = 3.0
 CONFIG = 'maxClientCnxns=0\nmaxSessionTimeout=3600000\n'
 SERVERS_NICE = -15
+SCHED_SETATTR = {'x86_64': 314, 'aarch64': 274}
+LONG_SLICE_NS = 100_000_000
+LOOP_CORE = min(os.sched_getaffinity(0))
+OTHER_CORES = os.sched_getaffinity(0) - {LOOP_CORE}
 WARMUP_S = 0.3
 QUIET_WORKS = ('get', 'set')
 
@@ -49,7 +55,7 @@ CASES = {
     'leader-get': Case(3, 'get', 1, 'leader', 'leader'),
     'leader-set': Case(3, 'set', 100, 'leader', 'leader'),
     'follower-set': Case(3, 'set', 100, 'follower', 'follower'),
-    'apart-set': Case(3, 'set', 100, 'follower', 'other follower'),
+    'apart-set': Case(3, 'set', 100, 'other follower', 'follower'),
 }
 
 
@@ -77,6 +83,17 @@ def set_nice(pid: int, nice: int) -> None:
             group.write(str(nice))
 
 
+def give_way(pid: int) -> None:
+    """Lets every thread that wakes up take this process's CPU at once: it
+    counts as idle, and Linux 6.12 preempts one that asks for long slices."""
+    number = SCHED_SETATTR.get(os.uname().machine)
+    if number is not None:
+        attributes = struct.pack('IIQiIQQQ', 48, os.SCHED_OTHER, 0, 0, 0,
+                                 LONG_SLICE_NS, 0, 0)
+        ctypes.CDLL(None).syscall(number, pid, attributes, 0)
+    os.sched_setscheduler(pid, os.SCHED_IDLE, os.sched_param(0))
+
+
 def place(e: Ensemble, name: str) -> Member:
     if len(e.servers) == 1:
         return e.servers[0]
@@ -84,6 +101,17 @@ def place(e: Ensemble, name: str) -> Member:
     followers = [m for m in e.servers if m is not leader]
     return {'leader': leader, 'follower': followers[0],
             'other follower': followers[1]}[name]
+
+
+def pin(e: Ensemble, name: str) -> Member:
+    """Gives that server, whose loop has LOOP_CORE to itself from now on."""
+    chosen = place(e, name)
+    for member in e.servers:
+        for thread in map(int, os.listdir('/proc/%d/task' % member.pid)):
+            with contextlib.suppress(ProcessLookupError):
+                os.sched_setaffinity(thread, {LOOP_CORE}
+                                     if thread == chosen.pid else OTHER_CORES)
+    return chosen
 
 
 def sessions(member: Member) -> int:
@@ -118,6 +146,7 @@ def loud(member: Member, case: Case, seconds: float,
             stdout=subprocess.PIPE, start_new_session=True) as process:
         try:
             set_nice(process.pid, args.loud_nice)
+            give_way(process.pid)
             wait_for(lambda: sessions(member) >= goal, 'the sessions', 120)
             yield process
         finally:
@@ -140,8 +169,9 @@ def beside(e: Ensemble, case: Case,
            args: argparse.Namespace) -> Tuple[Dict[str, float], float]:
     """The quiet one's p99, and the loud one's rate."""
     seconds = len(QUIET_WORKS) * (WARMUP_S + args.seconds) + args.spare
+    member = pin(e, case.quiet_at)
     with loud(place(e, case.loud_at), case, seconds, args) as process:
-        p99 = quiet(place(e, case.quiet_at), args.seconds)
+        p99 = quiet(member, args.seconds)
         if process.poll() is not None:
             raise SystemExit('the load ended too early: raise --spare')
         return p99, result(process)['per_second']
@@ -156,14 +186,14 @@ def measure(corrald: str, names: List[str], servers: int,
             args: argparse.Namespace) -> Dict[str, Figures]:
     places = {CASES[name].quiet_at for name in names}
     with ensemble(servers, corrald, args) as e:
-        calm = {at: [quiet(place(e, at), args.seconds)] for at in places}
+        calm = {at: [quiet(pin(e, at), args.seconds)] for at in places}
         runs: Dict[str, List[Tuple[Dict[str, float], float]]] = {
             name: [] for name in names}
         for _ in range(args.rounds):
             for name in names:
                 runs[name].append(beside(e, CASES[name], args))
             for at in places:
-                calm[at].append(quiet(place(e, at), args.seconds))
+                calm[at].append(quiet(pin(e, at), args.seconds))
     return {name: Figures(medians(calm[CASES[name].quiet_at]),
                           medians([p99 for p99, _ in runs[name]]),
                           statistics.median(rate for _, rate in runs[name]))
@@ -173,7 +203,7 @@ def measure(corrald: str, names: List[str], servers: int,
 def rates_alone(corrald: str, names: List[str], servers: int,
                 args: argparse.Namespace) -> Dict[str, float]:
     def rate(case: Case) -> float:
-        with loud(place(e, case.loud_at), case, args.seconds, args) as process:
+        with loud(pin(e, case.loud_at), case, args.seconds, args) as process:
             return float(result(process)['per_second'])
 
     with ensemble(servers, corrald, args) as e:
@@ -228,6 +258,9 @@ def main() -> int:
     new = os.environ['CORRALD']
     old = args.against and os.path.abspath(args.against)
     missed = False
+    if not OTHER_CORES:
+        raise SystemExit('two cores are needed')
+    os.sched_setaffinity(0, OTHER_CORES)  # of the clients, too
     if args.alone:
         print('| alone | requests/s | old build |\n|---|---|---|')
     else:
