@@ -275,16 +275,26 @@ static bool collect_conns(struct admin_job *job, struct buf *out)
     return true;
 }
 
-/* Collects the sessions in the table's rows: their number is printed first. */
+/* Collects the sessions in the table's rows: their number is printed first.
+ * Those whose ephemerals are all behind fences are left out. */
 static bool collect_owners(struct admin_job *job, struct buf *out)
 {
     struct admin_table *table = &job->table;
+    struct slice path;
 
-    while (inspect_ephemeral_session_next(job->replica, &job->cursor)) {
-        table->rows = mem_grow(table->rows, &table->rows_capacity,
-                               table->rows_count + 1, sizeof(table->rows[0]));
-        table->rows[table->rows_count++] =
-            (struct admin_row){.session_id = job->cursor};
+    while (job->place != NULL ||
+           inspect_ephemeral_session_next(job->replica, &job->cursor)) {
+        arena_reset(job->arena);
+        if (inspect_ephemeral_next(job->replica, job->cursor, &job->place,
+                                   job->arena, &path) &&
+            inspect_is_public(job->replica, path)) {
+            table->rows =
+                mem_grow(table->rows, &table->rows_capacity,
+                         table->rows_count + 1, sizeof(table->rows[0]));
+            table->rows[table->rows_count++] =
+                (struct admin_row){.session_id = job->cursor};
+            job->place = NULL;
+        }
         if (admin_slice_over(job)) {
             return false;
         }
