@@ -412,6 +412,11 @@ static int run_group_watch(struct cli *cli, const struct cli_args *args)
     struct corral_group *group = NULL;
     int status;
 
+    /* The group would look empty. */
+    if (corral_exists_wait(cli->client, args->words[0], NULL, NULL) ==
+        CORRAL_NO_AUTH) {
+        return cli_fail(cli, CORRAL_NO_AUTH, "member watch", args->words[0]);
+    }
     cli_forget_mail(cli);
     status = cli_fail(cli,
                       corral_group_watch(cli->client, args->words[0],
