@@ -66,11 +66,25 @@ uint64_t activity_requests(const struct activity_totals *totals)
     return count;
 }
 
+uint64_t activity_first_period(const struct replica *r)
+{
+    const struct activity *activity = r->activity;
+    uint64_t number = activity->periods_begun - 1;
+
+    while (number > 0 && activity->periods_begun - number < ACTIVITY_PERIODS &&
+           r->now_ms - activity_period_at(activity, number - 1)->begin_ms <
+               (int64_t)ACTIVITY_PERIODS * ACTIVITY_PERIOD_MS + 1000) {
+        number--;
+    }
+    return number;
+}
+
 static void begin_period(struct replica *r)
 {
     struct activity *activity = r->activity;
 
     activity->periods_begun++;
+    samples_finish(&current_period(activity)->kept);
     *current_period(activity) = (struct activity_period){
         .begin_ms = r->now_ms, .before = totals_of(&r->counts)};
 }
@@ -131,6 +145,9 @@ void activity_init(struct replica *r)
 
 void activity_finish(struct replica *r)
 {
+    for (size_t i = 0; i < ACTIVITY_PERIODS; i++) {
+        samples_finish(&r->activity->periods[i].kept);
+    }
     mem_free(r->activity);
 }
 
@@ -225,15 +242,34 @@ static void add(struct replica *r, const struct conn *conn, struct slice path,
                       bytes);
 }
 
+static void keep(struct replica *r, const struct conn *conn,
+                 const struct client_frame *frame, struct slice path)
+{
+    char identity[IDENTITY_MAX];
+
+    if (path.len > 0 && !question_is(frame)) {
+        samples_offer(
+            &current_period(r->activity)->kept,
+            &(struct sample){.path = path,
+                             .identity = identity_of(conn, identity),
+                             .address = address_of(conn),
+                             .session_id = conn->session_id,
+                             .requests = r->activity->gap,
+                             .writes = frame->op->kind == ZK_OP_WRITE});
+    }
+}
+
 /* The distance to the next sample is random, because clients may repeat a
  * pattern of requests. */
 void activity_sample(struct replica *r, const struct conn *conn,
                      const struct client_frame *frame, uint64_t sent)
 {
     struct activity *activity = r->activity;
+    struct slice path = path_of(frame);
 
-    add(r, conn, path_of(frame), activity->gap,
+    add(r, conn, path, activity->gap,
         activity->gap * (frame->bytes.len + sent));
+    keep(r, conn, frame, path);
     activity->gap =
         ++current_period(activity)->samples < SAMPLED_FIRST
             ? 1

@@ -1,7 +1,8 @@
 /* What this server's clients have asked of late, and how long it took: the
  * figures of the last minute, a point for each ten seconds of the last hour,
  * the slowest requests, and the clients and subtrees that ask most. Takes about
- * 200 kB. A request costs a few instructions; only samples are looked at. */
+ * 200 kB, and as much again for the samples of a busy server. A request costs a
+ * few instructions; only samples are looked at. */
 #ifndef CORRAL_REPLICA_ACTIVITY_H
 #define CORRAL_REPLICA_ACTIVITY_H
 
@@ -9,6 +10,7 @@
 #include "base/histogram.h"
 #include "base/prng.h"
 #include "replica/counts.h"
+#include "replica/samples.h"
 
 #define ACTIVITY_PERIOD_MS 10000
 #define ACTIVITY_PERIODS 7 /* a minute, and the current one */
@@ -35,6 +37,7 @@ struct activity_period {
     struct activity_totals before; /* when it began */
     uint32_t samples;
     struct heavy_hitters loudest[ACTIVITY_KINDS];
+    struct samples kept; /* of the requests with a path */
 };
 
 struct activity_latency {
@@ -77,6 +80,12 @@ struct activity {
     struct activity_minute minutes[ACTIVITY_MINUTES];
 };
 
+static inline const struct activity_period *
+activity_period_at(const struct activity *activity, uint64_t number)
+{
+    return &activity->periods[number % ACTIVITY_PERIODS];
+}
+
 /* ---- activity.c */
 void activity_init(struct replica *r);
 void activity_finish(struct replica *r);
@@ -91,6 +100,9 @@ void activity_long_read(struct replica *r, const struct conn *conn,
 /* Keeps an answered request if it is one of the slowest of this minute. */
 void activity_slow(struct replica *r, const struct conn *conn,
                    const struct client_op *op, int64_t taken_ms);
+/* The oldest period of the last minute. A process that was stopped has had
+ * fewer. */
+uint64_t activity_first_period(const struct replica *r);
 /* What came since the copy was made. */
 struct activity_totals activity_since(const struct replica *r,
                                       const struct activity_totals *before);
@@ -103,5 +115,12 @@ uint64_t activity_requests(const struct activity_totals *totals);
 enum zk_code activity_report(struct replica *r, const struct conn *conn,
                              const struct zk_report_request *request,
                              struct zk_report_response *response);
+
+/* ---- read_usage.c */
+/* Answers ZK_OP_LOAD with the query "usage PATH". */
+bool read_usage_is(const struct zk_report_request *request);
+enum zk_code read_usage(struct replica *r, const struct conn *asks,
+                        const struct zk_report_request *request,
+                        struct zk_report_response *response);
 
 #endif

@@ -9,27 +9,8 @@
 #define LOUDEST_MAX 10
 /* Without the history: how long ago the slowest requests may have been. */
 #define SLOW_MINUTES 5
-
-static const struct activity_period *period_at(const struct activity *activity,
-                                               uint64_t number)
-{
-    return &activity->periods[number % ACTIVITY_PERIODS];
-}
-
-/* The oldest period of the last minute. A process that was stopped has had
- * fewer. */
-static uint64_t first_period(const struct replica *r)
-{
-    const struct activity *activity = r->activity;
-    uint64_t number = activity->periods_begun - 1;
-
-    while (number > 0 && activity->periods_begun - number < ACTIVITY_PERIODS &&
-           r->now_ms - period_at(activity, number - 1)->begin_ms <
-               (int64_t)ACTIVITY_PERIODS * ACTIVITY_PERIOD_MS + 1000) {
-        number--;
-    }
-    return number;
-}
+/* Before a query: the answer names no path that a fence keeps from anybody. */
+#define PUBLIC SLICE_LITERAL("public:")
 
 static void put_latency(struct json *json, const struct activity_latency *times)
 {
@@ -88,7 +69,7 @@ static struct slow_steps average_steps(const struct activity_totals *totals)
 static void put_minute(const struct replica *r, struct json *json)
 {
     const struct activity_period *first =
-        period_at(r->activity, first_period(r));
+        activity_period_at(r->activity, activity_first_period(r));
     struct activity_totals totals = activity_since(r, &first->before);
     struct activity_latency reads = activity_latency(&totals.reads);
     struct activity_latency writes = activity_latency(&totals.writes);
@@ -118,6 +99,14 @@ static void put_text(struct json *json, const char *key, struct slice text,
     json_slice(json, key, shown && text.len > 0 ? text : (struct slice){0});
 }
 
+/* conn NULL: for anybody. */
+static bool may_name(const struct replica *r, const struct conn *conn,
+                     struct slice path)
+{
+    return conn == NULL ? inspect_is_public(r, path)
+                        : fence_lets(r, conn, path, ZK_PERM_READ);
+}
+
 static void put_slow(const struct replica *r, const struct conn *conn,
                      const struct activity_slow *slow, bool administers,
                      struct json *json)
@@ -131,8 +120,7 @@ static void put_slow(const struct replica *r, const struct conn *conn,
     json_int(json, "time", r->wall_ms - (r->now_ms - slow->at_ms));
     json_int(json, "ms", slow->ms);
     json_text(json, "operation", slow->op->name);
-    put_text(json, "path", path,
-             administers && fence_lets(r, conn, path, ZK_PERM_READ));
+    put_text(json, "path", path, administers && may_name(r, conn, path));
     put_text(json, "address", slice_make(slow->address, slow->address_len),
              administers);
     put_text(json, "identity", slice_make(slow->identity, slow->identity_len),
@@ -167,24 +155,28 @@ static void put_loudest(const struct replica *r, const struct conn *conn,
     } names[] = {[ACTIVITY_ADDRESSES] = {"addresses", "address"},
                  [ACTIVITY_IDENTITIES] = {"identities", "identity"},
                  [ACTIVITY_SUBTREES] = {"subtrees", "path"}};
-    uint64_t first = first_period(r);
+    uint64_t first = activity_first_period(r);
 
     json_open(json, "loudest", '{');
+    if (conn != NULL && fences_exist(r->fences.table) &&
+        !acl_is_super(conn->auth.items, conn->auth.count)) {
+        json_bool(json, "behind_fences", false);
+    }
     for (size_t kind = 0; kind < ACTIVITY_KINDS; kind++) {
         const struct heavy_hitters *streams[ACTIVITY_PERIODS];
         struct heavy_hitter items[LOUDEST_MAX];
         size_t count = 0;
 
         for (uint64_t i = first; i < r->activity->periods_begun; i++) {
-            streams[count++] = &period_at(r->activity, i)->loudest[kind];
+            streams[count++] =
+                &activity_period_at(r->activity, i)->loudest[kind];
         }
         count = heavy_hitters_merge(streams, count, items, LOUDEST_MAX);
         json_open(json, names[kind].list, '[');
         for (size_t i = 0; i < count; i++) {
             struct slice key = heavy_hitter_key(&items[i]);
 
-            if (kind == ACTIVITY_SUBTREES &&
-                !fence_lets(r, conn, key, ZK_PERM_READ)) {
+            if (kind == ACTIVITY_SUBTREES && !may_name(r, conn, key)) {
                 continue;
             }
             json_open(json, NULL, '{');
@@ -237,9 +229,12 @@ enum zk_code activity_report(struct replica *r, const struct conn *conn,
     struct json json = {.out = &text};
     bool administers =
         access_administers(r, conn->auth.items, conn->auth.count);
-    bool history = slice_equal_text(request->query, "history");
+    bool public = slice_starts_with(request->query, PUBLIC);
+    struct slice query = slice_after(request->query, public ? PUBLIC.len : 0);
+    bool history = slice_equal_text(query, "history");
 
-    if ((request->query.len > 0 && !history) || request->after.len > 0) {
+    conn = public ? NULL : conn;
+    if ((query.len > 0 && !history) || request->after.len > 0) {
         return ZK_BAD_ARGUMENTS;
     }
     json_open(&json, NULL, '{');

@@ -50,6 +50,8 @@ replica_libreplica_a_SOURCES = \
 	replica/read_list.c \
 	replica/read_page.c \
 	replica/read_sessions.c \
+	replica/read_usage.c \
+	replica/samples.c replica/samples.h \
 	replica/read_watches.c \
 	replica/readonly.c \
 	replica/replica.c replica/replica.h replica/replica_internal.h \

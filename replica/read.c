@@ -97,6 +97,17 @@ static void who_am_i(struct replica *r, const struct conn *conn,
     reply->infos.infos_count = conn->auth.count;
 }
 
+static enum zk_code load(struct replica *r, const struct conn *conn,
+                         const struct zk_report_request *request,
+                         struct zk_report_response *response)
+{
+    if (slice_equal_text(request->query, "fences")) {
+        return fences_report(r, conn, request, response);
+    }
+    return read_usage_is(request) ? read_usage(r, conn, request, response)
+                                  : activity_report(r, conn, request, response);
+}
+
 static enum read_status read_op(struct replica *r, struct conn *conn,
                                 const struct client_request *request,
                                 struct client_reply *reply)
@@ -144,11 +155,7 @@ static enum read_status read_op(struct replica *r, struct conn *conn,
                 read_sessions(r, conn, &request->report, &reply->report);
             break;
         case ZK_OP_LOAD:
-            reply->code =
-                slice_equal_text(request->report.query, "fences")
-                    ? fences_report(r, conn, &request->report, &reply->report)
-                    : activity_report(r, conn, &request->report,
-                                      &reply->report);
+            reply->code = load(r, conn, &request->report, &reply->report);
             break;
         default: /* the op table has no other reads */
             UNREACHABLE();

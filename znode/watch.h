@@ -68,5 +68,10 @@ bool watch_next_by_path(const struct watch_table *table, const void **cursor,
                         struct watch_view *view);
 bool watch_next_by_conn(const struct watch_table *table, const void **cursor,
                         struct watch_view *view);
+/* For walks while watches come and go. A watch of any kind keeps its slot, a
+ * number below watch_slots(). False: the slot is free. */
+size_t watch_slots(const struct watch_table *table);
+bool watch_in_slot(const struct watch_table *table, size_t slot,
+                   struct watch_view *view);
 
 #endif

@@ -1,4 +1,4 @@
-/* Lists watches for wchs, wchp and wchc. */
+/* Lists watches for wchs, wchp and wchc, and for reports. */
 #include "znode/watch_internal.h"
 
 /* Several watches of one connection on one path are listed once. */
@@ -104,4 +104,18 @@ bool watch_next_by_conn(const struct watch_table *table, const void **cursor,
         at = next_of_conns(table, at);
     } while (at != NULL && !is_first_of_pair(table, at));
     return show(cursor, at, view);
+}
+
+size_t watch_slots(const struct watch_table *table)
+{
+    return table->used_max;
+}
+
+bool watch_in_slot(const struct watch_table *table, size_t slot,
+                   struct watch_view *view)
+{
+    const struct watch *watch = watch_at(table, (uint32_t)slot + 1);
+    const void *cursor;
+
+    return show(&cursor, watch->path == NULL ? NULL : watch, view);
 }

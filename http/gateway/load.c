@@ -27,36 +27,39 @@ static void answer_others(struct call *call, struct reports *reports)
     answer(call, reports, false);
 }
 
-static void ask_all(struct call *call, bool as_operator,
-                    answer_reports_fn *answer_fn)
+static const char *query_of(const struct call *call, bool public)
 {
-    const char *query =
-        http_query(call->request, "history") != NULL ? "history" : NULL;
-
-    api_reports_ask(call, ZK_OP_LOAD, query, as_operator, answer_fn);
+    if (http_query(call->request, "history") != NULL) {
+        return public ? "public:history" : "history";
+    }
+    return public ? "public:" : NULL;
 }
 
-/* This server says who asked only if the caller is an administrator. */
+/* This server says who asked only if the caller is an administrator. The
+ * operator, who asks the others then, passes fences that the caller may not. */
 static void on_own_load(void *arg, const struct corral_result *result)
 {
     cJSON *load;
-    bool administers;
+    bool administers, public;
 
     if (result->code != CORRAL_OK) {
         call_fail(arg, result->code, NULL);
         return;
     }
     load = cJSON_ParseWithLength(result->data, result->data_len);
-    administers =
-        cJSON_IsObject(cJSON_GetObjectItemCaseSensitive(load, "loudest"));
+    administers = cJSON_IsObject(json_get(load, "loudest"));
+    public =
+        cJSON_IsFalse(json_get(json_get(load, "loudest"), "behind_fences"));
     cJSON_Delete(load);
-    ask_all(arg, administers, administers ? answer_whole : answer_others);
+    api_reports_ask(arg, ZK_OP_LOAD, query_of(arg, public), administers,
+                    administers ? answer_whole : answer_others);
 }
 
 void api_load_get(struct call *call)
 {
     if (call->session->ensemble->operator_file == NULL) {
-        ask_all(call, false, answer_whole);
+        api_reports_ask(call, ZK_OP_LOAD, query_of(call, false), false,
+                        answer_whole);
     } else {
         call_ask(call, client_report(call->client, ZK_OP_LOAD, NULL,
                                      on_own_load, call));

@@ -1,5 +1,4 @@
-/* find and du: which nodes there are, and what takes the room. Corral's servers
- * search themselves, a page for each request; others are walked over. */
+/* find and du: which nodes there are, and what takes the room. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,10 +7,10 @@
 #include "base/clock.h"
 #include "base/map.h"
 #include "base/mem.h"
-#include "client-lib/find_nodes.h"
 #include "http/gateway/found.h"
 #include "http/gateway/session_list.h"
-#include "tools/corral/pipe.h"
+#include "tools/corral/output.h"
+#include "tools/corral/search.h"
 #include "tools/corral/text.h"
 
 enum {
@@ -52,25 +51,6 @@ static const struct cli_option du_options[] = {CONDITIONS,
                                                {'n', "lines", "N"},
                                                {OPTION_NODES, "nodes", NULL},
                                                {0}};
-
-/* A node that was found, or a subtree's sums. */
-struct found {
-    const char *path;
-    int32_t kind; /* 0: not readable, and stat is NULL */
-    const struct corral_stat *stat;
-    int64_t nodes, bytes;
-};
-
-struct search {
-    struct cli *cli;
-    const char *what, *path;
-    struct zk_find_request request;
-    void (*take)(struct search *search, const struct found *found);
-    void *arg;     /* of take */
-    int64_t limit; /* -1: none */
-    int64_t taken; /* nodes, or subtrees */
-    int64_t visited, unreadable;
-};
 
 /* ---- conditions ---------------------------------------------------------- */
 
@@ -164,136 +144,11 @@ static int read_conditions(struct cli *cli, const struct cli_args *args,
     return status;
 }
 
-/* ---- the search ---------------------------------------------------------- */
-
-static bool is_full(const struct search *search)
-{
-    return search->limit >= 0 && search->taken >= search->limit;
-}
-
-static void take(struct search *search, const struct found *found)
-{
-    if (!is_full(search)) {
-        search->taken++;
-        search->take(search, found);
-    }
-}
-
-/* Takes a node of a server that does not search. */
-static void take_walked(void *arg, const struct cli_walk_node *node)
-{
-    struct search *search = arg;
-    const struct corral_stat *stat = node->content->stat;
-
-    search->visited++;
-    if (found_matches(
-            &search->request, node->path, stat,
-            slice_make(node->content->data, node->content->data_len))) {
-        take(search, &(struct found){.path = node->path,
-                                     .kind = (int32_t)found_kind_of(stat),
-                                     .stat = stat,
-                                     .nodes = 1,
-                                     .bytes = stat->data_length});
-    }
-}
-
-static int walk_over(struct search *search)
-{
-    bool with_data = search->request.text.len > 0;
-    const struct cli_walk walk = {.path = search->path,
-                                  .what = search->what,
-                                  .with_content = with_data,
-                                  .with_stat = !with_data,
-                                  .visit = take_walked,
-                                  .arg = search};
-
-    if ((search->request.kinds & (ZK_FIND_CONTAINER | ZK_FIND_TTL)) != 0) {
-        return cli_error(search->cli, CLI_FAILED,
-                         "%s: this server does not tell containers and nodes "
-                         "with a TTL from persistent ones",
-                         search->what);
-    }
-    cli_notice(search->cli,
-               "%s: this server cannot search (Apache ZooKeeper, or an older "
-               "release): reading each node, which takes longer",
-               search->what);
-    return cli_walk(search->cli, search->cli->client, &walk);
-}
-
-static void take_page(struct search *search, const struct corral_result *page)
-{
-    struct found_page state = found_page(page);
-
-    search->visited += state.visited;
-    search->unreadable += state.unreadable;
-    search->request.walk = state.walk;
-    for (size_t i = 0; i < page->parts_count; i++) {
-        const struct corral_result *part = &page->parts[i];
-        struct found_node node = found_node(part);
-
-        take(search, &(struct found){part->path, node.kind, part->stat,
-                                     node.nodes, node.bytes});
-    }
-}
-
-static int search_all(struct search *search)
-{
-    struct cli *cli = search->cli;
-    struct corral_result *page = NULL;
-    struct cli_progress progress;
-    int status = CLI_OK, code;
-
-    cli_progress_begin(cli, &progress);
-    do {
-        code = client_find_wait(cli->client, search->path, &search->request,
-                                &page);
-        if (code == CORRAL_OK) {
-            take_page(search, page);
-        }
-        corral_result_free(page);
-        page = NULL;
-        if (cli_interrupted(cli)) {
-            status = cli_signalled(cli, cli->signal);
-        }
-        cli_progress_set(&progress, "nodes", (uint64_t)search->visited, 0);
-    } while (code == CORRAL_OK && status == CLI_OK &&
-             search->request.walk != 0 && !is_full(search));
-    cli_progress_end(&progress);
-    if (code == CORRAL_UNIMPLEMENTED) {
-        /* Apache's server also ends the connection. */
-        for (int tries = 0; tries < 3; tries++) {
-            if (corral_exists_wait(cli->client, search->path, NULL, NULL) !=
-                CORRAL_CONNECTION_LOSS) {
-                break;
-            }
-        }
-        return walk_over(search);
-    }
-    if (code == CORRAL_OPERATION_TIMEOUT && search->visited > 0) {
-        return cli_error(cli, CLI_FAILED,
-                         "%s: the server has ended this search before it was "
-                         "complete; run it again",
-                         search->what);
-    }
-    return code == CORRAL_OK ? status
-                             : cli_fail(cli, code, search->what, search->path);
-}
-
-static void report_unreadable(const struct search *search)
-{
-    if (search->unreadable > 0) {
-        cli_notice(search->cli,
-                   "%s: not readable for you, with all below: %" PRId64
-                   " nodes",
-                   search->what, search->unreadable);
-    }
-}
-
 /* ---- find ---------------------------------------------------------------- */
 
 enum style { STYLE_PATHS, STYLE_LONG, STYLE_NULL };
 
-static void put_long(const struct found *found)
+static void put_long(const struct cli_found *found)
 {
     const struct corral_stat *stat = found->stat;
     char size[16], changed[40], owner[24] = "-";
@@ -315,7 +170,7 @@ static void put_long(const struct found *found)
                  owner);
 }
 
-static void put_found(struct search *search, const struct found *found)
+static void put_found(struct cli_search *search, const struct cli_found *found)
 {
     const struct cli *cli = search->cli;
     const enum style *style = search->arg;
@@ -342,12 +197,12 @@ static int run_find(struct cli *cli, const struct cli_args *args)
     enum style style = cli_has(args, '0')   ? STYLE_NULL
                        : cli_has(args, 'l') ? STYLE_LONG
                                             : STYLE_PATHS;
-    struct search search = {.cli = cli,
-                            .what = "find",
-                            .path = args->count > 0 ? args->words[0] : "/",
-                            .take = put_found,
-                            .arg = &style,
-                            .limit = -1};
+    struct cli_search search = {.cli = cli,
+                                .what = "find",
+                                .path = args->count > 0 ? args->words[0] : "/",
+                                .take = put_found,
+                                .arg = &style,
+                                .limit = -1};
     int status;
 
     find_request_init(&search.request, (struct slice){0});
@@ -362,9 +217,9 @@ static int run_find(struct cli *cli, const struct cli_args *args)
         (void)printf("%7s %8s %-10s %-20s %-18s %s\n", "SIZE", "CHILDREN",
                      "KIND", "CHANGED", "OWNER", "PATH");
     }
-    status = search_all(&search);
+    status = cli_search_run(&search);
     if (status == CLI_OK) {
-        report_unreadable(&search);
+        cli_search_note_unreadable(&search);
         if (search.taken == 0) {
             cli_notice(cli, "find: none of %" PRId64 " nodes", search.visited);
         }
@@ -418,7 +273,7 @@ static struct sum *add_sum(struct du *du, struct slice path)
 }
 
 /* Adds what was found to its subtree and to those above, down to the depth. */
-static void take_sums(struct search *search, const struct found *found)
+static void take_sums(struct cli_search *search, const struct cli_found *found)
 {
     struct du *du = search->arg;
     size_t end = strcmp(search->path, "/") == 0 ? 0 : strlen(search->path);
@@ -445,7 +300,8 @@ static void take_sums(struct search *search, const struct found *found)
 
 /* Keeps the largest nodes: when there are twice as many as wanted, half of them
  * go, and the server is asked for larger ones only. */
-static void take_largest(struct search *search, const struct found *found)
+static void take_largest(struct cli_search *search,
+                         const struct cli_found *found)
 {
     struct du *du = search->arg;
     struct sum *sum = add_sum(du, slice_from_text(found->path));
@@ -489,7 +345,7 @@ static void put_sum(const struct cli *cli, const struct sum *sum, bool nodes)
     cli_line(cli, CLI_PLAIN, sum->path);
 }
 
-static void put_sums(const struct cli *cli, const struct search *search,
+static void put_sums(const struct cli *cli, const struct cli_search *search,
                      bool nodes)
 {
     const struct du *du = search->arg;
@@ -526,12 +382,12 @@ static int run_du(struct cli *cli, const struct cli_args *args)
 {
     bool nodes = cli_has(args, OPTION_NODES);
     struct du du = {.depth = 1, .shown = cli->json ? 0 : SHOWN};
-    struct search search = {.cli = cli,
-                            .what = "du",
-                            .path = args->count > 0 ? args->words[0] : "/",
-                            .take = nodes ? take_largest : take_sums,
-                            .arg = &du,
-                            .limit = -1};
+    struct cli_search search = {.cli = cli,
+                                .what = "du",
+                                .path = args->count > 0 ? args->words[0] : "/",
+                                .take = nodes ? take_largest : take_sums,
+                                .arg = &du,
+                                .limit = -1};
     int status;
 
     find_request_init(&search.request, (struct slice){0});
@@ -547,14 +403,14 @@ static int run_du(struct cli *cli, const struct cli_args *args)
     }
     search.request.depth = nodes ? -1 : (int32_t)du.depth;
     map_init(&du.by_path, 0);
-    status = search_all(&search);
+    status = cli_search_run(&search);
     /* Without NO_AUTH these are not the sums of everything. */
     if (du.count > 0 && (status == CLI_OK || status == CLI_NO_AUTH)) {
         qsort(du.items, du.count, sizeof(struct sum *), compare_sums);
         put_sums(cli, &search, nodes);
     }
     if (status == CLI_OK) {
-        report_unreadable(&search);
+        cli_search_note_unreadable(&search);
     }
     for (size_t i = 0; i < du.count; i++) {
         mem_free(du.items[i]);

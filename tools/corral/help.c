@@ -194,6 +194,13 @@ static const struct cli_details details[] = {
      "      --once           prints it once: a terminal shows it until "
      "Ctrl-C\n",
      AS_OPERATOR "top"},
+    {"usage",
+     "  -n, --lines COUNT    at most as many subtrees and identities (20); "
+     "0: all\n"
+     "      --sort COLUMN    by nodes (as it is), data, reads, writes, "
+     "connections or\n"
+     "                       watches\n",
+     AS_OPERATOR "usage --sort writes /teams"},
     {"whoami", "", "--auth digest:bob:secret whoami"},
     {"config",
      "  -c                   only where clients connect\n" STAT_OPTION

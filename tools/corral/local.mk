@@ -51,6 +51,7 @@ corral_SOURCES = \
 	tools/corral/reports.c tools/corral/reports.h \
 	tools/corral/restore.c \
 	tools/corral/run.c tools/corral/run.h \
+	tools/corral/search.c tools/corral/search.h \
 	tools/corral/service.c \
 	tools/corral/sessions.c \
 	tools/corral/shell.c \
@@ -58,6 +59,8 @@ corral_SOURCES = \
 	tools/corral/top.c tools/corral/top.h \
 	tools/corral/top_screen.c \
 	tools/corral/tree.c \
+	tools/corral/usage.c \
+	tools/corral/usage_sums.c tools/corral/usage_sums.h \
 	tools/corral/wait.c \
 	tools/corral/walk.c \
 	tools/corral/watch.c \

@@ -42,6 +42,7 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_restart.c \
 	tests/unit/replica/test_restore.c \
 	tests/unit/replica/test_role.c \
+	tests/unit/replica/test_samples.c \
 	tests/unit/replica/test_sessions.c \
 	tests/unit/replica/test_slices.c \
 	tests/unit/replica/test_slow.c \
