@@ -54,6 +54,10 @@ EXTRA_DIST += tests/interop/corral_cli.py \
 	tests/interop/test_letters.py \
 	tests/interop/test_top.py
 
+# Many teams.
+EXTRA_DIST += tests/interop/outsider_worlds.py tests/interop/test_outsider.py \
+	tests/interop/test_usage.py
+
 # Clients by TLS and SASL, with each driver.
 check_PROGRAMS += tests/access-client tests/access-mt tests/access-st
 access_cflags = $(corral_code_cflags) -Wall -Wextra $(CORRAL_WERROR) \
