@@ -522,6 +522,23 @@ static void drop_older(const struct link *link)
     }
 }
 
+/* Servers hang up when they lose their quorum, which looks as if the session
+ * had moved. That the program asks for it shows that it is still its own, also
+ * if no server answers before the program dies. */
+static void learn_request(struct links *links,
+                          const struct zk_connect_request *request)
+{
+    struct saved_session session = {.id = request->session_id,
+                                    .timeout_ms = request->timeout};
+
+    if (request->password.len == SESSION_PASSWORD_SIZE &&
+        session_file_find(&links->state->file, session.id) == NULL) {
+        memcpy(session.password, request->password.ptr, SESSION_PASSWORD_SIZE);
+        session_file_add(&links->state->file, &session);
+        save(links);
+    }
+}
+
 /* Until it is clear what they are. */
 static void take_first_bytes(struct link *link, struct slice bytes)
 {
@@ -545,11 +562,11 @@ static void take_first_bytes(struct link *link, struct slice bytes)
             link->asks_role = word != NULL && strcmp(word, "isro") == 0;
             break;
         case FRAME_WHOLE:
-            if (client_connect_decode(frame, &connect) == 0) {
+            if (client_connect_decode(frame, &connect) == 0 &&
+                connect.request.session_id != 0) {
                 link->asked = connect.request.session_id;
-            }
-            if (link->asked != 0) {
                 drop_older(link);
+                learn_request(link->links, &connect.request);
             }
             look_at_client(link, buf_bytes(&link->first));
             break;

@@ -581,6 +581,9 @@ def test_refusals() -> None:
                 assert wanted in errors, errors
         with open(other) as file:
             equal(file.read(), 'precious\n')
+        with Guard('127.0.0.1:1', state, 'true',
+                   prefix=('prlimit', '--nofile=8')) as guard:
+            equal((guard.wait(), 'ulimit' in guard.errors()), (1, True))
         with Guard('127.0.0.1:1', state, 'sh', '-c', 'echo; read end') as one:
             one.line()
             for command, wanted in (('true',), 'another command'), (

@@ -26,8 +26,9 @@
 
 enum {
     USERS_MAX = 16,
-    END_MS = 5000, /* to end sessions: a service manager waits for it */
-    LOOK_MS = 50,  /* at the lock of a command that is not our child */
+    DESCRIPTORS_MIN = 32, /* our own, and those of a few connections */
+    END_MS = 5000,        /* to end sessions: a service manager waits for it */
+    LOOK_MS = 50,         /* at the lock of a command that is not our child */
 };
 
 enum { GUARD_LISTEN = CLI_OPTION_LAST, GUARD_STATE };
@@ -148,6 +149,11 @@ static int take_options(struct guard *guard)
 
     if (cli->shell) {
         return cli_error(cli, CLI_USAGE, "guard: not in the shell");
+    }
+    if (sysconf(_SC_OPEN_MAX) < DESCRIPTORS_MIN) {
+        return cli_error(cli, CLI_FAILED,
+                         "guard: it needs %d descriptors at least (ulimit -n)",
+                         DESCRIPTORS_MIN);
     }
     if (listen != NULL && !parse_listen(listen, &guard->port)) {
         return cli_error_about(
