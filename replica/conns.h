@@ -166,10 +166,13 @@ struct wait {
     enum wait_kind kind;
 };
 struct waits {
-    struct ring entries;    /* struct wait; request ids without gaps */
-    uint64_t first;         /* request id of the oldest entry */
-    size_t bytes;           /* sum of all requests' sizes */
-    uint64_t rules_request; /* the last one that changes fences or limits */
+    struct ring entries; /* struct wait; request ids without gaps */
+    uint64_t first;      /* request id of the oldest entry */
+    size_t bytes;        /* sum of all requests' sizes */
+    /* The last request that changes fences or limits, and when the next may
+     * follow its reply. */
+    uint64_t rules_request;
+    int64_t rules_sent_ms, rules_next_ms;
 };
 
 /* ---- linear.c: one round at a time */
@@ -252,6 +255,10 @@ const struct wait *wait_find(const struct replica *r, uint64_t origin_request);
 /* Removes the entry of a request that is answered. False: no client waits for
  * it any more. */
 bool wait_take(struct replica *r, uint64_t origin_request, struct wait *wait);
+/* For requests that change fences or limits, which hold all other writes back
+ * at the leader: true if one may be sent now; and this one was. */
+bool wait_rules_possible(const struct replica *r);
+void wait_rules_sent(struct replica *r, uint64_t origin_request);
 void waits_drop_all(struct replica *r);
 
 /* ---- inbox.c */

@@ -2,6 +2,11 @@
  * replies. */
 #include "replica/replica_internal.h"
 
+/* Changes of fences and limits are in flight for one part of the time in so
+ * many, but unused time is saved up for a series of them. */
+#define RULES_SHARE 10
+#define RULES_SAVED_MS 2000
+
 void waits_init(struct replica *r, uint64_t first)
 {
     ring_init(&r->waits.entries, sizeof(struct wait));
@@ -43,6 +48,31 @@ static void drop_front(struct replica *r)
     }
 }
 
+bool wait_rules_possible(const struct replica *r)
+{
+    return r->now_ms >= r->waits.rules_next_ms &&
+           wait_find(r, r->waits.rules_request) == NULL;
+}
+
+void wait_rules_sent(struct replica *r, uint64_t origin_request)
+{
+    r->waits.rules_request = origin_request;
+    r->waits.rules_sent_ms = r->now_ms;
+    if (r->waits.rules_next_ms < r->now_ms - RULES_SAVED_MS) {
+        r->waits.rules_next_ms = r->now_ms - RULES_SAVED_MS;
+    }
+}
+
+/* The pause is bounded: a leader that stood still has not cost others that
+ * time because of this request. */
+static void rules_answered(struct replica *r)
+{
+    int64_t cost_ms = RULES_SHARE * (r->now_ms - r->waits.rules_sent_ms);
+
+    r->waits.rules_next_ms +=
+        cost_ms < RULES_SAVED_MS ? cost_ms : RULES_SAVED_MS;
+}
+
 bool wait_take(struct replica *r, uint64_t origin_request, struct wait *wait)
 {
     struct wait *entry;
@@ -56,6 +86,9 @@ bool wait_take(struct replica *r, uint64_t origin_request, struct wait *wait)
     r->waits.bytes -= entry->bytes;
     if (entry->identity != NULL) {
         identity_write_ended(r, entry);
+    }
+    if (origin_request == r->waits.rules_request) {
+        rules_answered(r);
     }
     entry->kind = WAIT_NOBODY;
     entry->frame = NULL;

@@ -85,9 +85,8 @@ enum frame_outcome write_take(struct replica *r, struct conn *conn,
         answer_malformed(r, conn, frame);
         return FRAME_TAKEN;
     }
-    /* Each holds all other writes back at the leader, so only one at a time. */
     changes_rules = prep_changes_rules(&request);
-    if (changes_rules && wait_find(r, r->waits.rules_request) != NULL) {
+    if (changes_rules && !wait_rules_possible(r)) {
         return FRAME_DEFERRED;
     }
     if (request.op == ZK_OP_END_SESSION) {
@@ -113,7 +112,7 @@ enum frame_outcome write_take(struct replica *r, struct conn *conn,
     }
     register_wait(r, conn, frame, WAIT_WRITE, &origin);
     if (changes_rules) {
-        r->waits.rules_request = origin.request;
+        wait_rules_sent(r, origin.request);
     }
     origin.cxid = request.xid;
     conn->close_taken = request.op == ZK_OP_CLOSE_SESSION;

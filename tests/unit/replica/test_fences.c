@@ -215,6 +215,26 @@ Test(replica_fences, changes_of_limits_in_a_row_let_other_writes_through)
     cr_expect_eq(outsider->answers, 20);
 }
 
+Test(replica_fences, a_long_series_of_such_changes_has_pauses)
+{
+    static const char limits[] = "/zookeeper/quota/shop/zookeeper_limits";
+
+    serve();
+    cr_assert_eq(create(outsider, "/zookeeper/quota/shop"), 0);
+    cr_assert_eq(create(outsider, limits), 0);
+    outsider->answers = 0;
+    for (int i = 0; i < 30; i++) { /* each takes 10 ms */
+        rig_send(rig, outsider, request_set(limits, "count=5", -1));
+        rig->now_ms += 10;
+        rig_settle(rig);
+    }
+    cr_expect_geq(outsider->answers, 20);
+    cr_expect_lt(outsider->answers, 30);
+    cr_expect_eq(code(bob, request_set("/shopping", "", -1)), 0);
+    peers_pass(&peers, 1000);
+    cr_expect_eq(outsider->answers, 30);
+}
+
 Test(replica_fences, the_end_of_the_last_one_is_no_event_for_others)
 {
     struct client_request all =
