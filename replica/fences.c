@@ -216,11 +216,10 @@ bool fence_lets_into(const struct replica *r, const struct conn *conn,
 bool fence_check_read(struct replica *r, struct conn *conn, struct slice path)
 {
     struct fence_request request = request_of(conn, path, ZK_PERM_READ);
-    enum fence_verdict verdict = fences_check(r->tree, &request);
+    enum fence_verdict verdict =
+        fences_check_read(r->tree, &request, &conn->fence_pass);
 
-    if (verdict == FENCE_PASSES) {
-        conn->fence_pass = fence_pass_for(r->fences.table, path);
-    } else {
+    if (verdict != FENCE_PASSES) {
         fences_count(r, &request);
     }
     return verdict != FENCE_REFUSES;

@@ -236,8 +236,9 @@ bool fence_allows(const struct tree *tree, const struct fence *fence,
                       request->auth_count);
 }
 
-enum fence_verdict fences_check(const struct tree *tree,
-                                const struct fence_request *request)
+static enum fence_verdict check(const struct tree *tree,
+                                const struct fence_request *request,
+                                const struct fence **innermost)
 {
     enum fence_verdict verdict = FENCE_PASSES;
     const struct fence *fence;
@@ -258,8 +259,17 @@ enum fence_verdict fences_check(const struct tree *tree,
         if (!fence_allows(tree, fence, FENCE_TRIAL, request)) {
             verdict = FENCE_WOULD_REFUSE;
         }
+        *innermost = fence;
     }
     return verdict;
+}
+
+enum fence_verdict fences_check(const struct tree *tree,
+                                const struct fence_request *request)
+{
+    const struct fence *innermost;
+
+    return check(tree, request, &innermost);
 }
 
 bool fences_all_readable(const struct tree *tree, const struct zk_auth *auth,
@@ -278,17 +288,17 @@ bool fences_all_readable(const struct tree *tree, const struct zk_auth *auth,
     return true;
 }
 
-struct fence_pass fence_pass_for(const struct fences *fences, struct slice path)
+enum fence_verdict fences_check_read(const struct tree *tree,
+                                     const struct fence_request *request,
+                                     struct fence_pass *pass)
 {
-    const struct fence *fence;
-    size_t at = 0;
+    const struct fence *innermost = NULL;
+    enum fence_verdict verdict = check(tree, request, &innermost);
 
-    while ((fence = next_over(fences, path, &at)) != NULL) {
-        if (!fence->nests) {
-            return (struct fence_pass){fence, fences->changes};
-        }
+    if (verdict == FENCE_PASSES && innermost != NULL && !innermost->nests) {
+        *pass = (struct fence_pass){innermost, tree->fences.changes};
     }
-    return (struct fence_pass){0};
+    return verdict;
 }
 
 bool fence_pass_covers(const struct fences *fences, struct fence_pass pass,

@@ -91,9 +91,10 @@ struct fence_pass {
     const struct fence *fence;
     uint64_t changes;
 };
-/* After a read of path has passed. */
-struct fence_pass fence_pass_for(const struct fences *fences,
-                                 struct slice path);
+/* As fences_check(). If a read passes, *pass may become its subtree. */
+enum fence_verdict fences_check_read(const struct tree *tree,
+                                     const struct fence_request *request,
+                                     struct fence_pass *pass);
 bool fence_pass_covers(const struct fences *fences, struct fence_pass pass,
                        struct slice path);
 
