@@ -9,6 +9,7 @@
 #include "replica/inspect.h"
 #include "replica/replica_internal.h"
 #include "tests/sim/sim_internal.h"
+#include "zab/zab_internal.h"
 
 #define MILLION 1000000
 #define WALL_BASE_MS INT64_C(1700000000000)
@@ -318,26 +319,31 @@ static bool sleeps_through(const struct replica *replica,
             replica_only_acks_appends(replica, ack));
 }
 
-/* Asleep: no client and no commit waits for such a result, and that ACK is the
- * right one. Other effects are chores that any step does. */
-static void check_slept(struct sim *sim, const struct server *server,
-                        const struct peer_msg *ack, zxid_t zxid, size_t from)
+/* Asleep: nothing is committed or delivered by such a result, and that ACK is
+ * the right one. Other effects are chores that any step does. */
+static void step_asleep(struct sim *sim, struct server *server,
+                        const struct replica_input *input,
+                        const struct peer_msg *ack)
 {
+    const struct zab *zab = server->replica->zab;
+    zxid_t committed = zab->committed, delivered = zab->delivered;
+    zxid_t zxid = input->result->zxid;
+    size_t from = server->effects.count;
+    bool wrong;
+
+    replica_step(server->replica, input, &server->effects);
+    wrong = zab->committed != committed || zab->delivered != delivered;
     for (size_t i = from; i < server->effects.count; i++) {
         const struct replica_effect *e = &server->effects.items[i];
-        bool wrong = e->type == REPLICA_SEND_CLIENT;
 
         if (e->type == REPLICA_SEND_PEER && e->message.type == PEER_ACK) {
-            wrong = ack->type != PEER_ACK || e->message.epoch != ack->epoch ||
-                    e->message.zxid != zxid;
-        } else if (e->type == REPLICA_SEND_PEER) {
-            wrong = e->message.type == PEER_COMMIT ||
-                    e->message.type == PEER_INFORM;
+            wrong = wrong || ack->type != PEER_ACK ||
+                    e->message.epoch != ack->epoch || e->message.zxid != zxid;
         }
-        if (wrong) {
-            sim_fail(sim, "Asleep: server %u: nothing wakes it for 0x%llx",
-                     server->id, (unsigned long long)zxid);
-        }
+    }
+    if (wrong) {
+        sim_fail(sim, "Asleep: server %u: nothing wakes it for 0x%llx",
+                 server->id, (unsigned long long)zxid);
     }
 }
 
@@ -347,7 +353,6 @@ void server_input(struct sim *sim, struct server *server,
     size_t from = server->effects.count;
     uint64_t us = monotonic_us(sim, server);
     struct peer_msg ack;
-    bool sleeps;
 
     CHECK(server->up);
     CHECK(!server->paused);
@@ -358,10 +363,10 @@ void server_input(struct sim *sim, struct server *server,
     input->wall_ms =
         WALL_BASE_MS + (int64_t)(sim->now_us / 1000) + server->wall_offset_ms;
     trace_input(sim, server, input);
-    sleeps = sleeps_through(server->replica, input, &ack);
-    replica_step(server->replica, input, &server->effects);
-    if (sleeps) {
-        check_slept(sim, server, &ack, input->result->zxid, from);
+    if (sleeps_through(server->replica, input, &ack)) {
+        step_asleep(sim, server, input, &ack);
+    } else {
+        replica_step(server->replica, input, &server->effects);
     }
     stepped(sim, server, input, from);
 }
