@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "import/as_owner.h"
 #include "import/corral_data.h"
+#include "import/fences.h"
 #include "import/import.h"
 #include "import/progress.h"
 
@@ -335,6 +336,7 @@ static void print_exported(const struct exporting *exporting)
                      "-Djute.maxbuffer of more.\n",
                      exporting->largest);
     }
+    import_print_fences(loaded->tree, "ZooKeeper");
 }
 
 int export_run(const struct export_options *options)

@@ -2,6 +2,7 @@ noinst_LIBRARIES += import/libimport.a
 import_libimport_a_SOURCES = \
 	import/as_owner.c import/as_owner.h \
 	import/export.c \
+	import/fences.c import/fences.h \
 	import/import.c import/import.h \
 	import/load.c import/load.h \
 	import/corral_data.c import/corral_data.h \

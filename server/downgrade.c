@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "import/as_owner.h"
+#include "import/fences.h"
 #include "server/config/config.h"
 #include "store/old/downgrade.h"
 #include "store/store.h"
@@ -28,6 +29,11 @@ int downgrade_run(const struct config *config)
 
     as_owner_begin(config->data_dir);
     if (store_is_in(config->data_dir)) {
+        /* First: to read the data afterwards would upgrade them again. */
+        import_print_fences_of(&(struct import_place){config->data_dir,
+                                                      config->log_dir,
+                                                      options.server_id},
+                               "the older corrald");
         err = store_open(&options, &store, error, sizeof(error));
     }
     if (err == 0) {
