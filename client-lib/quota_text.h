@@ -9,6 +9,13 @@
 #define QUOTA_ROOT "/zookeeper/quota"
 #define QUOTA_LIMITS "/zookeeper_limits"
 #define QUOTA_STATS "/zookeeper_stats"
+/* Why a change is refused. */
+#define QUOTA_NESTED                                                       \
+    "this server (Apache's, or of release 0.2.0) checks only the nearest " \
+    "quota, and another quota stands above or below"
+#define QUOTA_CLOSED                                                          \
+    "quotas are changed by administrators, and behind a fence only by those " \
+    "whom it lets pass"
 
 /* -1: none. */
 struct quota {

@@ -21,6 +21,9 @@ http_libgateway_a_SOURCES = \
 	http/gateway/children.c \
 	http/gateway/conditions.c \
 	http/gateway/ensemble.c \
+	http/gateway/fence_change.c http/gateway/fence_change.h \
+	http/gateway/fence_list.c http/gateway/fence_list.h \
+	http/gateway/fences.c \
 	http/gateway/find.c \
 	http/gateway/found.c http/gateway/found.h \
 	http/gateway/gateway.c http/gateway/gateway.h \
@@ -35,6 +38,7 @@ http_libgateway_a_SOURCES = \
 	http/gateway/members.c http/gateway/members.h \
 	http/gateway/multi.c \
 	http/gateway/nodes.c \
+	http/gateway/password.c http/gateway/password.h \
 	http/gateway/reports.c http/gateway/reports.h \
 	http/gateway/server_client.c http/gateway/server_client.h \
 	http/gateway/servers.c http/gateway/servers.h \

@@ -107,7 +107,11 @@ static void quota_ask(struct quota_call *quota, int code)
     if (code != CORRAL_OK) {
         struct call *call = quota_free(quota);
 
-        call_fail(call, code, call->path);
+        bool reads = http_method(call->request) == HTTP_GET ||
+                     http_method(call->request) == HTTP_HEAD;
+
+        call_fail_as(call, code,
+                     code == CORRAL_NO_AUTH && !reads ? QUOTA_CLOSED : NULL);
     }
 }
 
@@ -219,28 +223,46 @@ static bool has_others(const struct corral_result *result)
     return false;
 }
 
+static int write_limits(struct quota_call *quota)
+{
+    struct buf text = {0};
+    int code;
+
+    quota_format(&quota->quota, &text);
+    code = corral_set(quota->call->client, quota->limits, text.data, text.len,
+                      -1, on_quota_set, quota);
+    buf_finish(&text);
+    return code;
+}
+
+static void on_fences(void *arg, const struct corral_result *result)
+{
+    if (result->code == CORRAL_UNIMPLEMENTED) {
+        call_refuse(quota_free(arg), 409, "QUOTA_LINE", QUOTA_NESTED);
+    } else if (result->code == CORRAL_OK || result->code == CORRAL_NO_AUTH) {
+        quota_ask(arg, write_limits(arg));
+    } else {
+        quota_ask(arg, result->code);
+    }
+}
+
 static void on_line(void *arg, const struct corral_result *result)
 {
     struct quota_call *quota = arg;
-    struct buf text = {0};
     int code = result->code;
 
     if (code == CORRAL_OK && has_others(result)) {
-        call_refuse(quota_free(quota), 409, "QUOTA_LINE",
-                    "another quota stands above or below");
-        return;
-    }
-    if (code == CORRAL_OK) {
-        quota_format(&quota->quota, &text);
-        code = corral_set(quota->call->client, quota->limits, text.data,
-                          text.len, -1, on_quota_set, quota);
-        buf_finish(&text);
+        code = client_report(quota->call->client, ZK_OP_LOAD, FENCES_QUERY,
+                             on_fences, quota);
+    } else if (code == CORRAL_OK) {
+        code = write_limits(quota);
     }
     quota_ask(quota, code);
 }
 
-/* Servers check only the nearest node with a quota. So quotas above or below
- * one another would not both hold: looks for them, all in one request. */
+/* Servers without fences check only the nearest node with a quota. There,
+ * quotas above or below one another would not both hold: looks for them, all in
+ * one request. */
 static int ask_line(struct quota_call *quota)
 {
     char *above = mem_copy_text(quota->node), *slash;

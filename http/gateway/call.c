@@ -4,11 +4,16 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/reason.h"
 #include "http/gateway/gateway_internal.h"
 
 void call_free(struct call *call)
 {
     corral_result_free(call->line);
+    if (call->fences != NULL) {
+        fence_list_finish(call->fences);
+        mem_free(call->fences);
+    }
     api_session_release(call->session);
     mem_free(call);
 }
@@ -50,6 +55,17 @@ void call_fail(struct call *call, int code, const char *about)
         http_add_header(call->request, "Retry-After", "1");
     }
     call_answer(call, status_of(code));
+}
+
+void call_fail_as(struct call *call, int code, const char *message)
+{
+    if (message == NULL) {
+        call_fail(call, code, call->path);
+        return;
+    }
+    reason_set(message);
+    call_fail(call, code, NULL);
+    reason_set("");
 }
 
 bool call_check(struct call *call, int code)

@@ -51,6 +51,10 @@ static const struct route {
     {"quota", HTTP_GET, PATH, api_quota_get, ""},
     {"quota", HTTP_PUT, GIVEN_PATH | BODY, api_quota_set, ""},
     {"quota", HTTP_DELETE, GIVEN_PATH, api_quota_delete, ""},
+    {"fences", HTTP_GET, PATH, api_fences_get, "refused"},
+    {"fences", HTTP_PUT, GIVEN_PATH | BODY, api_fences_put, "trial"},
+    {"fences", HTTP_POST, GIVEN_PATH, api_fences_post, ""},
+    {"fences", HTTP_DELETE, GIVEN_PATH, api_fences_delete, "trial"},
     {"sync", HTTP_POST, PATH, api_sync_post, ""},
     {"multi", HTTP_POST, BODY, api_multi_post, ""},
     {"whoami", HTTP_GET, 0, api_whoami_get, ""},
@@ -72,7 +76,7 @@ enum { ROUTES_COUNT = sizeof(routes) / sizeof(*routes) };
  * there several times. */
 static const char flags[] =
     "raw base64 nodata ephemeral sequential container parents stat "
-    "history addresses";
+    "history addresses refused trial";
 static const char lists[] = "path tree";
 
 static void on_sweep(evutil_socket_t fd, short what, void *arg)

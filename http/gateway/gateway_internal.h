@@ -12,6 +12,7 @@
 
 #include "base/list.h"
 #include "http/gateway/background.h"
+#include "http/gateway/fence_list.h"
 #include "http/gateway/found.h"
 #include "http/gateway/gateway.h"
 #include "http/gateway/json.h"
@@ -114,6 +115,7 @@ struct call {
     enum tagged condition_of;   /* what call_if() compares */
     call_write_fn *write;       /* called by call_if() if the conditions hold */
     struct corral_result *line; /* of a lock, until its sessions are known */
+    struct fence_list *fences;  /* until the servers have counted */
     struct buf out;             /* the answer: call_begin() */
     struct json json;
 };
@@ -126,6 +128,8 @@ void call_answer(struct call *call, int status);
 void call_answer_nothing(struct call *call); /* 204 */
 /* code: of the library; about: a path, or NULL. */
 void call_fail(struct call *call, int code, const char *about);
+/* The same with a message that says more than the code's text; or NULL. */
+void call_fail_as(struct call *call, int code, const char *message);
 /* False: code is an error about its node, and the call has failed. */
 bool call_check(struct call *call, int code);
 /* A request's callback that answers 204, or that it has failed. */
@@ -176,6 +180,7 @@ call_fn api_find_get, api_du_get;
 call_fn api_tree_get, api_tree_delete, api_export_get;
 call_fn api_acl_get, api_acl_set, api_quota_get, api_quota_set,
     api_quota_delete;
+call_fn api_fences_get, api_fences_put, api_fences_post, api_fences_delete;
 call_fn api_sync_post, api_multi_post, api_whoami_get;
 call_fn api_watch_get, api_ensemble_get;
 call_fn api_lock_get, api_lock_post, api_lock_delete;

@@ -137,3 +137,25 @@ void reports_finish(struct reports *reports)
     mem_free(reports->items);
     *reports = (struct reports){0};
 }
+
+void reports_json(const struct reports *reports, struct json *json)
+{
+    bool whole = reports->missing == 0;
+
+    for (size_t i = 0; i < reports->count; i++) {
+        whole &= reports->items[i].code == CORRAL_OK;
+    }
+    json_bool(json, "whole", whole);
+    json_int(json, "missing", (int64_t)reports->missing);
+    json_open(json, "servers", '[');
+    for (size_t i = 0; i < reports->count; i++) {
+        const struct report *report = &reports->items[i];
+
+        json_open(json, NULL, '{');
+        json_text(json, "server", report->server);
+        json_text(json, "problem",
+                  report->code == CORRAL_OK ? NULL : report->why);
+        json_close(json, '}');
+    }
+    json_close(json, ']');
+}

@@ -4,7 +4,7 @@
 #ifndef CORRAL_HTTP_GATEWAY_REPORTS_H
 #define CORRAL_HTTP_GATEWAY_REPORTS_H
 
-#include "base/buf.h"
+#include "base/json.h"
 #include "client-lib/report.h"
 #include "http/gateway/server_client.h"
 
@@ -27,5 +27,7 @@ struct reports {
 int reports_ask(const struct server_access *access, enum zk_op op,
                 const char *query, struct reports *reports, const char **why);
 void reports_finish(struct reports *reports);
+/* Adds "whole", "missing" and "servers" to an object: who has answered. */
+void reports_json(const struct reports *reports, struct json *json);
 
 #endif

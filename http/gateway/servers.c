@@ -250,6 +250,7 @@ static void judge_servers(struct servers *servers, const char *members,
     servers->voters = members_voters(members);
     for (size_t i = 0; i < servers->count; i++) {
         servers->items[i].state = states[i];
+        servers->limits_open |= states[i].limits_open;
         servers->whole &= states[i].problem[0] == '\0';
         servers->voters_up += i < servers->count - servers->newcomers &&
                               (strcmp(states[i].role, "leader") == 0 ||
@@ -453,6 +454,7 @@ void servers_json(const struct servers *servers, struct json *json)
                servers->voters == 0 ? STATE_UNKNOWN : (int64_t)servers->voters);
     json_int(json, "voters_up", (int64_t)servers->voters_up);
     json_bool(json, "refuses_writes", servers->refuses_writes);
+    json_bool(json, "limits_open", servers->limits_open);
     json_open(json, "servers", '[');
     for (size_t i = 0; i < servers->count; i++) {
         put_server(json, &servers->items[i]);

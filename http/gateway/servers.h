@@ -23,6 +23,7 @@ struct servers {
     size_t voters_up;
     bool serves, whole;  /* the ensemble; all are known, and are well */
     bool refuses_writes; /* disks are full */
+    bool limits_open;    /* a server says that anybody may change the quotas */
 };
 
 /* Finds all servers of an ensemble by those that are known, and asks each how

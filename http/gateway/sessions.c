@@ -32,19 +32,7 @@ static void answer_sessions(struct call *call, struct reports *reports)
     }
     session_list_make(reports, &list);
     json = call_begin(call, NULL);
-    json_bool(json, "whole", list.whole);
-    json_int(json, "missing", (int64_t)list.reports.missing);
-    json_open(json, "servers", '[');
-    for (size_t i = 0; i < list.reports.count; i++) {
-        const struct report *report = &list.reports.items[i];
-
-        json_open(json, NULL, '{');
-        json_text(json, "server", report->server);
-        json_text(json, "problem",
-                  report->code == CORRAL_OK ? NULL : report->why);
-        json_close(json, '}');
-    }
-    json_close(json, ']');
+    reports_json(&list.reports, json);
     json_open(json, "sessions", '[');
     for (size_t i = 0; i < list.count; i++) {
         session_list_json(&list.items[i], json);

@@ -64,6 +64,7 @@ static void read_health(struct server_state *state, const char *hlth)
         state->number = (uint64_t)read_number(hlth, "server\t");
     }
     state->damaged = read_number(hlth, "damaged\t");
+    state->limits_open = read_number(hlth, "limits_open\t") == 1;
     state->sync_ms = read_number(hlth, "sync_ms\t");
     state->looks = read_number(hlth, "looks\t");
     state->certificate_days = read_number(hlth, "certificate_days\t");

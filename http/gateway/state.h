@@ -29,6 +29,7 @@ struct server_state {
     int64_t looks;   /* for a leader, in the last ten minutes */
     int64_t certificate_days;
     bool certificate_ended;
+    bool limits_open; /* there are quotas, and anybody may change them */
     /* By state_judge(). */
     int64_t lag;        /* transactions behind the leader; STATE_UNKNOWN */
     char problem[400];  /* "": none */

@@ -177,6 +177,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
     }
     put_number(job, out, "disk_free_bytes", job->view.disk_free_bytes);
     put_number(job, out, "disk_low", server.disk_low ? 1 : 0);
+    put_number(job, out, "limits_open", server.limits_open ? 1 : 0);
     put_number(job, out, "sync_ms", (uint64_t)job->view.disk_sync_ms);
     put_number(job, out, "looks", job->view.looks);
     put_number(job, out, "damaged", job->view.store.damaged);

@@ -516,13 +516,11 @@ def quotas(cli):
     cli('create', '/quoted/in')
     cli('quota', 'delete', '/quoted', '-n')
     equal(cli('quota', 'list'), '/quoted  no limits\n')
-    equal(cli('quota', 'set', '/quoted/in', '-n', '1', status=1), '')
     equal(cli('quota', 'set', '/nope', '-n', '1', status=3), '')
     cli('quota', 'delete', '/quoted')
     equal(cli('quota', 'list', '/quoted', status=3), '')
     equal(cli('ls', '/zookeeper/quota'), '')
     cli('quota', 'set', '/quoted/in', '-n', '1')
-    equal(cli('quota', 'set', '/quoted', '-n', '1', status=1), '')
     cli('quota', 'delete', '/quoted/in')
 
 

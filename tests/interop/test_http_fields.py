@@ -18,8 +18,9 @@ import named_tests  # noqa: E402
 from corral_cli import CONFIG, SOURCE, equal  # noqa: E402
 from corral_server import CorralServer  # noqa: E402
 from corral_web import Answer, Web  # noqa: E402
+from fenced import SUPER, SUPER_CONFIG, basic  # noqa: E402
 
-server = CorralServer(CONFIG + 'administrators=ip:127.0.0.1\n')
+server = CorralServer(CONFIG + SUPER_CONFIG + 'administrators=ip:127.0.0.1\n')
 atexit.register(server.close)
 web = Web('--servers', server.hosts).__enter__()
 atexit.register(web.__exit__, None, None, None)
@@ -69,6 +70,10 @@ CALLS = {
         {'count': 5, 'bytes': 500, 'hard_count': 10, 'hard_bytes': 1000,
          'path': '/n', 'used_count': 1, 'used_bytes': 7},)),
     ('DELETE', 'quota'): Row('/q'),
+    ('GET', 'fences'): Row('/f', {'refused': ''}),
+    ('PUT', 'fences'): Row('/f', {'trial': ''}, ([EVERYBODY],)),
+    ('POST', 'fences'): Row('/f'),
+    ('DELETE', 'fences'): Row('/g', {'trial': ''}),
     ('POST', 'sync'): Row('/n'),
     ('POST', 'multi'): Row('', {}, tuple([op] for op in OPS)),
     ('GET', 'whoami'): Row(''),
@@ -204,7 +209,10 @@ class World:
         for path in ('/n', '/m', '/d', '/t', '/q', '/gone'):
             web('POST', '/v1/node' + path, b'keep me')
         web('PUT', '/v1/quota/q', '{"count":9}')
-        self.session = web('POST', '/v1/session?raw').body.decode()
+        self.session = web('POST', '/v1/session?raw',
+                           **basic(SUPER)).body.decode()
+        for path in ('/f', '/g'):
+            self.call('PUT', '/v1/fences%s?trial' % path, '"open"')
         self.call('POST', '/v1/lock/l')
 
     def call(self, method: str, path: str, body: Union[str, bytes] = b'',
@@ -219,6 +227,7 @@ class World:
         return (web('GET', '/v1/export/?stat').lines(),
                 web('GET', '/v1/quota/q').json,
                 web('GET', '/v1/quota/n').status,
+                self.call('GET', '/v1/fences').json,
                 self.call('GET', '/v1/session').status)
 
 

@@ -191,6 +191,7 @@ extern const struct cli_command cli_node_commands[];
 extern const struct cli_command cli_tree_commands[];
 extern const struct cli_command cli_find_commands[];
 extern const struct cli_command cli_admin_commands[];
+extern const struct cli_command cli_fence_commands[];
 extern const struct cli_command cli_session_commands[];
 extern const struct cli_command cli_top_commands[];
 extern const struct cli_command cli_usage_commands[];

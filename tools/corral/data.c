@@ -1,18 +1,17 @@
 /* Reads data and texts from arguments and files. */
 #include <errno.h>
 #include <inttypes.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/base64.h"
 #include "base/mem.h"
 #include "client-lib/acl_text.h"
+#include "http/gateway/password.h"
 #include "tools/corral/lines.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
-#define SHA1_SIZE 20
 #define FILE_SIZE_MAX (64U << 20) /* no server takes as much in one frame */
 
 FILE *cli_open(const struct cli *cli, const char *name)
@@ -165,42 +164,6 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
     return CLI_OK;
 }
 
-/* What ZooKeeper compares a login with: USER:BASE64, of a SHA-1. */
-static bool is_digest(const char *id)
-{
-    const char *colon = strrchr(id, ':');
-    struct buf hash = {0};
-    bool sound = colon != NULL &&
-                 base64_decode(&hash, slice_from_text(colon + 1)) &&
-                 hash.len == SHA1_SIZE;
-
-    buf_finish(&hash);
-    return sound;
-}
-
-/* digest:USER:PASSWORD becomes what the servers compare. NULL, or why not. */
-static const char *hash_password(const struct corral_acl *entry,
-                                 struct buf *text)
-{
-    const char *colon = strchr(entry->id, ':');
-    uint8_t hash[SHA1_SIZE];
-
-    if (colon == NULL) {
-        return "an id of digest is USER:PASSWORD, or USER: and its hash";
-    }
-    if (strcmp(colon, ":x") == 0) {
-        return "servers show x for passwords that they hide: write the "
-               "password there, or auth::cdrwa for that of --auth";
-    }
-    if (EVP_Digest(entry->id, strlen(entry->id), hash, NULL, EVP_sha1(),
-                   NULL) != 1) {
-        return "OpenSSL has no SHA-1 on this machine, which hashes passwords";
-    }
-    buf_append(text, slice_make(entry->id, (size_t)(colon + 1 - entry->id)));
-    base64_encode(text, slice_make(hash, sizeof(hash)));
-    return NULL;
-}
-
 /* Writes the ACL with all passwords hashed. NULL, or why not. */
 static const char *hash_passwords(const struct cli_acl *acl, struct buf *text)
 {
@@ -212,11 +175,7 @@ static const char *hash_passwords(const struct cli_acl *acl, struct buf *text)
 
         acl_perms_format(entry->perms, perms);
         buf_printf(text, "%s%s:", i > 0 ? "," : "", entry->scheme);
-        if (strcmp(entry->scheme, "digest") == 0 && !is_digest(entry->id)) {
-            reason = hash_password(entry, text);
-        } else {
-            buf_append_text(text, entry->id);
-        }
+        reason = password_hash(entry, text);
         buf_printf(text, ":%s", perms);
     }
     buf_append(text, slice_make("", 1));

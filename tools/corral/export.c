@@ -15,6 +15,7 @@
 #include "tools/corral/backup.h"
 #include "tools/corral/backup_file.h"
 #include "tools/corral/copy.h"
+#include "tools/corral/fence.h"
 #include "tools/corral/output.h"
 #include "tools/corral/parents.h"
 #include "tools/corral/pipe.h"
@@ -103,6 +104,29 @@ static int write_end(const struct cli *cli, const struct export *export)
     return CLI_OK;
 }
 
+static void note_fence(const struct cli *cli, struct slice path)
+{
+    cli_notice(cli,
+               "the fence at %.*s is not exported: elsewhere these nodes have "
+               "only their own ACLs",
+               (int)min_size(path.len, 512), (const char *)path.ptr);
+}
+
+/* Only the superuser learns of them. */
+static void note_fences(struct cli *cli, const char *path)
+{
+    struct fence_list list = {0};
+
+    if (cli_fences_read(cli, path, &list) == CORRAL_OK) {
+        for (size_t i = 0; i < list.count; i++) {
+            if (list.items[i].kind == FENCE_ENFORCED) {
+                note_fence(cli, slice_from_text(list.items[i].path));
+            }
+        }
+    }
+    fence_list_finish(&list);
+}
+
 static int export_to(struct cli *cli, struct corral *client,
                      const struct cli_args *args, FILE *file)
 {
@@ -129,6 +153,9 @@ static int export_to(struct cli *cli, struct corral *client,
             export.masked);
     }
     mem_free(export.masked);
+    if (status == CLI_OK && !cli->quiet) {
+        note_fences(cli, path);
+    }
     return status == CLI_OK ? write_end(cli, &export) : status;
 }
 
@@ -180,14 +207,16 @@ static void write_record(struct export *export,
 }
 
 /* Of one block. */
-static int write_records(struct export *export, const char *root,
-                         struct slice records, struct arena *arena)
+static int write_records(const struct cli *cli, struct export *export,
+                         const char *root, struct slice records,
+                         struct arena *arena)
 {
     struct znode_record record;
     struct record_entry entry;
     int err;
 
     while ((err = record_next(&records, &entry)) == 0) {
+        struct slice fenced;
         const char *path;
 
         arena_reset(arena);
@@ -197,6 +226,10 @@ static int write_records(struct export *export, const char *root,
         err = record_get_znode(&entry, arena, &record);
         if (err != 0) {
             return err;
+        }
+        if (cli_fence_of_node(record.path, arena, &fenced) &&
+            fence_concerns(fenced, slice_from_text(root))) {
+            note_fence(cli, fenced);
         }
         path = text_in(arena, record.path);
         if (cli_path_is_below(path, root) &&
@@ -223,7 +256,7 @@ static int export_backup(struct cli *cli, struct backup_file *backup,
     do {
         status = backup_file_next(cli, backup, &records);
         if (status == CLI_OK &&
-            write_records(&export, root, records, arena) != 0) {
+            write_records(cli, &export, root, records, arena) != 0) {
             status = backup_file_damaged(cli, backup, "not a record");
         }
     } while (status == CLI_OK && records.len > 0);

@@ -39,6 +39,10 @@
     "      --unchanged TIME, --changed-within TIME\n"                      \
     "                       the same of the last change of the data\n"
 #define AS_OPERATOR "--auth-file /var/lib/corral/operator.auth "
+#define FENCE_ACL                                    \
+    "ACL: scheme:id:perms of the letters cdrwa, as " \
+    "digest:USER:PASSWORD:cdrwa,\n"                  \
+    "sasl:USER:cdrwa, x509:CN=NAME:cdrwa, ip:10.0.1.0/24:r, world:anyone:r\n"
 #define WEB_PAGES "alpha:8090,beta:8090,gamma:8090"
 
 static const struct cli_details details[] = {
@@ -166,6 +170,15 @@ static const struct cli_details details[] = {
      "partition /jobs/mail 8 -- ./worker"},
     {"counter", "      --layout LAYOUT  kazoo (the default) or curator\n",
      "counter /visits 1"},
+    {"fence set",
+     FENCE_ACL "Without an ACL the path's trial becomes its fence.\n",
+     AS_OPERATOR "fence set /shop digest:shop:secret:cdrwa"},
+    {"fence try", FENCE_ACL,
+     AS_OPERATOR "fence try /shop ip:10.0.1.0/24:cdrwa"},
+    {"fence list", "With a path: those above, at and below it.\n",
+     AS_OPERATOR "fence list"},
+    {"fence remove", "      --trial          only the trial\n",
+     AS_OPERATOR "fence remove /shop"},
     {"quota set",
      "  -n, --count COUNT       more nodes cause a warning in the log\n"
      "  -b, --bytes BYTES       more bytes of data do the same\n"

@@ -19,6 +19,7 @@ corral_SOURCES = \
 	tools/corral/complete.c tools/corral/complete.h \
 	tools/corral/data.c \
 	tools/corral/export.c \
+	tools/corral/fence.c tools/corral/fence.h \
 	tools/corral/find.c \
 	tools/corral/globals.c \
 	tools/corral/guard.c \

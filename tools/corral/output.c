@@ -103,7 +103,7 @@ static void put_what_is_full(const struct cli *cli, struct buf *text)
     } else {
         buf_printf(text, "%s%s", corral_code_text(CORRAL_QUOTA_EXCEEDED),
                    sure && servers.count > 0 && servers.missing == 0
-                       ? ""
+                       ? " (see corral quota list)"
                        : ", or a server's disk is full (see corral status)");
     }
     servers_finish(&servers);
@@ -118,8 +118,8 @@ static void put_who_we_are(const struct cli *cli, struct buf *text)
 
         if (strcmp(auth->scheme, "digest") == 0) {
             buf_printf(text,
-                       " (the ACL does not name %.*s, or with another "
-                       "password)",
+                       " (the ACL or a fence does not name %.*s, or with "
+                       "another password)",
                        (int)strcspn(auth->cert, ":"), auth->cert);
             return;
         }
@@ -262,7 +262,9 @@ static bool is_superuser(const struct cli_auth *auth)
            strncmp(auth->cert, "super:", strlen("super:")) == 0;
 }
 
-int cli_fail_admin(const struct cli *cli, const char *what)
+/* others: who may do it beside the operator. */
+static int fail_privileged(const struct cli *cli, const char *what,
+                           const char *whom, const char *others)
 {
     for (size_t i = 0; i < cli->auths_count; i++) {
         if (is_superuser(&cli->auths[i])) {
@@ -276,11 +278,23 @@ int cli_fail_admin(const struct cli *cli, const char *what)
         }
     }
     return cli_error(cli, CLI_NO_AUTH,
-                     "%s: not authorised: it is for administrators. On a "
-                     "server's machine: --auth-file DATADIR/operator.auth, as "
-                     "/var/lib/corral/operator.auth. Elsewhere: somebody whom "
-                     "'administrators' in zoo.cfg names",
-                     what);
+                     "%s: not authorised: it is for %s. On a server's machine: "
+                     "--auth-file DATADIR/operator.auth, as "
+                     "/var/lib/corral/operator.auth. Elsewhere: %s",
+                     what, whom, others);
+}
+
+int cli_fail_admin(const struct cli *cli, const char *what)
+{
+    return fail_privileged(cli, what, "administrators",
+                           "somebody whom 'administrators' in zoo.cfg names");
+}
+
+int cli_fail_superuser(const struct cli *cli, const char *what)
+{
+    return fail_privileged(cli, what, "the superuser",
+                           "the login of superDigest or superUser in zoo.cfg; "
+                           "'administrators' there is not enough");
 }
 
 void cli_notice(const struct cli *cli, const char *format, ...)

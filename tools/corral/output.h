@@ -28,6 +28,8 @@ int cli_error(const struct cli *cli, int status, const char *format, ...)
 /* The servers refuse what, as only administrators may do it: says how to be
  * one. Gives CLI_NO_AUTH. */
 int cli_fail_admin(const struct cli *cli, const char *what);
+/* The same where only the superuser may. */
+int cli_fail_superuser(const struct cli *cli, const char *what);
 /* Prints "corral: text: about", about escaped, and gives status. */
 int cli_error_about(const struct cli *cli, int status, const char *text,
                     const char *about);

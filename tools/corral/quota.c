@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "http/gateway/fence_list.h"
 #include "tools/corral/pipe.h"
 #include "tools/corral/quota.h"
 #include "tools/corral/text.h"
@@ -61,6 +62,22 @@ static int read_quota(struct cli *cli, struct corral *client, const char *node,
     return code;
 }
 
+/* Reports the failure of a change. */
+static int fail_change(const struct cli *cli, const struct cli_args *args,
+                       int code)
+{
+    int status;
+
+    if (code != CORRAL_NO_AUTH) {
+        return cli_fail(cli, code, "quota", args->words[0]);
+    }
+    status = cli_fail_admin(cli, args->name);
+    if (!cli->json) {
+        cli_notice(cli, QUOTA_CLOSED);
+    }
+    return status;
+}
+
 /* ---- set ----------------------------------------------------------------- */
 
 struct limits_below {
@@ -78,8 +95,16 @@ static void find_limits(void *arg, const struct cli_walk_node *node)
     }
 }
 
-/* Servers check only the nearest node with a quota. So quotas above or below
- * one another would not both hold. */
+static bool has_fences(struct cli *cli, struct corral *client)
+{
+    int code = client_report_wait(client, ZK_OP_LOAD, FENCES_QUERY, NULL,
+                                  cli_answer(cli));
+
+    return code == CORRAL_OK || code == CORRAL_NO_AUTH;
+}
+
+/* Servers without fences check only the nearest node with a quota. There,
+ * quotas above or below one another would not both hold. */
 static int check_line(struct cli *cli, struct corral *client, const char *node)
 {
     char *own = text_printf("%s" QUOTA_LIMITS, node);
@@ -108,10 +133,9 @@ static int check_line(struct cli *cli, struct corral *client, const char *node)
     if (below.found == NULL && code == CORRAL_OK) {
         status = cli_walk(cli, client, &walk);
     }
-    if (below.found != NULL) {
+    if (below.found != NULL && !has_fences(cli, client)) {
         below.found[strlen(below.found) - strlen(QUOTA_LIMITS)] = '\0';
-        status = cli_error_about(cli, CLI_FAILED,
-                                 "another quota stands above or below",
+        status = cli_error_about(cli, CLI_FAILED, QUOTA_NESTED,
                                  below.found + strlen(QUOTA_ROOT));
     }
     mem_free(below.found);
@@ -192,7 +216,7 @@ static int set_limits(struct cli *cli, struct corral *client, const char *node,
         } else if (code == CORRAL_NO_NODE) {
             code = create_limits(client, node, buf_bytes(&text));
         }
-        status = cli_fail(cli, code, "quota", path);
+        status = fail_change(cli, args, code);
     }
     buf_finish(&text);
     mem_free(path);
@@ -210,10 +234,9 @@ int cli_quota_set(struct cli *cli, const struct cli_args *args)
         client = cli_root_client(cli, &status);
     }
     if (client != NULL) {
-        status = cli_fail(
-            cli,
-            corral_exists_wait(client, node + strlen(QUOTA_ROOT), NULL, NULL),
-            "quota", args->words[0]);
+        status = fail_change(
+            cli, args,
+            corral_exists_wait(client, node + strlen(QUOTA_ROOT), NULL, NULL));
     }
     if (status == CLI_OK) {
         status = check_line(cli, client, node);
@@ -234,7 +257,6 @@ static void put_number(const char *name, int64_t value, int64_t used)
     }
 }
 
-/* Without any it still keeps others from standing above or below it. */
 static bool has_limit(const struct quota *quota)
 {
     return quota->count >= 0 || quota->bytes >= 0 || quota->hard_count >= 0 ||
@@ -280,27 +302,66 @@ static int put_quota(struct cli *cli, struct corral *client, const char *node)
     return CLI_OK;
 }
 
-int cli_quota_list(struct cli *cli, const struct cli_args *args)
+/* A write may be refused by any of them. */
+static void name_those_above(struct cli *cli, struct corral *client, char *node)
 {
-    struct cli_paths paths = {0};
-    char *node = args->count > 0
-                     ? quota_node(cli, args->words[0])
-                     : text_printf(QUOTA_ROOT "%s", cli_chroot(cli));
-    int status = CLI_USAGE;
-    struct corral *client = node == NULL ? NULL : cli_root_client(cli, &status);
+    size_t top = strlen(QUOTA_ROOT) + strlen(cli_chroot(cli));
+    struct quota limit;
+    char *slash;
 
-    if (client != NULL && args->count > 0) {
-        status = put_quota(cli, client, node);
-    } else if (client != NULL) {
-        status = cli_paths_below(cli, client, node, &paths);
+    (void)fflush(stdout);
+    while ((slash = strrchr(node, '/')) >= node + top &&
+           slash > node + strlen(QUOTA_ROOT)) {
+        *slash = '\0';
+        if (read_quota(cli, client, node, QUOTA_LIMITS, &limit) == CORRAL_OK &&
+            has_limit(&limit)) {
+            cli_notice(cli, "there is a quota above it, at %.512s",
+                       node[top] == '\0' ? "/" : node + top);
+        }
     }
-    for (size_t i = 0; i < paths.count && status == CLI_OK; i++) {
+}
+
+/* Those behind fences that do not let us pass are reported and left out. */
+static int put_all(struct cli *cli, struct corral *client)
+{
+    char *top = text_printf(QUOTA_ROOT "%s", cli_chroot(cli));
+    struct cli_paths paths = {0};
+    int status = cli_paths_below(cli, client, top, &paths);
+    bool go_on = status == CLI_OK || status == CLI_NO_AUTH;
+
+    for (size_t i = 0; i < paths.count && go_on; i++) {
         if (is_limits(paths.items[i])) {
+            int put;
+
             *strrchr(paths.items[i], '/') = '\0';
-            status = put_quota(cli, client, paths.items[i]);
+            put = put_quota(cli, client, paths.items[i]);
+            go_on = put == CLI_OK;
+            status = go_on ? status : put;
         }
     }
     cli_paths_finish(&paths);
+    mem_free(top);
+    return status;
+}
+
+int cli_quota_list(struct cli *cli, const struct cli_args *args)
+{
+    /* Only a chroot can have a quota at "/". */
+    bool all = args->count == 0 ||
+               (strcmp(args->words[0], "/") == 0 && cli_chroot(cli)[0] == '\0');
+    char *node = all ? NULL : quota_node(cli, args->words[0]);
+    int status = CLI_USAGE;
+    struct corral *client =
+        all || node != NULL ? cli_root_client(cli, &status) : NULL;
+
+    if (client != NULL && all) {
+        status = put_all(cli, client);
+    } else if (client != NULL) {
+        status = put_quota(cli, client, node);
+        if (!cli->json) {
+            name_those_above(cli, client, node);
+        }
+    }
     mem_free(node);
     return status;
 }
@@ -340,7 +401,8 @@ static int delete_all(struct cli *cli, const struct cli_args *args)
         };
 
         code = corral_multi_wait(client, ops, 2, NULL);
-        status = code == CORRAL_OK ? CLI_OK : fail(cli, code, args->words[0]);
+        status = code == CORRAL_NO_NODE ? fail(cli, code, args->words[0])
+                                        : fail_change(cli, args, code);
         mem_free(limits);
         mem_free(stats);
         /* Deletes empty parents, too, up to the first one in use. */

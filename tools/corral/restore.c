@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "client-lib/backup.h"
+#include "http/gateway/fence_change.h"
 #include "http/gateway/members.h"
 #include "proto/record.h"
 #include "proto/txn.h"
@@ -39,6 +40,8 @@ struct restore {
     struct buf piece;
     uint64_t bytes;
     uint64_t znodes, ephemerals; /* these are among those, and are left out */
+    struct fence_list fences;    /* of the old tree */
+    bool brings_fences;
     struct cli_progress progress;
 };
 
@@ -74,9 +77,20 @@ static int replay_to(struct cli *cli, const struct cli_args *args,
     return replay(cli, file, archive, &end, tree);
 }
 
+/* Gives the code. With fences only the superuser restores, and sees them. */
+static int read_fences(struct cli *cli, struct fence_list *fences)
+{
+    int status;
+    struct corral *client = cli_root_client(cli, &status);
+
+    return client == NULL ? CORRAL_CONNECTION_LOSS
+                          : fence_list_read_wait(client, "/", fences);
+}
+
 static int confirm(struct cli *cli, const char *name,
                    const struct backup_file *file)
 {
+    struct fence_list fences = {0};
     char answer[16] = "";
     char time[40];
     int status;
@@ -94,6 +108,12 @@ static int confirm(struct cli *cli, const char *name,
                   "This replaces all %" PRId64 " znodes of %.300s by those of "
                   "%.300s, as of %s, and ends all sessions.\n",
                   (int64_t)cli->answer->number + 1, cli->hosts, name, time);
+    if (read_fences(cli, &fences) == CORRAL_OK && fences.count > 0) {
+        (void)fputs("The fences are replaced, too: those that the backup does "
+                    "not have are gone.\n",
+                    stderr);
+    }
+    fence_list_finish(&fences);
     if (cli->shell || strcmp(name, "-") == 0 || isatty(STDIN_FILENO) != 1) {
         return cli_error(cli, CLI_USAGE,
                          "restore: --yes says that you want it");
@@ -244,6 +264,7 @@ static int take(struct restore *restore, struct slice records,
             return err;
         }
         restore->znodes++;
+        restore->brings_fences |= slice_equal_text(znode.path, FENCES_PATH);
         if (zk_owner_kind(znode.ephemeral_owner) == ZK_NODE_EPHEMERAL) {
             restore->ephemerals++;
         } else {
@@ -305,6 +326,7 @@ static void take_node(struct restore *restore, const struct tree *tree,
     struct zk_stat stat;
 
     restore->znodes++;
+    restore->brings_fences |= slice_equal_text(record.path, FENCES_PATH);
     if (zk_owner_kind(record.ephemeral_owner) == ZK_NODE_EPHEMERAL) {
         restore->ephemerals++;
         return;
@@ -371,6 +393,30 @@ static void print_restored(const struct cli *cli, const struct restore *restore,
                restore->znodes, without, (uint64_t)zxid);
 }
 
+/* The fences are the backup's now. */
+static void warn_of_fences(struct cli *cli, const struct restore *restore)
+{
+    const struct fence_list *before = &restore->fences;
+    struct fence_list now = {0};
+    int code = restore->brings_fences ? read_fences(cli, &now) : CORRAL_OK;
+
+    if (code == CORRAL_UNIMPLEMENTED) {
+        cli_notice(cli, "%s", fence_list_problem(code));
+    }
+    for (size_t i = 0; i < before->count && code == CORRAL_OK; i++) {
+        const struct listed_fence *fence = &before->items[i];
+
+        if (fence->kind == FENCE_ENFORCED &&
+            fence_list_find(&now, fence->path, FENCE_ENFORCED) == NULL) {
+            cli_notice(cli,
+                       "the backup has no fence at %.512s: that subtree is "
+                       "open until 'corral fence set'",
+                       fence->path);
+        }
+    }
+    fence_list_finish(&now);
+}
+
 /* /zookeeper/config is made with each tree that is restored. If another server
  * leads by now, it may have kept the old one. */
 static int see_result(struct cli *cli, struct restore *restore)
@@ -389,6 +435,7 @@ static int see_result(struct cli *cli, struct restore *restore)
         if (code == CORRAL_OK && czxid != restore->before &&
             (restore->zxid == 0 || czxid == restore->zxid)) {
             print_restored(cli, restore, czxid);
+            warn_of_fences(cli, restore);
             return CLI_OK;
         }
         if (code == CORRAL_OK && sure) {
@@ -430,6 +477,7 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
         status = find_leader(cli, &restore);
     }
     if (status == CLI_OK) {
+        (void)read_fences(cli, &restore.fences); /* for a warning only */
         cli_progress_begin(cli, &restore.progress);
         status = tree == NULL ? send_all(cli, &restore, &file)
                               : send_tree(cli, &restore, tree);
@@ -451,6 +499,7 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
         cli_client_end(cli);
         cli->hosts = restore.hosts;
     }
+    fence_list_finish(&restore.fences);
     buf_finish(&restore.piece);
     buf_finish(&restore.members);
     mem_free(restore.given);

@@ -247,6 +247,12 @@ static int show(struct cli *cli, const struct servers *servers)
         put_table(cli, servers);
         put_quorum(cli, servers);
         put_advice(cli, servers);
+        if (servers->limits_open) {
+            put_text(cli, CLI_PLAIN,
+                     "Any client may change or delete the quotas. To prevent "
+                     "that, set 'administrators' in each zoo.cfg.",
+                     0);
+        }
         print_missing(cli, servers);
     }
     if (!servers->serves) {

@@ -1,0 +1,13 @@
+/* Passwords in ACLs that people write. Used by corral, too. */
+#ifndef CORRAL_HTTP_GATEWAY_PASSWORD_H
+#define CORRAL_HTTP_GATEWAY_PASSWORD_H
+
+#include <corral/corral.h>
+
+#include "base/buf.h"
+
+/* Appends the entry's id as the servers compare it: digest's USER:PASSWORD is
+ * hashed, unless it is a hash. NULL, or why not; static text. */
+const char *password_hash(const struct corral_acl *entry, struct buf *id);
+
+#endif
