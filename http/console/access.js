@@ -10,6 +10,10 @@ import { unsaved } from "./unsaved.js";
 /** @type {Record<string, string>} */
 const PERMISSIONS = { r: "read", w: "write", c: "create children",
     d: "delete children", a: "change this list" };
+const HINT = "An ACL is for this node alone: its children have their own. “world” "
+    + "with “anyone” means everybody, “digest” a user by name and hashed password, "
+    + "“ip” an address or network, “x509” and “sasl” who a certificate or Kerberos "
+    + "names.";
 
 /**
  * @param {string} path
@@ -22,14 +26,17 @@ export async function access(path) {
         unsaved.drop(panel);
         try {
             const { acl, tag } = await api.tagged(at("acl", path));
+            const save = async () => {
+                await api.call(at("acl", path), { method: "PUT", tag,
+                    body: JSON.stringify(acl) });
+                say("Access changed.");
+                await load();
+            };
 
-            draw(element, acl, () => unsaved.keep(path, "access", panel), load,
-                async () => {
-                    await api.call(at("acl", path), { method: "PUT", tag,
-                        body: JSON.stringify(acl) });
-                    say("Access changed.");
-                    await load();
-                });
+            fill(element, aclEditor(acl, () => unsaved.keep(path, "access", panel), [
+                button(null, "Save", () => attempt(save), { class: "primary" }),
+                button(null, "Cancel", () => attempt(load)),
+            ]), h("p", { class: "hint" }, HINT));
         } catch (error) {
             fill(element, h("p", { class: "empty" }, messageOf(error)));
         }
@@ -40,16 +47,16 @@ export async function access(path) {
 }
 
 /**
- * @param {HTMLElement} element
+ * A table of the entries, and a button for one more.
  * @param {Permission[]} acl changed in place
- * @param {() => void} note that something has changed
- * @param {() => Promise<void>} load forgets the changes
- * @param {() => Promise<void>} save
+ * @param {() => void} [note] that something has changed
+ * @param {HTMLElement[]} [buttons] stand behind that one
+ * @param {HTMLElement} [element] is filled
  */
-function draw(element, acl, note, load, save) {
+export function aclEditor(acl, note = () => { }, buttons = [], element = h("div")) {
     const again = () => {
         note();
-        draw(element, acl, note, load, save);
+        aclEditor(acl, note, buttons, element);
     };
     const titles = ["Scheme", "Identity", ...Object.values(PERMISSIONS), ""];
     const body = h("tbody", { oninput: note }, acl.map((entry, i) =>
@@ -75,20 +82,15 @@ function draw(element, acl, note, load, save) {
         button("plus", "Add", () => {
             acl.push({ scheme: "digest", id: "", perms: "r" });
             again();
-        }),
-        button(null, "Save", () => attempt(save), { class: "primary" }),
-        button(null, "Cancel", () => attempt(load))),
-    h("p", { class: "hint" }, "An ACL is for this node alone: its children have "
-        + "their own. “world” with “anyone” means everybody, “digest” a user by "
-        + "name and hashed password, “ip” an address or network, “x509” and "
-        + "“sasl” who a certificate or Kerberos names."));
+        }), buttons));
+    return element;
 }
 
 /**
  * As text, also where it is not UTF-8.
  * @param {Permission} entry
  */
-function idOf({ id, id_base64: base64 }) {
+export function idOf({ id, id_base64: base64 }) {
     return id ?? new TextDecoder().decode(fromBase64(base64 ?? ""));
 }
 

@@ -38,7 +38,7 @@ export function createNode(parent) {
 /* ---- copies -------------------------------------------------------------- */
 
 const LOST = "Containers and nodes with a TTL become persistent, as servers do not "
-    + "tell them apart. Quotas stay where they are.";
+    + "tell them apart. Quotas and fences stay where they are.";
 
 /** @param {import("./copies.js").Exported[]} ephemerals */
 function sayLeftOut(ephemerals) {

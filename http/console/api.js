@@ -42,6 +42,14 @@ export function isAway(error) {
     return error instanceof Refusal && (error.status === 0 || error.status === 503);
 }
 
+/**
+ * An ACL or a fence refuses the user.
+ * @param {unknown} error
+ */
+export function isForbidden(error) {
+    return error instanceof Refusal && error.name === "NO_AUTH";
+}
+
 /** @typedef {{method?: string, query?: Record<string, string | number | boolean>, body?: BodyInit, tag?: string, signal?: AbortSignal}} Options */
 
 const LOGIN = "corral-login";
@@ -53,6 +61,7 @@ class Api {
         /** @type {Ensemble[]} */
         this.ensembles = [];
         this.ensemble = "";
+        this.superuser = false; // the login passes all fences
         /** @type {Login | null} */
         this.login = JSON.parse(sessionStorage.getItem(LOGIN) ?? "null");
     }

@@ -90,6 +90,7 @@ const ICONS = {
     close: "M4 4l8 8 M12 4l-8 8",
     tree: "M2.5 2.5h4v3h-4z M9.5 6.5h4v3h-4z M9.5 11h4v3h-4z M4.5 5.5v7h5 M4.5 8h5",
     servers: "M2.5 2.5h11v4.5h-11z M2.5 9h11v4.5h-11z M5 4.8h.01 M5 11.2h.01",
+    fence: "M3.5 2.5v11 M8 2.5v11 M12.5 2.5v11 M1.5 6h13 M1.5 10.5h13",
     chart: "M2.5 13.5h11 M4 11l2.8-4 2.4 2 3.8-5.5",
 };
 
@@ -135,15 +136,19 @@ export function button(picture, text, action, attributes = {}) {
         "aria-label": attributes.title, ...attributes }, children);
 }
 
+/** @param {string} text says who should log in */
+export function logInHint(text) {
+    return h("div", { class: "login-hint" }, h("p", { class: "hint" }, text),
+        button("person", "Log in", () => document.getElementById("login")?.click()));
+}
+
 /**
  * Says how to see what is only for administrators.
  * @param {string} what
  */
 export function forAdministrators(what) {
-    return h("div", { class: "login-hint" }, h("p", { class: "hint" },
-        `Administrators see ${what} here. The file operator.auth in a server's data `
-        + "directory has a login for them: digest:USER:PASSWORD."),
-    button("person", "Log in", () => document.getElementById("login")?.click()));
+    return logInHint(`Administrators see ${what} here. The file operator.auth in a `
+        + "server's data directory has a login for them: digest:USER:PASSWORD.");
 }
 
 /** Is there room for one thing beside another? style.css has the same width. */

@@ -91,6 +91,9 @@ export class Live {
         const response = await fetch(`v1/watch?${query}`,
             { headers: api.headers(), signal: stream.signal });
 
+        if (response.status === 403) { /* a new fence: see what is still open */
+            this.onlost();
+        }
         if (!response.ok) {
             throw new Error(`status ${response.status}`);
         }

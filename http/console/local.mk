@@ -14,6 +14,7 @@ console_files = \
 	http/console/difference.js \
 	http/console/dom.js \
 	http/console/ensemble.js \
+	http/console/fences.js \
 	http/console/health.js \
 	http/console/icon.svg \
 	http/console/index.html \

@@ -6,6 +6,7 @@ import { ask, choice, closeDialogs, field, messageOf, say, valueOf }
     from "./dialogs.js";
 import { button, fill, h, icon } from "./dom.js";
 import { Ensemble } from "./ensemble.js";
+import { Fences } from "./fences.js";
 import { health } from "./health.js";
 import { Live } from "./live.js";
 import { Node } from "./node.js";
@@ -39,6 +40,7 @@ function pick(path) {
 const node = new Node(go);
 const ensemble = new Ensemble();
 const sessions = new Sessions();
+const fences = new Fences();
 const dot = h("a", { class: "dot", href: "#ensemble" });
 const alarm = h("div", { class: "alarm", role: "alert", hidden: true });
 const names = h("span", { class: "ensembles" });
@@ -64,12 +66,14 @@ unsaved.onchange = () => {
 };
 
 /** @type {Record<string, {show: (wanted?: string) => unknown, hide: () => void, element: HTMLElement}>} */
-const PAGES = { ensemble, sessions };
+const PAGES = { ensemble, fences, sessions };
 
 /* ---- what is shown ---- */
 
 function watch() {
-    live.watch([...new Set([node.path, parentOf(node.path), ...tree.watched])]);
+    const shown = node.forbidden ? [] : [node.path, parentOf(node.path)];
+
+    live.watch([...new Set([...shown, ...tree.watched])]);
 }
 
 /** @returns {boolean} a page of its own is shown, no node */
@@ -202,6 +206,8 @@ async function showLogin() {
         .map((/** @type {{scheme: string, id: string}} */ { scheme, id }) =>
             visible(id || scheme));
 
+    api.superuser = ids.some((/** @type {{scheme: string}} */ id) =>
+        id.scheme === "super");
     fill(who, icon("person"), h("span", {},
         [...new Set(names)].join(", ") || "Log in"));
 }
@@ -405,12 +411,14 @@ async function start() {
                 h("a", { href: "#ensemble" }, icon("servers"),
                     h("span", {}, "Ensemble")),
                 h("a", { href: "#sessions" }, icon("plug"),
-                    h("span", {}, "Sessions"))),
+                    h("span", {}, "Sessions")),
+                h("a", { href: "#fences" }, icon("fence"),
+                    h("span", {}, "Fences"))),
             left, who, button("moon", "", changeTheme,
                 { title: "Light or dark", class: "theme" }),
             button(null, "?", help, { title: "Keys", class: "help" })),
         alarm, h("main", {}, tree.element, node.element, ensemble.element,
-            sessions.element),
+            fences.element, sessions.element),
         deleted.element, h("div", { id: "toasts" }));
     window.addEventListener("hashchange", route);
     showPage();

@@ -1,15 +1,16 @@
 /* One node: what it is, what can be done with it, and its sides. */
 import { access } from "./access.js";
-import { api, at, isAway, linkTo, linkToSessions, nameOf, parentOf, Refusal }
-    from "./api.js";
+import { api, at, isAway, isForbidden, linkTo, linkToSessions, nameOf, parentOf,
+    Refusal } from "./api.js";
 import { copyNodes, createNode, exportNodes, importNodes, moveNodes }
     from "./actions.js";
 import { Children } from "./children.js";
 import { Data } from "./data.js";
 import { deleteNodes } from "./deletion.js";
 import { copyText, messageOf } from "./dialogs.js";
-import { button, fill, h, icon } from "./dom.js";
+import { button, fill, h, icon, logInHint } from "./dom.js";
 import { summary } from "./ensemble.js";
+import { fenceBadges } from "./fences.js";
 import { health } from "./health.js";
 import { menu } from "./menu.js";
 import { quota } from "./quota.js";
@@ -33,10 +34,12 @@ export class Node {
         this.wanted = null;
         /** @type {Content | null} */
         this.content = null;
+        this.forbidden = false; // behind a fence servers refuse a watch, too
         this.data = this.dataOf("/");
         this.children = new Children("/", go);
         this.health = h("div");
         this.facts = h("span", { class: "facts" });
+        this.fences = h("span", { class: "facts" });
         this.tabs = h("div", { class: "tabs", role: "tablist" });
         this.headed = ""; // the path that the head is about
         health.listeners.add(() => this.drawHealth());
@@ -67,6 +70,12 @@ export class Node {
             this.head.toggleAttribute("inert", true); /* it is of another node */
         }
         await this.read();
+
+        const badges = await fenceBadges(path);
+
+        if (path === this.path) {
+            fill(this.fences, badges);
+        }
     }
 
     async read() {
@@ -78,14 +87,23 @@ export class Node {
             if (path !== this.path) {
                 return; /* another node was chosen meanwhile */
             }
+            this.forbidden = false;
             this.content = content;
             this.data.show(content);
             await this.draw();
         } catch (error) {
             const known = this.content?.path === path;
 
-            /* What was read before a quorum was lost is better than nothing. */
-            if (path === this.path && !(known && isAway(error))) {
+            if (path !== this.path) {
+                return;
+            }
+            this.forbidden = isForbidden(error);
+            if (this.forbidden) {
+                this.fail("You have no permission to read this path.",
+                    logInHint("A fence, or the node’s ACL, does not name you. A "
+                        + "wrong password has the same effect."));
+            } else if (!(known && isAway(error))) {
+                /* What was read before a quorum was lost is better than nothing. */
                 const gone = error instanceof Refusal && error.name === "NO_NODE";
 
                 this.fail(gone ? "There is no node at this path." : messageOf(error),
@@ -235,9 +253,10 @@ export class Node {
         }
         if (this.headed !== content.path) { /* a menu stays open meanwhile */
             this.headed = content.path;
+            fill(this.fences);
             fill(this.head, this.trail(), h("header", {}, h("div", { class: "title" },
-                h("h1", {}, visible(nameOf(this.path)) || "/"), this.facts),
-            this.actions()), this.health, this.tabs);
+                h("h1", {}, visible(nameOf(this.path)) || "/"), this.facts,
+                this.fences), this.actions()), this.health, this.tabs);
         }
         this.drawFacts(content);
         this.drawTabs(content);

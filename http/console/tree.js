@@ -1,6 +1,6 @@
 /* The tree of nodes. It has read only what was opened, a page at a time, and
  * has elements only for the rows on the screen. */
-import { api, at, join, nameOf, parentOf } from "./api.js";
+import { api, at, isForbidden, join, nameOf, parentOf } from "./api.js";
 import { attempt } from "./dialogs.js";
 import { h, icon, isNarrow } from "./dom.js";
 import { Rows } from "./rows.js";
@@ -89,7 +89,13 @@ export class Tree {
     async load(item) {
         const limit = Math.min(10000, Math.max(PAGE, item.children.length + 20));
         const old = new Map(item.children.map((child) => [child.path, child]));
-        const page = await this.read(item, { limit });
+        const page = await this.read(item, { limit }).catch((error) => {
+            if (!isForbidden(error)) {
+                throw error;
+            }
+            item.open = false; /* the node's page says why */
+            return [];
+        });
 
         item.children = page.map((child) => {
             const known = old.get(child.path);

@@ -30,6 +30,10 @@ EXTRA_DIST += tests/interop/test_crowd.py
 EXTRA_DIST += tests/interop/corral_web.py tests/interop/test_http.py \
 	tests/interop/test_http_fields.py
 
+# Fences, for those who use them.
+EXTRA_DIST += tests/interop/fenced.py tests/interop/test_fence_commands.py \
+	tests/interop/test_console_fences.py
+
 # The console.
 EXTRA_DIST += tests/interop/browser.py tests/interop/test_console.py \
 	tests/interop/test_console_data.py tests/interop/test_console_edit.py \

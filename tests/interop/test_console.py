@@ -193,7 +193,7 @@ def log_in(desk: Desk) -> None:
     page.see('for his eyes', 'pre')
     page.click('#login')
     page.see('Log in', '#login')
-    page.see('not authori[sz]ed', '.node')
+    page.see('You have no permission', '.node')
 
 
 def kill_a_server(desk: Desk) -> None:
