@@ -245,17 +245,18 @@ static void add(struct replica *r, const struct conn *conn, struct slice path,
 static void keep(struct replica *r, const struct conn *conn,
                  const struct client_frame *frame, struct slice path)
 {
+    struct samples *kept = &current_period(r->activity)->kept;
     char identity[IDENTITY_MAX];
 
-    if (path.len > 0 && !question_is(frame)) {
-        samples_offer(
-            &current_period(r->activity)->kept,
-            &(struct sample){.path = path,
-                             .identity = identity_of(conn, identity),
-                             .address = address_of(conn),
-                             .session_id = conn->session_id,
-                             .requests = r->activity->gap,
-                             .writes = frame->op->kind == ZK_OP_WRITE});
+    if (path.len > 0 && !question_is(frame) &&
+        !samples_skip(kept, r->activity->gap)) {
+        samples_keep(
+            kept, &(struct sample){.path = path,
+                                   .identity = identity_of(conn, identity),
+                                   .address = address_of(conn),
+                                   .session_id = conn->session_id,
+                                   .requests = r->activity->gap,
+                                   .writes = frame->op->kind == ZK_OP_WRITE});
     }
 }
 

@@ -52,13 +52,18 @@ void samples_finish(struct samples *samples)
     *samples = (struct samples){0};
 }
 
-void samples_offer(struct samples *samples, const struct sample *sample)
+bool samples_skip(struct samples *samples, uint64_t requests)
 {
-    if (samples->skipped < samples->skip) {
-        samples->skipped++;
-        samples->items[samples->count - 1]->requests += sample->requests;
-        return;
+    if (samples->skipped >= samples->skip) {
+        return false;
     }
+    samples->skipped++;
+    samples->items[samples->count - 1]->requests += requests;
+    return true;
+}
+
+void samples_keep(struct samples *samples, const struct sample *sample)
+{
     if (samples->count == SAMPLES_MAX) {
         halve(samples);
     }

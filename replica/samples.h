@@ -22,12 +22,14 @@ struct sample {
 struct samples {
     struct sample *items[SAMPLES_MAX];
     size_t count;
-    uint64_t skip;    /* offers that follow each kept one and are not kept */
+    uint64_t skip;    /* samples that follow each kept one and are not kept */
     uint64_t skipped; /* since the last kept one */
 };
 
 void samples_finish(struct samples *samples); /* it is empty then */
-/* Keeps a copy of the sample, or adds its requests to the last kept one. */
-void samples_offer(struct samples *samples, const struct sample *sample);
+/* True: these requests now count for the last kept sample. False: the caller
+ * must call samples_keep(), which copies. */
+bool samples_skip(struct samples *samples, uint64_t requests);
+void samples_keep(struct samples *samples, const struct sample *sample);
 
 #endif

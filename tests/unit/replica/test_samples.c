@@ -15,8 +15,11 @@ TestSuite(replica_samples, .fini = end);
 static void offer(const char *path, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        samples_offer(&samples, &(struct sample){.path = slice_from_text(path),
-                                                 .requests = 3});
+        if (!samples_skip(&samples, 3)) {
+            samples_keep(
+                &samples,
+                &(struct sample){.path = slice_from_text(path), .requests = 3});
+        }
         cr_assert_leq(samples.count, SAMPLES_MAX);
     }
 }
