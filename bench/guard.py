@@ -16,6 +16,9 @@ A holder dies in one of these ways:
     restart    the guard is that first process, and the container is started
                again at once
 
+`corral lock` with a command and libcorral with a helper need no guard; they
+are measured with kill -9.
+
 Needs root, CORRALD, CORRAL and CORRAL_BENCH; cc, mvn, go and npm install the
 clients and Apache's server into --directory. Exit status 1: a target was
 missed."""
@@ -45,6 +48,8 @@ DEATHS = ('kill', 'memory', 'container', 'restart')
 CONTAINER = ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc']
 # A first process that is not the holder.
 INIT = ['sh', '-c', '"$@"; exit', 'init']
+LOCK = ['sh', '-c', 'exec "$0" -t 30s lock "$1" -- sh -c "echo held; cat"',
+        CORRAL]
 NUMBERS = itertools.count()
 
 
@@ -110,6 +115,9 @@ class Holder:
                  guarded: bool) -> None:
         self.place = place
         self.death = death
+        # In the line of its processes.
+        self.victim = {'kill': -1 if guarded else 0, 'container': -2,
+                       'restart': 1}.get(death, 0)
         self.path = '/lock-%d' % next(NUMBERS)
         guard = [CORRAL, 'guard', '--state', place.directory + self.path,
                  '--'] if guarded else []
@@ -171,9 +179,8 @@ class Holder:
             self.exhaust_memory(self.cgroup)
             return
         line = line_of_children(self.processes[0].pid)
-        victim = {'kill': -1, 'container': -2, 'restart': 1}[self.death]
         self.killed = time.monotonic()
-        os.kill(line[victim], signal.SIGKILL)
+        os.kill(line[self.victim], signal.SIGKILL)
         if self.death == 'restart':
             self.processes[0].wait()
             self.start(self.path + '-again')
@@ -210,8 +217,9 @@ def row(client: str, kind: str, gaps: List[List[float]]) -> None:
 def guarded(kind: str, programs: Dict[str, List[str]], deaths: List[str],
             count: int) -> float:
     """Returns the greatest median."""
-    def one(place: Place, program: List[str], death: str) -> float:
-        with Holder(place, program, death, True) as holder:
+    def one(place: Place, program: List[str], death: str,
+            under_guard: bool = True) -> float:
+        with Holder(place, program, death, under_guard) as holder:
             holder.queue_up()
             holder.kill()
             return holder.gap_ms()
@@ -223,6 +231,14 @@ def guarded(kind: str, programs: Dict[str, List[str]], deaths: List[str],
                     for death in deaths]
             row(client, kind, gaps)
             medians += map(statistics.median, gaps)
+        if 'C' in programs and deaths[0] == 'kill':
+            for name, program in (('`corral lock -- COMMAND`', LOCK),
+                                  ('C with `helper`',
+                                   programs['C'] + [CORRAL])):
+                kills = [one(place, program, 'kill', False)
+                         for _ in range(count)]
+                row(name + ', no guard', kind, [kills])
+                medians.append(statistics.median(kills))
     return max(medians)
 
 

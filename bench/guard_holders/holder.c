@@ -1,4 +1,6 @@
-/* Holds the lock PATH with libcorral. For bench/guard.py: see holders.py. */
+/* Holds the lock PATH with libcorral. For bench/guard.py: see holders.py.
+ *
+ * Usage: holder [HELPER] PATH */
 #include <corral/recipes.h>
 
 #include <stdio.h>
@@ -12,7 +14,8 @@ static void *volatile taken; /* so that the compiler keeps the allocation */
 int main(int argc, char **argv)
 {
     const struct corral_options options = {.hosts = getenv("CORRAL_SERVERS"),
-                                           .timeout_ms = TIMEOUT_MS};
+                                           .timeout_ms = TIMEOUT_MS,
+                                           .helper = argc > 2 ? argv[1] : NULL};
     const struct corral_claim_options kind = {.kind = CORRAL_LOCK};
     struct corral *client;
     struct corral_claim *lock;
@@ -20,7 +23,8 @@ int main(int argc, char **argv)
     setvbuf(stdout, NULL, _IOLBF, 0);
     if (argc < 2 || corral_open(&options, &client) != CORRAL_OK ||
         corral_connect_wait(client, TIMEOUT_MS) != CORRAL_OK ||
-        corral_claim_create(client, argv[1], &kind, &lock) != CORRAL_OK ||
+        corral_claim_create(client, argv[argc - 1], &kind, &lock) !=
+            CORRAL_OK ||
         corral_claim_acquire_wait(lock, TIMEOUT_MS) != CORRAL_OK) {
         return 1;
     }
