@@ -84,5 +84,10 @@ tests_guarded_client_LDADD = libcorral.la
 EXTRA_DIST += tests/interop/test_access.py
 EXTRA_DIST += tests/interop/kerberos.py tests/interop/test_sasl.py
 
+# What corral guard promises, at full size.
+EXTRA_DIST += tests/interop/test_killed_commands.py \
+	tests/interop/test_living.py tests/interop/test_relay.py \
+	tests/interop/test_state_file.py
+
 # Moving in from a running ZooKeeper ensemble.
 EXTRA_DIST += tests/interop/migration.py tests/interop/test_migrate.py

@@ -21,8 +21,8 @@ import named_tests
 import test_kafka as kafka
 from corral_cli import CORRAL, equal
 from ensemble import Ensemble, Ports, wait_for
+from guard_support import process_ids
 from kazoo.client import KazooClient
-from test_guard import process_ids
 
 DEADLINE = 180
 RESTARTS = 3  # of each kind
