@@ -9,6 +9,7 @@
 #ifndef CORRAL_GUARD_KEEPER_H
 #define CORRAL_GUARD_KEEPER_H
 
+#include <limits.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -48,10 +49,11 @@ struct keeper {
     int fd;        /* to the keeper of a bound command */
 };
 
-/* The path of this program. */
-const char *keeper_program(void);
+/* How to execute this program again: static, or in path. */
+const char *keeper_program(char path[PATH_MAX]);
 /* Waits until the command runs. 0, or an errno; if there is a keeper then, it
- * is that of the command's exec, and the keeper ends. */
+ * is that of the command's exec, and the keeper ends. ECHILD: it has ended
+ * without a word. */
 int keeper_start(const struct keeper_options *options, struct keeper *keeper);
 
 /* The rest is for a bound command. */

@@ -16,12 +16,21 @@
 /* A killed process may hang in the kernel, such as on a lost file server. */
 #define KILLED_MS 5000
 
-const char *keeper_program(void)
+/* Under valgrind or the dynamic loader, /proc/self/exe is that one. After an
+ * upgrade it is the only way to the program that runs. */
+const char *keeper_program(char path[PATH_MAX])
 {
     static const char self[] = "/proc/self/exe";
-
+    ssize_t len = readlink(self, path, PATH_MAX - 1);
     /* NOLINTNEXTLINE(performance-no-int-to-ptr): as getauxval(3) says */
-    return access(self, X_OK) == 0 ? self : (const char *)getauxval(AT_EXECFN);
+    const char *called = (const char *)getauxval(AT_EXECFN);
+    bool by_loader = getauxval(AT_BASE) == 0;
+
+    if (len <= 0 || (by_loader && access(called, X_OK) == 0)) {
+        return called;
+    }
+    path[len] = '\0';
+    return access(path, X_OK) == 0 ? path : self;
 }
 
 /* corral _keep bound|free SOCKET FD COMMAND... */
@@ -34,6 +43,7 @@ static int spawn(const struct keeper_options *options, int socket_fd,
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
     size_t count = 0;
+    char path[PATH_MAX];
     char **argv;
     int err;
 
@@ -65,7 +75,7 @@ static int spawn(const struct keeper_options *options, int socket_fd,
         CHECK(posix_spawn_file_actions_adddup2(&actions, options->stdin_fd,
                                                STDIN_FILENO) == 0);
     }
-    err = posix_spawn(pid, keeper_program(), &actions, &attributes, argv,
+    err = posix_spawn(pid, keeper_program(path), &actions, &attributes, argv,
                       options->env);
     CHECK(posix_spawn_file_actions_destroy(&actions) == 0);
     CHECK(posix_spawnattr_destroy(&attributes) == 0);

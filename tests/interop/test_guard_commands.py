@@ -6,9 +6,12 @@ and then the session, at once. On Corral and on Apache ZooKeeper.
 
 import ctypes
 import os
+import re
+import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 from typing import Any, List
 
@@ -214,6 +217,24 @@ def test_the_command_sees_no_keeper() -> None:
     # Nor does the keeper mind what corral would.
     equal(cli('-s', cli.env['CORRAL_SERVERS'], 'lock', '/plain', '--', 'echo',
               env={'CORRAL_SERVERS': '', 'CORRAL_SERVER': 'other'}), '\n')
+
+
+def test_corral_finds_itself() -> None:
+    """When it was started by the dynamic loader, and after an upgrade."""
+    s = servers('corral')
+    with open(CORRAL, 'rb') as program:
+        loader = re.search(rb'/[\w/-]*/ld-[\w.-]+', program.read(4096))
+    assert loader
+    with Program(loader[0].decode(), CORRAL, '-s', s.hosts, 'lock', s.path(),
+                 '--', 'echo', 'started') as holder:
+        equal((holder.line(), holder.wait()), ('started', 0))
+    with tempfile.TemporaryDirectory() as directory:
+        copy = shutil.copy(CORRAL, directory)
+        with Program(copy, '-s', s.hosts) as shell:
+            os.remove(copy)
+            shutil.copy('/bin/false', copy)
+            shell.tell('lock %s -- echo started' % s.path())
+            equal(shell.line(), 'started')
 
 
 def test_without_proc() -> None:

@@ -284,13 +284,13 @@ static void add_helper(struct cli *cli)
     struct guarded *guarded = &cli->client->guarded;
     struct corral_options options = access_options(&cli->access);
     struct helper *helper;
-    char delay[16];
+    char delay[16], path[PATH_MAX];
 
     options.hosts = cli->hosts;
     if (guarded->helper == NULL) {
         cli->helper_fd = -1;
-        if (helper_start(keeper_program(), HELPER_CHILD, &options, &helper) !=
-            CORRAL_OK) {
+        if (helper_start(keeper_program(path), HELPER_CHILD, &options,
+                         &helper) != CORRAL_OK) {
             cli_notice(cli,
                        "%s; after a kill the session waits for its time-out",
                        corral_reason());

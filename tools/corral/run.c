@@ -107,7 +107,7 @@ int cli_keeper_start(struct cli *cli, const struct keeper_options *options,
         (void)waitpid(keeper->pid, NULL, 0);
     }
     /* The keeper has the command's arguments, too. */
-    if (err == EAGAIN || (!has_keeper && err != E2BIG)) {
+    if (err == EAGAIN || err == ECHILD || (!has_keeper && err != E2BIG)) {
         return cli_error(cli, CLI_FAILED, "no process: %s", strerror(err));
     }
     return cli_error(cli, err == ENOENT ? CLI_NOT_FOUND : CLI_NOT_EXECUTABLE,
