@@ -146,12 +146,14 @@ class Tree:
 
     def terminals(self) -> None:
         """Those that a shell may run in."""
+        place = '/usr/lib/terminfo/'
+        if not os.path.exists(place + 'x/xterm'):  # since Debian 13
+            place = '/usr/share/terminfo/'
         for path in ('l/linux', 's/screen', 's/screen-256color',
                      't/tmux-256color', 'v/vt100', 'x/xterm',
                      'x/xterm-256color'):
-            self.file('usr/lib/terminfo/' + path,
-                      read('/usr/lib/terminfo/' + path))
-        self.debians.add('/usr/lib/terminfo/x/xterm')
+            self.file(place[1:] + path, read(place + path))
+        self.debians.add(place + 'x/xterm')
 
     def licences(self) -> None:
         """Where Debian has them, and the packages for scanners of images."""
