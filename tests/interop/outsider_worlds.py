@@ -108,7 +108,7 @@ class Client:
 class World:
     """A leader and a follower. In the empty world nothing is behind the fence
     but its top node. In the full one there are nodes with data, versions and
-    ACLs, a lock, ephemerals, watches and a quota."""
+    ACLs, a lock, ephemerals, watches, a quota and another fence."""
 
     def __init__(self) -> None:
         self.ensemble = Ensemble(servers=2, config=(
@@ -166,6 +166,8 @@ class World:
             create(QUOTA + '/zookeeper_stats', 'count=0,bytes=0')])
         self.super.must('setACL', path=FENCED,
                         acl=zkwire.OPEN_ACL + only(SECRET + ':pw'))
+        self.super.must('create', path=FENCE + '%2Fhere%2F' + SECRET,
+                        acl=only(INSIDER))
         for resident in self.residents:
             resident.must('create', path=LOCK + '/' + SECRET + '__lock__',
                           data=SECRET, flags=3)
