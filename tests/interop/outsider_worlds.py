@@ -1,9 +1,7 @@
 """What test_outsider.py asks its questions of: an ensemble with a fence, two
 worlds that differ only behind it, and those who ask in each way."""
 
-import base64
 import contextlib
-import hashlib
 import json
 import os
 import re
@@ -17,6 +15,7 @@ from corral_cli import SOURCE, Cli
 from corral_server import wait_for
 from corral_web import Api
 from ensemble import Ensemble
+from fenced import basic, hashed
 
 ABOVE = '/teams'
 BELL = ABOVE + '/bell'  # open to all: its event ends a watch
@@ -49,13 +48,8 @@ OPCODES = {name: int(number) for number, name in re.findall(
     r'^OP\(\w+, (-?\d+), "(\w+)"', source('proto/client_ops.def'), re.M)}
 
 
-def digest(login: str) -> str:
-    proof = base64.b64encode(hashlib.sha1(login.encode()).digest())
-    return '%s:%s' % (login.partition(':')[0], proof.decode())
-
-
 def only(login: str) -> List[Tuple[int, str, str]]:
-    return [(31, 'digest', digest(login))]
+    return [(31, 'digest', hashed(login))]
 
 
 def create(path: str, data: str = SECRET, **fields: Any) -> Part:
@@ -115,7 +109,7 @@ class World:
             'extendedTypesEnabled=true\nenforceQuota=true\nforceSync=no\n'
             'DigestAuthenticationProvider.superDigest=%s\n'
             'administrators=digest:%s\n' % (
-                digest(SUPER), digest(ADMINISTRATOR))))
+                hashed(SUPER), hashed(ADMINISTRATOR))))
         self.apis = {}
         for server in self.ensemble.servers:
             port = self.ensemble.ports.take()
@@ -239,8 +233,7 @@ class Asker(NamedTuple):
 
     @property
     def headers(self) -> Dict[str, str]:
-        return {'Authorization': 'Basic ' + base64.b64encode(
-            self.login.encode()).decode()} if self.login else {}
+        return basic(self.login) if self.login else {}
 
     def http(self, method: str, url: str, body: str = '',
              api: Optional[Api] = None, **headers: str) -> Any:

@@ -474,7 +474,7 @@ COMMANDS = {
     **dict.fromkeys(('reconfig', 'member add', 'member remove',
                      'member promote', 'member demote', 'member replace',
                      'leader move', 'upgrade finish'), MEMBERS),
-    **dict.fromkeys(('version', 'help', 'quit', 'exit', '_keep'),
+    **dict.fromkeys(('version', 'help', 'quit', 'exit'),
                     not_asked('asks no server')),
     'restore': Row(restore, SUPER),  # the last: it ends all sessions
 }
@@ -567,8 +567,9 @@ def can_fail(row: Row) -> bool:
 
 def check(rows: Dict[str, Row], offered: Set[str],
           at_both: bool = True) -> None:
-    assert offered == set(rows), 'without a row: %s; not offered: %s' % (
-        sorted(offered - set(rows)), sorted(set(rows) - offered))
+    assert offered == set(rows), (
+        'add rows to this file for %s; remove those of %s' % (
+            sorted(offered - set(rows)), sorted(set(rows) - offered)))
     faults = []
     for number, (name, row) in enumerate(rows.items()):
         if os.environ.get('ROWS', '') not in name:
@@ -608,7 +609,7 @@ def test_the_command_line() -> None:
               for table in re.findall(
                   r'struct cli_command \w+\[\] = \{.*?\{0\}\};', source(path),
                   re.S)]
-    offered = set(re.findall(r'\{"([^"]+)",', ''.join(tables)))
+    offered = set(re.findall(r'\{"?([\w ]+)"?,', ''.join(tables)))
     listed = Asker(world, world.servers[0], ANONYMOUS).cli('help')
     names = set(re.findall(r'^  ([a-z]+(?: [a-z]+)?)  ', listed, re.M))
     assert names and names <= offered, names - offered

@@ -157,7 +157,7 @@ def test_odd_names_are_escaped() -> None:
         for _ in range(20):
             ask(link, 'exists', path='/odd' + name)
     for command in ('sessions', 'sessions --by who', 'top', 'find', 'find -l',
-                    'du', 'du --nodes', 'status'):
+                    'du', 'du --nodes', 'status', 'usage -n 0'):
         for line in (command, '--json ' + command):
             status, out, error = administrator.result(*line.split())
             equal(status, 0)

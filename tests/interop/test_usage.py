@@ -12,12 +12,13 @@ import zkwire  # noqa: E402
 from corral_cli import Cli, equal  # noqa: E402
 from corral_server import wait_for  # noqa: E402
 from ensemble import Ensemble  # noqa: E402
+from fenced import hashed  # noqa: E402
 from outsider_worlds import (  # noqa: E402
-    ADMINISTRATOR, FENCES, SUPER, Client, create, digest, only)
+    ADMINISTRATOR, FENCES, SUPER, Client, create, only)
 
 servers = Ensemble(servers=3, config=(
     'DigestAuthenticationProvider.superDigest=%s\nadministrators=digest:%s\n'
-    % (digest(SUPER), digest(ADMINISTRATOR))))
+    % (hashed(SUPER), hashed(ADMINISTRATOR))))
 atexit.register(servers.close)
 servers.start().wait_serving()
 root = Cli(servers.hosts, CORRAL_AUTH='digest:' + SUPER)
