@@ -599,7 +599,7 @@ static void open_all(struct gap *gap)
         open_writer(&gap->writers[i]);
         /* Listen queues are short: let the servers accept. */
         if (i % 50 == 49) {
-            (void)event_base_loop(gap->base, EVLOOP_NONBLOCK);
+            (void)event_base_loop(gap->base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
         }
     }
 }

@@ -503,7 +503,7 @@ static void open_all(struct run *run)
         open_again(run->conns[i], bench_now_ns());
         /* Listen queues are short: let the server accept. */
         if (i % 50 == 49) {
-            (void)event_base_loop(run->base, EVLOOP_NONBLOCK);
+            (void)event_base_loop(run->base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
         }
     }
     if (run->work->kind == KIND_CONNECT) {
