@@ -15,11 +15,10 @@
 #define LOG_LINES_MAX 20
 #define PAGE_BYTES ((size_t)64 * 1024)
 
-/* Of one fence or trial, since its ACL was set. */
+/* Of one fence or trial, since it was set. */
 struct refusals {
     struct map_link link; /* key: the address of its node */
     zxid_t czxid;
-    int32_t aversion;
     bool wanted; /* while those of removed fences are looked for */
     uint64_t count;
     struct heavy_hitters clients;
@@ -68,9 +67,8 @@ static struct refusals *refusals_find(const struct replica *r,
     }
     refusals = MAP_ENTRY(link, struct refusals, link);
     znode_stat(node, &stat);
-    if (refusals->czxid != stat.czxid || refusals->aversion != stat.aversion) {
+    if (refusals->czxid != stat.czxid) {
         refusals->czxid = stat.czxid;
-        refusals->aversion = stat.aversion;
         refusals->count = 0;
         refusals->clients.count = 0;
     }
@@ -339,7 +337,7 @@ void fences_tick(struct replica *r)
     }
     r->fences.changes_seen = r->fences.table->changes;
     forget_removed(r);
-    if (fences_exist(r->fences.table)) {
+    if (r->fences.table->enforced > 0) {
         drop_old_links(r);
     }
 }

@@ -55,7 +55,7 @@ void members_take_host(struct replica *r, struct slice host)
 
 uint32_t replica_version_least(const struct replica *r)
 {
-    if (fences_exist(r->fences.table)) {
+    if (r->fences.table->enforced > 0) {
         return PEER_VERSION_FENCES;
     }
     return r->members.record.payload != NULL ? PEER_VERSION_MEMBERS

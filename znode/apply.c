@@ -219,9 +219,6 @@ static void apply_set_acl(struct tree *tree, const struct txn *op,
     tree->digest += tree_stat_digest(tree, node, path_digest);
     dirty_mark(&tree->dirty, node);
     znode_stat(node, &result->stat);
-    if (node->parent != NULL && (node->parent->flags & ZNODE_FENCES) != 0) {
-        fences_node_changed(tree);
-    }
 }
 
 static void apply_op(struct applying *applying, const struct txn *op,

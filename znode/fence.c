@@ -176,11 +176,6 @@ void fences_node_added(struct tree *tree, struct znode *node, struct slice path)
     }
 }
 
-void fences_node_changed(struct tree *tree)
-{
-    tree->fences.changes++;
-}
-
 void fences_node_removed(struct tree *tree, const struct znode *node)
 {
     struct fences *fences = &tree->fences;

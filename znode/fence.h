@@ -38,8 +38,7 @@ void fences_finish(struct fences *fences);
 /* For each node that has its ACL and its parent. */
 void fences_node_added(struct tree *tree, struct znode *node,
                        struct slice path);
-/* For a child of the node with ZNODE_FENCES: it has another ACL, or goes. */
-void fences_node_changed(struct tree *tree);
+/* For a child of the node with ZNODE_FENCES. */
 void fences_node_removed(struct tree *tree, const struct znode *node);
 
 /* ---- For its users. */

@@ -38,7 +38,6 @@ bool prep_changes_rules(const struct client_request *request)
         case ZK_OP_CREATE_TTL:
         case ZK_OP_DELETE:
         case ZK_OP_SET_DATA:
-        case ZK_OP_SET_ACL:
             path = request->path.path; /* all of their records begin with it */
             return slice_starts_with(path, SLICE_LITERAL("/zookeeper/")) &&
                    (quota_is_limits(path) || path_is_within(path, FENCES));
@@ -87,11 +86,10 @@ enum zk_code prep_admit(struct prep_work *work, struct slice path,
     if (!acl_is_super(author->auth, author->auth_count)) {
         return ZK_NO_AUTH;
     }
-    /* Fences have no data, and their parent keeps its ACL. */
-    return perm == ZK_PERM_WRITE ||
-                   (perm == ZK_PERM_ADMIN && path.len == FENCES.len)
-               ? ZK_BAD_ARGUMENTS
-               : ZK_OK;
+    /* A fence is replaced, not changed: so a recursive setACL, the usual repair
+     * of lost ACLs, opens none. */
+    return perm == ZK_PERM_WRITE || perm == ZK_PERM_ADMIN ? ZK_BAD_ARGUMENTS
+                                                          : ZK_OK;
 }
 
 static enum zk_code check_fence(struct prep_work *work, struct slice path)
