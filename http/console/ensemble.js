@@ -1,7 +1,7 @@
 /* All servers of the ensemble: who leads, who is behind, how busy they are. */
 import { chart, Series } from "./chart.js";
 import { fill, h, titled } from "./dom.js";
-import { health, nameOfServer, SOON_MS } from "./health.js";
+import { health, isDown, nameOfServer, SOON_MS } from "./health.js";
 import { Load } from "./load.js";
 import { count, counted, size, visible } from "./text.js";
 
@@ -140,8 +140,7 @@ function row(server) {
     return titled(TITLES, h("tr", {},
         h("th", { scope: "row" }, nameOfServer(server)),
         h("td", {}, h("span", { class: `role ${server.role ?? "down"}` },
-            server.role ?? (server.problem?.startsWith("no answer") ? "down"
-                : "waits")),
+            server.role ?? (isDown(server) ? "down" : "waits")),
         server.role !== null && server.problem !== null &&
             h("small", { class: "error" }, ` ${server.problem}`),
         server.problem === null && server.warning !== null &&

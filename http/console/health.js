@@ -45,6 +45,11 @@ const LOOK_MS = 10000;
 export const SOON_MS = 2000; // while somebody looks, or waits for a quorum
 
 /** @param {Server} server */
+export function isDown({ problem }) {
+    return problem?.startsWith("no answer") ?? false;
+}
+
+/** @param {Server} server */
 export function nameOfServer({ number, server }) {
     return `${number === null ? "" : `${number} `}${visible(server)}`;
 }
@@ -81,10 +86,11 @@ export function judge(report) {
     /** @type {(state: State, text: string) => Verdict} */
     const verdict = (state, text) => ({ state, text, help });
     const warned = servers.some(({ warning }) => warning !== null);
-    const alone = servers.find(({ role }) => role === "standalone");
+    const has = (/** @type {string} */ name) => servers.some(({ role }) => role === name);
 
     if (!serves) {
         return verdict("bad", `Nobody serves clients${voters < 2 ? "."
+            : !servers.some(isDown) ? ": each server says what it waits for."
             : `: ${Math.floor(voters / 2) + 1} of the ${count(voters)} voters have `
             + "to be up and to reach one another."}`);
     }
@@ -92,7 +98,7 @@ export function judge(report) {
         return verdict("bad", "Disks are full: nothing more can be "
             + "stored. Reading and deleting go on.");
     }
-    if (alone !== undefined) {
+    if (has("standalone") && !has("leader")) {
         return verdict(whole && !warned ? "good" : "warn",
             whole && !warned ? "One server, which is up."
                 : "One server, which is up, but not all is well.");
@@ -101,6 +107,10 @@ export function judge(report) {
         return verdict("warn", missing === 0 ? "It serves."
             : `It serves. Servers not shown: ${count(missing)}. Where clients reach `
             + "them is not known.");
+    }
+    if (voters === 1 && servers.length > 1) {
+        return verdict("warn", "Only one server votes: without it the ensemble stops. "
+            + "“corral member promote N” gives another one a vote.");
     }
     if (spare <= 0) {
         return verdict("warn", `It serves with ${up} of ${voters} voters: the next `

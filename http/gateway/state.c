@@ -327,6 +327,28 @@ static void leave_to_one_with_data(struct server_state *states, size_t count)
     }
 }
 
+/* Of an ensemble, with a quorum or without. A server that is to be added is
+ * not: it may wait for a standalone one. */
+static bool is_member(const struct server_state *state)
+{
+    return is_leader(state) || strcmp(state->role, "follower") == 0 ||
+           strncmp(state->waits, "no quorum", 9) == 0 ||
+           strncmp(state->waits, "empty", 5) == 0;
+}
+
+/* A standalone server where the others expect a member: its clients have
+ * another tree. */
+static bool stands_apart(const struct server_state *state,
+                         const struct server_state *states, size_t count)
+{
+    bool members = false;
+
+    for (size_t i = 0; i < count; i++) {
+        members |= is_member(&states[i]);
+    }
+    return members && strcmp(state->role, "standalone") == 0;
+}
+
 bool state_judge(struct server_state *states, size_t count)
 {
     const struct server_state *leader = find_leader(states, count);
@@ -336,6 +358,13 @@ bool state_judge(struct server_state *states, size_t count)
     for (size_t i = 0; i < count; i++) {
         struct server_state *state = &states[i];
 
+        if (stands_apart(state, states, count)) {
+            set_problem(state, "it runs alone, with data of its own",
+                        "give it the server.N lines of the others and its "
+                        "myid, and restart it: docs/ensembles.md, \"From "
+                        "packages to an ensemble\"");
+            continue;
+        }
         if (leader != NULL && state->answered && state->role[0] != '\0') {
             state->lag = lag_behind(state->zxid, leader->zxid);
         }

@@ -204,3 +204,24 @@ Test(server_state, the_one_server_with_data_has_to_act)
     cr_expect_not(state_judge(&states[1], 1));
     cr_expect_not_null(strstr(states[1].advice, "When most are lost"));
 }
+
+/* From packages to an ensemble: one machine is not restarted yet. */
+Test(server_state, a_standalone_server_does_not_serve_for_an_ensemble)
+{
+    struct server_state states[2];
+
+    state_read(&states[0], "", NULL, "waits\tno quorum of the voters\n");
+    state_read(&states[1], "Mode: standalone\n", NULL, NULL);
+    cr_expect_not(state_judge(states, 2));
+    cr_expect_str_eq(states[1].problem, "it runs alone, with data of its own");
+
+    state_read(&states[0], "Mode: leader\n", NULL, NULL);
+    state_read(&states[1], "Mode: standalone\n", NULL, NULL);
+    cr_expect(state_judge(states, 2));
+    cr_expect_str_eq(states[1].problem, "it runs alone, with data of its own");
+
+    state_read(&states[0], "", NULL, "waits\tno member yet: waiting\n");
+    state_read(&states[1], "Mode: standalone\n", NULL, NULL);
+    cr_expect(state_judge(states, 2));
+    cr_expect_str_empty(states[1].problem);
+}
