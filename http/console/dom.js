@@ -136,21 +136,6 @@ export function button(picture, text, action, attributes = {}) {
         "aria-label": attributes.title, ...attributes }, children);
 }
 
-/** @param {string} text says who should log in */
-export function logInHint(text) {
-    return h("div", { class: "login-hint" }, h("p", { class: "hint" }, text),
-        button("person", "Log in", () => document.getElementById("login")?.click()));
-}
-
-/**
- * Says how to see what is only for administrators.
- * @param {string} what
- */
-export function forAdministrators(what) {
-    return logInHint(`Administrators see ${what} here. The file operator.auth in a `
-        + "server's data directory has a login for them: digest:USER:PASSWORD.");
-}
-
 /** Is there room for one thing beside another? style.css has the same width. */
 export function isNarrow() {
     return window.matchMedia("(max-width: 760px)").matches;

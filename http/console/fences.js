@@ -2,7 +2,8 @@
 import { aclEditor, idOf } from "./access.js";
 import { api, at, isForbidden, linkTo, linkToSessions } from "./api.js";
 import { ask, attempt, field, messageOf, say, valueOf } from "./dialogs.js";
-import { button, fill, h, icon, logInHint, titled } from "./dom.js";
+import { button, fill, h, icon, titled } from "./dom.js";
+import { logInHint } from "./login.js";
 import { ago, count, counted, visible } from "./text.js";
 
 /** @typedef {import("./api.js").Permission} Permission */

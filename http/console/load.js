@@ -4,7 +4,8 @@
 import { api, isAway, linkTo, linkToSessions, parentOf } from "./api.js";
 import { bar, chart, Series } from "./chart.js";
 import { messageOf } from "./dialogs.js";
-import { fill, forAdministrators, h, titled } from "./dom.js";
+import { fill, h, titled } from "./dom.js";
+import { forAdministrators } from "./login.js";
 import { ago, count, size, visible } from "./text.js";
 
 /** @typedef {{count: number, p50_ms: number | null, p99_ms: number | null}} Times */

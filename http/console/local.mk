@@ -22,6 +22,7 @@ console_files = \
 	http/console/live.js \
 	http/console/load.js \
 	http/console/lock.js \
+	http/console/login.js \
 	http/console/main.js \
 	http/console/menu.js \
 	http/console/node.js \

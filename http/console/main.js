@@ -9,6 +9,7 @@ import { Ensemble } from "./ensemble.js";
 import { Fences } from "./fences.js";
 import { health } from "./health.js";
 import { Live } from "./live.js";
+import { pasteLogin, whoAmI } from "./login.js";
 import { Node } from "./node.js";
 import { search } from "./search.js";
 import { Sessions } from "./sessions.js";
@@ -201,15 +202,10 @@ health.listeners.add(() => {
 
 async function showLogin() {
     const { ids } = await api.json("/whoami");
-    const names = ids.filter((/** @type {{scheme: string}} */ id) =>
-        id.scheme !== "ip" && id.scheme !== "world")
-        .map((/** @type {{scheme: string, id: string}} */ { scheme, id }) =>
-            visible(id || scheme));
 
     api.superuser = ids.some((/** @type {{scheme: string}} */ id) =>
         id.scheme === "super");
-    fill(who, icon("person"), h("span", {},
-        [...new Set(names)].join(", ") || "Log in"));
+    fill(who, icon("person"), whoAmI(ids));
 }
 
 /** Shows what was typed last and not saved. */
@@ -250,14 +246,14 @@ async function logIn(required = false) {
     await ask("Log in", [
         required && h("p", {}, "These servers answer only who has logged in."),
         field("User", "user", { required: true, autocomplete: "username",
-            pattern: "[^:]+", title: "a name without a colon" }),
+            pattern: "[^:]+", title: "a name without a colon", onpaste: pasteLogin }),
         field("Password", "password", { type: "password", required: true,
-            autocomplete: "current-password" }),
+            autocomplete: "current-password", onpaste: pasteLogin }),
         choice("Kind", "kind", required ? { ...sasl, ...digest }
             : { ...digest, ...sasl }),
-        h("p", { class: "hint" }, "There is no list of digest users: a wrong "
-            + "password is somebody else, who may do nothing. A certificate in "
-            + "your browser counts without this."),
+        h("p", { class: "hint" }, "You can paste the line of a server's "
+            + "operator.auth here. The servers take a wrong digest password for "
+            + "another user. A certificate in your browser needs no login."),
     ], "Log in", async (form) => {
         api.setLogin({ user: valueOf(form, "user"),
             password: valueOf(form, "password"),
@@ -421,6 +417,7 @@ async function start() {
             fences.element, sessions.element),
         deleted.element, h("div", { id: "toasts" }));
     window.addEventListener("hashchange", route);
+    document.addEventListener("login", () => logIn());
     showPage();
     showHealth();
     health.look();

@@ -2,7 +2,8 @@
 import { api, linkTo, Refusal } from "./api.js";
 import { connections } from "./connections.js";
 import { ask, messageOf, say } from "./dialogs.js";
-import { button, fill, forAdministrators, h, titled } from "./dom.js";
+import { button, fill, h, titled } from "./dom.js";
+import { forAdministrators } from "./login.js";
 import { folded, UNFOLDED } from "./paths.js";
 import { ago, count, counted, having, visible } from "./text.js";
 
@@ -13,6 +14,7 @@ import { ago, count, counted, having, visible } from "./text.js";
  * @property {boolean | null} connected
  * @property {string | null} server
  * @property {string | null} address
+ * @property {number | null} port
  * @property {{scheme: string, id?: string}[]} ids
  * @property {number} ephemerals
  * @property {number | null} watches
@@ -38,6 +40,12 @@ function names({ ids }) {
     return ids.filter(({ scheme }) => scheme !== "ip" && scheme !== "world")
         .map(({ scheme, id }) => id === "" ? scheme
             : `${scheme}:${visible(id ?? "?")}`).join(", ");
+}
+
+/** @param {Session} one */
+function clientOf({ address, port }) {
+    return address === null || !port ? address ?? ""
+        : `${address.includes(":") ? `[${address}]` : address}:${port}`;
 }
 
 /** @param {number} ms */
@@ -87,7 +95,7 @@ export class Sessions {
         }
         const [, key] = COLUMNS[this.column];
         const found = having(report.sessions, this.filter.value,
-            ({ address, server }) => [address ?? "", server ?? ""],
+            (one) => [clientOf(one), one.server ?? ""],
             (one) => [one.session, names(one)])
             .sort((a, b) => key(a) < key(b) ? -1 : key(a) > key(b) ? 1 : 0);
         const silent = report.servers.filter(({ problem }) => problem !== null);
@@ -113,13 +121,18 @@ export class Sessions {
             found.length === 0 && h("p", { class: "hint" }, "None of them has this. ",
                 button(null, "Show all", () => this.show(""))),
             found.length > SHOWN && h("p", { class: "hint" },
-                `${count(found.length - SHOWN)} more: filter to see them.`));
+                `${count(found.length - SHOWN)} more: filter to see them.`),
+            found.length > 0 && h("p", { class: "hint" }, "On a client's machine, ",
+                h("code", {}, `sudo ss -tnp sport = :${
+                    found.length === 1 && found[0].port || "PORT"}`),
+                " names its program. Stop the program before you end its session, "
+                + "or it comes back with a new one."));
     }
 
     /** @param {Session} one */
     row(one) {
         return titled(TITLES, h("tr", {},
-            h("th", { scope: "row" }, visible(one.address ?? "–")),
+            h("th", { scope: "row" }, visible(clientOf(one) || "–")),
             h("td", {}, names(one)),
             h("td", {}, h("span", { class: "mono" }, one.session)),
             h("td", {}, visible(one.server ?? "–")),

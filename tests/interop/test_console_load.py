@@ -15,6 +15,7 @@ from browser import Browser  # noqa: E402
 from corral_cli import CONFIG, equal  # noqa: E402
 from corral_server import CorralServer  # noqa: E402
 from corral_web import Web  # noqa: E402
+from selenium.webdriver.common.keys import Keys  # noqa: E402
 
 SUPER = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='  # of "super:test"
 ODD = '<img src=x onerror=alert(1)>'
@@ -39,6 +40,25 @@ def test_others_see_totals() -> None:
     page.see('Administrators see addresses.*operator.auth', '.load')
     page.see(r'Operations\s+\w+', '.ranks')
     assert 'Addresses' not in page.text(page.find('.ranks'))
+
+
+def test_a_wrong_password_is_no_login() -> None:
+    page.go('sessions')
+    page.click('#login')
+    page.type('dialog input[name=user]', 'super')
+    page.type('dialog input[name=password]', 'of before the restart')
+    page.press(Keys.ENTER)
+    page.see(r'super \(unchecked\)', '#login')
+    page.see('super may not see this, or the password is wrong', '.page')
+    page.click('.page button', 'Log in again')
+    page.type('dialog input[name=user]', 'digest:super:test')
+    page.press(Keys.CONTROL, 'a', 'x', 'v')  # as the line of operator.auth
+    page.press(Keys.ENTER)
+    page.see(r'127.0.0.1:\d+\s+super', '.sessions')
+    page.see('^super$', '#login')
+    page.click('#login')
+    page.see('Log in', '#login')
+    page.go('ensemble')
 
 
 def test_the_loudest_lead_on() -> None:
