@@ -84,8 +84,9 @@ function path(values, top) {
         }
         const x = (i / (values.length - 1)) * WIDTH;
         const y = HEIGHT - (Math.min(value, top) / top) * (HEIGHT - 4) - 1;
+        const point = `${x.toFixed(1)} ${y.toFixed(1)}`;
 
-        text += `${drawn ? "L" : "M"}${x.toFixed(1)} ${y.toFixed(1)}`;
+        text += drawn ? `L${point}` : `M${point}h0`; /* a single one is a dot */
         drawn = true;
     });
     return text;

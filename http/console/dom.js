@@ -54,6 +54,37 @@ export function fill(element, ...children) {
 }
 
 /**
+ * @param {Node} shown
+ * @param {Node} wanted
+ */
+function replaceDifferences(shown, wanted) {
+    const children = [...wanted.childNodes];
+
+    if (shown.childNodes.length === children.length &&
+        shown.cloneNode().isEqualNode(wanted.cloneNode())) {
+        children.forEach((child, i) => replaceDifferences(shown.childNodes[i], child));
+    } else {
+        shown.parentNode?.replaceChild(wanted, shown);
+    }
+}
+
+/**
+ * As fill(), for what is drawn again and again: parts that look the same stay,
+ * with their listeners, their focus and what somebody has selected in them.
+ * @param {Element} element
+ * @param {...(Child | Child[])} children
+ */
+export function renew(element, ...children) {
+    const wanted = [...h("div", {}, ...children).childNodes];
+
+    if (element.childNodes.length === wanted.length) {
+        wanted.forEach((child, i) => replaceDifferences(element.childNodes[i], child));
+    } else {
+        element.replaceChildren(...wanted);
+    }
+}
+
+/**
  * Gives each cell of a table's row its title, which narrow screens show beside
  * it: there a row is a list.
  * @param {string[]} titles

@@ -1,7 +1,7 @@
 /* All servers of the ensemble: who leads, who is behind, how busy they are. */
 import { chart, Series } from "./chart.js";
-import { fill, h, titled } from "./dom.js";
-import { health, isDown, nameOfServer, SOON_MS } from "./health.js";
+import { fill, h, renew, titled } from "./dom.js";
+import { health, isDown, SOON_MS } from "./health.js";
 import { Load } from "./load.js";
 import { count, counted, size, visible } from "./text.js";
 
@@ -9,7 +9,7 @@ import { count, counted, size, visible } from "./text.js";
 
 const LOOKS = 150;
 const TITLES = ["Server", "Role", "Behind", "zxid", "Connections", "Waiting",
-    "Latency", "Disk free", "Version"];
+    "Mean latency", "Disk free", "Version"];
 
 /** What was seen of one server over time. */
 class History {
@@ -79,11 +79,14 @@ export class Ensemble {
     draw() {
         const servers = health.report?.servers ?? [];
 
-        fill(this.servers, summary(), servers.length > 0 &&
+        renew(this.servers, summary(), servers.length > 0 &&
             h("div", { class: "wide" }, h("table", { class: "servers" },
                 h("thead", {}, h("tr", {}, TITLES.map((title) =>
                     h("th", {}, title)))),
-                h("tbody", {}, servers.map(row)))));
+                h("tbody", {}, servers.map(row)))),
+        servers.length === 1 && servers[0].role === "standalone" &&
+            h("p", { class: "hint" }, "Three servers survive the loss of one: "
+                + "docs/ensembles.md, “From packages to an ensemble”."));
         if (!this.load.known && health.verdict.state === "bad") {
             fill(this.figures); /* there are none, and all is said above */
         } else if (!this.load.known) {
@@ -114,8 +117,11 @@ export class Ensemble {
 /** How the ensemble is, what helps, and how much is in it. */
 export function summary() {
     const { state, text, help } = health.verdict;
-    const one = health.report?.servers.find(({ role }) => role === "leader" ||
-        role === "standalone");
+    const servers = health.report?.servers ?? [];
+    const one = servers.find(({ role }) => role === "leader") ??
+        servers.find(({ role }) => role === "standalone" && health.report?.serves);
+    /* Each server has those of its own clients. */
+    const watches = servers.reduce((sum, server) => sum + (server.watches ?? 0), 0);
 
     return h("div", { class: `summary ${state}` }, h("p", {}, text),
         help.length > 0 && h("ul", {}, help.map((line) => h("li", {}, line))),
@@ -123,7 +129,7 @@ export function summary() {
             one.nodes !== null && counted(one.nodes, "node"),
             one.data_bytes !== null && size(one.data_bytes),
             one.ephemerals !== null && `${count(one.ephemerals)} ephemeral`,
-            one.watches !== null && counted(one.watches, "watch", "watches"),
+            one.watches !== null && counted(watches, "watch", "watches"),
         ].filter((fact) => fact !== false).join(" · ")));
 }
 
@@ -134,11 +140,12 @@ function row(server) {
         number(server.connections), number(server.outstanding),
         server.latency_ms !== null && ms(server.latency_ms),
         server.disk_free_bytes !== null && size(server.disk_free_bytes),
-        server.version,
+        server.version?.replace(/^.*corral-/u, ""), /* as people know ours */
     ];
 
     return titled(TITLES, h("tr", {},
-        h("th", { scope: "row" }, nameOfServer(server)),
+        h("th", { scope: "row" }, server.number !== null &&
+            h("span", { class: "number" }, server.number), visible(server.server)),
         h("td", {}, h("span", { class: `role ${server.role ?? "down"}` },
             server.role ?? (isDown(server) ? "down" : "waits")),
         server.role !== null && server.problem !== null &&

@@ -50,8 +50,8 @@ export function isDown({ problem }) {
 }
 
 /** @param {Server} server */
-export function nameOfServer({ number, server }) {
-    return `${number === null ? "" : `${number} `}${visible(server)}`;
+function nameOfServer({ number, server }) {
+    return number === null ? visible(server) : `Server ${number} (${visible(server)})`;
 }
 
 /**
@@ -67,7 +67,7 @@ function advise(servers) {
 
         if (wrong !== null) {
             const line = `${wrong}${server.advice === null ? ""
-                : `. What helps: ${server.advice}`}.`;
+                : `.\nWhat helps: ${server.advice}`}.`;
 
             lines.set(line, [...lines.get(line) ?? [], nameOfServer(server)]);
         }

@@ -4,7 +4,7 @@
 import { api, isAway, linkTo, linkToSessions, parentOf } from "./api.js";
 import { bar, chart, Series } from "./chart.js";
 import { messageOf } from "./dialogs.js";
-import { fill, h, titled } from "./dom.js";
+import { fill, h, renew, titled } from "./dom.js";
 import { forAdministrators } from "./login.js";
 import { ago, count, size, visible } from "./text.js";
 
@@ -69,15 +69,14 @@ function seriesOf({ time = 0, history = [] }, valueOf) {
 
 /** @param {Server[]} servers */
 function charts(servers) {
-    const known = servers.filter(({ problem }) => problem === null)
-        .slice(0, SERVERS_SHOWN);
+    const known = servers.slice(0, SERVERS_SHOWN); /* a silent one keeps its colour */
     /** @type {(title: string, format: (value: number) => string, valueOf: (point: Point) => number | null) => HTMLElement} */
     const draw = (title, format, valueOf) => chart(title, format,
         known.map((server) => [visible(server.server), seriesOf(server, valueOf)]),
         HOUR_S, format === ms ? CALM_MS : 1);
     const whole = (/** @type {number} */ value) => count(Math.round(value));
 
-    return known.length > 0 && h("div", { class: "charts" },
+    return h("div", { class: "charts" },
         draw("Requests a second", whole, ({ requests, period_ms: ms }) =>
             requests / ms * 1000),
         draw("Connections", whole, ({ connections }) => connections),
@@ -238,7 +237,7 @@ export class Load {
                 + "the last hour, so these begin now:", h("ul", {}, problems)));
             return;
         }
-        fill(this.element, h("h2", {}, "Load"),
+        renew(this.element, h("h2", {}, "Load"),
             h("div", { class: `summary ${
                 report.summary.startsWith("Nothing") ? "good" : "warn"}` },
             h("p", {}, sentence(report)), silent.length > 0 && h("ul", {}, problems),

@@ -4,7 +4,7 @@ import { api, at, isAway, linkTo, parentOf, Refusal } from "./api.js";
 import { deleted } from "./deletion.js";
 import { ask, choice, closeDialogs, field, messageOf, say, valueOf }
     from "./dialogs.js";
-import { button, fill, h, icon } from "./dom.js";
+import { button, fill, h, icon, renew } from "./dom.js";
 import { Ensemble } from "./ensemble.js";
 import { Fences } from "./fences.js";
 import { health } from "./health.js";
@@ -186,7 +186,7 @@ function showHealth() {
     dot.setAttribute("aria-label", dot.title);
     alarm.hidden = state !== "bad";
     if (state === "bad") {
-        fill(alarm, h("b", {}, text), h("ul", {}, help.map((line) =>
+        renew(alarm, h("b", {}, text), h("ul", {}, help.map((line) =>
             h("li", {}, line))));
     }
 }

@@ -8,7 +8,7 @@ import { Children } from "./children.js";
 import { Data } from "./data.js";
 import { deleteNodes } from "./deletion.js";
 import { copyText, messageOf } from "./dialogs.js";
-import { button, fill, h, icon } from "./dom.js";
+import { button, fill, h, icon, renew } from "./dom.js";
 import { summary } from "./ensemble.js";
 import { fenceBadges } from "./fences.js";
 import { health } from "./health.js";
@@ -202,7 +202,7 @@ export class Node {
     drawHealth() {
         const { state } = health.verdict; /* what is bad stands above all pages */
 
-        fill(this.health, this.path === "/" && state !== "bad" && summary());
+        renew(this.health, this.path === "/" && state !== "bad" && summary());
     }
 
     /** What the body shows. */

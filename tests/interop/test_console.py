@@ -31,6 +31,15 @@ RECORD = """window.shown = [];
 new MutationObserver(() => window.shown.push(
     document.querySelector("dialog")?.textContent ?? ""))
     .observe(document.body, { childList: true, subtree: true });"""
+# Whether a text is still selected, for a copy, when the page has asked again.
+SELECT = """const [selector, done] = arguments;
+import("./health.js").then(async ({ health }) => {
+    const text = document.querySelector(selector);
+
+    getSelection().selectAllChildren(text);
+    health.say(health.verdict);
+    done(text.isConnected && getSelection().toString() !== "");
+});"""
 ODD = '<img src=x onerror=alert(1)>"\u202e\u0007'
 
 
@@ -204,6 +213,7 @@ def kill_a_server(desk: Desk) -> None:
     victim.kill()
     page.see('down', '.servers')
     page.see('2 of 3 voters: the next failure stops it', '.summary')
+    assert page.driver.execute_async_script(SELECT, '.page .summary li')
     victim.start()
     page.see('All well: it can lose 1 server', '.summary')
 
@@ -248,8 +258,9 @@ def test_without_a_quorum() -> None:
             page = Browser(web.url)
             try:
                 page.see('Nobody serves clients: 2 of the 3 voters', '.alarm')
-                page.see('no answer.*What helps: see whether it runs',
+                page.see('no answer.*\nWhat helps: see whether it runs',
                          '.alarm')
+                assert page.driver.execute_async_script(SELECT, '.alarm li')
                 page.find('.dot.bad')
                 page.see('cannot be read now', '.node')
                 ensemble.servers[1].start()
