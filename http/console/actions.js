@@ -35,6 +35,21 @@ export function createNode(parent) {
     });
 }
 
+/** These are for the shell: a restore ends all sessions, that of this page, too. */
+export function explainBackup() {
+    const corral = "corral --auth-file /var/lib/corral/operator.auth";
+
+    return ask("Backup and restore", [
+        ["On the machine of a server, this copies all data as of one moment:",
+            `${corral} backup FILE`],
+        ["This brings back a deleted subtree, while clients go on:",
+            "corral backup export FILE PATH | corral import"],
+        ["This replaces all data, and ends all sessions. It asks first:",
+            `${corral} restore FILE`],
+    ].flatMap(([text, command]) => [h("p", {}, text), h("pre", {}, command)]),
+    "Close", async () => true, "note");
+}
+
 /* ---- copies -------------------------------------------------------------- */
 
 const LOST = "Containers and nodes with a TTL become persistent, as servers do not "

@@ -30,6 +30,17 @@ function keyOf({ name, stat }, column) {
     return column === "name" ? name : stat?.[column] ?? "";
 }
 
+/**
+ * A name that is too long for its column keeps the number at its end.
+ * @param {string} name
+ */
+function nameParts(name) {
+    const end = /\d{4,10}$/u.exec(name)?.[0] ?? "";
+
+    return [h("span", {}, name.slice(0, name.length - end.length)),
+        h("span", { class: "end" }, end)];
+}
+
 export class Children {
     /**
      * @param {string} path
@@ -212,7 +223,7 @@ export class Children {
         h("a", { class: "name", title: visible(name), href:
             linkTo(path) },
         icon(stat?.owner ? "clock" : stat?.children ? "folder" : "node"),
-        h("span", {}, visible(name))),
+        nameParts(visible(name))),
         h("span", { class: "children" }, stat?.children ? count(stat.children) : ""),
         h("span", { class: "bytes" }, stat ? size(stat.bytes) : ""),
         h("span", { class: "mtime", title: stat?.mtime ? date(stat.mtime) : null },

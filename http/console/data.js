@@ -338,7 +338,7 @@ function hexView(bytes) {
         hexLine(bytes, line, width)), { class: "hex", tabindex: 0 });
 
     rows.show(lines);
-    rows.element.style.height = `${Math.min(30, lines) * LINE + 16}px`;
+    rows.element.style.height = `${Math.min(30, lines) * LINE}px`;
     return rows.element;
 }
 

@@ -82,7 +82,7 @@ function whoIs({ data, data_base64: base64 }) {
 
 /** @param {Place} place */
 function row(place) {
-    return titled(TITLES, h("tr", {},
+    return titled(TITLES, h("tr", { class: place.holds && "holds" },
         h("th", { scope: "row" }, place.holds ? "holds" : "waits"),
         h("td", {}, whoIs(place)),
         h("td", {}, place.age_ms === null ? "" : ago(Date.now() - place.age_ms)),

@@ -2,7 +2,7 @@
 import { access } from "./access.js";
 import { api, at, isAway, isForbidden, linkTo, linkToSessions, nameOf, parentOf,
     Refusal } from "./api.js";
-import { copyNodes, createNode, exportNodes, importNodes, moveNodes }
+import { copyNodes, createNode, explainBackup, exportNodes, importNodes, moveNodes }
     from "./actions.js";
 import { Children } from "./children.js";
 import { Data } from "./data.js";
@@ -171,6 +171,8 @@ export class Node {
                 { icon: "down", text: "Export…", act: () => exportNodes([path]) },
                 { icon: "up", text: "Import…", act: async () =>
                     then(await importNodes(path)) },
+                path === "/" && { icon: "undo", text: "Backup and restore…",
+                    act: explainBackup },
                 !this.fixed && { icon: "trash", text: "Delete…", key: "Del",
                     danger: true, act: () => this.remove() },
             ]));
@@ -242,8 +244,11 @@ export class Node {
         if (focused) {
             document.getElementById(focused)?.focus();
         }
-        document.getElementById("new")?.classList.toggle("primary",
-            this.side === "children");
+
+        const create = document.getElementById("new");
+
+        create?.classList.toggle("primary", this.side === "children");
+        create?.toggleAttribute("hidden", stat.owner !== null); /* it has no children */
     }
 
     async draw() {

@@ -53,6 +53,13 @@ def test_the_root_shows_health_and_children() -> None:
     page.find(ROWS, 'zookeeper')
 
 
+def test_the_root_says_how_to_restore() -> None:
+    page.go('/')
+    page.choose('Backup and restore')
+    page.see('operator.auth restore FILE', 'dialog')
+    page.click('dialog button', 'Close')
+
+
 def test_children_are_sorted_filtered_and_chosen() -> None:
     make('/list', *('/list/n%02d' % i for i in range(1, 16)))
     go('/list')
@@ -159,6 +166,12 @@ def test_who_holds_a_lock() -> None:
     go('/deploy')
     page.see(r'holds\s+anna\s.*\s%s\s+127.0.0.1\s+waits\s+bob' % session,
              '.line')
+    # A narrow column cuts a name in front of its number.
+    page.see('^0000000000$', ROWS + ':has([title$="000"]) .end')
+    page.click(ROWS + ' a')
+    page.see('ephemeral', '.node .badge')
+    assert 'New' not in page.text(page.find('.node .actions'))
+    go('/deploy')
     page.click('.line a', session)
     page.find('.sessions td', session)
     equal(len(page.driver.find_elements('css selector', '.sessions tbody tr')),
