@@ -322,11 +322,18 @@ static const struct rate *find_loud(const struct merge *merge,
                : NULL;
 }
 
-static double share_of(const struct merge *merge, const struct rate *rate)
+/* Of one of the rates. They come from samples, and together may be more than
+ * all requests. */
+static double share_of(const struct merge *merge, const struct rates *rates,
+                       const struct rate *rate)
 {
-    double share = merge->requests > 0 ? rate->requests / merge->requests : 0;
+    double all = 0;
 
-    return share > 1 ? 1 : share; /* samples are not exact */
+    for (size_t i = 0; i < rates->count; i++) {
+        all += rates->items[i].requests;
+    }
+    all = all > merge->requests ? all : merge->requests;
+    return all > 0 ? rate->requests / all : 0;
 }
 
 static bool say_loud(const struct merge *merge, struct buf *out)
@@ -340,15 +347,18 @@ static bool say_loud(const struct merge *merge, struct buf *out)
             out,
             "%s makes %.0f %% of all requests: corral sessions --address "
             "%s",
-            address->name, share_of(merge, address) * 100, address->name);
+            address->name, share_of(merge, &merge->addresses, address) * 100,
+            address->name);
     } else if (identity != NULL) {
         /* A client chooses its name: no command to copy may contain it. */
         buf_printf(out,
                    "%s makes %.0f %% of all requests: corral sessions --by who",
-                   identity->name, share_of(merge, identity) * 100);
+                   identity->name,
+                   share_of(merge, &merge->identities, identity) * 100);
     } else if (subtree != NULL) {
         buf_printf(out, "%.0f %% of all requests are for %s.",
-                   share_of(merge, subtree) * 100, subtree->name);
+                   share_of(merge, &merge->subtrees, subtree) * 100,
+                   subtree->name);
     }
     return out->len > 0;
 }
@@ -454,11 +464,11 @@ static void put_loudest(const struct merge *merge, struct json *json)
         json_open(json, lists[i].list, '[');
         for (size_t k = 0; k < lists[i].rates->count && k < LOUDEST_MAX; k++) {
             const struct rate *rate = &lists[i].rates->items[k];
+            double share = share_of(merge, lists[i].rates, rate);
 
             json_open(json, NULL, '{');
             json_text(json, lists[i].key, rate->name);
-            json_double(json, "share",
-                        (double)(int)(share_of(merge, rate) * 1000) / 1000);
+            json_double(json, "share", (double)(int)(share * 1000) / 1000);
             put_rate(json, "requests_per_second", rate->requests);
             put_rate(json, "bytes_per_second", rate->bytes);
             json_close(json, '}');

@@ -67,6 +67,16 @@ Test(load_merge, rates_are_added_up_and_the_loudest_is_named)
     HAS(json, "\"later\":[{\"x\":null},true]}]}");
 }
 
+Test(load_merge, shares_are_no_more_than_the_whole)
+{
+    const char *const answers[] = {
+        "{\"period_ms\":10000,\"requests\":50,\"loudest\":{\"addresses\":["
+        "{\"address\":\"a\",\"requests\":48},"
+        "{\"address\":\"b\",\"requests\":16}]}}\n"};
+
+    HAS(merged(answers, 1), "\"address\":\"b\",\"share\":0.25,");
+}
+
 Test(load_merge, a_server_without_figures_is_named)
 {
     const char *const answers[] = {quiet, NULL, "no JSON"};
