@@ -149,6 +149,11 @@ def test_chroot():
 # ---- bad input ------------------------------------------------------------
 
 
+def test_s_of_ls_is_not_taken_for_servers():
+    status, _, err = Cli('127.0.0.1:1').result('ls', '/', '-s', 'zk1:2181')
+    assert status == 2 and b'--servers names the servers' in err, err
+
+
 def test_wrong_usage_is_said():
     with corral() as server:
         cli = Cli(server.hosts)

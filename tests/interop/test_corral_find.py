@@ -156,7 +156,7 @@ def test_what_is_not_readable_is_counted() -> None:
         cli = Cli(server.hosts)
         code, out, err = cli.result('find', '/', '--name', 'many*')
         equal((code, out), (0, b'/many\n'))
-        assert b'not readable' in err and err.endswith(b': 1 nodes\n'), err
+        assert b'not readable' in err and err.endswith(b': 1 node\n'), err
         equal(found(cli, '/', '--name', '[0-9]*'), [])
         bob = Cli(server.hosts, CORRAL_AUTH='digest:bob:secret')
         equal(len(found(bob, '/', '--name', '[0-9]*')), PAIRS)

@@ -143,7 +143,7 @@ def test_the_end_of_a_session() -> None:
 
 def test_who_may_not() -> None:
     status, out, error = Cli(ENSEMBLE.hosts).result('sessions')
-    equal((status, out.count(b'\n')), (6, 1))
+    equal((status, out.count(b'\n')), (6, 0))
     assert b'operator.auth' in error, error
     # As from a server that was restarted since, or of an old release.
     status, _, error = Cli(

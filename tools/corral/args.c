@@ -198,6 +198,15 @@ int cli_globals_parse(struct cli *cli, char **words, int count, int *used)
     return CLI_OK;
 }
 
+/* Whether -s was given, and did not stand for --servers, as in "ls -s". */
+static bool has_own_s(const struct parser *parser)
+{
+    const struct cli_option *options = parser->command->options;
+    const struct cli_option *option = find_letter(options, 's');
+
+    return option != NULL && parser->args->values[option - options] != NULL;
+}
+
 static int check_counts(struct parser *parser)
 {
     const struct cli_command *command = parser->command;
@@ -207,7 +216,11 @@ static int check_counts(struct parser *parser)
         return usage_error(parser, "too few arguments", NULL);
     }
     if (command->words_max >= 0 && args->count > command->words_max) {
-        return usage_error(parser, "too many arguments",
+        return usage_error(parser,
+                           has_own_s(parser)
+                               ? "too many arguments (here -s is an option of "
+                                 "the command: --servers names the servers)"
+                               : "too many arguments",
                            args->words[command->words_max]);
     }
     if (args->command != NULL && args->command[0] == NULL) {

@@ -126,7 +126,8 @@ void cli_search_note_unreadable(const struct cli_search *search)
     if (search->unreadable > 0) {
         cli_notice(search->cli,
                    "%s: not readable for you, with all below: %" PRId64
-                   " nodes",
-                   search->what, search->unreadable);
+                   " node%s",
+                   search->what, search->unreadable,
+                   search->unreadable == 1 ? "" : "s");
     }
 }

@@ -149,7 +149,7 @@ static void put_json(const struct listed_session *session)
 static void put_rows(const struct cli *cli, const struct listed_session *items,
                      size_t count, size_t shown)
 {
-    if (!cli->json) {
+    if (!cli->json && count > 0) {
         cli_line(cli, CLI_DIM,
                  "SESSION            EPHEMERALS WATCHES     AGE  SILENT  "
                  "ADDRESS               SERVER, IDENTITIES");
@@ -248,7 +248,7 @@ static size_t put_groups(const struct cli *cli,
             sessions[i].watches < 0 ? 0 : sessions[i].watches};
     }
     groups_count = join_groups(groups, count);
-    if (!cli->json) {
+    if (!cli->json && count > 0) {
         cli_line(cli, CLI_DIM,
                  by == BY_ADDRESS  ? "SESSIONS EPHEMERALS WATCHES  ADDRESS"
                  : by == BY_SERVER ? "SESSIONS EPHEMERALS WATCHES  SERVER"
