@@ -28,6 +28,8 @@ LONG = bool(os.environ.get('LONG'))
 CHANGES = 1000 if LONG else 12
 EPHEMERAL = 1
 WAITS = ('sh', '-c', 'echo; read end')
+# kazoo's line for each lost connection would fill the pipe of its errors.
+QUIET = ('sh', '-c', 'exec "$@" 2>/dev/null', 'quiet')
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 
@@ -79,7 +81,8 @@ def test_servers_hang_up() -> None:
     for e, zk in ensembles():
         proxies = [Proxy(member.address) for member in e.servers]
         hosts = ','.join(proxy.hosts for proxy in proxies)
-        with state_file() as state, holder(e, state, '/held', hosts) as guard:
+        with state_file() as state, holder(e, state, '/held', hosts,
+                                           prefix=QUIET) as guard:
             pid = guard.held()
             changes = 0
             while changes < CHANGES:
