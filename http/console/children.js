@@ -68,7 +68,7 @@ export class Children {
         this.bar = h("div", { class: "bar chosen-bar" });
         this.filter = h("input", { type: "search", placeholder: "Filter by name",
             "aria-label": "Filter by name", oninput: () => this.draw() });
-        this.note = h("p", { class: "hint" });
+        this.note = h("p", { class: "hint" }, "Reading…");
         this.line = new Line(path);
         this.list = h("div", { class: "child-list" }, this.bar, this.head,
             this.rows.element, this.note);
