@@ -53,11 +53,12 @@ class Team:
     def make_room(self) -> None:
         self.root('quota', 'set', '/shop', '-N', '100000', '-B', '100000000')
 
-    def fill(self, spare_bytes: int = 0) -> None:
+    def fill(self, spare_nodes: int = 0, spare_bytes: int = 0) -> None:
         """Lowers the limits to what is used."""
         self.root('sync')
         quota, = self.root.json('quota', 'list', '/shop')
-        self.root('quota', 'set', '/shop', '-N', str(quota['used_count']),
+        self.root('quota', 'set', '/shop',
+                  '-N', str(quota['used_count'] + spare_nodes),
                   '-B', str(quota['used_bytes'] + spare_bytes))
 
     def failovers(self) -> Iterator[int]:

@@ -32,7 +32,8 @@ EXTRA_DIST += tests/interop/corral_web.py tests/interop/test_http.py \
 
 # Fences, for those who use them.
 EXTRA_DIST += tests/interop/fenced.py tests/interop/test_fence_commands.py \
-	tests/interop/test_console_fences.py
+	tests/interop/test_console_fences.py tests/interop/test_fenced_clients.py \
+	tests/interop/test_fenced_systems.py
 
 # The console.
 EXTRA_DIST += tests/interop/browser.py tests/interop/test_console.py \

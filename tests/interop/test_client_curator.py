@@ -41,13 +41,13 @@ class Curators:
                        check=True, timeout=120)
         cls.classes = directory
 
-    def agent(self):
+    def agent(self, *login):
         return Agent(self.s.hosts, deadline_s=60, command=[
             'java', '-Xmx128m',
             '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
             '-cp', '%s:%s' % (
                 self.classes, self.class_path()), 'CuratorAgent',
-            self.s.hosts])
+            self.s.hosts, *login])
 
 
 def new(agent, name, kind, path, leases=1):

@@ -33,12 +33,12 @@ class JavaClient:
 
     classes = None  # compiled once
 
-    def __init__(self, hosts):
+    def __init__(self, hosts, *options):
         self.events, self.late = [], []
         self.answers = []
         self.others = []
         self.process = subprocess.Popen(
-            ['java', '-Xmx128m', '-cp', '%s:%s' % (
+            ['java', '-Xmx128m', *options, '-cp', '%s:%s' % (
                 self.classes, apache_server.class_path()), 'Client'],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT, text=True, errors='replace')

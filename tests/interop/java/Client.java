@@ -60,6 +60,9 @@ public class Client {
         case "connect": // HOSTS TIMEOUT
             zk = new ZooKeeper(w[1], Integer.parseInt(w[2]), this::onEvent);
             return "ok";
+        case "auth": // USER:PASSWORD
+            zk.addAuthInfo("digest", bytes(w[1]));
+            return "ok";
         case "move": // HOSTS: the session goes to one of these
             zk.updateServerList(w[1]);
             return "ok";

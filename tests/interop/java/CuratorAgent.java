@@ -192,8 +192,14 @@ public class CuratorAgent {
     }
 
     public static void main(String[] args) throws Exception {
-        curator = CuratorFrameworkFactory.newClient(
-            args[0], 10000, 10000, new RetryNTimes(10, 200));
+        CuratorFrameworkFactory.Builder builder =
+            CuratorFrameworkFactory.builder().connectString(args[0])
+                .sessionTimeoutMs(10000).connectionTimeoutMs(10000)
+                .retryPolicy(new RetryNTimes(10, 200));
+        if (args.length > 1) { // USER:PASSWORD
+            builder.authorization("digest", args[1].getBytes());
+        }
+        curator = builder.build();
         curator.start();
         BufferedReader in =
             new BufferedReader(new InputStreamReader(System.in));
