@@ -9,7 +9,7 @@ import { unsaved } from "./unsaved.js";
 
 /** @type {Record<string, string>} */
 const PERMISSIONS = { r: "read", w: "write", c: "create children",
-    d: "delete children", a: "change this list" };
+    d: "delete children", a: "change ACLs" };
 const HINT = "An ACL is for this node alone: its children have their own. “world” "
     + "with “anyone” means everybody, “digest” a user by name and hashed password, "
     + "“ip” an address or network, “x509” and “sasl” who a certificate or Kerberos "

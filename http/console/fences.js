@@ -46,10 +46,10 @@ function refused({ refused: all, clients, trial }) {
 
     return all === 0 ? h("span", { class: "quiet" }, "none") : [
         h("div", {}, h("b", {}, count(all)), trial && " would have been"),
-        ...clients.map(({ client, requests }) => h("div", {}, `${count(requests)} of `,
+        ...clients.map(({ client, requests }) => h("div", {}, `${count(requests)} from `,
             h("a", { href: linkToSessions(client.replace(/^ip:/u, "")) },
                 visible(client)))),
-        others > 0 && h("div", {}, `${count(others)} of others`),
+        others > 0 && h("div", {}, `${count(others)} from others`),
     ];
 }
 

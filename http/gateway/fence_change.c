@@ -25,8 +25,8 @@ struct changing {
 };
 
 static const char without_fences[] =
-    "this server has no fences: it is Apache's, or of release 0.2.0 or older "
-    "(see corral status)";
+    "a server has no fences: it is Apache's, or of release 0.2.0 or older "
+    "(corral status shows the versions)";
 
 const char *fence_path_problem(const char *path)
 {
@@ -87,7 +87,7 @@ static const char *multi_problem(const struct changing *changing,
                          "SASL)";
         case CORRAL_UNIMPLEMENTED:
             return "a member of the ensemble runs a release without fences: "
-                   "upgrade it (see corral upgrade status)";
+                   "upgrade it (corral status shows the versions)";
         case CORRAL_QUOTA_EXCEEDED:
             return "there are 4096 fences and trials already, or a server's "
                    "disk is full (see corral status)";

@@ -196,7 +196,7 @@ def test_a_member_of_an_older_release() -> None:
         servers.start().wait_serving()
         text = servers.servers[1].corral('fence', 'set', '/shop', 'read',
                                          status=1)
-        assert 'corral upgrade status' in text, text
+        assert 'upgrade it' in text, text
 
 
 def test_by_http() -> None:
@@ -256,7 +256,8 @@ def test_quotas_above_one_another() -> None:
     with alone() as (_, people), Web('--servers', people.hosts) as web:
         cli = people.anybody
         cli('quota', 'set', '/shop', '-N', '4')
-        cli('quota', 'set', '/shop/cart', '-N', '9')
+        cli('quota', 'set', '/shop/cart', '-N', '9', '-B', '1k')
+        equal(cli.json('quota', 'list', '/shop/cart')[0]['hard_bytes'], 1024)
         cli('create', '/shop/cart/a')
         equal(web('PUT', '/v1/quota/shop/cart/a', '{"count":9}').status, 204)
         cli('create', '/shop/cart/a/b')
@@ -307,6 +308,14 @@ def test_walks_of_a_stranger() -> None:
             says(people.stranger, 6, 'fence.*: /shop/cart\n', *words)
         assert not os.path.exists(file)
         equal(people.stranger('ls', '/shop'), 'cart\nopen\n')
+
+
+def test_a_repair_of_all_acls_leaves_the_fences() -> None:
+    with alone() as (_, people):
+        people.root('fence', 'set', '/shop', SHOP_ACL)
+        says(people.root, 0, 'fences stay', 'setacl', '-R', '/', 'open')
+        says(people.anybody, 6, 'a fence wants another login',
+             'get', '/shop/cart')
 
 
 def test_copies_say_that_fences_stay_behind() -> None:

@@ -184,7 +184,7 @@ static const struct cli_details details[] = {
      "  -b, --bytes BYTES       more bytes of data do the same\n"
      "  -N, --hard-count COUNT  more nodes are refused\n"
      "  -B, --hard-bytes BYTES  more bytes are refused\n"
-     "-1 takes a limit away.\n",
+     "BYTES: 1000, 100k, 50M. -1 takes a limit away.\n",
      "quota set /app -N 10000"},
     {"quota list", "", "quota list /app"},
     {"quota delete",

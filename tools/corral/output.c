@@ -124,6 +124,8 @@ static void put_who_we_are(const struct cli *cli, struct buf *text)
             return;
         }
     }
+    buf_append_text(text, " (the ACL or a fence wants another login: see "
+                          "corral whoami)");
 }
 
 /* The text may be megabytes long: keeps its beginning. Gives. */

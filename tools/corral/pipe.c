@@ -7,6 +7,8 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "proto/fence.h"
+#include "tools/corral/text.h"
 
 #define WINDOW 2000
 #define WINDOW_BYTES (32U << 20)
@@ -144,6 +146,28 @@ static void change_answered(void *arg, const struct corral_result *result)
     mem_free(change);
 }
 
+/* "setacl -R / open" is meant for the nodes, and would open every fence. */
+static void spare_fences(const struct cli *cli, const char *top,
+                         struct cli_paths *paths)
+{
+    size_t kept = 0;
+
+    if (cli_chroot(cli)[0] != '\0' || cli_path_is_below(top, FENCES_PATH)) {
+        return;
+    }
+    for (size_t i = 0; i < paths->count; i++) {
+        if (cli_path_is_below(paths->items[i], FENCES_PATH)) {
+            mem_free(paths->items[i]);
+        } else {
+            paths->items[kept++] = paths->items[i];
+        }
+    }
+    if (kept < paths->count && !cli->json) {
+        cli_notice(cli, "the fences stay as they are: see corral fence list");
+    }
+    paths->count = kept;
+}
+
 int cli_change_below(struct cli *cli, struct corral *client, const char *path,
                      const struct cli_change *how)
 {
@@ -159,6 +183,7 @@ int cli_change_below(struct cli *cli, struct corral *client, const char *path,
         cli_paths_finish(&paths);
         return status;
     }
+    spare_fences(cli, path, &paths);
     cli_pipe_init(&pipe, cli, how->what);
     pipe.total = paths.count;
     for (size_t i = paths.count; i-- > 0 && cli_pipe_send(&pipe, 0);) {

@@ -149,11 +149,12 @@ static int read_options(struct cli *cli, const struct cli_args *args,
 {
     struct {
         int id;
+        bool is_size;
         int64_t *value;
-    } fields[] = {{'n', &quota->count},
-                  {'b', &quota->bytes},
-                  {'N', &quota->hard_count},
-                  {'B', &quota->hard_bytes}};
+    } fields[] = {{'n', false, &quota->count},
+                  {'b', true, &quota->bytes},
+                  {'N', false, &quota->hard_count},
+                  {'B', true, &quota->hard_bytes}};
     bool any = false;
 
     for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
@@ -161,7 +162,8 @@ static int read_options(struct cli *cli, const struct cli_args *args,
 
         any = any || text != NULL;
         if (text != NULL &&
-            !cli_parse_int(text, -1, INT64_MAX, fields[i].value)) {
+            !cli_parse_int(text, -1, INT64_MAX, fields[i].value) &&
+            !(fields[i].is_size && cli_parse_size(text, fields[i].value))) {
             return cli_error_about(cli, CLI_USAGE, "not a limit", text);
         }
     }
