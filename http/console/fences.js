@@ -1,6 +1,6 @@
 /* Fences: which subtrees have one, whom each refuses, and their changes. */
 import { aclEditor, idOf } from "./access.js";
-import { api, at, isForbidden, linkTo, linkToSessions } from "./api.js";
+import { api, at, isForbidden, linkTo, linkToSessions, Refusal } from "./api.js";
 import { ask, attempt, field, messageOf, say, valueOf } from "./dialogs.js";
 import { button, fill, h, icon, titled } from "./dom.js";
 import { logInHint } from "./login.js";
@@ -51,6 +51,20 @@ function refused({ refused: all, clients, trial }) {
                 visible(client)))),
         others > 0 && h("div", {}, `${count(others)} from others`),
     ];
+}
+
+/**
+ * Sets a fence or a trial. A misspelt path would leave the right one open.
+ * @param {string} path
+ * @param {import("./api.js").Options} options
+ */
+async function change(path, options) {
+    await api.call(at("fences", path), options);
+    await api.call(at("acl", path)).catch((error) => {
+        if (error instanceof Refusal && error.name === "NO_NODE") {
+            say(`There is no node “${visible(path)}” yet. Is the path right?`, "error");
+        }
+    });
 }
 
 export class Fences {
@@ -142,7 +156,7 @@ export class Fences {
             h("label", { class: "check" }, h("input", { type: "checkbox",
                 name: "trial", checked: fence?.trial ?? true }),
             "only a trial: refuse nobody, but count"),
-        ], "Save", (form) => api.call(at("fences", valueOf(form, "path")), {
+        ], "Save", (form) => change(valueOf(form, "path"), {
             method: "PUT", query: { trial: valueOf(form, "trial") !== "" },
             body: JSON.stringify(acl) })), "Saved.");
     }
@@ -152,7 +166,7 @@ export class Fences {
         return this.after(ask(`Enforce the trial at ${visible(path)}?`, [
             h("p", {}, "It becomes the fence of this subtree. It would have refused "
                 + `${counted(requests, "request")} so far.`),
-        ], "Enforce", () => api.call(at("fences", path), { method: "POST" })),
+        ], "Enforce", () => change(path, { method: "POST" })),
         "The fence is in force.");
     }
 

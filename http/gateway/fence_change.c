@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "client-lib/wait.h"
+#include "http/gateway/password.h"
 #include "proto/path.h"
 
 enum {
@@ -73,6 +74,24 @@ static void end(struct changing *changing, int code, const char *why)
     free_changing(changing);
 }
 
+/* The servers do not say which entry they refuse. */
+static const char *acl_problem(const struct corral_acl_list *acl)
+{
+    const char *problem = "the ACL has a scheme or an id that the servers do "
+                          "not know: write world:anyone, digest:USER:PASSWORD, "
+                          "sasl:NAME, x509:NAME, or ip:ADDRESS[/BITS] without "
+                          "a host's name";
+
+    for (size_t i = 0; i < acl->count; i++) {
+        if (strcmp(acl->items[i].scheme, "x509") == 0 ||
+            strcmp(acl->items[i].scheme, "sasl") == 0) {
+            problem = "the ACL has a scheme or an id that the servers do not "
+                      "know (x509 needs TLS in zoo.cfg, sasl needs SASL)";
+        }
+    }
+    return problem;
+}
+
 static const char *multi_problem(const struct changing *changing,
                                  const struct corral_result *result)
 {
@@ -82,9 +101,7 @@ static const char *multi_problem(const struct changing *changing,
                            result->parts_count > 0 &&
                            result->parts[0].code == CORRAL_INVALID_ACL
                        ? without_fences
-                       : "the ACL has a scheme or an id that the servers do "
-                         "not know (x509 needs TLS in zoo.cfg, sasl needs "
-                         "SASL)";
+                       : acl_problem(&changing->change->acl);
         case CORRAL_UNIMPLEMENTED:
             return "a member of the ensemble runs a release without fences: "
                    "upgrade it (corral status shows the versions)";
@@ -232,10 +249,20 @@ static void on_read(void *arg, const struct corral_result *result)
 int fence_change(struct corral *client, struct fence_change *change,
                  corral_done_fn *done, void *arg)
 {
-    struct changing *changing = MEM_NEW(struct changing);
-    struct arena *arena = arena_create(4096);
+    struct changing *changing;
+    struct arena *arena;
     int code;
 
+    for (size_t i = 0; i < change->acl.count; i++) {
+        /* As from a script whose variable is not set. */
+        if (password_is_empty(&change->acl.items[i])) {
+            change->why = "a digest's password is empty, so anybody could "
+                          "pass the fence";
+            return CORRAL_INVALID_ACL;
+        }
+    }
+    changing = MEM_NEW(struct changing);
+    arena = arena_create(4096);
     *changing = (struct changing){
         .client = client, .change = change, .done = done, .arg = arg};
     for (int kind = 0; kind < FENCE_KINDS; kind++) {

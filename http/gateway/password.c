@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/mem.h"
 
 #define SHA1_SIZE 20
 
@@ -44,4 +45,18 @@ const char *password_hash(const struct corral_acl *entry, struct buf *id)
     buf_append(id, slice_make(entry->id, (size_t)(colon + 1 - entry->id)));
     base64_encode(id, slice_make(hash, sizeof(hash)));
     return NULL;
+}
+
+bool password_is_empty(const struct corral_acl *entry)
+{
+    char *login = text_printf("%.*s:", (int)strcspn(entry->id, ":"), entry->id);
+    const struct corral_acl plain = {.scheme = "digest", .id = login};
+    struct buf id = {0};
+    bool empty = strcmp(entry->scheme, "digest") == 0 &&
+                 password_hash(&plain, &id) == NULL &&
+                 strcmp(buf_text(&id), entry->id) == 0;
+
+    buf_finish(&id);
+    mem_free(login);
+    return empty;
 }

@@ -9,5 +9,7 @@
 /* Appends the entry's id as the servers compare it: digest's USER:PASSWORD is
  * hashed, unless it is a hash. NULL, or why not; static text. */
 const char *password_hash(const struct corral_acl *entry, struct buf *id);
+/* Is the entry, which is hashed, a digest's user with an empty password? */
+bool password_is_empty(const struct corral_acl *entry);
 
 #endif

@@ -124,6 +124,17 @@ def test_a_fence_is_changed_and_removed() -> None:
     page.find('table.fences th', ODD)
 
 
+def test_a_misspelt_path_and_an_empty_password_are_named() -> None:
+    page.click('.page button', 'New fence')
+    page.type('dialog input[name=path]', '/shpo')
+    page.type('dialog input[aria-label=id]', 'shop:')
+    page.click('dialog button.primary')
+    page.see('password is empty', 'dialog .error')
+    page.type('dialog input[aria-label=id]', SHOP)
+    page.click('dialog button.primary')
+    page.see('no node “/shpo” yet', '.toast.error')
+
+
 def test_no_complaints() -> None:
     equal(page.complaints(), [])
 

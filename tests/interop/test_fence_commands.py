@@ -124,7 +124,11 @@ def test_each_refusal_names_its_cause() -> None:
                 (3, 'no fence at', 'remove /shop'),
                 (3, 'no fence above, at or below', 'list /shop'),
                 (0, 'no such node yet', 'set /shpo read'),
-                (1, 'a scheme or an id', 'set /shpo ip:nowhere:r'),
+                (0, 'no such node yet', 'try /shpo read'),
+                (0, 'no such node yet', 'set /shpo'),
+                (1, "without a host's name", 'set /shpo ip:nowhere:r'),
+                (1, 'needs SASL', 'set /shpo sasl:shop:r'),
+                (1, 'password is empty', 'set /shpo read digest:shop::r'),
                 (3, 'no trial at', 'remove --trial /shpo')):
             says(root, status, pattern, 'fence', *words.split())
         for words in ('list', 'set /shop read', 'remove /shpo'):

@@ -139,8 +139,9 @@ static void put_change(struct cli *cli, struct corral *client, const char *path,
     }
     cli_notice(cli, "%.512s: %s", path, describe(change));
     /* A misspelt path would leave the right one open. */
-    if (change->acl.count > 0 && corral_exists_wait(client, change->path, NULL,
-                                                    NULL) == CORRAL_NO_NODE) {
+    if ((change->acl.count > 0 || change->action == FENCE_ENFORCE) &&
+        corral_exists_wait(client, change->path, NULL, NULL) ==
+            CORRAL_NO_NODE) {
         cli_notice(cli, "%.512s: there is no such node yet", path);
     }
 }
