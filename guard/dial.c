@@ -21,7 +21,10 @@
 #define ADDRESSES_MAX 16 /* of a name, in one family */
 #define LOOKUP_MS 5000
 #define CONNECT_MS 2000
-#define TLS_MS 3000 /* for each answer in its handshake */
+/* For each answer in its handshake: a server is slow when all clients come at
+ * once. */
+#define TLS_MS 15000
+#define TLS_HURRY_MS 3000
 
 struct servers {
     struct servers_settings settings; /* with a reference of secure */
@@ -42,7 +45,8 @@ struct dial {
     struct lookup *lookup;
     struct host_address addresses[ADDRESSES_MAX];
     size_t count, at;
-    int fd;                 /* connects; -1: none */
+    int fd; /* connects; -1: none */
+    bool hurries;
     bool only_looks;        /* dial_server() */
     const char *why;        /* the last failure, unless it was said; static */
     struct tls_stream *tls; /* on fd */
@@ -263,7 +267,7 @@ static void on_secured(evutil_socket_t fd, short what, void *arg)
         finish(dial);
     } else if (err == ERR_BUSY) {
         wait_for(dial, fd, tls_has_output(dial->tls) ? EV_WRITE : EV_READ,
-                 TLS_MS, on_secured);
+                 dial->hurries ? TLS_HURRY_MS : TLS_MS, on_secured);
     } else {
         servers_warn(dial->servers, current_server(dial), "TLS",
                      late ? "no answer in time" : tls_reason(dial->tls));
@@ -377,6 +381,16 @@ struct dial *dial_after(struct servers *servers, size_t server, dial_fn *done,
     }
     return start(servers, (server + 1) % servers->count, servers->count, done,
                  arg);
+}
+
+void dial_hurry(struct dial *dial)
+{
+    dial->hurries = true;
+}
+
+size_t dial_current(const struct dial *dial)
+{
+    return dial->step == 0 ? dial->first : current_server(dial);
 }
 
 struct dial *dial_server(struct servers *servers, size_t server, dial_fn *done,

@@ -46,6 +46,10 @@ struct dial *dial_after(struct servers *servers, size_t server, dial_fn *done,
 /* The same for one server, and without TLS: is it there? */
 struct dial *dial_server(struct servers *servers, size_t server, dial_fn *done,
                          void *arg);
+/* No client waits, which would give a silent server up: so the dial does. */
+void dial_hurry(struct dial *dial);
+/* The server that it waits for. */
+size_t dial_current(const struct dial *dial);
 /* Before it has called back. NULL is fine. */
 void dial_cancel(struct dial *dial);
 

@@ -57,9 +57,9 @@ void keeper_signals(sigset_t *set)
     }
 }
 
-void keeper_adopt_orphans(void)
+void keeper_adopt_orphans(bool adopt)
 {
-    CHECK(prctl(PR_SET_CHILD_SUBREAPER, 1) == 0);
+    CHECK(prctl(PR_SET_CHILD_SUBREAPER, adopt ? 1 : 0) == 0);
 }
 
 /* ---- children ------------------------------------------------------------ */
@@ -78,13 +78,12 @@ static bool frees_locks(pid_t pid)
     return is;
 }
 
-/* How many got it or were spared: those of other users do not. */
-static size_t signal_children(int number, bool spare)
+/* Appends the pid_t of each. */
+static void list_children(struct buf *pids)
 {
     struct buf children = {0};
     char path[64];
     char *at, *end;
-    size_t count = 0;
     siginfo_t info;
     pid_t pid;
 
@@ -94,17 +93,60 @@ static size_t signal_children(int number, bool spare)
         for (at = buf_text(&children); (pid = (pid_t)strtol(at, &end, 10)) > 0;
              at = end) {
             /* The /proc of another namespace has other numbers. */
-            bool ours = waitid(P_PID, (id_t)pid, &info,
-                               WEXITED | WNOHANG | WNOWAIT) == 0;
-
-            if (ours &&
-                ((spare && frees_locks(pid)) || kill(pid, number) == 0)) {
-                count++;
+            if (waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) ==
+                0) {
+                buf_append(pids, slice_make(&pid, sizeof(pid)));
             }
         }
     }
     buf_finish(&children);
+}
+
+static pid_t pid_at(const struct buf *pids, size_t at)
+{
+    pid_t pid;
+
+    memcpy(&pid, pids->data + at, sizeof(pid));
+    return pid;
+}
+
+/* How many got it or were spared: those of other users do not. */
+static size_t signal_children(int number, bool spare)
+{
+    struct buf pids = {0};
+    size_t count = 0;
+
+    list_children(&pids);
+    for (size_t at = 0; at < pids.len; at += sizeof(pid_t)) {
+        pid_t pid = pid_at(&pids, at);
+
+        if ((spare && frees_locks(pid)) || kill(pid, number) == 0) {
+            count++;
+        }
+    }
+    buf_finish(&pids);
     return count;
+}
+
+void keeper_kill_orphans(void)
+{
+    struct buf pids = {0};
+    bool killed;
+
+    do {
+        killed = false;
+        buf_clear(&pids);
+        list_children(&pids);
+        for (size_t at = 0; at < pids.len; at += sizeof(pid_t)) {
+            pid_t pid = pid_at(&pids, at);
+
+            if (!frees_locks(pid) && kill(pid, SIGKILL) == 0) {
+                (void)waitpid(pid, NULL, 0);
+                killed = true;
+            }
+        }
+    } while (killed);
+    buf_finish(&pids);
 }
 
 void keeper_signal(pid_t pid, int number)
@@ -339,7 +381,7 @@ int keeper_main(char *const *words)
     CHECK(pthread_sigmask(SIG_BLOCK, &set, &before) == 0);
     (void)signal(SIGCHLD, SIG_DFL); /* when ignored, children leave no status */
     (void)prctl(PR_SET_NAME, keeping.bound ? BOUND_NAME : FREE_NAME);
-    keeper_adopt_orphans();
+    keeper_adopt_orphans(true);
     signal_fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
     CHECK(signal_fd >= 0);
     tell_helper(&keeping, HELPER_KEEPER_BEGINS);

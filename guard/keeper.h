@@ -20,8 +20,11 @@
 
 /* The signals that it passes on to a command that is not bound, and CHLD. */
 void keeper_signals(sigset_t *set);
-/* Processes whose parent is gone become the caller's children. */
-void keeper_adopt_orphans(void);
+/* Whether processes whose parent is gone become the caller's children. */
+void keeper_adopt_orphans(bool adopt);
+/* Kills the caller's children and all that they have started, except keepers of
+ * bound commands and helpers. */
+void keeper_kill_orphans(void);
 /* Sends a signal to one process, or, if that has ended (0), to all children of
  * the caller: a daemon is one of them. */
 void keeper_signal(pid_t pid, int number);
@@ -45,15 +48,16 @@ struct keeper_options {
 
 struct keeper {
     pid_t pid;     /* 0: it was not started */
-    pid_t command; /* 0: it could not be executed */
+    pid_t command; /* 0: it was not executed, or that is not known */
     int fd;        /* to the keeper of a bound command */
 };
 
 /* How to execute this program again: static, or in path. */
 const char *keeper_program(char path[PATH_MAX]);
 /* Waits until the command runs. 0, or an errno; if there is a keeper then, it
- * is that of the command's exec, and the keeper ends. ECHILD: it has ended
- * without a word. */
+ * is that of the command's exec, and the keeper ends. If the keeper is killed
+ * before it has answered, a command that is not bound may run: 0. Else ECHILD.
+ */
 int keeper_start(const struct keeper_options *options, struct keeper *keeper);
 
 /* The rest is for a bound command. */
@@ -63,8 +67,9 @@ void keeper_live_until(const struct keeper *keeper, int64_t ms);
  * CHLD when there is news. */
 bool keeper_news(const struct keeper *keeper, int *how);
 /* After the command has ended. kill_rest: kills all that it has started, and
- * waits until that is gone. Else that lives on without a keeper. */
-void keeper_finish(struct keeper *keeper, bool kill_rest);
+ * waits until that is gone. Else that lives on without a keeper. False: the
+ * keeper was killed. */
+bool keeper_finish(struct keeper *keeper, bool kill_rest);
 
 /* ---- between the two ---- */
 

@@ -101,7 +101,7 @@ void keeper_live_until(const struct keeper *keeper, int64_t ms)
 
 int keeper_start(const struct keeper_options *options, struct keeper *keeper)
 {
-    int fds[2], err, answer = -ECHILD;
+    int fds[2], err, answer = options->bound ? -ECHILD : 0;
 
     *keeper = (struct keeper){.fd = -1};
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
@@ -116,7 +116,7 @@ int keeper_start(const struct keeper_options *options, struct keeper *keeper)
     if (err == 0) {
         (void)receive(keeper, &answer, 0);
         keeper->command = answer > 0 ? answer : 0;
-        err = answer > 0 ? 0 : -answer;
+        err = answer >= 0 ? 0 : -answer;
     } else {
         keeper->pid = 0;
     }
@@ -142,10 +142,10 @@ bool keeper_news(const struct keeper *keeper, int *how)
     return true;
 }
 
-void keeper_finish(struct keeper *keeper, bool kill_rest)
+bool keeper_finish(struct keeper *keeper, bool kill_rest)
 {
     struct pollfd end = {.fd = keeper->fd}; /* only POLLHUP */
-    int ready;
+    int ready, how = 0;
 
     keeper_live_until(keeper, kill_rest ? KEEPER_KILL_REST : KEEPER_LEAVE_REST);
     do {
@@ -153,6 +153,7 @@ void keeper_finish(struct keeper *keeper, bool kill_rest)
     } while (ready < 0 && errno == EINTR);
     (void)close(keeper->fd);
     keeper->fd = -1;
-    while (ready > 0 && waitpid(keeper->pid, NULL, 0) < 0 && errno == EINTR) {
+    while (ready > 0 && waitpid(keeper->pid, &how, 0) < 0 && errno == EINTR) {
     }
+    return !WIFSIGNALED(how);
 }

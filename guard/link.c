@@ -460,11 +460,9 @@ static void send_handshake(struct link *link)
     buf_wipe(&all);
 }
 
-static void on_dialled(void *arg, int fd, struct tls_stream *tls, size_t server)
+/* For find_server(). */
+static void note_server(const struct link *link, size_t server)
 {
-    struct link *link = arg;
-    const struct half_events events = {link->links->base, on_server_readable,
-                                       on_server_writable, link};
     struct saved_session *saved = session_file_find(
         &link->links->state->file,
         link->phase == LINK_RESUMES ? link->session : link->asked);
@@ -472,6 +470,15 @@ static void on_dialled(void *arg, int fd, struct tls_stream *tls, size_t server)
     if (saved != NULL) {
         saved->server = (uint32_t)server + 1;
     }
+}
+
+static void on_dialled(void *arg, int fd, struct tls_stream *tls, size_t server)
+{
+    struct link *link = arg;
+    const struct half_events events = {link->links->base, on_server_readable,
+                                       on_server_writable, link};
+
+    note_server(link, server);
     link->dial = NULL;
     link->server_index = server;
     if (link->phase == LINK_RESUMES) {
@@ -517,6 +524,9 @@ static void drop_older(const struct link *link)
         if (older->phase == LINK_DIALS || older->phase == LINK_GREETS
                 ? older->asked == link->asked
                 : older->session == link->asked && older->client.fd < 0) {
+            if (older->phase == LINK_DIALS) {
+                note_server(older, dial_current(older->dial));
+            }
             link_destroy(older);
         }
     }
@@ -632,6 +642,7 @@ void link_resume(struct links *links, const struct saved_session *session)
     link->session = session->id;
     client_connect_encode(&connect, &link->first);
     find_server(link, session->id);
+    dial_hurry(link->dial);
 }
 
 void link_end(struct link *link)

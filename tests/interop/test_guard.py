@@ -27,6 +27,7 @@ from guard_support import (HOLDER, Guard, holder, process_ids, saved,
 from kazoo.client import KazooClient
 from proxy import Proxy
 
+CPU = min(os.sched_getaffinity(0))
 PING = b'\xff\xff\xff\xfe\0\0\0\x0b'
 
 
@@ -142,6 +143,16 @@ def test_killed_keeper(s: Any) -> None:
         os.kill(pid, signal.SIGKILL)
         wait_gone(s, path, 'without the keeper')
         equal(guard.wait(), 128 + signal.SIGKILL)
+
+
+def test_keeper_killed_at_the_start() -> None:
+    """Often before it has said that the command runs."""
+    with state_file() as state:
+        for _ in range(30):
+            with Guard('127.0.0.1:1', state, 'sh', '-c', 'kill -9 $PPID',
+                       prefix=('taskset', '-c', str(CPU))) as guard:
+                equal((guard.wait(), guard.errors()),
+                      (128 + signal.SIGKILL, ''))
 
 
 @each_server

@@ -22,7 +22,7 @@ import kerberos
 import named_tests
 from certificates import Authority
 from corral_cli import CORRAL, equal
-from corral_server import CorralServer, RawClient, next_line
+from corral_server import CorralServer, RawClient, next_line, wait_for
 from guard_support import (Client, Guard, Program, holder, process_ids, saved,
                            state_file, wait_gone)
 from kazoo.client import KazooClient
@@ -237,6 +237,29 @@ def test_past_a_server_with_a_wrong_certificate() -> None:
         for _ in range(2):
             with RawClient(('127.0.0.1', port)) as client:
                 assert client.connect()
+
+
+def test_past_a_server_that_is_silent_in_tls() -> None:
+    """The client gives it up long before the relay would."""
+    s = strict('corral')
+    proxies = [Proxy(('127.0.0.1', s.port)) for _ in range(3)]
+    with relay(','.join(proxy.hosts for proxy in proxies),
+               place().tls + AUTH) as (_, port):
+        with RawClient(('127.0.0.1', port)) as first:
+            _, session, password = first.connect(40000)
+        used, = [i for i, proxy in enumerate(proxies) if proxy.bytes['up']]
+        silent = proxies[(used + 1) % 3]
+        silent.hold()
+        with RawClient(('127.0.0.1', port)) as second:
+            second.send(struct.pack('>iqiqi', 0, 0, 40000, session, 16) +
+                        password + b'\0')
+            wait_for(lambda: silent.bytes['up'], 'its TLS')
+        sent = silent.bytes['up']
+        with RawClient(('127.0.0.1', port)) as third:
+            equal(third.connect(40000, session, password)[1], session)
+        equal(silent.bytes['up'], sent)
+    for proxy in proxies:
+        proxy.close()
 
 
 def test_only_for_its_users() -> None:

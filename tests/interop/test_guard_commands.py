@@ -7,6 +7,7 @@ and then the session, at once. On Corral and on Apache ZooKeeper.
 import ctypes
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -119,12 +120,26 @@ def test_a_killed_keeper_proves_nothing() -> None:
         holder.process.kill()
         wait_for(lambda: not lives(helper), 'the end of the helper')
         assert lives(job) and ephemerals(s, path)
-    # Alone, it is as if the command was killed.
-    with Holder(s, 'lock', s.path(), '--', *ESCAPES) as holder:
-        command, _ = holder.started()
-        os.kill(holder.child('lock-keeper'), signal.SIGKILL)
-        equal(holder.wait(), 128 + signal.SIGKILL)
-        wait_for(lambda: not lives(command), 'the end of the command')
+
+
+def test_a_keeper_that_is_killed_alone() -> None:
+    """corral kills what it leaves, and nothing else: no daemon of an earlier
+    command, and no job of a shell that has executed corral."""
+    s = servers('corral')
+    path = s.path()
+    with Holder(s) as shell:
+        shell.tell('lock %s -- sh -c \'sleep 1000 & echo $!\'' % path)
+        daemon, = shell.started()
+        shell.tell('lock %s -- %s' % (path, shlex.join(ESCAPES)))
+        pids = shell.started()
+        os.kill(shell.child('lock-keeper'), signal.SIGKILL)
+        wait_free(s, path, pids, 'without its keeper')
+        assert lives(daemon)
+    with Program('sh', '-c', 'sleep 1000 & echo $!; exec "$@"', 'sh', CORRAL,
+                 '-s', s.hosts, 'lock', path, '--', 'sh', '-c',
+                 'kill -9 $PPID; exec sleep 1000') as holder:
+        holder.others.append(int(holder.line()))
+        assert holder.wait() != 0 and lives(holder.others[0])
 
 
 def test_killed_with_its_process_group() -> None:
@@ -184,6 +199,7 @@ def test_release_delay() -> None:
         holder.process.kill()
         wait_free(s, path, pids, 'with a delay of 1 s')
         assert time.monotonic() - began >= 1
+    Cli(s.hosts)('lock', '--release-delay', '1s', path, status=2)
 
 
 def test_what_outlives_the_command() -> None:

@@ -78,7 +78,9 @@ struct cli {
      */
     bool wants_helper;
     int release_delay_ms;
-    int helper_fd; /* its socket then, for keepers; -1: it did not start */
+    int helper_fd;  /* its socket then, for keepers; -1: it did not start */
+    bool alone;     /* we have no children but keepers and the helper */
+    size_t keepers; /* of commands that run */
     struct corral_result *answer; /* cli_answer() */
     struct cli_barrier *barriers;
     _Atomic bool connected; /* has the last client ever been? */

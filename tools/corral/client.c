@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -289,6 +290,8 @@ static void add_helper(struct cli *cli)
     options.hosts = cli->hosts;
     if (guarded->helper == NULL) {
         cli->helper_fd = -1;
+        cli->alone = getpid() != 1 && waitid(P_ALL, 0, &(siginfo_t){0},
+                                             WEXITED | WNOHANG | WNOWAIT) != 0;
         if (helper_start(keeper_program(path), HELPER_CHILD, &options,
                          &helper) != CORRAL_OK) {
             cli_notice(cli,

@@ -197,6 +197,10 @@ static int run_words(struct cli *cli, char **words, int count)
     if (status != CLI_OK) {
         return status == CLI_ANSWERED ? CLI_OK : status;
     }
+    if (args.command == NULL && cli_has(&args, CLI_OPTION_DELAY)) {
+        return cli_error(cli, CLI_USAGE, "%s: --release-delay needs -- COMMAND",
+                         command->name);
+    }
     cli->color = cli->color && !cli->json;
     args.dash_is_stdin = !cli->shell;
     reason_set(""); /* from an earlier command */

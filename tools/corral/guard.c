@@ -582,7 +582,7 @@ static int run_guard(struct cli *cli, const struct cli_args *args)
         guard.base = event_base_new();
         CHECK(guard.base != NULL);
         guard.timer = evtimer_new(guard.base, on_timer, &guard);
-        keeper_adopt_orphans();
+        keeper_adopt_orphans(true);
         take_signals(&guard);
         status = guard_command(&guard);
         relay_destroy(guard.relay);

@@ -208,7 +208,7 @@ static void watch_part(struct parts *parts, int number)
 
         part->running = false;
         parts->running--;
-        cli_run_finish(&part->run, lost);
+        cli_run_finish(parts->cli, &part->run, lost);
         part->start_at = now + AGAIN_MS;
         if (part->ours && !lost && !parts->stopping) {
             cli_notice(parts->cli,

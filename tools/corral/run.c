@@ -92,6 +92,14 @@ void cli_run_share_terminal(struct cli_run *run)
 
 /* ---- the command --------------------------------------------------------- */
 
+static void finish_keeper(const struct cli *cli, struct keeper *keeper,
+                          bool kill_rest)
+{
+    if (!keeper_finish(keeper, kill_rest) && cli->alone) {
+        keeper_kill_orphans();
+    }
+}
+
 int cli_keeper_start(struct cli *cli, const struct keeper_options *options,
                      struct keeper *keeper)
 {
@@ -102,7 +110,7 @@ int cli_keeper_start(struct cli *cli, const struct keeper_options *options,
         return CLI_OK;
     }
     if (has_keeper && options->bound) {
-        keeper_finish(keeper, false);
+        finish_keeper(cli, keeper, true);
     } else if (has_keeper) {
         (void)waitpid(keeper->pid, NULL, 0);
     }
@@ -114,6 +122,13 @@ int cli_keeper_start(struct cli *cli, const struct keeper_options *options,
                      "%.512s: %s", options->command[0], strerror(err));
 }
 
+/* What a killed keeper leaves comes to us. Not if that could be mixed up with
+ * the jobs of a shell that has executed us in its place. */
+static void adopt_orphans(const struct cli *cli)
+{
+    keeper_adopt_orphans(cli->alone && cli->keepers > 0);
+}
+
 int cli_run_start(struct cli *cli, const struct cli_run_options *options,
                   struct cli_run *run)
 {
@@ -122,6 +137,8 @@ int cli_run_start(struct cli *cli, const struct cli_run_options *options,
 
     *run = (struct cli_run){.terminal_fd = -1};
     (void)fflush(stdout);
+    cli->keepers++;
+    adopt_orphans(cli);
     status = cli_keeper_start(cli,
                               &(struct keeper_options){
                                   .command = options->command,
@@ -133,14 +150,24 @@ int cli_run_start(struct cli *cli, const struct cli_run_options *options,
                                   .live_until_ms = options->live_until_ms,
                               },
                               &run->keeper);
+    if (status != CLI_OK) {
+        cli->keepers--;
+        adopt_orphans(cli);
+    }
     run->pid = run->keeper.command;
     mem_free(env);
     return status;
 }
 
-void cli_run_finish(struct cli_run *run, bool kill_rest)
+void cli_run_finish(struct cli *cli, struct cli_run *run, bool kill_rest)
 {
-    keeper_finish(&run->keeper, kill_rest || run->killed);
+    kill_rest = kill_rest || run->killed;
+    if (!kill_rest) {
+        keeper_adopt_orphans(false); /* its daemons are not ours */
+    }
+    finish_keeper(cli, &run->keeper, kill_rest);
+    cli->keepers--;
+    adopt_orphans(cli);
     from_foreground(run);
 }
 

@@ -47,7 +47,7 @@ bool cli_run_ended(struct cli *cli, struct cli_run *run, int *status);
  * reads again. */
 void cli_run_share_terminal(struct cli_run *run);
 /* After it has ended. kill_rest: all that it has started goes, too. */
-void cli_run_finish(struct cli_run *run, bool kill_rest);
+void cli_run_finish(struct cli *cli, struct cli_run *run, bool kill_rest);
 
 /* What must stay held while the command runs. */
 struct cli_holding {

@@ -129,7 +129,7 @@ int cli_run_while(struct cli *cli, const struct cli_holding *holding,
     /* If this process was stopped for long, the keeper has ended the command.
      */
     look.lost = look.lost || clock_monotonic_ms() >= look.kill_at;
-    cli_run_finish(&look.run, look.lost);
+    cli_run_finish(cli, &look.run, look.lost);
     cli_signals_stop(false);
     return look.lost ? CLI_LOST : status;
 }
