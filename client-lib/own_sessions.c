@@ -53,7 +53,7 @@ static void destroy(struct own_sessions *own)
     mem_free(own);
 }
 
-static bool save(const struct own_sessions *own)
+static bool save(struct own_sessions *own)
 {
     return own->state.fd < 0 || state_save(&own->state) == 0;
 }
@@ -164,8 +164,7 @@ bool own_sessions_add(struct own_sessions *own,
 
     (void)pthread_mutex_lock(&own->lock);
     (void)session_file_remove(&own->ghosts, session->id);
-    session_file_add(&own->state.file, session);
-    saved = save(own);
+    saved = state_add(&own->state, session) == 0;
     (void)pthread_mutex_unlock(&own->lock);
     return saved;
 }

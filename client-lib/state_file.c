@@ -66,6 +66,7 @@ static int read_text(struct state *state, const char **why)
         n = pread(state->fd, to, READ_SIZE, (off_t)(text.len - READ_SIZE));
         text.len -= READ_SIZE - (n > 0 ? (size_t)n : 0);
     } while (n > 0 && text.len < SESSION_FILE_SIZE_MAX);
+    state->written = 0;
     session_file_finish(&state->file);
     err = n < 0 ? ERR_IO : session_file_parse(buf_bytes(&text), &state->file);
     *why = n < 0 ? strerrordesc_np(errno) : "another kind of file";
@@ -141,24 +142,55 @@ void state_close(struct state *state)
     session_file_finish(&state->file);
 }
 
-int state_save(const struct state *state)
+/* Takes text, with which the file ends then. */
+static int write_end(struct state *state, struct buf *text, size_t at)
 {
-    struct buf text = {0};
+    size_t size = at + text->len;
     ssize_t n;
 
-    session_file_format(&state->file, &text);
     do {
-        n = pwrite(state->fd, text.data, text.len, 0);
+        n = pwrite(state->fd, text->data, text->len, (off_t)at);
     } while (n < 0 && errno == EINTR);
-    if (n >= 0 && (size_t)n < text.len) {
+    if (n >= 0 && (size_t)n < text->len) {
         errno = ENOSPC;
         n = -1;
     }
-    if (n >= 0 && ftruncate(state->fd, n) != 0) {
+    if (n >= 0 && ftruncate(state->fd, (off_t)size) != 0) {
         n = -1;
     }
-    buf_wipe(&text);
+    buf_wipe(text);
+    state->written = n < 0 ? 0 : size;
     return n < 0 ? ERR_IO : 0;
+}
+
+int state_save(struct state *state)
+{
+    struct buf text = {0};
+
+    session_file_format(&state->file, &text);
+    return write_end(state, &text, 0);
+}
+
+int state_add(struct state *state, const struct saved_session *session)
+{
+    const struct saved_session *old =
+        session_file_find(&state->file, session->id);
+    bool is_new = old == NULL;
+    bool same =
+        !is_new && old->timeout_ms == session->timeout_ms &&
+        memcmp(old->password, session->password, SESSION_PASSWORD_SIZE) == 0;
+    struct buf text = {0};
+
+    session_file_add(&state->file, session);
+    if (state->written == 0 || (!is_new && !same)) {
+        return state_save(state);
+    }
+    if (same) {
+        return 0;
+    }
+    session_file_format_line(session, &text);
+    buf_append_text(&text, SESSION_FILE_END);
+    return write_end(state, &text, state->written - strlen(SESSION_FILE_END));
 }
 
 /* ---- processes ----------------------------------------------------------- */

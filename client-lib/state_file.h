@@ -9,7 +9,8 @@
 struct state {
     int fd;
     struct session_file file; /* state_save() after changes */
-    bool copied;              /* from another file: file has nothing of it */
+    size_t written; /* the size of the file, if its text is ours; else 0 */
+    bool copied;    /* from another file: file has nothing of it */
 };
 
 /* Creates the file if it is missing. ERR_IO, ERR_MALFORMED (another kind of
@@ -20,7 +21,9 @@ void state_doubts(const struct state *state, struct buf *text);
 void state_close(struct state *state);
 /* Writes the file in place, as the lock belongs to it. ERR_IO: errno. No sync:
  * after a power cut the time-outs have passed for what is lost. */
-int state_save(const struct state *state);
+int state_save(struct state *state);
+/* Adds or replaces a session, and writes no more than that needs. */
+int state_add(struct state *state, const struct saved_session *session);
 /* Takes the lock, and reads the file again. False: one of the processes, or of
  * those that they have started, lives. */
 bool state_lock(struct state *state);

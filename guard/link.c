@@ -21,6 +21,8 @@
 #define LATE_MS 5000
 /* Servers limit the connections of a machine, often to 60. */
 #define HELD_MAX 5
+#define SESSIONS_FEW 64
+#define SAVE_MS 50
 #define DYING_MS 100   /* from a connection's end to that of the program */
 #define ANSWER_MS 1000 /* for a server to resume and close a session */
 #define BEGIN_MS 60000 /* until bytes pass: clients have given up by then */
@@ -62,17 +64,36 @@ void link_destroy(struct link *link)
     mem_free(link);
 }
 
-static void save(struct links *links)
+static void remember(struct links *links, const struct saved_session *session)
 {
+    links->save_failed = state_add(links->state, session) != 0;
+}
+
+void links_save(struct links *links)
+{
+    (void)event_del(links->save);
     links->save_failed = state_save(links->state) != 0;
+}
+
+/* This takes a write of the whole file, so a long one waits for more. */
+static void remove_session(struct links *links, uint64_t id)
+{
+    struct session_file *file = &links->state->file;
+
+    if (!session_file_remove(file, id)) {
+        return;
+    }
+    if (file->count < SESSIONS_FEW) {
+        links_save(links);
+    } else if (!evtimer_pending(links->save, NULL)) {
+        timer_set(links->save, SAVE_MS);
+    }
 }
 
 /* Ended, moved or given up. */
 static void forget(struct link *link)
 {
-    if (session_file_remove(&link->links->state->file, link->session)) {
-        save(link->links);
-    }
+    remove_session(link->links, link->session);
     link_destroy(link);
 }
 
@@ -136,8 +157,7 @@ static void learn(struct link *link, const struct zk_connect_response *response)
     }
     link->session = session.id;
     link->timeout_ms = session.timeout_ms;
-    session_file_add(&link->links->state->file, &session);
-    save(link->links);
+    remember(link->links, &session);
     move(link, link->phase); /* one that is held can be ended from now on */
 }
 
@@ -214,9 +234,7 @@ static bool take_handshake(struct link *link)
             return false;
         }
         /* The client learns it, and the server hangs up. */
-        if (session_file_remove(&link->links->state->file, link->asked)) {
-            save(link->links);
-        }
+        remove_session(link->links, link->asked);
         if (link->phase == LINK_GREETS) {
             begin_passing(link);
         }
@@ -544,8 +562,7 @@ static void learn_request(struct links *links,
     if (request->password.len == SESSION_PASSWORD_SIZE &&
         session_file_find(&links->state->file, session.id) == NULL) {
         memcpy(session.password, request->password.ptr, SESSION_PASSWORD_SIZE);
-        session_file_add(&links->state->file, &session);
-        save(links);
+        remember(links, &session);
     }
 }
 

@@ -31,6 +31,7 @@ struct links {
     struct state *state;
     const struct credentials *credentials;
     struct event *changed; /* active after a link has changed its phase */
+    struct event *save;    /* a timer for links_save() */
     uint8_t *chunk;        /* of LINK_CHUNK bytes, for what passes */
     bool save_failed;
 };
@@ -56,6 +57,8 @@ struct link {
     struct event *timer;
 };
 
+/* Writes the file. */
+void links_save(struct links *links);
 /* fd: taken. */
 void link_create(struct links *links, int fd);
 /* Resumes a session of the file and closes it. If no server gives it back, the

@@ -251,6 +251,13 @@ static void on_changed(evutil_socket_t fd, short what, void *arg)
     }
 }
 
+static void on_save(evutil_socket_t fd, short what, void *links)
+{
+    (void)fd;
+    (void)what;
+    links_save(links);
+}
+
 static void on_limit(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
@@ -271,7 +278,7 @@ static void on_open_limit(evutil_socket_t fd, short what, void *arg)
                                       link->session);
         }
     }
-    relay->links.save_failed = state_save(relay->settings.state) != 0;
+    links_save(&relay->links);
     on_changed(fd, what, arg);
 }
 
@@ -318,6 +325,7 @@ int relay_create(const struct relay_settings *settings, struct relay **relay,
         .credentials = &made->settings.credentials,
         .state = settings->state,
         .changed = evtimer_new(base, on_changed, made),
+        .save = evtimer_new(base, on_save, &made->links),
         .chunk = mem_alloc(LINK_CHUNK),
     };
     list_init(&made->links.all);
@@ -339,6 +347,10 @@ void relay_destroy(struct relay *relay)
             (void)close(relay->fds[i]);
         }
     }
+    if (evtimer_pending(relay->links.save, NULL)) {
+        links_save(&relay->links);
+    }
+    event_free(relay->links.save);
     event_free(relay->limit);
     event_free(relay->open_limit);
     event_free(relay->links.changed);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/bytes.h"
 #include "base/err.h"
 #include "base/mem.h"
 
@@ -177,6 +178,15 @@ int session_file_parse(struct slice text, struct session_file *file)
     return 0;
 }
 
+void session_file_format_line(const struct saved_session *session,
+                              struct buf *out)
+{
+    buf_printf(
+        out, "session 0x%" PRIx64 " %016" PRIx64 "%016" PRIx64 " %" PRId32 "\n",
+        session->id, bytes_load64(session->password),
+        bytes_load64(session->password + 8), session->timeout_ms);
+}
+
 void session_file_format(const struct session_file *file, struct buf *out)
 {
     buf_printf(out, "%s\n", first_line);
@@ -199,13 +209,7 @@ void session_file_format(const struct session_file *file, struct buf *out)
         buf_printf(out, "port %u\n", (unsigned)file->port);
     }
     for (size_t i = 0; i < file->count; i++) {
-        const struct saved_session *session = &file->sessions[i];
-
-        buf_printf(out, "session 0x%" PRIx64 " ", session->id);
-        for (size_t at = 0; at < SESSION_PASSWORD_SIZE; at++) {
-            buf_printf(out, "%02x", (unsigned)session->password[at]);
-        }
-        buf_printf(out, " %" PRId32 "\n", session->timeout_ms);
+        session_file_format_line(&file->sessions[i], out);
     }
-    buf_append_text(out, "end\n");
+    buf_append_text(out, SESSION_FILE_END);
 }

@@ -12,6 +12,7 @@
 #define SESSION_FILE_PROCESSES 2
 #define SESSION_FILE_COMMAND_MAX 200 /* of the command's text */
 #define SESSION_FILE_BOOT_SIZE 37
+#define SESSION_FILE_END "end\n" /* the last line of a formatted one */
 #define SESSION_FILE_SIZE_MAX ((size_t)16 * 1024 * 1024)
 
 struct saved_session {
@@ -47,6 +48,9 @@ void session_file_finish(struct session_file *file);
  * ERR_MALFORMED: it is a file of another kind. */
 int session_file_parse(struct slice text, struct session_file *file);
 void session_file_format(const struct session_file *file, struct buf *out);
+/* One more line, for the place before SESSION_FILE_END. */
+void session_file_format_line(const struct saved_session *session,
+                              struct buf *out);
 /* Keeps what is printable of the words, with blanks between them. */
 void session_file_set_command(struct session_file *file, char *const *words);
 struct saved_session *session_file_find(const struct session_file *file,
