@@ -94,6 +94,22 @@ def give_way(pid: int) -> None:
     os.sched_setscheduler(pid, os.SCHED_IDLE, os.sched_param(0))
 
 
+@contextlib.contextmanager
+def awake(core: int) -> Iterator[None]:
+    """A virtual core that sleeps may take milliseconds to wake up, which would
+    make the calm p99 high and the ratio low."""
+    with subprocess.Popen(['setpriv', '--pdeathsig', 'KILL', 'sh', '-c',
+                           'while :; do :; done'],
+                          start_new_session=True) as process:
+        try:
+            os.sched_setaffinity(process.pid, {core})
+            set_nice(process.pid, 19)
+            give_way(process.pid)
+            yield
+        finally:
+            process.kill()
+
+
 def place(e: Ensemble, name: str) -> Member:
     if len(e.servers) == 1:
         return e.servers[0]
@@ -157,7 +173,11 @@ def loud(member: Member, case: Case, seconds: float,
 def ensemble(servers: int, corrald: str,
              args: argparse.Namespace) -> Iterator[Ensemble]:
     config = CONFIG + ''.join(line + '\n' for line in args.config)
-    with rig.ensemble('corral', servers, config=config, binary=corrald) as e:
+    with contextlib.ExitStack() as stack:
+        e = stack.enter_context(
+            rig.ensemble('corral', servers, config=config, binary=corrald))
+        for core in OTHER_CORES | {LOOP_CORE} if args.awake else ():
+            stack.enter_context(awake(core))
         for member in e.servers:
             set_nice(member.pid, SERVERS_NICE)
         subprocess.run(command(e.servers[0], 'loud', 'populate'), check=True,
@@ -238,6 +258,8 @@ def arguments() -> argparse.Namespace:
     parser.add_argument('--against', metavar='OLD_CORRALD')
     parser.add_argument('--alone', action='store_true',
                         help='the rate of the loud identity without another')
+    parser.add_argument('--awake', action='store_true',
+                        help='let no core sleep, for a lower calm p99')
     parser.add_argument('--connections', type=int, default=1000)
     parser.add_argument('--seconds', type=float, default=2)
     parser.add_argument('--rounds', type=int, default=3)
