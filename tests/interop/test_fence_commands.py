@@ -237,8 +237,9 @@ def test_by_http() -> None:
 
 def test_the_commands_of_the_docs() -> None:
     with alone() as (server, people), Web('--servers', people.hosts) as web:
+        people.root('deleteall', '/shop')
         for name, title, least in (('http', 'Fences', 6),
-                                   ('tenants', 'Commands', 6)):
+                                   ('tenants', 'Fences', 8)):
             with open(os.path.join(SOURCE, 'docs', name + '.md')) as page:
                 text = page.read().partition('\n## %s\n' % title)[2]
             lines = re.findall(r'^    ((?:curl|corral|export|op=).*)',
