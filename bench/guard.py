@@ -322,6 +322,7 @@ def main() -> int:
     args = parser.parse_args()
     if not set(args.parts) <= set(parser.get_default('parts')):
         parser.error('the parts are guarded, unguarded and relay')
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit('ended by a signal'))
     verdict = rig.Verdict()
     programs = {} if args.parts == ['relay'] else install(args)
     head = '| ms: median (worst) | servers | %s |\n|---|---|%s' % (
