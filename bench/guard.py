@@ -10,7 +10,7 @@ A holder dies in one of these ways:
 
     kill       by kill -9
     memory     by the OOM killer, in a memory cgroup that has its guard, too.
-               Counted from the last megabyte that it got
+               Counted from the last look that saw no kill there
     container  the first process of its PID namespace is killed; the guard is
                outside
     restart    the guard is that first process, and the container is started
@@ -166,12 +166,16 @@ class Holder:
 
     def exhaust_memory(self, cgroup: Cgroup) -> None:
         process = self.processes[0]
-        assert process.stdin is not None and process.stdout is not None
+        assert process.stdin is not None
         cgroup.leave_room(32 << 20)
         os.write(process.stdin.fileno(), b'\n')
-        while os.read(process.stdout.fileno(), 4096):
-            self.killed = time.monotonic()
-        assert cgroup.kills() > 0, 'it has not run out of memory'
+        self.killed = now = time.monotonic()
+        end = now + 60
+        while cgroup.kills() == 0:
+            assert now < end, 'it does not run out of memory'
+            self.killed = now
+            time.sleep(0.001)
+            now = time.monotonic()
 
     def kill(self) -> None:
         assert self.got is None, 'the lock of a living holder was taken'

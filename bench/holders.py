@@ -2,8 +2,8 @@
 
 Each takes the lock whose path is its last argument, at the servers of
 CORRAL_SERVERS and with a session of 30 s, and prints "held". After a line on
-its input it takes memory until it is killed, and prints "more" for each
-megabyte. At the end of its input it exits."""
+its input it takes memory until it is killed. At the end of its input it
+exits."""
 
 import os
 import shutil

@@ -26,7 +26,6 @@ public class Holder {
         List<ByteBuffer> taken = new ArrayList<>();
         while (true) {
             taken.add(ByteBuffer.allocateDirect(1 << 20));
-            System.out.println("more");
         }
     }
 }

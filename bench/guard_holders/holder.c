@@ -34,7 +34,6 @@ int main(int argc, char **argv)
     }
     while ((taken = malloc(MEGABYTE)) != NULL) {
         memset(taken, 1, MEGABYTE);
-        puts("more");
     }
     return 1;
 }

@@ -18,6 +18,5 @@ process.stdin.on('data', () => {
     const taken = [];
     for (;;) {
         taken.push(Buffer.alloc(1 << 20, 1));
-        fs.writeSync(1, 'more\n');
     }
 });

@@ -29,6 +29,5 @@ func main() {
 	}
 	for {
 		taken = append(taken, bytes.Repeat([]byte{1}, 1<<20))
-		fmt.Println("more")
 	}
 }

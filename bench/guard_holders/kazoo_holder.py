@@ -13,4 +13,3 @@ if sys.stdin.readline():
     taken = []
     while True:
         taken.append(b'x' * (1 << 20))
-        print('more', flush=True)
