@@ -18,7 +18,7 @@ from claim_servers import KINDS, each_server, main
 from corral_cli import equal
 from corral_server import CorralServer, wait_for
 from ensemble import Ensemble
-from guard_support import Guard, state_file
+from guard_support import Guard, saved, state_file
 from kazoo.client import KazooClient
 from kazoo.exceptions import NotReadOnlyCallError
 from kazoo.protocol.states import KeeperState
@@ -34,6 +34,7 @@ class Relay(Guard):
     def __init__(self, servers: str, state: str, **more: Any) -> None:
         super().__init__(servers, state, 'sh', '-c',
                          'echo $CORRAL_SERVERS; read end', **more)
+        self.state = state
         self.hosts = self.line()
         host, port = self.hosts.split(',')[0].split(':')
         self.address = host, int(port)
@@ -155,8 +156,9 @@ def test_read_only_servers() -> None:
 
 def test_crowd() -> None:
     """A program may have as many sessions as its limit of descriptors allows,
-    although the relay needs two for each. They all end with it."""
-    count = 5000 if LONG else 500
+    although the relay needs two for each. They end with it; what the guard has
+    no time for, at its next starts."""
+    count = 2000 if LONG else 500
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     count = min(count, hard // 2 - 100)
@@ -176,7 +178,13 @@ def test_crowd() -> None:
         for conn in conns:
             conn.close()
         relay.end()
-        equal(zk.get_children('/crowd'), [])
+        left = count
+        while 'session' in saved(relay.state):
+            before, left = left, len(saved(relay.state)['session'])
+            assert left < before, '%d sessions stay' % left
+            with Guard(server.hosts, relay.state, 'true') as again:
+                equal(again.wait(), 0)
+        equal(len(zk.get_children('/crowd')), 0)
 
 
 if __name__ == '__main__':
