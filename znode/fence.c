@@ -28,6 +28,7 @@ static void destroy(struct fences *fences, struct fence *fence)
     mem_free(fence);
     if (!fences_exist(fences)) {
         fences->lengths_count = 0;
+        memset(fences->endings, 0, sizeof(fences->endings));
     }
 }
 
@@ -63,7 +64,8 @@ static struct fence *next_over(const struct fences *fences, struct slice path,
         size_t len = fences->lengths[(*at)++];
         struct map_link *link;
 
-        if (len == path.len || path.ptr[len] == '/') {
+        if ((len == path.len || path.ptr[len] == '/') &&
+            (len == 0 || fences->endings[path.ptr[len - 1]])) {
             link = map_find_bytes(&fences->by_path, slice_make(path.ptr, len));
             if (link != NULL) {
                 return fence_of(link);
@@ -121,6 +123,9 @@ static struct fence *create(struct tree *tree, struct slice key)
     map_add_bytes(&fences->by_path, &fence->link,
                   slice_make(fence->path, key.len));
     add_length(fences, key.len);
+    if (key.len > 0) {
+        fences->endings[key.ptr[key.len - 1]] = true;
+    }
     mark_nodes(tree, key);
     return fence;
 }

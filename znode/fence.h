@@ -27,6 +27,7 @@ struct fences {
     /* Ascending: only prefixes of these lengths are looked up. */
     uint16_t lengths[FENCE_PATH_MAX + 1];
     size_t lengths_count;
+    bool endings[256];   /* and of these last bytes: most need no hash */
     struct arena *arena; /* for one call */
 };
 
