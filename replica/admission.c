@@ -115,13 +115,37 @@ void admit_frame(struct replica *r, const struct replica_input *input)
     }
 }
 
-/* Returns false if the connection's next frame waits until a write is
- * possible. */
-static bool take_inbox(struct replica *r, struct conn *conn)
+void admit_last_frames(struct replica *r, struct conn *conn)
 {
-    while (!list_empty(&conn->inbox) && !frames_wait(r) && r->budget > 0) {
+    while (conn->state == CONN_OPEN && !list_empty(&conn->inbox) &&
+           !frames_wait(r)) {
         struct held_frame *held =
             LIST_ENTRY(conn->inbox.next, struct held_frame, link);
+        const struct client_frame *frame = &held->frame;
+        bool taken = true;
+
+        list_remove(&held->link);
+        if (frame->op != NULL && frame->op->kind != ZK_OP_READ) {
+            (void)identity_active(r, conn);
+            taken = is_served(r, conn, frame) &&
+                    client_take(r, conn, frame) == FRAME_TAKEN;
+        }
+        inbox_free(r, conn, held);
+        if (!taken) {
+            return; /* later ones must not pass it */
+        }
+    }
+}
+
+/* Returns false if the connection's next frame waits until a write is
+ * possible. Frames also wait while the client does not take its answers. */
+static bool take_inbox(struct replica *r, struct conn *conn)
+{
+    while (!list_empty(&conn->inbox) && !frames_wait(r) && r->budget > 0 &&
+           conn->output < r->config.output_mark) {
+        struct held_frame *held =
+            LIST_ENTRY(conn->inbox.next, struct held_frame, link);
+        uint64_t output = conn->output;
         enum frame_outcome outcome;
 
         list_remove(&held->link);
@@ -139,7 +163,7 @@ static bool take_inbox(struct replica *r, struct conn *conn)
             return conn->state == CONN_HANDSHAKE || is_upgrading(conn) ||
                    conn->sasl == SASL_CHECKING || to_leader_possible(r);
         }
-        r->budget -= COST_FRAME;
+        r->budget -= cost_of_request(conn, output);
         inbox_free(r, conn, held);
     }
     if (conn->state != CONN_GONE && list_empty(&conn->inbox)) {

@@ -7,7 +7,6 @@
 /* A held read is stored behind the time when it came and its round (linear.c),
  * 8 bytes each. */
 #define HELD_PREFIX ((size_t)16)
-#define BYTES_PER_UNIT 512 /* of a reply, which is copied */
 
 void answer_reply(struct replica *r, struct conn *conn,
                   struct client_reply *reply, int64_t taken_ms)
@@ -191,6 +190,7 @@ void answer_job(struct replica *r)
 void answers_drained(struct replica *r, struct conn *conn)
 {
     conn->output = 0;
+    r->conns.inboxes_wake |= !list_empty(&conn->inbox);
     /* While much output was unsent the server did not read from this client, so
      * its pings did not count. That it takes its output counts as a sign of
      * life. */
@@ -236,8 +236,7 @@ bool answers_run_reads(struct replica *r, struct conn *conn)
                 }
                 return false;
             }
-            r->budget -=
-                COST_FRAME + (int)((conn->output - output) / BYTES_PER_UNIT);
+            r->budget -= cost_of_request(conn, output);
             conn_answered(r, conn);
         }
         reply_queue_pop(conn->replies);

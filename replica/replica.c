@@ -180,7 +180,10 @@ static void conn_input(struct replica *r, const struct replica_input *input)
         return;
     }
     if (input->type == REPLICA_CLIENT_CLOSED) {
-        conn_close(r, conn, NULL);
+        admit_last_frames(r, conn);
+        if (conn->state != CONN_GONE) {
+            conn_close(r, conn, NULL);
+        }
     } else if (input->type == REPLICA_CLIENT_DRAINED) {
         answers_drained(r, conn);
     } else {

@@ -154,6 +154,13 @@ static inline bool identities_several(const struct replica *r)
     return r->now_ms < r->identities.several_until_ms;
 }
 
+/* Of a request and its reply, which was copied; output is the connection's
+ * from before. */
+static inline int cost_of_request(const struct conn *conn, uint64_t output)
+{
+    return COST_FRAME + (int)((conn->output - output) / 512);
+}
+
 /* Limits of work that is done at once, and of one slice of longer work. */
 static inline size_t names_at_once(const struct replica *r)
 {

@@ -321,9 +321,10 @@ void rig_resume(struct rig *rig, struct test_client *client)
 
 void rig_hang_up(struct rig *rig, struct test_client *client)
 {
-    client->closed = true;
+    /* Its last frames may be answered in this step. */
     rig_step(rig, &(struct replica_input){.type = REPLICA_CLIENT_CLOSED,
                                           .conn_id = client->conn_id});
+    client->closed = true;
 }
 
 void rig_send(struct rig *rig, struct test_client *client,

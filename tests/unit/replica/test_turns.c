@@ -105,6 +105,43 @@ static void work_without_disk(void)
     }
 }
 
+Test(replica_turns, writes_that_wait_are_done_when_their_client_hangs_up)
+{
+    uint64_t sessions;
+
+    serve();
+    sessions = rig_view(rig).sessions;
+    begin_turns();
+    rig->hold = true;
+    set(loud[0], 300);
+    rig_send(rig, loud[0], request_plain(ZK_OP_CLOSE_SESSION));
+    rig_hang_up(rig, loud[0]);
+    rig_flush(rig);
+    rig_settle(rig);
+    cr_expect_eq(rig_view(rig).sessions, sessions - 1);
+    rig_ask(rig, quiet, request_watch(ZK_OP_EXISTS, "/", false));
+    cr_expect_not_null(memmem(quiet->text.data, quiet->text.len, " v300 ", 6));
+}
+
+Test(replica_turns, requests_that_wait_get_no_turn_while_answers_are_unread)
+{
+    size_t answers;
+
+    rig->config.output_mark = 10000;
+    serve();
+    begin_turns();
+    rig->hold = true;
+    get(loud[0], 200);
+    rig_flush(rig);
+    rig_settle(rig);
+    answers = loud[0]->answers;
+    cr_expect(answers > 100 && answers < 120, "%zu of 88 bytes", answers);
+    rig_step(rig, &(struct replica_input){.type = REPLICA_CLIENT_DRAINED,
+                                          .conn_id = loud[0]->conn_id});
+    rig_settle(rig);
+    cr_expect_eq(loud[0]->answers, 200);
+}
+
 Test(replica_turns, an_identity_alone_has_no_limits)
 {
     serve();
