@@ -10,6 +10,7 @@ The image has our programs, busybox, bash, nc, getent, and the libraries that
 these need, from the packages of this machine's Debian, with their licences."""
 
 import argparse
+import glob
 import hashlib
 import io
 import json
@@ -207,6 +208,10 @@ def tree_of(build: str, made: int) -> Tree:
         tree.file(program[1:], read(real), 0o755)
         tree.debians.add(real)
         tree.libraries(real)
+    # OpenSSL loads it for the key stores of Java 8, so ldd does not name it.
+    for module in glob.glob('/usr/lib/*/ossl-modules/legacy.so'):
+        tree.file(module[1:], read(module), 0o755)
+        tree.debians.add(module)
     for applet in output('busybox', '--list').split():
         if 'usr/bin/' + applet not in tree.entries:
             tree.link('usr/bin/' + applet, 'busybox')

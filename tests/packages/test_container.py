@@ -16,6 +16,7 @@ from typing import Any, Iterator, List
 
 import container  # first: it knows where the modules below are
 import apache_server
+import certificates
 import named_tests
 import netns
 from container import Container, Image
@@ -257,6 +258,23 @@ def test_password_from_a_file_of_windows() -> None:
             ZOO_CLIENT_PASSWORD_FILE='/run/secrets/password')
         cli = server.start().wait_healthy().exec('zkCli.sh', 'create', '/a')
         assert cli.returncode == 0, cli
+
+
+def test_key_store_of_java_8() -> None:
+    """It is encrypted with RC2, which OpenSSL has in a module."""
+    authority = certificates.Authority(PLACE)
+    store = os.path.join(PLACE, 'old.p12')
+    certificates.openssl('pkcs12', '-export', '-legacy', '-in', authority.file,
+                         '-inkey', authority.key, '-passout', 'pass:secret',
+                         '-out', store)
+    with compose('alone') as services, open(store, 'rb') as file:
+        server = services['plain']
+        give_file(server, '/tls/store.p12', file.read())
+        server.service['environment'] = {
+            'ZOO_CFG_EXTRA': 'secureClientPort=2281 ssl.clientAuth=none '
+            'ssl.keyStore.location=/tls/store.p12 '
+            'ssl.keyStore.password=secret'}
+        server.start().wait_healthy()
 
 
 def test_myid_that_a_power_cut_left_empty() -> None:
