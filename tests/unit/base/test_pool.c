@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <malloc.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/pool.h"
@@ -94,15 +95,34 @@ Test(base_pool, a_region_goes_with_its_last_block)
     mem_free(items);
 }
 
+/* qemu takes the advice without following it, and with pages larger than 4 kB
+ * mem_populate()'s addresses are refused. */
+static bool system_populates(void)
+{
+    void *page = mmap(NULL, 4096, PROT_READ | PROT_WRITE,
+                      MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    unsigned char resident = 0;
+
+    cr_assert_neq(page, MAP_FAILED);
+    (void)madvise(page, 4096, MADV_POPULATE_WRITE);
+    cr_assert_eq(mincore(page, 4096, &resident), 0);
+    cr_assert_eq(munmap(page, 4096), 0);
+    return (resident & 1) == 1 && sysconf(_SC_PAGESIZE) == 4096;
+}
+
 /* Built for a sanitizer, there are no regions, and nothing is seen here. */
 Test(base_pool, later_regions_get_their_pages_at_once)
 {
     enum { SIZE = 400, PAGE = 4096, AHEAD = 512 * 1024, REGIONS = 20 };
     enum { BLOCKS = 100000 };
-    struct item *items = MEM_ARRAY(struct item, BLOCKS);
+    struct item *items;
     uintptr_t before = 0;
     int regions = 0;
 
+    if (!system_populates()) {
+        cr_skip_test("this system gives no pages ahead");
+    }
+    items = MEM_ARRAY(struct item, BLOCKS);
     for (int i = 0; i < BLOCKS; i++) {
         uintptr_t at;
 
