@@ -36,6 +36,9 @@ DIGEST_ALICE = 'alice:' + base64.b64encode(
     hashlib.sha1(b'alice:secret').digest()).decode()
 TICK_MS = 100000  # a session lasts two at least
 
+# Debian 13 has it.
+APACHE_39 = '3.9' in os.path.realpath('/usr/share/java/zookeeper.jar')
+
 
 class Difference(Exception):
     pass
@@ -387,6 +390,8 @@ class Run:
                     f['flags'] = 4  # others make no container in 3.8
                 if name == 'create' and f['flags'] not in (0, 1, 2, 3, 4):
                     f['flags'] = 0  # 3.8 refuses the part, 3.9 the multi
+                if APACHE_39 and f.get('acl', []) is None:
+                    f['acl'] = []  # the same
                 if f['path'] is None:
                     # Apache answers -5 with an end marker behind it.
                     f['path'] = self.root
