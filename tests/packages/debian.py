@@ -3,6 +3,7 @@ from where this machine has its packages, and copies to install things in. To
 be used after own_mounts(), as root. What takes long to make stays in
 build-tests/packages."""
 
+import fcntl
 import os
 import shutil
 import subprocess
@@ -13,6 +14,16 @@ SOURCE = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 PLACE = os.path.join(SOURCE, 'build-tests', 'packages')
 RELEASES = {'12': 'bookworm', '13': 'trixie'}
 MOUNTS = 'CORRAL_MOUNTS'
+# The shell stays the first process, which adopts orphans.
+BOOT = '''cd "$0"
+mount -t proc proc proc
+mount --rbind /dev dev
+mount -t tmpfs shm dev/shm
+mount --rbind /sys sys
+pivot_root . mnt
+umount --lazy /mnt
+"$@"
+exit'''
 
 
 def run(*command: str, cwd: str = '/') -> str:
@@ -62,14 +73,18 @@ class Debian:
             shutil.rmtree(self.root, ignore_errors=True)
             run('cp', '-a', base, self.root)
             open(self.root + '.done', 'w').close()
+        run('mount', '--bind', self.root, self.root)  # for booted()
         run('mount', '-t', 'proc', 'proc', self.root + '/proc')
         run('mount', '-t', 'tmpfs', 'shm', self.root + '/dev/shm')
 
     def bare(self) -> str:
         base = os.path.join(PLACE, self.release, 'bare')
-        if not os.path.exists(base + '.done'):
+        os.makedirs(os.path.dirname(base), exist_ok=True)
+        with open(base + '.lock', 'w') as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # tests run at the same time
+            if os.path.exists(base + '.done'):
+                return base
             shutil.rmtree(base, ignore_errors=True)
-            os.makedirs(base)
             mirrors = run('apt-get', 'indextargets', '--format', '$(REPO_URI)',
                           'Created-By: Packages', 'Label: Debian')
             run('debootstrap', '--variant=minbase', RELEASES[self.release],
@@ -85,6 +100,15 @@ class Debian:
     def command(self, *command: str) -> typing.List[str]:
         """What env takes can precede it."""
         return ['chroot', self.root, 'env', *command]
+
+    def booted(self, *command: str) -> typing.List[str]:
+        """As command(), but as on a machine of its own: with devices, with
+        the right to make namespaces, which a chroot lacks, and with nothing of
+        our environment. All that it starts ends with it."""
+        return ['setpriv', '--pdeathsig', 'KILL', 'unshare', '--mount',
+                '--pid', '--fork', '--kill-child', 'sh', '-euc', BOOT,
+                self.root, 'env', '-i', 'HOME=/root', 'LANG=C.UTF-8',
+                'PATH=/usr/sbin:/usr/bin:/sbin:/bin', *command]
 
     def run(self, *command: str) -> str:
         return run(*self.command(*command))

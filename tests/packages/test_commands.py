@@ -1,0 +1,58 @@
+#!/usr/bin/python3
+"""The two commands of the README in a fresh clone, on a Debian that has
+nothing installed: ./quickstart, with what follows it there, and ./runtests.
+
+Run as root: tests/packages/test_commands.py RELEASE [ARGUMENT...]
+RELEASE is Debian's, 12 or 13. The arguments are those of runtests. The logs
+stay in build-tests/packages/RELEASE/commands/corral/build-tests/logs."""
+
+import os
+import subprocess
+import sys
+
+import debian
+from debian import Debian
+
+# In a network of its own, so that the ports are free.
+README = '''ip link set lo up
+mkfifo /tmp/said
+./quickstart >/tmp/said &
+exec </tmp/said
+until read -r line || exit; [ "$line" = 'corrald: serving on 127.0.0.1:2181' ]
+do :; done
+build/corral create /greeting hello
+build/corral get /greeting && echo
+build/corral lock /locks/deploy -- echo mine alone
+kill $!
+wait $!'''
+
+
+def main() -> int:
+    if sys.argv[1:2] == [] or sys.argv[1] not in debian.RELEASES:
+        sys.exit('usage: test_commands.py %s [ARGUMENT...]' %
+                 '|'.join(debian.RELEASES))
+    debian.own_mounts()
+    tree = Debian(sys.argv[1], 'commands')
+    # Packages start no services here.
+    with open(tree.root + '/usr/sbin/policy-rc.d', 'w') as policy:
+        policy.write('#!/bin/sh\nexit 101\n')
+        os.fchmod(policy.fileno(), 0o755)
+    debian.run('git', 'clone', '--quiet', debian.SOURCE, tree.root + '/corral')
+    tree.mount(os.path.join(debian.PLACE, tree.release, 'ccache'),
+               '/corral/build-tests/ccache')
+
+    subprocess.run(tree.booted('env', '--chdir=/corral', './quickstart',
+                               '--version'), check=True)
+    tree.apt('install', 'iproute2')
+    said = debian.run(*tree.booted('env', '--chdir=/corral', 'unshare',
+                                   '--net', 'sh', '-euc', README))
+    assert '/greeting\nhello\nmine alone\n' in ''.join(
+        line for line in said.splitlines(True) if not line.startswith('ts=')
+    ), said
+    print('quickstart serves')
+    return subprocess.call(tree.booted('env', '--chdir=/corral', './runtests',
+                                       *sys.argv[2:]))
+
+
+if __name__ == '__main__':
+    sys.exit(main())
