@@ -22,6 +22,7 @@ EXTRA_DIST = LICENSE README.md HACKING.md quickstart runtests \
 	contrib/grafana/corral.json contrib/kubernetes/corral-pod \
 	contrib/kubernetes/corral.yaml contrib/kubernetes/chart \
 	contrib/prometheus/alerts.yml contrib/test-suites/java \
+	contrib/test-suites/TestingServer.java \
 	scripts/common.sh scripts/ensemble.sh scripts/packages \
 	scripts/testbuild.sh \
 	.clang-format .clang-tidy

@@ -156,6 +156,7 @@ EXTRA_DIST += \
 	tests/interop/test_pods.py \
 	tests/interop/test_rollout.py \
 	tests/interop/test_statefulset.py \
+	tests/interop/test_suites.py \
 	tests/interop/test_process.py \
 	tests/interop/test_recipes.py \
 	tests/interop/test_rolling.py \

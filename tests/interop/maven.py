@@ -9,18 +9,23 @@ POM = """<project xmlns="http://maven.apache.org/POM/4.0.0">
   <dependencies>%s</dependencies>
 </project>
 """
-DEPENDENCY = ('<dependency><groupId>%s</groupId><artifactId>%s</artifactId>'
-              '<version>%s</version></dependency>')
+PARTS = 'groupId', 'artifactId', 'version', 'classifier'
+
+
+def dependency(name: str) -> str:
+    return '<dependency>%s</dependency>' % ''.join(
+        '<%s>%s</%s>' % (tag, text, tag)
+        for tag, text in zip(PARTS, name.split(':')))
 
 
 def jars(directory: str, *names: str) -> str:
-    """Copies the jars of names (GROUP:ARTIFACT:VERSION) and all that they need
-    into a folder of directory. Returns it, or '' if Maven fails."""
+    """Copies the jars of names (GROUP:ARTIFACT:VERSION[:CLASSIFIER]) and all
+    that they need into a folder of directory. Returns it, or '' if Maven
+    fails."""
     os.makedirs(directory, exist_ok=True)
     pom = os.path.join(directory, 'pom.xml')
     with open(pom, 'w') as out:
-        out.write(POM % ''.join(DEPENDENCY % tuple(name.split(':'))
-                                for name in names))
+        out.write(POM % ''.join(map(dependency, names)))
     into = os.path.join(directory, 'jars')
     done = subprocess.run(
         ['mvn', '-q', '-B', '-f', pom, 'dependency:copy-dependencies',

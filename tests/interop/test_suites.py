@@ -1,0 +1,181 @@
+#!/usr/bin/python3
+"""Test suites that start ZooKeeper, with the lines of docs/install.md: kazoo's
+and Curator's own tests of their recipes run on ZooKeeper and then on Corral,
+where all must pass that did before. Prints the times. The lines that start
+corrald --ephemeral are run in each language.
+
+    LONG=yes test_suites.py [NAME...]
+
+Takes Curator's tests from Maven. Exit status 77 without LONG."""
+
+import os
+import re
+import resource
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from typing import Callable, Dict, List, Set
+from xml.etree import ElementTree
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, HERE)
+import apache_server  # noqa: E402
+import maven  # noqa: E402
+import named_tests  # noqa: E402
+from corral_server import binary, next_line, wait_for  # noqa: E402
+from kazoo.client import KazooClient  # noqa: E402
+
+OURS = os.path.join(HERE, '..', '..', 'contrib', 'test-suites')
+KAZOO = ('barrier', 'counter', 'election', 'lease', 'lock', 'partitioner',
+         'party', 'queue', 'watchers')
+CURATOR_JARS = ('org.apache.curator:curator-recipes:5.9.0',
+                'org.apache.curator:curator-recipes:5.9.0:tests',
+                'org.apache.curator:curator-framework:5.9.0:tests',
+                'org.apache.curator:curator-test:5.9.0',
+                'org.junit.platform:junit-platform-console:1.10.2',
+                'org.junit.jupiter:junit-jupiter:5.10.2',
+                'org.junit.jupiter:junit-jupiter-api:5.10.2',
+                'org.awaitility:awaitility:4.2.0',
+                'org.apache.commons:commons-math:2.2')
+# Those with one server, which they do not reach into.
+CURATOR = ('atomic.TestDistributedAtomicLong',
+           'barriers.TestDistributedBarrier', 'cache.TestNodeCache',
+           'queue.TestDistributedIdQueue', 'queue.TestSimpleDistributedQueue',
+           'shared.TestSharedCount')
+# Around the lines of a language: print the address, and end with the input.
+PROGRAMS = {
+    'python': ([sys.executable, 'main.py'], 'import subprocess, sys\n%s\n'
+               'print(hosts, flush=True); sys.stdin.read()'),
+    'java': (['java', 'Main.java'], 'import java.util.Scanner; class Main {'
+             'public static void main(String[] a) throws Exception {\n%s\n'
+             'System.out.println(hosts); System.in.read(); }}'),
+    'go': (['go', 'run', 'main.go'], 'package main\nimport ("fmt"; "os/exec")'
+           '\nfunc main() {\n%s\nfmt.Println(hosts); fmt.Scanln() }'),
+    'js': (['node', 'main.mjs'], 'import child_process from "child_process";'
+           'import events from "events";\n%s\n'
+           'console.log(hosts); process.stdin.resume();'),
+}
+
+
+def with_path(*directories: str) -> Dict[str, str]:
+    return dict(os.environ, PATH=':'.join(
+        (*directories, os.path.dirname(binary()), os.environ['PATH'])))
+
+
+def cpu_s() -> float:
+    return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+
+
+def passed(server: str, command: List[str], env: Dict[str, str],
+           report: str) -> Set[str]:
+    """Runs a suite that writes a report as JUnit's, and names its good tests.
+    """
+    began, cpu = time.monotonic(), cpu_s()
+    with tempfile.TemporaryDirectory(prefix='suite-') as place:
+        done = subprocess.run(command, env=dict(env, TMPDIR=place), cwd=place,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              text=True, errors='replace', timeout=3600)
+        path = os.path.join(place, report)
+        assert os.path.exists(path), done.stdout[:4000]
+        cases = list(ElementTree.parse(path).iter('testcase'))
+    good = {'%s.%s' % (case.get('classname'), case.get('name'))
+            for case in cases if not {child.tag for child in case} &
+            {'failure', 'error', 'skipped'}}
+    print('%s: %d of %d passed, %.0f s, %.0f s of CPU' % (
+        server, len(good), len(cases), time.monotonic() - began,
+        cpu_s() - cpu), flush=True)
+    if done.returncode != 0:
+        print(done.stdout[-4000:])
+    return good
+
+
+def compare(run: Callable[[str], Set[str]]) -> None:
+    before, after = run('ZooKeeper'), run('Corral')
+    assert before, 'nothing passed on ZooKeeper'
+    assert before <= after, before - after
+
+
+def test_kazoo() -> None:
+    def run(server: str) -> Set[str]:
+        env = with_path(OURS) if server == 'Corral' else with_path()
+        env.update(ZOOKEEPER_VERSION='3.8.0',
+                   ZOOKEEPER_CLASSPATH=apache_server.class_path())
+        return passed(server, [
+            sys.executable, '-m', 'pytest', '-q', '--junitxml=report.xml',
+            '-p', 'no:cacheprovider', '--pyargs',
+            *('kazoo.tests.test_' + name for name in KAZOO)], env,
+            'report.xml')
+
+    compare(run)
+
+
+def test_curator() -> None:
+    with tempfile.TemporaryDirectory(prefix='curator-') as place:
+        jars = maven.jars(place, *CURATOR_JARS)
+        if not jars:
+            raise named_tests.Skip('Maven has not got Curator')
+        jars += '/*'
+        subprocess.run(['javac', '-cp', jars, '-d', place,
+                        os.path.join(OURS, 'TestingServer.java')], check=True)
+        compare(lambda server: passed(server, [
+            'java', '-cp', place + ':' + jars if server == 'Corral' else jars,
+            'org.junit.platform.console.ConsoleLauncher', 'execute',
+            '--reports-dir=.', *(
+                '--select-class=org.apache.curator.framework.recipes.' + name
+                for name in CURATOR)], with_path(), 'TEST-junit-jupiter.xml'))
+
+
+def is_refused(hosts: str) -> bool:
+    host, port = hosts.split(':')
+    with socket.socket() as client:
+        return client.connect_ex((host, int(port))) != 0
+
+
+def run_lines(language: str) -> None:
+    """The server serves, and neither it nor the program outlives the other."""
+    command, program = PROGRAMS[language]
+    if not shutil.which(command[0]):
+        raise named_tests.Skip('no ' + command[0])
+    with open(os.path.join(HERE, '..', '..', 'docs', 'install.md')) as page:
+        lines, = re.findall('```%s\n(.*?)```' % language, page.read(), re.S)
+    with tempfile.TemporaryDirectory(prefix='suite-') as place:
+        with open(os.path.join(place, command[-1]), 'w') as file:
+            file.write(program % lines)
+        suite = subprocess.Popen(command, cwd=place, env=with_path(),
+                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                 text=True)
+        hosts = next_line(suite, 'the address', 600).strip()
+        client = KazooClient(hosts)
+        client.start(30)
+        client.create('/suite')
+        client.stop()
+        client.close()
+        suite.communicate(timeout=60)
+        assert suite.returncode == 0
+        wait_for(lambda: is_refused(hosts), 'the end of the server')
+
+
+def test_python() -> None:
+    run_lines('python')
+
+
+def test_java() -> None:
+    run_lines('java')
+
+
+def test_go() -> None:
+    run_lines('go')
+
+
+def test_node() -> None:
+    run_lines('js')
+
+
+if __name__ == '__main__':
+    if not os.environ.get('LONG'):
+        print('skipped: takes minutes, and only runs with LONG=yes')
+        sys.exit(77)
+    sys.exit(named_tests.main(globals()))
