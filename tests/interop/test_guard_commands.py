@@ -224,7 +224,8 @@ def test_what_outlives_the_command() -> None:
 def test_the_command_sees_no_keeper() -> None:
     """No descriptor of ours, and its parent passes signals on to corral."""
     cli = Cli(servers('corral').hosts)
-    look = ('sh', '-c', 'ls /proc/$$/fd; grep SigBlk /proc/$$/status')
+    # The shell itself blocks signals while it starts a program.
+    look = ('sh', '-c', 'ls /proc/$$/fd; exec grep SigBlk /proc/self/status')
     equal(cli('lock', '/plain', '--', *look),
           subprocess.run(look, input='', capture_output=True, text=True,
                          check=True).stdout)
