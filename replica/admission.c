@@ -117,23 +117,19 @@ void admit_frame(struct replica *r, const struct replica_input *input)
 
 void admit_last_frames(struct replica *r, struct conn *conn)
 {
-    while (conn->state == CONN_OPEN && !list_empty(&conn->inbox) &&
-           !frames_wait(r)) {
+    bool taken = true;
+
+    /* No frame may pass one that is not taken. */
+    while (taken && conn->state == CONN_OPEN && !list_empty(&conn->inbox) &&
+           !frames_wait(r) && conn->output < r->config.output_mark) {
         struct held_frame *held =
             LIST_ENTRY(conn->inbox.next, struct held_frame, link);
-        const struct client_frame *frame = &held->frame;
-        bool taken = true;
 
         list_remove(&held->link);
-        if (frame->op != NULL && frame->op->kind != ZK_OP_READ) {
-            (void)identity_active(r, conn);
-            taken = is_served(r, conn, frame) &&
-                    client_take(r, conn, frame) == FRAME_TAKEN;
-        }
+        (void)identity_active(r, conn);
+        taken = is_served(r, conn, &held->frame) &&
+                client_take(r, conn, &held->frame) == FRAME_TAKEN;
         inbox_free(r, conn, held);
-        if (!taken) {
-            return; /* later ones must not pass it */
-        }
     }
 }
 

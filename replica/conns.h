@@ -422,7 +422,7 @@ void handshake_on_reply(struct replica *r, const struct peer_msg *msg);
 
 /* ---- admission.c */
 void admit_frame(struct replica *r, const struct replica_input *input);
-/* The client has hung up: its writes that wait for their turn, closeSession
+/* The client has hung up: its frames that wait for their turn, closeSession
  * among them, are taken now, as far as that is possible. */
 void admit_last_frames(struct replica *r, struct conn *conn);
 /* Processes waiting frames until the budget is used up. */
