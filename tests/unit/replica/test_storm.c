@@ -206,6 +206,7 @@ static void finish(void)
 
     let_go();
     for (int i = 0; i < 200; i++) {
+        rig.now_ms++; /* questions of operators wait for their share of it */
         for (int k = 0; k < CLIENTS; k++) {
             drain(&rig.clients[k]);
         }
