@@ -281,7 +281,7 @@ Test(replica_fences, a_count_from_above_leaves_out_what_is_behind)
 Test(replica_fences, a_trial_refuses_nobody_and_says_whom_it_would)
 {
     struct client_request report = {.op = ZK_OP_LOAD,
-                                    .report = {SLICE_LITERAL("fences")}};
+                                    .report.query = SLICE_LITERAL("fences")};
 
     serve();
     cr_assert_eq(fence(TRY_SHOP, ZK_PERM_ALL), 0);
