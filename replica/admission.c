@@ -137,7 +137,8 @@ void admit_last_frames(struct replica *r, struct conn *conn)
  * possible. Frames also wait while the client does not take its answers. */
 static bool take_inbox(struct replica *r, struct conn *conn)
 {
-    while (!list_empty(&conn->inbox) && !frames_wait(r) && r->budget > 0 &&
+    while (conn->state != CONN_GONE && !list_empty(&conn->inbox) &&
+           !frames_wait(r) && r->budget > 0 &&
            conn->output < r->config.output_mark) {
         struct held_frame *held =
             LIST_ENTRY(conn->inbox.next, struct held_frame, link);

@@ -130,7 +130,7 @@ void conn_close(struct replica *r, struct conn *conn, const char *why)
         job_cancel(r);
     }
     unwatch(r, conn_id(conn));
-    inbox_drop(r, conn);
+    list_remove(&conn->in_inboxes);
     list_remove(&conn->in_paused);
     list_remove(&conn->in_waiters);
     while (conn->outstanding > 0) {
@@ -138,7 +138,7 @@ void conn_close(struct replica *r, struct conn *conn, const char *why)
     }
     map_remove(&r->conns.by_id, &conn->by_id);
     /* The connection is freed at the end of the step, as callers still look at
-     * its state. */
+     * its state; so is its inbox, whose memory the current frame may share. */
     list_push_back(&r->conns.gone, &conn->in_inboxes);
 }
 
@@ -252,6 +252,7 @@ void conns_unwatch(struct replica *r)
 
 static void free_conn(struct replica *r, struct conn *conn)
 {
+    inbox_drop(r, conn);
     r->conns.held -= conn->auth_bytes;
     identity_unref(r, conn->identity);
     reply_queue_destroy(conn->replies);
@@ -277,7 +278,6 @@ void conns_finish(struct replica *r)
     conns_free_gone(r);
     while ((conn = conn_next(r, NULL)) != NULL) {
         map_remove(&r->conns.by_id, &conn->by_id);
-        inbox_drop(r, conn);
         free_conn(r, conn);
     }
     map_finish(&r->conns.by_id);

@@ -157,7 +157,8 @@ struct client_identity *identity_active(struct replica *r, struct conn *conn)
 
 void identity_changed(struct replica *r, struct conn *conn)
 {
-    if (!list_empty(&conn->inbox)) { /* it may wait in a lane */
+    /* It may wait in a lane. */
+    if (conn->state != CONN_GONE && !list_empty(&conn->inbox)) {
         list_remove(&conn->in_inboxes);
         list_push_back(&r->conns.inboxes, &conn->in_inboxes);
         r->conns.inboxes_wake = true;
