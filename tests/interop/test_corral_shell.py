@@ -101,7 +101,8 @@ def test_ctrl_c_ends_whatever_is_waited_for():
         server.stop()
         terminal.see('session: connecting')
         terminal.type('get /\r')
-        terminal.see('nothing listens')    # and for ten minutes none
+        # Its last attempt may have met the server while that stopped.
+        terminal.see('nothing listens|no server yet')  # for ten minutes
         terminal.type('\x03')
         terminal.see(r'\^C\r\n')
         terminal.type('quit\r')
