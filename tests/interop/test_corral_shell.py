@@ -107,6 +107,10 @@ def test_ctrl_c_ends_whatever_is_waited_for():
         terminal.see(r'\^C\r\n')
         terminal.type('quit\r')
         equal(terminal.end(), 0)
+        terminal = Terminal(cli, '-t', '10m', 'get', '/', home=home)
+        terminal.see('nothing listens')
+        terminal.type('\x03')
+        terminal.end()
 
 
 def test_a_command_has_the_terminal_when_it_reads():
