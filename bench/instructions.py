@@ -77,6 +77,7 @@ def get_with_a_fence(name: str, server: CorralServer, count: int) -> None:
                              acl=[acl])
         assert reply is not None and reply[2] == 0, reply
     conn.close()
+    server.restart()  # or the operator and the client would take turns
     get(server, count)
 
 
