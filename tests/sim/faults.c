@@ -510,6 +510,7 @@ void faults_message(struct sim *sim, struct wire *wire, unsigned part,
 void faults_break_links(struct sim *sim, unsigned leader)
 {
     sim->breaks_due--;
+    sim->calm_since_us = sim->now_us;
     sim_trace(sim, leader, "! its links break");
     for (size_t i = 0; i < sim->wires_count; i++) {
         struct wire *wire = sim->wires[i];
@@ -649,6 +650,7 @@ void faults_heal(struct sim *sim)
 {
     sim_trace(sim, 0, "! healed");
     sim->calm = true;
+    sim->calm_since_us = sim->now_us;
     for (unsigned a = 1; a <= sim->servers_count; a++) {
         for (unsigned b = 1; b <= sim->servers_count; b++) {
             sim->blocked[a][b] = false;

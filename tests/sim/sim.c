@@ -661,7 +661,6 @@ static void compare_trees(struct sim *sim)
 
 bool sim_must_settle(struct sim *sim)
 {
-    uint64_t end_us = sim->now_us + SETTLE_US;
     char why[256] = "";
 
     sim_heal_all(sim);
@@ -673,7 +672,7 @@ bool sim_must_settle(struct sim *sim)
         sim->breaks_due = draw(sim, PRNG_FAULTS, 1, BREAKS_MAX);
     }
     while (!sim->failed && !settled(sim, why, sizeof(why))) {
-        if (sim->now_us >= end_us) {
+        if (sim->now_us >= sim->calm_since_us + SETTLE_US) {
             sim_fail(sim, "Liveness: after 30 s without faults %s", why);
             return false;
         }

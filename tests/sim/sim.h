@@ -154,9 +154,9 @@ void sim_arrive(struct sim *sim, unsigned machine, unsigned number);
 bool sim_change(struct sim *sim, const struct member *members, size_t count);
 /* Ends all faults, repairs everything and starts all servers. */
 void sim_heal_all(struct sim *sim);
-/* Heals, and requires within 30 virtual seconds: one leader, all servers serve,
- * every client's next write is acknowledged, all digests are equal, and no work
- * is queued. False: a finding. */
+/* Heals, and requires within 30 virtual seconds of the last fault: one leader,
+ * all servers serve, every client's next write is acknowledged, all digests are
+ * equal, and no work is queued. False: a finding. */
 bool sim_must_settle(struct sim *sim);
 
 /* State for tests. */

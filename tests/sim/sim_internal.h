@@ -227,7 +227,9 @@ struct sim {
 
     struct script *script; /* NULL: faults are not recorded */
     uint32_t script_at, fault_tick;
-    bool calm; /* healed: no more faults happen */
+    bool calm; /* healed: no more faults are drawn */
+    /* The last healing, or the last break of links after it. */
+    uint64_t calm_since_us;
     /* Until then faults are frequent, while others are repaired. */
     uint64_t burst_until_us;
     enum peer_msg_type trap; /* 0: none */

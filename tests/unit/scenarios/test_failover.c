@@ -5,13 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/sim_internal.h"
 #include "tests/unit/scenarios/scene.h"
 
 #define TRIES 40
 #define LOAD 10 /* writes on their way */
+#define BREAKS 200
 #define GAP_US_MAX (5 * SIM_SECOND)
 
-enum fault { KILL, STOP, HAND_OVER };
+enum ending { KILL, STOP, HAND_OVER };
 
 static int by_size(const void *a, const void *b)
 {
@@ -32,7 +34,7 @@ static void load(struct sim *sim, unsigned client)
 
 /* From the fault until a client of another server, which waits since it can
  * tell, has an answer to a write. */
-static uint64_t gap_us(uint64_t seed, unsigned voters, enum fault fault)
+static uint64_t gap_us(uint64_t seed, unsigned voters, enum ending ending)
 {
     struct sim_options options;
     struct sim *sim;
@@ -51,9 +53,9 @@ static uint64_t gap_us(uint64_t seed, unsigned voters, enum fault fault)
     load(sim, 0);
     (void)sim_run(sim, seed * 97);
     at_us = sim_now_us(sim);
-    if (fault == KILL) {
+    if (ending == KILL) {
         sim_crash(sim, old);
-    } else if (fault == STOP) {
+    } else if (ending == STOP) {
         sim_pause(sim, old, 20 * SIM_SECOND);
     } else {
         sim_resign(sim, old);
@@ -76,13 +78,13 @@ static uint64_t gap_us(uint64_t seed, unsigned voters, enum fault fault)
 }
 
 /* Half of so many tries, and all of them, take no longer. */
-static void expect(unsigned voters, enum fault fault, uint64_t median_ms,
+static void expect(unsigned voters, enum ending ending, uint64_t median_ms,
                    uint64_t worst_ms)
 {
     uint64_t gaps[TRIES];
 
     for (unsigned i = 0; i < TRIES; i++) {
-        gaps[i] = gap_us(i + 1, voters, fault);
+        gaps[i] = gap_us(i + 1, voters, ending);
     }
     qsort(gaps, TRIES, sizeof(gaps[0]), by_size);
     cr_expect_leq(gaps[TRIES / 2], median_ms * SIM_MS);
@@ -106,4 +108,37 @@ Test(failover, a_leader_hands_over)
 {
     expect(3, HAND_OVER, 20, 50);
     expect(5, HAND_OVER, 20, 50);
+}
+
+/* Each PROPOSE breaks its leader's links, for longer than the ensemble has to
+ * settle. That time begins with the last break. */
+Test(failover, leaders_fail_one_after_another)
+{
+    struct sim *sim = scene(4, 0, 8);
+    uint64_t began_us = sim_now_us(sim);
+
+    sim->breaks_due = BREAKS;
+    cr_assert(sim_must_settle(sim), "%s", sim_finding(sim));
+    cr_expect_gt(sim_now_us(sim) - began_us, 30 * SIM_SECOND);
+    scene_stop(sim);
+}
+
+/* Two of three disks are emptied, so no quorum can vote. */
+Test(failover, the_simulator_finds_that_no_leader_comes)
+{
+    struct sim *sim = scene(3, 0, 1);
+    uint64_t began_us;
+
+    scene_to(sim, 0, 1);
+    for (unsigned server = 2; server <= 3; server++) {
+        sim_crash(sim, server);
+        sim_wipe(sim, server);
+    }
+    sim_crash(sim, 1);
+    began_us = sim_now_us(sim);
+    cr_assert_not(sim_must_settle(sim));
+    cr_expect_str_eq(sim_finding(sim), "Liveness: after 30 s without faults "
+                                       "server 1 does not serve");
+    cr_expect_eq(sim_now_us(sim) - began_us, 30 * SIM_SECOND);
+    sim_destroy(sim);
 }
