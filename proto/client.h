@@ -64,6 +64,7 @@ struct client_request {
         struct zk_report_request report;
         struct zk_session_request session;
         struct zk_find_request find;
+        struct zk_history_request history;
         struct zk_path path;
         struct zk_path_type path_type;
         struct zk_set_data_request set_data;
@@ -102,6 +103,7 @@ struct client_reply {
         struct zk_restore_response restore;
         struct zk_report_response report;
         struct zk_find_response find;
+        struct zk_history_response history;
         struct zk_int_response value;
         struct zk_who_am_i_response infos;
         struct zk_token token;

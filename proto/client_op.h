@@ -110,6 +110,7 @@ enum zk_event_type {
     ZK_EVENT_DELETED = 2,
     ZK_EVENT_DATA_CHANGED = 3,
     ZK_EVENT_CHILDREN_CHANGED = 4,
+    ZK_EVENT_CHANGES = 1001, /* Corral's own: proto/history.h */
 };
 
 /* Special xids and the state sent with every notification. */

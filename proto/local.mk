@@ -11,6 +11,7 @@ proto_libproto_a_SOURCES = \
 	proto/find.c proto/find.h \
 	proto/frame.c proto/frame.h \
 	proto/hello.c proto/hello.h \
+	proto/history.h \
 	proto/jute.c proto/jute.h \
 	proto/members.c proto/members.h \
 	proto/members_text.c proto/members_text.h \

@@ -143,6 +143,19 @@ static void write_find_response(struct buf *text,
     }
 }
 
+static void write_history_response(struct buf *text,
+                                   const struct zk_history_response *reply)
+{
+    buf_printf(text, " outcome=%d zxid=%llx", reply->outcome,
+               (unsigned long long)reply->zxid);
+    for (size_t i = 0; i < reply->entries_count; i++) {
+        const struct zk_history_entry *entry = &reply->entries[i];
+
+        buf_printf(text, " %.*s:%d:%llx", (int)entry->path.len, entry->path.ptr,
+                   entry->kind, (unsigned long long)entry->zxid);
+    }
+}
+
 static void write_int_response(struct buf *text,
                                const struct zk_int_response *reply)
 {
