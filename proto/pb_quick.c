@@ -139,7 +139,7 @@ size_t pb_quick_put_txn(const struct txn *txn, struct buf *out)
     texts = txn->op == ZK_OP_CREATE
                 ? txn->create.path.len + txn->create.data.len
                 : txn->set_data.path.len + txn->set_data.data.len;
-    begin = buf_extend(out, HEAD_MAX + texts);
+    begin = buf_extend(out, HEAD_MAX + texts + txn->who.len);
     to = put_fixed(begin, 1, txn->session_id);
     to = put_fixed(to, 2, (uint64_t)txn->time_ms);
     if (txn->origin_id != 0) {
@@ -157,7 +157,11 @@ size_t pb_quick_put_txn(const struct txn *txn, struct buf *out)
     size = (size_t)(put_change(body, txn) - body);
     to = write_number(to, size);
     memmove(to, body, size);
-    size += (size_t)(to - begin);
+    to += size;
+    if (!slice_is_absent(txn->who)) {
+        to = put_slice(to, 9, txn->who);
+    }
+    size = (size_t)(to - begin);
     out->len = before + size;
     return size;
 }
@@ -329,9 +333,15 @@ bool pb_quick_get_txn(struct slice from, struct arena *arena, struct txn *txn)
         !may_have_fixed(&from, 3, &txn->origin_id) ||
         !may_have_fixed(&from, 4, &txn->origin_request) ||
         (next_is(&from, TAG(5, NUMBER)) && !get_signed(&from, &txn->cxid)) ||
-        !next_is(&from, TAG(6, BYTES)) || !get_bytes(&from, &change) ||
-        from.len > 0) {
+        !next_is(&from, TAG(6, BYTES)) || !get_bytes(&from, &change)) {
         return false;
+    }
+    if (from.len > 0) {
+        if (!next_is(&from, TAG(9, BYTES)) || !get_bytes(&from, &txn->who) ||
+            from.len > 0) {
+            return false;
+        }
+        txn->who = arena_copy(arena, txn->who);
     }
     txn->time_ms = (int64_t)time_ms;
     /* The txn's texts point into this copy. */

@@ -115,4 +115,8 @@ void txn_text(const struct txn *txn, struct buf *out)
     buf_printf(out, " session=0x%" PRIx64 " cxid=%" PRId32, txn->session_id,
                txn->cxid);
     append_txn_fields(txn, out);
+    if (!slice_is_absent(txn->who)) {
+        buf_append_text(out, " who=");
+        text_append_quoted(out, txn->who);
+    }
 }

@@ -207,6 +207,7 @@ int txn_decode(struct slice bytes, struct arena *arena, struct txn *txn)
         .origin_request = message->origin_request,
         .cxid = message->cxid,
         .time_ms = (int64_t)message->time_ms,
+        .who = pb_get(message->has_who, &message->who),
     };
     if (message->change == NULL) {
         return multi_get(message, arena, txn);
@@ -343,6 +344,7 @@ static size_t encode_part(const struct txn *part, struct buf *out)
 static size_t encode(const struct txn *txn, struct buf *out)
 {
     Disk__Txn message = DISK__TXN__INIT;
+    Disk__TxnPart end = DISK__TXN_PART__INIT;
     struct wire wire;
     size_t size = out == NULL ? 0 : pb_quick_put_txn(txn, out);
 
@@ -359,6 +361,7 @@ static size_t encode(const struct txn *txn, struct buf *out)
     message.has_cxid = txn->cxid != 0;
     message.cxid = txn->cxid;
     if (txn->op != ZK_OP_MULTI) {
+        pb_set(&message.has_who, &message.who, txn->who);
         wire_init(&wire, txn);
         message.change = &wire.change;
         size = pack(&message.base, out);
@@ -369,7 +372,8 @@ static size_t encode(const struct txn *txn, struct buf *out)
     for (size_t i = 0; i < txn->multi.count; i++) {
         size += encode_part(&txn->multi.ops[i], out);
     }
-    return size;
+    pb_set(&end.has_who, &end.who, txn->who);
+    return size + pack(&end.base, out);
 }
 
 void txn_encode(const struct txn *txn, struct buf *out)

@@ -10,6 +10,10 @@
 #include "base/buf.h"
 #include "proto/client.h"
 
+/* A window consists of the zxids that are equal without this many low bits. */
+#define TXN_WHO_WINDOW_BITS 14
+#define TXN_WHO_SIZE_MAX 256
+
 /* Ops of a txn: CREATE (every kind of node, by ephemeral_owner), DELETE,
  * SET_DATA, SET_ACL, CHECK (in a multi, for its place in the reply), MULTI,
  * CREATE_SESSION, CLOSE_SESSION, MOVE_SESSION (the session now uses its
@@ -21,6 +25,11 @@ struct txn {
     uint64_t origin_id, origin_request;
     int32_t cxid;    /* xid of the client, for logs only */
     int64_t time_ms; /* wall clock of the leader when it was prepared */
+    /* The client that asked: its address, and if it has names, a blank and
+     * "scheme:name,scheme:name". ptr NULL: not told. A change of nodes is then
+     * by the session's last who in the same window, if there is one; the end of
+     * a session is by nobody. Releases up to 0.2.0 skip it and write none. */
+    struct slice who;
     enum zk_op op;
     /* Op of the client: CREATE, CREATE2, CREATE_CONTAINER and CREATE_TTL are
      * all txn CREATE, but have different replies. */

@@ -7,6 +7,7 @@
     }
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define OPEN_ACL .acl = open_acl, .acl_count = 1
+#define WHO .who = TEXT("10.0.0.7 digest:bob")
 #define HEADER                                                  \
     .session_id = UINT64_C(0xfe00000200000009), .origin_id = 1, \
     .origin_request = UINT64_C(0x100000007), .cxid = 42,        \
@@ -87,6 +88,13 @@ static const struct txn txns[] = {
      .multi = {parts, COUNT(parts)}},
     {HEADER, .op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI, .multi = {parts, 1}},
     {HEADER, .op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI},
+    {HEADER, WHO, .op = ZK_OP_SET_DATA, .request_op = ZK_OP_SET_DATA,
+     .set_data = {TEXT("/a"), TEXT("data"), 7}},
+    {HEADER, .who = TEXT(""), .op = ZK_OP_CREATE, .request_op = ZK_OP_CREATE,
+     .create = {TEXT("/a"), TEXT("data"), 0, 1, OPEN_ACL}},
+    {HEADER, WHO, .op = ZK_OP_CLOSE_SESSION, .request_op = ZK_OP_CLOSE_SESSION},
+    {HEADER, WHO, .op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI,
+     .multi = {parts, 1}},
 };
 
 static const struct znode_record znodes[] = {
@@ -203,7 +211,7 @@ bool txn_is_equal(const struct txn *a, const struct txn *b)
 {
     if (a->session_id != b->session_id || a->origin_id != b->origin_id ||
         a->origin_request != b->origin_request || a->cxid != b->cxid ||
-        a->time_ms != b->time_ms) {
+        a->time_ms != b->time_ms || !bytes_are_same(a->who, b->who)) {
         return false;
     }
     if (a->op != ZK_OP_MULTI || b->op != ZK_OP_MULTI) {
