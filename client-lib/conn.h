@@ -84,6 +84,7 @@ struct link {
     struct pings pings;
     int64_t answered_ms; /* when the request answered last was sent */
     bool read_only;      /* the server is read-only */
+    bool has_history;    /* it has answered ZK_HISTORY_PROBE */
     struct probe probe;
     bool blocked;      /* the socket's buffer is full */
     struct buf urgent; /* sent before the outbox: handshake, pings */

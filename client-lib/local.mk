@@ -6,7 +6,7 @@ client_pure_sources = \
 	base/mem.c base/mem_more.c base/prng.c base/slice.h \
 	base/text_file.c base/utf8.c \
 	proto/client.c proto/client_op.c proto/digest_md5.c proto/frame.c \
-	proto/jute.c proto/path.c proto/session_file.c
+	proto/jute.c proto/owner.c proto/path.c proto/session_file.c
 client_sources = \
 	client-lib/answer.c \
 	client-lib/api.c client-lib/api.h \
@@ -23,6 +23,8 @@ client_sources = \
 	client-lib/guarded.c client-lib/guarded.h \
 	client-lib/handshake.c \
 	client-lib/helper.c client-lib/helper.h \
+	client-lib/history.c client-lib/history.h \
+	client-lib/history_page.c client-lib/history_page.h \
 	client-lib/hosts.c client-lib/hosts.h \
 	client-lib/input.c \
 	client-lib/kerberos.c client-lib/kerberos.h \
@@ -49,7 +51,8 @@ client_sources = \
 	client-lib/result.c client-lib/result.h client-lib/result_copy.c \
 	client-lib/watches.c client-lib/watches.h \
 	client-lib/word.c client-lib/word.h
-corralinclude_HEADERS += client-lib/corral/corral.h client-lib/corral/recipes.h
+corralinclude_HEADERS += client-lib/corral/corral.h client-lib/corral/history.h \
+	client-lib/corral/recipes.h
 EXTRA_DIST += client-lib/README
 
 include $(srcdir)/client-lib/recipes/local.mk

@@ -21,7 +21,7 @@ static void parts_of(const struct client_reply *reply, size_t chroot_len,
     result->parts_count = count;
 }
 
-static const char *text_of(struct slice text, struct arena *arena)
+const char *result_text(struct slice text, struct arena *arena)
 {
     char *copy = ARENA_NEW(arena, char, text.len + 1);
 
@@ -44,12 +44,15 @@ static struct slice below(struct slice path, size_t chroot_len)
     return path.ptr[chroot_len] == '/' ? slice_after(path, chroot_len) : path;
 }
 
-static const struct corral_stat *stat_of(const struct zk_stat *stat,
-                                         struct arena *arena)
+const char *result_path(struct slice path, size_t chroot_len,
+                        struct arena *arena)
 {
-    struct corral_stat *copy = ARENA_NEW(arena, struct corral_stat, 1);
+    return result_text(below(path, chroot_len), arena);
+}
 
-    *copy = (struct corral_stat){
+struct corral_stat result_stat(const struct zk_stat *stat)
+{
+    return (struct corral_stat){
         .czxid = (int64_t)stat->czxid,
         .mzxid = (int64_t)stat->mzxid,
         .ctime = stat->ctime,
@@ -62,6 +65,14 @@ static const struct corral_stat *stat_of(const struct zk_stat *stat,
         .children_count = stat->num_children,
         .pzxid = (int64_t)stat->pzxid,
     };
+}
+
+static const struct corral_stat *stat_of(const struct zk_stat *stat,
+                                         struct arena *arena)
+{
+    struct corral_stat *copy = ARENA_NEW(arena, struct corral_stat, 1);
+
+    *copy = result_stat(stat);
     return copy;
 }
 
@@ -77,7 +88,7 @@ static void names_of(const struct slice *names, size_t count,
     const char **texts = ARENA_NEW(arena, const char *, count);
 
     for (size_t i = 0; i < count; i++) {
-        texts[i] = text_of(names[i], arena);
+        texts[i] = result_text(names[i], arena);
     }
     result->names = texts;
     result->names_count = count;
@@ -102,21 +113,19 @@ static void paths_of(const struct zk_strings_response *paths, size_t chroot_len,
     names_of(inside, count, arena, result);
 }
 
-static void acl_of(const struct zk_acl_response *acl, struct arena *arena,
-                   struct corral_result *result)
+const struct corral_acl *result_acl(const struct zk_acl *acl, size_t count,
+                                    struct arena *arena)
 {
-    struct corral_acl *items =
-        ARENA_NEW(arena, struct corral_acl, acl->acl_count);
+    struct corral_acl *items = ARENA_NEW(arena, struct corral_acl, count);
 
-    for (size_t i = 0; i < acl->acl_count; i++) {
+    for (size_t i = 0; i < count; i++) {
         items[i] = (struct corral_acl){
-            .perms = acl->acl[i].perms,
-            .scheme = text_of(acl->acl[i].id.scheme, arena),
-            .id = text_of(acl->acl[i].id.id, arena),
+            .perms = acl[i].perms,
+            .scheme = result_text(acl[i].id.scheme, arena),
+            .id = result_text(acl[i].id.id, arena),
         };
     }
-    result->acl = items;
-    result->acl_count = acl->acl_count;
+    return items;
 }
 
 static void infos_of(const struct zk_who_am_i_response *infos,
@@ -127,8 +136,8 @@ static void infos_of(const struct zk_who_am_i_response *infos,
 
     for (size_t i = 0; i < infos->infos_count; i++) {
         items[i] = (struct corral_acl){
-            .scheme = text_of(infos->infos[i].scheme, arena),
-            .id = text_of(infos->infos[i].user, arena),
+            .scheme = result_text(infos->infos[i].scheme, arena),
+            .id = result_text(infos->infos[i].user, arena),
         };
     }
     result->acl = items;
@@ -154,7 +163,7 @@ static void found_of(const struct zk_find_response *found, size_t chroot_len,
         const struct found_node node = {from->kind, from->nodes, from->bytes};
 
         parts[i] = (struct corral_result){
-            .path = text_of(below(from->path, chroot_len), arena),
+            .path = result_path(from->path, chroot_len, arena),
             .stat = from->kind == 0 ? NULL : stat_of(&from->stat, arena),
             .data = bytes_of(&node, sizeof(node), arena),
             .data_len = sizeof(node),
@@ -199,13 +208,13 @@ static void body_of(const struct client_reply *reply, size_t chroot_len,
             return;
         case ZK_OP_CREATE:
         case ZK_OP_SYNC:
-            result->path = text_of(below(reply->path.path, chroot_len), arena);
+            result->path = result_path(reply->path.path, chroot_len, arena);
             return;
         case ZK_OP_CREATE2:
         case ZK_OP_CREATE_CONTAINER:
         case ZK_OP_CREATE_TTL:
             result->path =
-                text_of(below(reply->path_stat.path, chroot_len), arena);
+                result_path(reply->path_stat.path, chroot_len, arena);
             result->stat = stat_of(&reply->path_stat.stat, arena);
             return;
         case ZK_OP_GET_CHILDREN:
@@ -225,6 +234,9 @@ static void body_of(const struct client_reply *reply, size_t chroot_len,
         case ZK_OP_FIND:
             found_of(&reply->find, chroot_len, arena, result);
             return;
+        case ZK_OP_HISTORY: /* history.c makes a page of it */
+            result->data = &reply->history;
+            return;
         case ZK_OP_BACKUP:
             data_of(reply->backup.bytes, result);
             result->number = reply->backup.last;
@@ -238,13 +250,15 @@ static void body_of(const struct client_reply *reply, size_t chroot_len,
             data_of(reply->report.lines, result);
             result->path = slice_is_absent(reply->report.next)
                                ? NULL
-                               : text_of(reply->report.next, arena);
+                               : result_text(reply->report.next, arena);
             return;
         case ZK_OP_GET_EPHEMERALS:
             paths_of(&reply->names, chroot_len, arena, result);
             return;
         case ZK_OP_GET_ACL:
-            acl_of(&reply->acl, arena, result);
+            result->acl =
+                result_acl(reply->acl.acl, reply->acl.acl_count, arena);
+            result->acl_count = reply->acl.acl_count;
             result->stat = stat_of(&reply->acl.stat, arena);
             return;
         case ZK_OP_WHO_AM_I:

@@ -5,6 +5,11 @@
 
 #include "proto/client.h"
 
+/* ZooKeeper closes the connection after an operation that it does not know, so
+ * a client first asks whether this exists. No node can have such a path, but
+ * servers that know the operation answer ZK_OK, with a stat of zeros. */
+#define ZK_HISTORY_PROBE "corral:history"
+
 /* Each question has a path and a moment: zxid, or time with ZK_HISTORY_BY_TIME.
  * A zxid means the state after that transaction; it need not be a real one. */
 enum zk_history_question {

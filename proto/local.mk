@@ -15,6 +15,7 @@ proto_libproto_a_SOURCES = \
 	proto/jute.c proto/jute.h \
 	proto/members.c proto/members.h \
 	proto/members_text.c proto/members_text.h \
+	proto/owner.c \
 	proto/path.c proto/path.h \
 	proto/pb.c proto/pb.h \
 	proto/pb_quick.c proto/pb_quick.h \

@@ -153,6 +153,7 @@ int status_of(int code)
         case CORRAL_REVOKED:
             return 409;
         case CORRAL_SESSION_EXPIRED:
+        case CORRAL_HISTORY_UNKNOWN:
             return 410;
         case CORRAL_BAD_VERSION:
             return 412;
@@ -161,6 +162,7 @@ int status_of(int code)
         case CORRAL_THROTTLED:
             return 429;
         case CORRAL_UNIMPLEMENTED:
+        case CORRAL_HISTORY_OFF:
             return 501;
         case CORRAL_CONNECTION_LOSS:
         case CORRAL_OPERATION_TIMEOUT:

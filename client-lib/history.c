@@ -1,0 +1,266 @@
+/* Asks a server's history for one page. ZooKeeper closes the connection after
+ * an operation that it does not know, so the first question on each connection
+ * follows a probe: see ZK_HISTORY_PROBE. */
+#include "client-lib/history.h"
+
+#include "base/clock.h"
+#include "client-lib/client.h"
+#include "client-lib/history_page.h"
+#include "client-lib/reason.h"
+#include "client-lib/result.h"
+#include "client-lib/sized.h"
+#include "client-lib/wait.h"
+
+SIZED_IS_FULL(struct corral_history_options, wait_ms);
+
+#define FIRST_CHUNK 1024
+#define PUBLIC_FLAGS                                     \
+    (CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS | \
+     CORRAL_HISTORY_ONLY_DELETED)
+
+struct question {
+    struct corral *client;
+    struct arena *arena; /* has this struct, and the request's bytes */
+    struct client_request request;
+    int64_t until_ms;
+    corral_page_fn *done;
+    void *arg;
+};
+
+/* ---- on the client's thread ---------------------------------------------- */
+
+/* Takes both. */
+static void answer(struct question *question, struct corral_page *page)
+{
+    if (page->code != CORRAL_OK) {
+        reason_set(page->reason);
+    }
+    if (question->done != NULL) {
+        question->done(question->arg, page);
+    }
+    corral_page_free(page);
+    arena_destroy(question->arena);
+}
+
+static void fail(struct question *question, int code)
+{
+    answer(question,
+           history_page_failed(code, code == CORRAL_UNIMPLEMENTED
+                                         ? "this server has no history: it is "
+                                           "Apache's, or of release 0.2.0 or "
+                                           "older"
+                                         : corral_reason()));
+}
+
+static void submit(struct question *question, struct client_request *request,
+                   corral_done_fn *done)
+{
+    struct completion asked = {.done = done, .arg = question};
+    int code = client_submit(question->client, request, &asked);
+
+    if (code != CORRAL_OK) {
+        fail(question, code);
+    }
+}
+
+static void on_page(void *arg, const struct corral_result *result)
+{
+    struct question *question = arg;
+    const struct zk_history_response *response = result->data;
+
+    if (result->code != CORRAL_OK) {
+        fail(question, result->code);
+    } else if (response->outcome == ZK_HISTORY_BUSY &&
+               clock_boot_ms() < question->until_ms) {
+        submit(question, &question->request, on_page);
+    } else {
+        answer(question,
+               history_page_create(response, question->client->chroot_len));
+    }
+}
+
+static void on_probe(void *arg, const struct corral_result *result)
+{
+    struct question *question = arg;
+    struct link *link = &question->client->conn.link;
+
+    if (result->code == CORRAL_OK) {
+        link->has_history = true;
+        submit(question, &question->request, on_page);
+    } else if (result->code == CORRAL_NO_NODE ||
+               result->code == CORRAL_BAD_ARGUMENTS) {
+        fail(question, CORRAL_UNIMPLEMENTED);
+    } else {
+        fail(question, result->code);
+    }
+}
+
+/* A request that is made here goes to the current connection or to none. */
+static void begin(void *arg)
+{
+    struct question *question = arg;
+    struct client_request probe = {
+        .op = ZK_OP_EXISTS, .path_watch.path = SLICE_LITERAL(ZK_HISTORY_PROBE)};
+
+    if (question->client->conn.link.has_history) {
+        submit(question, &question->request, on_page);
+    } else {
+        submit(question, &probe, on_probe);
+    }
+}
+
+/* ---- on any thread ------------------------------------------------------- */
+
+static int set_moment(const struct corral_history_options *options,
+                      struct zk_history_request *request)
+{
+    request->zxid = ZK_HISTORY_NOW;
+    switch (options->moment) {
+        case CORRAL_AT_NOW:
+        case CORRAL_AT_START:
+            if (options->moment == CORRAL_AT_START) {
+                request->zxid = ZK_HISTORY_START;
+            }
+            return options->at == 0
+                       ? CORRAL_OK
+                       : reason_bad("`at` needs the moment CORRAL_AT_ZXID or "
+                                    "CORRAL_AT_TIME");
+        case CORRAL_AT_ZXID:
+            request->zxid = (uint64_t)options->at;
+            return options->at >= 0 ? CORRAL_OK : reason_bad("a negative zxid");
+        case CORRAL_AT_TIME:
+            request->options |= ZK_HISTORY_BY_TIME;
+            request->time = options->at;
+            return CORRAL_OK;
+        default: /* the caller's number */
+            return reason_bad("no kind of moment: %d", (int)options->moment);
+    }
+}
+
+/* Fills all but the path. */
+static int make_request(const struct corral_history_options *options,
+                        struct arena *arena, struct zk_history_request *request)
+{
+    int code;
+
+    *request = (struct zk_history_request){
+        .question = (int32_t)options->question,
+        .options = options->flags,
+        .depth = options->depth,
+        .since_zxid = (uint64_t)options->since_zxid,
+        .since_time = options->since_time,
+        .limit = options->limit,
+    };
+    if (options->question < CORRAL_HISTORY_LOG ||
+        options->question > CORRAL_HISTORY_FORGET) {
+        return reason_bad("no question: %d", (int)options->question);
+    }
+    if (options->depth < CORRAL_ALL_DEPTHS ||
+        (options->depth > 0 && options->question != CORRAL_HISTORY_STATE)) {
+        return reason_bad("this question has no depth %d", options->depth);
+    }
+    if (options->since_zxid < 0 || options->limit < 0 || options->wait_ms < 0) {
+        return reason_bad("since_zxid, limit or wait_ms is negative");
+    }
+    if (options->user != NULL) {
+        request->user = arena_copy(arena, slice_from_text(options->user));
+    }
+    if (options->cluster != NULL &&
+        !history_parse_cluster(options->cluster, arena, request)) {
+        return reason_bad("not the cluster of a page");
+    }
+    code = set_moment(options, request);
+    if (code == CORRAL_OK && options->next != NULL &&
+        !history_parse_next(options->next, arena, request)) {
+        return reason_bad("not the `next` of a page");
+    }
+    return code;
+}
+
+int history_ask(struct corral *client, const char *path,
+                const struct corral_history_options *options,
+                corral_page_fn *done, void *arg)
+{
+    struct arena *arena = arena_create(FIRST_CHUNK);
+    struct question *question = ARENA_NEW(arena, struct question, 1);
+    struct full_path whole;
+    int code;
+
+    *question = (struct question){
+        .client = client,
+        .arena = arena,
+        .request.op = ZK_OP_HISTORY,
+        .until_ms = options->wait_ms == 0 ? INT64_MAX
+                                          : clock_boot_ms() + options->wait_ms,
+        .done = done,
+        .arg = arg,
+    };
+    reason_set("");
+    code = make_request(options, arena, &question->request.history);
+    if (code == CORRAL_OK) {
+        code = client_end_code(client);
+    }
+    if (code == CORRAL_OK) {
+        code = full_path_init(&whole, client, path, false);
+    }
+    if (code != CORRAL_OK) {
+        arena_destroy(arena);
+        return code;
+    }
+    question->request.history.path = arena_copy(arena, whole.path);
+    full_path_finish(&whole);
+    corral_post(client, 0, begin, question);
+    return CORRAL_OK;
+}
+
+int corral_history_sized(struct corral *client, const char *path,
+                         const struct corral_history_options *given,
+                         corral_page_fn *done, void *arg, size_t size)
+{
+    struct corral_history_options options;
+    int code;
+
+    if (given == NULL) {
+        return reason_bad("no options");
+    }
+    code = sized_copy(&options, sizeof(options), given, size);
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    if ((options.flags & ~PUBLIC_FLAGS) != 0) {
+        return reason_bad("unknown flags: %d", options.flags & ~PUBLIC_FLAGS);
+    }
+    return history_ask(client, path, &options, done, arg);
+}
+
+struct page_waiter {
+    struct waiter waiter;
+    struct corral_page **page;
+};
+
+static void on_awaited(void *arg, const struct corral_page *page)
+{
+    struct page_waiter *awaited = arg;
+
+    if (awaited->page != NULL) {
+        *awaited->page = corral_page_keep(page);
+    }
+    waiter_code(&awaited->waiter, page->code);
+}
+
+int corral_history_wait_sized(struct corral *client, const char *path,
+                              const struct corral_history_options *options,
+                              struct corral_page **page, size_t size)
+{
+    struct page_waiter awaited = {.page = page};
+    int code = waiter_begin(&awaited.waiter, client, NULL);
+
+    if (page != NULL) {
+        *page = NULL;
+    }
+    if (code == CORRAL_OK) {
+        code = corral_history_sized(client, path, options, on_awaited, &awaited,
+                                    size);
+    }
+    return waiter_end(&awaited.waiter, code);
+}
