@@ -28,6 +28,7 @@ http_libgateway_a_SOURCES = \
 	http/gateway/found.c http/gateway/found.h \
 	http/gateway/gateway.c http/gateway/gateway.h \
 	http/gateway/gateway_internal.h \
+	http/gateway/history_json.c http/gateway/history_json.h \
 	http/gateway/input.c http/gateway/input.h \
 	http/gateway/json.c http/gateway/json.h \
 	http/gateway/load.c \

@@ -107,14 +107,21 @@ int64_t next_sequence(const struct corral_stat *stat)
     return ((uint32_t)stat->cversion + (uint32_t)stat->children_count) / 2;
 }
 
+void json_error_as(struct json *json, int code, const char *message)
+{
+    const char *name = corral_code_name(code);
+
+    json_text(json, "error",
+              strncmp(name, "CORRAL_", 7) == 0 ? name + 7 : name);
+    json_int(json, "code", code);
+    json_text(json, "message", message);
+}
+
 void json_error(struct json *json, int code, const char *about)
 {
-    const char *name = corral_code_name(code), *reason = corral_reason();
+    const char *reason = corral_reason();
     struct buf message = {0};
 
-    if (strncmp(name, "CORRAL_", 7) == 0) {
-        name += 7;
-    }
     buf_append_text(&message, *reason != '\0' ? reason
                               : code == CORRAL_QUOTA_EXCEEDED
                                   ? "over a quota, or a server's disk is full"
@@ -122,9 +129,7 @@ void json_error(struct json *json, int code, const char *about)
     if (about != NULL) {
         buf_printf(&message, ": %s", about);
     }
-    json_text(json, "error", name);
-    json_int(json, "code", code);
-    json_slice(json, "message", buf_bytes(&message));
+    json_error_as(json, code, buf_text(&message));
     buf_finish(&message);
 }
 

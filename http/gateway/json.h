@@ -22,6 +22,7 @@ void json_acl(struct json *json, const char *key, const struct corral_acl *acl,
 void json_quota(struct json *json, const struct quota *quota);
 /* "error", "code", "message". */
 void json_error(struct json *json, int code, const char *about);
+void json_error_as(struct json *json, int code, const char *message);
 int status_of(int code); /* HTTP's */
 
 /* Fields of an object that was read; NULL: not there, or object is NULL. */
