@@ -15,7 +15,7 @@ OPS = {
     'multiRead': 22, 'auth': 100, 'setWatches': 101, 'sasl': 102,
     'getEphemerals': 103, 'getAllChildrenNumber': 104, 'setWatches2': 105,
     'addWatch': 106, 'whoAmI': 107, 'sessions': 1005, 'endSession': 1006,
-    'load': 1007, 'find': 1008,
+    'load': 1007, 'find': 1008, 'history': 1009,
     'closeSession': -11, 'createSession': -10,
 }
 NAMES = {number: name for name, number in OPS.items()}
@@ -126,6 +126,13 @@ def body_of(op, **f):
                 b''.join(i64(f.get(name + 'From', -MOST - 1)) + i64(
                     f.get(name + 'To', MOST)) for name in (
                         'created', 'changed')))
+    if op == 'history':
+        return (i32(f.get('question', 1)) + i32(f.get('options', 0)) + path +
+                i32(f.get('depth', 0)) + i64(f.get('zxid', -1)) +
+                i64(f.get('time', 0)) + i64(f.get('sinceZxid', 0)) +
+                i64(f.get('sinceTime', 0)) + blob(f.get('user')) +
+                i32(f.get('limit', 0)) + blob(f.get('cluster')) +
+                blob(f.get('next')))
     if op == 'endSession':
         return i64(f['session'])
     if op == 'sasl':
@@ -210,6 +217,17 @@ def parse_body(op, r):
                 'nodes': r.vector(lambda: {
                     'path': r.blob(), 'kind': r.i32(), 'stat': r.stat(),
                     'nodes': r.i64(), 'bytes': r.i64()})}
+    if op == 'history':
+        return {'outcome': r.i32(), 'notes': r.i32(), 'zxid': r.i64(),
+                'cluster': r.blob(), 'next': r.blob(), 'reason': r.blob(),
+                'chapters': r.vector(lambda: {
+                    'first': r.i64(), 'last': r.i64(), 'began': r.i64(),
+                    'cause': r.i32(), 'bytes': r.i64()}),
+                'entries': r.vector(lambda: {
+                    'kind': r.i32(), 'flags': r.i32(), 'zxid': r.i64(),
+                    'time': r.i64(), 'path': r.blob(), 'session': r.i64(),
+                    'who': r.blob(), 'data': r.blob(), 'acl': r.vector(r.acl),
+                    'stat': r.stat(), 'owner': r.i64()})}
     if op in ('multi', 'multiRead'):
         return {'results': parse_multi(r)}
     return {}

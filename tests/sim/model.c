@@ -555,6 +555,8 @@ static bool tells(const struct model_state *before,
             return state->exists && before->exists &&
                    (state->children != before->children ||
                     state->children_count != before->children_count);
+        case ZK_EVENT_CHANGES:
+            break;
     }
     return false;
 }
