@@ -220,6 +220,7 @@ struct origin conn_origin(const struct replica *r, const struct conn *conn)
         .id = r->self_id,
         .attachment = conn->attachment,
         .session_id = conn->session_id,
+        .session = conn->session,
         .session_closing = session_closing(conn->session),
         .session_local = conn_is_local(conn),
         .auth = conn->auth.items,

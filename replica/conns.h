@@ -133,6 +133,7 @@ struct origin {
     uint64_t id, request;
     uint64_t attachment;
     uint64_t session_id;
+    struct session *session; /* of a client's request, unless it is local */
     bool session_closing;
     bool session_local; /* local_sessions.c: only its server knows it */
     int32_t cxid;

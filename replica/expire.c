@@ -18,7 +18,7 @@ void expire_by_request(struct replica *r, const struct origin *origin,
         replica_log(r, REPLICA_INFO, "session_ended",
                     "session=0x%llx by=0x%llx", (unsigned long long)id,
                     (unsigned long long)origin->session_id);
-        propose_close(r, session);
+        propose_close(r, session, origin);
         /* The barrier is complete when the end of the session is applied. */
         propose_refusal(r, origin, ZK_OK);
     }
@@ -58,6 +58,6 @@ void expire_tick(struct replica *r, uint32_t ticks_late)
         replica_log(r, REPLICA_INFO, "session_expired",
                     "session=0x%llx timeout_ms=%d", (unsigned long long)ids[i],
                     session_timeout_ms(session));
-        propose_close(r, session);
+        propose_close(r, session, NULL);
     }
 }

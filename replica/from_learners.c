@@ -146,6 +146,7 @@ static bool check_owner(struct replica *r, struct origin *origin)
         propose_refusal(r, origin, ZK_SESSION_MOVED);
         return false;
     }
+    origin->session = session;
     origin->session_closing = session_closing(session);
     session_touch(r->sessions, session, r->now_ms);
     return true;

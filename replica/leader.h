@@ -147,8 +147,11 @@ void propose_members(struct replica *r, const struct members *members,
                      const struct txn *txn);
 void propose_refusal(struct replica *r, const struct origin *origin,
                      enum zk_code code);
-/* Closes an expired session. */
-void propose_close(struct replica *r, struct session *session);
+/* The who of a transaction that origin asks for; in r->arena. */
+struct slice propose_who(struct replica *r, const struct origin *origin);
+/* Closes a session for the administrator `by`; NULL: it has expired. */
+void propose_close(struct replica *r, struct session *session,
+                   const struct origin *by);
 /* Gives the barrier its place in the leader's order. */
 void propose_barrier(struct replica *r, const struct barrier *barrier);
 

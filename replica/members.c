@@ -218,6 +218,17 @@ void members_show(struct replica *r)
 
 /* ---- JOINT and FINAL ---- */
 
+/* Both records say who asked for the change, whatever the session said before
+ * or between them. Its next change says it again. */
+static void forget_who(struct replica *r, uint64_t id)
+{
+    struct session *session = session_find(r->sessions, id);
+
+    if (session != NULL) {
+        session_who_forget(session);
+    }
+}
+
 void members_begin_change(struct replica *r, const struct origin *origin,
                           const struct members *members)
 {
@@ -232,6 +243,10 @@ void members_begin_change(struct replica *r, const struct origin *origin,
                        .time_ms = context.time_ms,
                        .op = ZK_OP_MULTI, /* an empty one */
                        .request_op = ZK_OP_MULTI};
+    if (origin->session_id != 0) {
+        txn.who = propose_who(r, origin);
+        forget_who(r, origin->session_id);
+    }
     r->standalone = false; /* others will receive what follows */
     propose_members(r, members, &txn);
 }
@@ -334,6 +349,8 @@ void members_end_change(struct replica *r)
     buf_finish(&text);
     CHECK(code == ZK_OK);
     txn.request_op = ZK_OP_RECONFIG;
+    txn.who = joint.who;
+    forget_who(r, joint.session_id);
     txn.set_data.version = -1; /* as in ZooKeeper */
     propose_members(r, &members, &txn);
 }

@@ -24,7 +24,8 @@ static unsigned acl_schemes(const struct replica_config *config)
 }
 
 /* A transaction must fit into a message between servers, or a learner would
- * drop its link to the leader again and again. */
+ * drop its link to the leader again and again. Its who is not counted: that
+ * fits into PEER_HEAD_ROOM. */
 static uint32_t txn_size_max(const struct replica *r)
 {
     uint32_t max = r->config.frame_size_max + TXN_SIZE_EXTRA;
@@ -128,7 +129,14 @@ void propose_refusal(struct replica *r, const struct origin *origin,
     refuse_part(r, origin, NULL, code, SIZE_MAX);
 }
 
-static void close_session(struct replica *r, const struct origin *origin)
+struct slice propose_who(struct replica *r, const struct origin *origin)
+{
+    return auth_who(origin->auth, origin->auth_count, r->arena);
+}
+
+/* by asked for the end; NULL: the session has expired. */
+static void close_session(struct replica *r, const struct origin *origin,
+                          const struct origin *by)
 {
     struct session *session = session_find(r->sessions, origin->session_id);
     struct prep_context context;
@@ -138,6 +146,9 @@ static void close_session(struct replica *r, const struct origin *origin)
     session_set_closing(session, true);
     propose_context(r, origin, &context);
     prep_close_session(r->prep, &context, &txn);
+    if (by != NULL) {
+        txn.who = propose_who(r, by);
+    }
     propose_txn(r, &txn);
 }
 
@@ -177,6 +188,19 @@ static void log_quota(struct replica *r, struct slice path, bool refused)
                 refused ? "hard" : "soft", quoted(r, path));
 }
 
+static bool changes_nodes(const struct txn *txn)
+{
+    if (txn->op != ZK_OP_MULTI) {
+        return true;
+    }
+    for (size_t i = 0; i < txn->multi.count; i++) {
+        if (txn->multi.ops[i].op != ZK_OP_CHECK) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void propose_request(struct replica *r, const struct origin *origin,
                      const struct client_request *request)
 {
@@ -191,7 +215,7 @@ void propose_request(struct replica *r, const struct origin *origin,
         return;
     }
     if (request->op == ZK_OP_CLOSE_SESSION) {
-        close_session(r, origin);
+        close_session(r, origin, origin);
         return;
     }
     if (status_disk_low(r)) {
@@ -216,18 +240,24 @@ void propose_request(struct replica *r, const struct origin *origin,
                     r->config.children_max, r->config.children_bytes_max,
                     quoted(r, context.full_path));
     }
-    if (code == ZK_OK) {
-        propose_txn(r, &txn);
-    } else {
+    if (code != ZK_OK) {
         refuse_part(r, origin, request, code, failed);
+        return;
     }
+    if (changes_nodes(&txn) &&
+        (origin->session_local ||
+         session_who_due(origin->session, context.zxid, origin->auth_count))) {
+        txn.who = propose_who(r, origin);
+    }
+    propose_txn(r, &txn);
 }
 
-void propose_close(struct replica *r, struct session *session)
+void propose_close(struct replica *r, struct session *session,
+                   const struct origin *by)
 {
     struct origin origin = {.id = r->self_id,
                             .session_id = session_id(session)};
 
     CHECK(propose_possible(r));
-    close_session(r, &origin);
+    close_session(r, &origin, by);
 }

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "proto/address.h"
+#include "proto/txn.h"
 
 /* A connection keeps its ids for life, and sends them with every forwarded
  * request: both are limited. ZooKeeper has no limit. */
@@ -255,4 +256,79 @@ struct slice auth_user(const struct zk_auth *auth)
     return colon == NULL
                ? auth->id
                : slice_make(auth->id.ptr, (size_t)(colon - auth->id.ptr));
+}
+
+struct who_text {
+    uint8_t bytes[TXN_WHO_SIZE_MAX];
+    size_t len, names;
+    bool full;
+};
+
+static void who_put(struct who_text *who, struct slice piece)
+{
+    who->full = who->full || piece.len > sizeof(who->bytes) - who->len;
+    if (!who->full && piece.len > 0) {
+        memcpy(who->bytes + who->len, piece.ptr, piece.len);
+        who->len += piece.len;
+    }
+}
+
+static void who_put_escaped(struct who_text *who, struct slice text)
+{
+    static const char digits[] = "0123456789ABCDEF";
+
+    while (text.len > 0 && !who->full) {
+        uint32_t character = 0;
+        size_t len = utf8_decode(text, &character);
+        char escaped[3 * 4];
+
+        if (len > 0 && character >= ' ' && character != ',' &&
+            character != '%' && (character < 0x7f || character > 0x9f)) {
+            who_put(who, slice_make(text.ptr, len));
+        } else {
+            len = len == 0 ? 1 : len;
+            for (size_t i = 0; i < len; i++) {
+                escaped[3 * i] = '%';
+                escaped[3 * i + 1] = digits[text.ptr[i] >> 4];
+                escaped[3 * i + 2] = digits[text.ptr[i] & 15];
+            }
+            who_put(who, slice_make(escaped, 3 * len));
+        }
+        text = slice_after(text, len);
+    }
+}
+
+static void who_put_name(struct who_text *who, const struct zk_auth *id)
+{
+    who_put(who, who->names++ == 0 ? SLICE_LITERAL(" ") : SLICE_LITERAL(","));
+    who_put_escaped(who, id->scheme);
+    who_put(who, SLICE_LITERAL(":"));
+    who_put_escaped(who, auth_user(id));
+}
+
+/* A client chooses the names of its digests freely. They come last, so that
+ * they cannot push out a name that was proved. */
+struct slice auth_who(const struct zk_auth *ids, size_t count,
+                      struct arena *arena)
+{
+    struct who_text who = {0};
+
+    for (size_t i = 0; i < count && who.len == 0; i++) {
+        if (slice_equal_text(ids[i].scheme, "ip")) {
+            who_put_escaped(&who, ids[i].id);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (!slice_equal_text(ids[i].scheme, "ip") &&
+            !slice_equal_text(ids[i].scheme, "super") &&
+            !slice_equal_text(ids[i].scheme, "digest")) {
+            who_put_name(&who, &ids[i]);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (slice_equal_text(ids[i].scheme, "digest")) {
+            who_put_name(&who, &ids[i]);
+        }
+    }
+    return arena_copy(arena, slice_make(who.bytes, who.len));
 }

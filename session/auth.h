@@ -52,6 +52,12 @@ bool auth_names_have(struct slice names, struct slice name);
  * from auth. */
 struct slice auth_user(const struct zk_auth *auth);
 
+/* Returns the who of a transaction (proto/txn.h) for a connection's ids, in the
+ * arena. Commas, percent signs, control characters and bytes that are not UTF-8
+ * are written as %XX. A text that is too long ends after a whole character. */
+struct slice auth_who(const struct zk_auth *ids, size_t count,
+                      struct arena *arena);
+
 /* Returns "user:<base64>", the hash being SHA-1 of "user:password"; in the
  * arena. */
 struct slice auth_digest_id(struct slice user_and_password,

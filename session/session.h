@@ -78,6 +78,12 @@ void session_set_owner(struct session *session, uint64_t server_id,
 uint64_t session_owner(const struct session *session); /* server id */
 uint64_t session_attachment(const struct session *session);
 
+/* On a leader: true if the session's change at this zxid has to say who asked
+ * (proto/txn.h), which then counts as said. A connection only gains ids, so
+ * their number shows a change; a new owner begins anew. */
+bool session_who_due(struct session *session, zxid_t zxid, size_t ids_count);
+void session_who_forget(struct session *session);
+
 /* Expiry, on a leader. A session without a deadline never expires, so a new
  * leader calls session_touch_all(). A touch moves the deadline to now +
  * time-out, rounded up to the next bucket. */

@@ -15,6 +15,7 @@ struct session {
     zxid_t zxid;
     uint64_t conn_id;
     uint64_t attachment; /* connection of its owner */
+    uint64_t who_said;   /* window, and 1 + the number of ids; 0: not yet */
     int32_t timeout_ms;  /* replicated */
     int32_t lease_ms;    /* time-out that the attached client has negotiated */
     bool closing;

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "proto/server_id.h"
+#include "proto/txn.h"
 
 struct session_table *session_table_create(uint64_t hash_seed,
                                            int32_t bucket_ms)
@@ -194,6 +195,23 @@ void session_set_owner(struct session *session, uint64_t server_id,
     CHECK(server_id <= SERVER_ID_MAX);
     session->owner = (uint16_t)server_id;
     session->attachment = attachment;
+    session_who_forget(session);
+}
+
+bool session_who_due(struct session *session, zxid_t zxid, size_t ids_count)
+{
+    /* A window has 50 bits, and a connection at most a few hundred ids. */
+    uint64_t said =
+        zxid >> TXN_WHO_WINDOW_BITS << TXN_WHO_WINDOW_BITS | (ids_count + 1);
+    bool due = session->who_said != said;
+
+    session->who_said = said;
+    return due;
+}
+
+void session_who_forget(struct session *session)
+{
+    session->who_said = 0;
 }
 
 uint64_t session_owner(const struct session *session)

@@ -49,7 +49,8 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_snap.c \
 	tests/unit/replica/test_storm.c \
 	tests/unit/replica/test_turns.c \
-	tests/unit/replica/test_watches.c
+	tests/unit/replica/test_watches.c \
+	tests/unit/replica/test_who.c
 tests_unit_replica_CFLAGS = $(test_cflags)
 tests_unit_replica_LDADD = $(text_libs) $(replica_libs) $(unit_libs)
 endif

@@ -79,7 +79,8 @@ Test(replica_ensemble, proposals_are_counted_and_measured)
     cr_assert_eq(view.zab.proposal_size_min, 0);
     client = rig_connect(rig);
     rig_make(rig, client, "/a", "0123456789");
-    rig_make(rig, client, "/b", "0123456789012345678901234567890123456789");
+    rig_make(rig, client, "/b",
+             "01234567890123456789012345678901234567890123456789012345678");
     view = rig_view(rig);
     cr_assert_eq(view.zab.proposals, 3);
     cr_assert_eq(view.zab.commits, 3);
