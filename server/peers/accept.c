@@ -200,7 +200,9 @@ static int listen_on_name(struct net_peer *net, uint16_t port,
     size_t before = net->port.listeners_count;
     int err = -EADDRNOTAVAIL;
 
-    for (size_t i = 0; i < name->count; i++) {
+    for (size_t i = 0;
+         i < name->count && net->port.listeners_count < PEER_LISTENERS_MAX;
+         i++) {
         struct sockaddr_storage at = peer_name_address(name, i, port);
         int fd = bind_to(&at, false);
 
@@ -262,33 +264,49 @@ static int ports_count(const struct net_peer *net)
                                                                           : 2;
 }
 
+static uint16_t port_number(const struct net_peer *net, int which)
+{
+    const struct server_line *line = &net->members[net->self].line;
+    const uint16_t ports[] = {line->election_port, line->quorum_port,
+                              net->config->observer_port};
+
+    return ports[which];
+}
+
+/* 0 or -errno. */
+static int listen_on_port(struct net_peer *net, int which)
+{
+    enum hello_link link = which == 0 ? HELLO_ELECTION : HELLO_QUORUM;
+    uint16_t port = port_number(net, which);
+    size_t first = net->port.listeners_count;
+    int err = is_on_all(net) ? listen_on_all(net, port, link)
+                             : listen_on_name(net, port, link);
+
+    for (; first < net->port.listeners_count; first++) {
+        net->port.listeners[first].feeds = which == 2;
+    }
+    return err;
+}
+
 /* Listens on all ports or on none. 0: it listens, or our name has no address
  * here yet. */
 static int listen_once(struct net_peer *net)
 {
     const struct peer_member *self = &net->members[net->self];
-    const uint16_t ports[] = {self->line.election_port, self->line.quorum_port,
-                              net->config->observer_port};
-    static const enum hello_link links[] = {HELLO_ELECTION, HELLO_QUORUM,
-                                            HELLO_QUORUM};
-    bool all = is_on_all(net);
 
+    net->port.name_changed = false;
     for (int i = 0; i < ports_count(net); i++) {
-        size_t first = net->port.listeners_count;
-        int err = all ? listen_on_all(net, ports[i], links[i])
-                      : listen_on_name(net, ports[i], links[i]);
+        int err = listen_on_port(net, i);
 
         if (err != 0) {
             close_listeners(net);
-            if (err == -EADDRNOTAVAIL && !all && !self->name.is_number) {
+            if (err == -EADDRNOTAVAIL && !is_on_all(net) &&
+                !self->name.is_number) {
                 wait_for_name(net, clock_monotonic_ms());
                 return 0;
             }
-            log_failed(net, ports[i], err);
+            log_failed(net, port_number(net, i), err);
             return ERR_IO;
-        }
-        for (; first < net->port.listeners_count; first++) {
-            net->port.listeners[first].feeds = i == 2;
         }
     }
     return 0;
@@ -391,11 +409,27 @@ static void check_hidden(struct net_peer *net)
     log_end(&line);
 }
 
+/* The answers for IPv4 and for IPv6 come one by one, and we listen as soon as
+ * the first is there. Binding fails for the addresses that we have already. */
+static void listen_on_new_addresses(struct net_peer *net)
+{
+    if (!net->port.name_changed || net->port.listeners_count == 0 ||
+        is_on_all(net)) {
+        return;
+    }
+    net->port.name_changed = false;
+    for (int i = 0; i < ports_count(net); i++) {
+        (void)listen_on_port(net, i);
+    }
+    peer_accept_serve(net);
+}
+
 void peer_accept_sweep(struct net_peer *net, int64_t now_ms)
 {
     const struct peer_name *name = &net->members[net->self].name;
 
     check_hidden(net);
+    listen_on_new_addresses(net);
     if (net->port.listeners_count > 0 || now_ms < net->port.due_ms) {
         return;
     }

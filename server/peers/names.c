@@ -185,6 +185,9 @@ static void take_answer(struct net_peer *net, size_t member, int which)
         name->why = gai_strerror(error);
     }
     forget(lookup);
+    if (changed && member == net->self) {
+        net->port.name_changed = true;
+    }
     peer_dial_named(&net->members[member].dial, changed);
     if (net->leader_dial.member == member) {
         peer_dial_named(&net->leader_dial, changed);

@@ -49,7 +49,7 @@
 #define PEER_UNIDENTIFIED_MAX 256 /* accepted, hello not received */
 #define PEER_CLOSING_MAX 64
 #define PEER_ADDRESSES_MAX 8 /* of one name */
-#define PEER_LISTENERS_MAX (3 * PEER_ADDRESSES_MAX)
+#define PEER_LISTENERS_MAX ((size_t)3 * PEER_ADDRESSES_MAX)
 #define PEER_ADDRESS_SIZE 64 /* of one as text */
 /* 64 of the replica's table, guests that wait for a slot, and former members
  * whose connections are closing. */
@@ -210,6 +210,7 @@ struct peer_port {
     bool must_listen;       /* or the process ends */
     uint32_t tries;
     int64_t due_ms, name_noted_ms;
+    bool name_changed;  /* our name has other addresses since the last sweep */
     bool name_is_local; /* our name: so we listen on all addresses */
     bool hidden_noted;  /* the log says that others cannot reach us */
     struct event pause; /* no accept() until it ends: out of descriptors */

@@ -5,6 +5,7 @@
 #include <dlfcn.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -20,10 +21,12 @@
 
 static char one[] = "one.test", two[] = "two.test";
 static const char *_Atomic addresses[2]; /* of both; SILENT, NO_SUCH_NAME */
+static const char *_Atomic ipv6_addresses[2];
+static pthread_mutex_t ipv4_answers =
+    PTHREAD_MUTEX_INITIALIZER; /* held: late */
 static atomic_uint asked[2];
 static struct rig rig;
 
-/* Nobody answers for IPv6 addresses. */
 int getaddrinfo(const char *name, const char *service,
                 const struct addrinfo *hints, struct addrinfo **found)
 {
@@ -37,8 +40,12 @@ int getaddrinfo(const char *name, const char *service,
         (hints->ai_flags & AI_NUMERICHOST) != 0) {
         return libc(name, service, hints, found);
     }
-    address = hints->ai_family == AF_INET ? addresses[i] : SILENT;
-    asked[i] += hints->ai_family == AF_INET ? 1 : 0;
+    address = hints->ai_family == AF_INET ? addresses[i] : ipv6_addresses[i];
+    if (hints->ai_family == AF_INET) {
+        asked[i]++;
+        (void)pthread_mutex_lock(&ipv4_answers);
+        (void)pthread_mutex_unlock(&ipv4_answers);
+    }
     while (address == SILENT) {
         (void)pause();
     }
@@ -172,19 +179,38 @@ Test(peer_names, our_own_line_may_say_any_address)
     (void)close(fd);
 }
 
+static void wait_for_ipv4_port(uint16_t port)
+{
+    struct sockaddr_in at = {.sin_family = AF_INET,
+                             .sin_port = htons(port),
+                             .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+    RIG_UNTIL(&rig, connect(fd, (struct sockaddr *)&at, sizeof(at)) == 0);
+    (void)close(fd);
+}
+
 /* From /etc/hosts. */
 Test(peer_names, our_own_name_may_be_known_to_this_machine_alone)
 {
     static char host[] = "localhost";
-    struct sockaddr_in at = {.sin_family = AF_INET,
-                             .sin_port = htons(rig.election_ports[0]),
-                             .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
 
     rig.lines[0].host = host;
     (void)serve(1);
-    RIG_UNTIL(&rig, connect(fd, (struct sockaddr *)&at, sizeof(at)) == 0);
-    (void)close(fd);
+    wait_for_ipv4_port(rig.election_ports[0]);
+}
+
+Test(peer_names, we_listen_on_the_addresses_of_the_later_answer_too)
+{
+    struct loop *loop;
+
+    ipv6_addresses[0] = "::1";
+    cr_assert_eq(pthread_mutex_lock(&ipv4_answers), 0);
+    loop = serve(1);
+    cr_assert_eq(pthread_mutex_unlock(&ipv4_answers), 0);
+    wait_for_ipv4_port(rig.election_ports[0]);
+    (void)close(raw_link(&rig, HELLO_QUORUM, 2, 1));
+    cr_assert_eq(loop->failure, 0);
 }
 
 Test(peer_names, a_port_in_use_ends_a_server_whose_name_came_late)
