@@ -1,6 +1,8 @@
 /* Tests of links between servers: dialling, replacing, closing. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -465,6 +467,14 @@ Test(net_peer, frames_right_behind_the_hello_are_not_lost)
     (void)close(fd);
 }
 
+static bool all_has_arrived(int fd)
+{
+    int left;
+
+    cr_assert_eq(ioctl(fd, SIOCOUTQ, &left), 0);
+    return left == 0;
+}
+
 Test(net_peer, last_words_are_heard_before_the_end)
 {
     enum { COUNT = 5000 };
@@ -479,6 +489,8 @@ Test(net_peer, last_words_are_heard_before_the_end)
         peer_msg_encode_head(&msg, &out);
     }
     raw_write(&rig, fd, out.data, out.len);
+    /* A closed socket answers a keepalive with a reset, and drops the rest. */
+    RIG_UNTIL(&rig, all_has_arrived(fd));
     (void)close(fd);
     RIG_UNTIL(&rig, rig_told(one, DOWN, PEER_LINK_ELECTION, 2) == 1);
     cr_assert_eq(rig_told(one, MESSAGE, PEER_LINK_ELECTION, 2), COUNT);
