@@ -218,8 +218,16 @@ Test(log_writer, the_last_words_come_out_behind_the_lines_before)
     }
 }
 
+/* qemu reports a deadly signal there, and would wait for room in the pipe. */
+static void close_log(int number)
+{
+    (void)number;
+    (void)close(STDERR_FILENO);
+}
+
 static void log_much_and_fail(void)
 {
+    (void)signal(SIGABRT, close_log); /* abort() ends the process after it */
     for (int i = 0; i < LINES; i++) {
         log_event(LOG_DEBUG, "much", "n=%d", i);
     }
