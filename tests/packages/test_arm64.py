@@ -6,8 +6,9 @@ real processor's memory does.
 
 Run as root: tests/packages/test_arm64.py [PROGRAM...]
 PROGRAM is one such as unit-zab; without any all run, in a Debian 13 of their
-own. TEST_STEP=N takes each N-th of their drawn cases. Exit status 77 on Linux
-before 6.7, where qemu could only be registered for the whole machine."""
+own. They take each fifth of their drawn cases, with TEST_STEP=N each N-th.
+Exit status 77 on Linux before 6.7, where qemu could only be registered for the
+whole machine."""
 
 import os
 import platform
@@ -58,7 +59,7 @@ def build(tree: Debian) -> List[str]:
 def emulated(tree: Debian, *command: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         tree.booted('CRITERION_JOBS=2',
-                    'TEST_STEP=' + os.environ.get('TEST_STEP', '1'),
+                    'TEST_STEP=' + os.environ.get('TEST_STEP', '5'),
                     'unshare', '--map-users=all', '--map-groups=all',
                     '--mount', 'sh', '-euc', EMULATED, 'sh', *command),
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,

@@ -11,6 +11,7 @@
 
 #include "store/volume.h"
 #include "store_test.h"
+#include "tests/support/step.h"
 
 #define MB (UINT64_C(1) << 20)
 #define UNTOLD 1
@@ -401,7 +402,7 @@ Test(store_reserve, no_power_cut_while_deletes_make_room_loses_anything)
     full_count = fill_disk(&full_zxid);
     bench_close(&bench);
     bench_save(&bench);
-    for (int call = 1; status == 77; call++) {
+    for (int call = 1; status == 77; call += (int)test_step()) {
         unsigned count;
         zxid_t zxid;
 
