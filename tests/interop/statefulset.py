@@ -148,6 +148,8 @@ class Controller:
                     return
             else:
                 self.make(number, self.template, rng.choice([0, 0, 0.5, 2]))
+                if self.ordered:
+                    return
         for number in sorted(self.made, reverse=True):
             if number >= self.replicas:
                 self.delete(number)
