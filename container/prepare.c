@@ -287,24 +287,30 @@ static void make_directory(const char *path)
     mem_free(part);
 }
 
-/* With all that is in it. Without the right to do so the server will say what
- * it cannot write. */
+static bool belongs_to(const char *path, struct user user)
+{
+    struct stat status;
+
+    return stat(path, &status) == 0 && status.st_uid == user.id;
+}
+
+/* With all that is in it, and the directory itself last: the container may be
+ * killed meanwhile. Without the right to do so the server will say what it
+ * cannot write. */
 static void give_directory(const char *path, struct user user)
 {
     char *copy = mem_copy_text(path);
     char *const paths[] = {copy, NULL};
-    FTS *tree;
+    FTS *tree = NULL;
     const FTSENT *entry;
-    struct stat status;
 
-    if (getuid() != 0 || stat(path, &status) != 0 || status.st_uid == user.id) {
-        mem_free(copy);
-        return;
+    if (getuid() == 0) {
+        tree = fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
     }
-    tree = fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
     while (tree != NULL && (entry = fts_read(tree)) != NULL) {
-        if (entry->fts_info != FTS_DP) {
+        if (entry->fts_info != FTS_D && entry->fts_info != FTS_NS &&
+            entry->fts_statp->st_uid != user.id) {
             (void)!lchown(entry->fts_path, user.id, user.group);
         }
     }
@@ -434,9 +440,13 @@ char *prepare(bool serves)
     user = choose_user(data_dir);
     make_directory(data_dir);
     make_directory(log_dir);
+    /* Also if they are the user's: a server may have run there as root. */
     give_directory(data_dir, user);
     give_directory(log_dir, user);
-    give_directory(settings.config_dir, user);
+    /* Files that are mounted into the image's own one keep their owner. */
+    if (!belongs_to(settings.config_dir, user)) {
+        give_directory(settings.config_dir, user);
+    }
     begin_user(user);
     whole = write_files(&settings, log_dir, &config);
     end_user();

@@ -285,6 +285,20 @@ def test_myid_that_a_power_cut_left_empty() -> None:
         server.start().wait_healthy()
 
 
+def test_files_of_root_in_the_users_volumes() -> None:
+    """As a server leaves them that ran as root, in another image."""
+    with compose('alone') as services:
+        server = services['plain']
+        with client(server.start().wait_healthy()) as kazoo:
+            kazoo.create('/a', b'1')
+        server.end()
+        for volume, _ in server.volumes():
+            subprocess.run(['find', volume, '-mindepth', '1', '-exec', 'chown',
+                            '0:0', '{}', '+'], check=True)
+        with client(server.start().wait_healthy()) as kazoo:
+            assert kazoo.get('/a')[0] == b'1'
+
+
 def test_read_only_root_without_a_volume() -> None:
     with compose('alone') as services:
         server = services['users']
