@@ -3,6 +3,7 @@ EXTRA_DIST += tests/interop/test_service.py
 EXTRA_DIST += tests/packages/debian.py tests/packages/test_arm64.py \
 	tests/packages/test_commands.py tests/packages/test_packages.py
 EXTRA_DIST += tests/packages/container.py tests/packages/test_container.py \
+	tests/packages/test_upgrade.py \
 	tests/packages/compose/alone.yml tests/packages/compose/bitnami.yml \
 	tests/packages/compose/confluent.yml tests/packages/compose/official.yml
 EXTRA_DIST += tests/interop/test_import.py

@@ -54,17 +54,20 @@ class Writer:
                 self.error = repr(e)
 
     def check(self, pods: List[Pod]) -> None:
+        self.check_at([address(pod.number) for pod in pods])
+
+    def check_at(self, hosts: List[str]) -> None:
         """Everything is on each of them."""
         count = self.count
         wait_for(lambda: self.count > count or self.error, 'a write', 60)
         assert not self.error, self.error
-        for pod in pods:
-            zk = KazooClient('%s:2181' % address(pod.number))
+        for host in hosts:
+            zk = KazooClient('%s:2181' % host)
             zk.start(60)
             zk.sync('/')
             there = set(zk.get_children('/all'))
             missing = set(map(str, range(count))) - there
-            assert not missing, (pod.number, missing)
+            assert not missing, (host, missing)
             assert zk.exists('/here').ephemeralOwner == self.session
             zk.stop()
             zk.close()
