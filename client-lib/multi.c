@@ -70,6 +70,20 @@ static int make_create(struct corral *client, const struct corral_op *op,
     return code;
 }
 
+static int make_check_stat(const struct corral_op *op,
+                           struct client_request *request, struct slice path)
+{
+    const struct corral_stat *stat = op->data;
+
+    if (stat == NULL || op->len != sizeof(*stat)) {
+        return reason_bad("the data of CHECK_STAT are no struct corral_stat");
+    }
+    request->op = ZK_OP_CHECK_STAT;
+    request->check_stat = (struct zk_check_stat_request){
+        path, (uint64_t)stat->czxid, stat->version, stat->aversion};
+    return CORRAL_OK;
+}
+
 static int make_part(struct corral *client, const struct corral_op *op,
                      struct client_request *request, struct part *part)
 {
@@ -91,6 +105,8 @@ static int make_part(struct corral *client, const struct corral_op *op,
             request->path_version.path = part->whole.path;
             request->path_version.version = op->version;
             return CORRAL_OK;
+        case CORRAL_OP_CHECK_STAT:
+            return make_check_stat(op, request, part->whole.path);
         case CORRAL_OP_SET:
             request->op = ZK_OP_SET_DATA;
             request->set_data.path = part->whole.path;

@@ -57,6 +57,7 @@ struct client_request {
     union {
         struct zk_create_ttl_request create;
         struct zk_path_version path_version;
+        struct zk_check_stat_request check_stat;
         struct zk_path_watch path_watch;
         struct zk_page_request page;
         struct zk_backup_request backup;

@@ -46,6 +46,7 @@ enum peer_link {
 #define PEER_VERSION_MEMBERS 3U
 #define PEER_VERSION_LONG 4U
 #define PEER_VERSION_FENCES 5U
+#define PEER_VERSION_CHECK_STAT 5U
 #define PEER_VERSION_MAX 5U
 
 #define PEER_MSG_MAP(X)                                                   \

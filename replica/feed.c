@@ -182,14 +182,14 @@ static enum zk_code check_request(const struct replica *r,
                                   const struct peer_msg *msg)
 {
     struct slice frame = blob_bytes(msg->payloads[0]);
-    struct zk_request_header header;
+    struct client_request request;
 
     if (frame.len > peer_frame_max(r->status.version) - PEER_HEAD_ROOM) {
         return ZK_MARSHALLING_ERROR;
     }
-    return r->status.version < PEER_VERSION_LONG &&
-                   client_header_decode(frame, &header) == 0 &&
-                   header.type == ZK_OP_END_SESSION
+    return r->status.version < PEER_VERSION_MAX &&
+                   client_request_decode(frame, r->arena, &request) == 0 &&
+                   !leader_knows(r, &request)
                ? ZK_UNIMPLEMENTED
                : ZK_OK;
 }

@@ -49,6 +49,9 @@ bool peers_speak(const struct replica *r,
                  uint32_t version); /* no member is older */
 /* Largest payload of a transaction that all members can read. */
 uint32_t peer_payload_max(const struct replica *r);
+/* False: the leader's release lacks the operation, or a part of the multi. */
+bool leader_knows(const struct replica *r,
+                  const struct client_request *request);
 /* Adds a message of replica/'s own to one server over the quorum link: to our
  * leader when we follow, to a synced learner when we lead. The caller fills it
  * in at once. */

@@ -29,6 +29,23 @@ bool peers_speak(const struct replica *r, uint32_t version)
     return true;
 }
 
+bool leader_knows(const struct replica *r, const struct client_request *request)
+{
+    if (r->role.leading || r->status.version >= PEER_VERSION_CHECK_STAT) {
+        return true;
+    }
+    if (request->op == ZK_OP_END_SESSION) {
+        return r->status.version >= PEER_VERSION_LONG;
+    }
+    for (size_t i = 0; request->op == ZK_OP_MULTI && i < request->multi.count;
+         i++) {
+        if (request->multi.ops[i].op == ZK_OP_CHECK_STAT) {
+            return false;
+        }
+    }
+    return true;
+}
+
 uint32_t peer_payload_max(const struct replica *r)
 {
     return (peers_speak(r, PEER_VERSION_LONG) ? PEER_FRAME_SIZE_MAX

@@ -89,15 +89,13 @@ enum frame_outcome write_take(struct replica *r, struct conn *conn,
     if (changes_rules && !wait_rules_possible(r)) {
         return FRAME_DEFERRED;
     }
-    if (request.op == ZK_OP_END_SESSION) {
-        if (end_local(r, conn, frame, &request)) {
-            return FRAME_TAKEN;
-        }
-        if (!r->role.leading && r->status.version < PEER_VERSION_LONG) {
-            /* The leader's release does not know the operation. */
-            answer_refusal(r, conn, frame, ZK_UNIMPLEMENTED);
-            return FRAME_TAKEN;
-        }
+    if (request.op == ZK_OP_END_SESSION &&
+        end_local(r, conn, frame, &request)) {
+        return FRAME_TAKEN;
+    }
+    if (!leader_knows(r, &request)) {
+        answer_refusal(r, conn, frame, ZK_UNIMPLEMENTED);
+        return FRAME_TAKEN;
     }
     if (conn_is_local(conn)) {
         if (request.op == ZK_OP_CLOSE_SESSION) {

@@ -250,6 +250,11 @@ int32_t znode_aversion(const struct znode *node)
     return node->aversion;
 }
 
+zxid_t znode_czxid(const struct znode *node)
+{
+    return node->czxid;
+}
+
 zxid_t znode_mzxid(const struct znode *node)
 {
     return node->mzxid;

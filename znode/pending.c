@@ -32,6 +32,7 @@ static void view_of_node(const struct znode *node, struct pending_view *view)
     *view = (struct pending_view){
         .sequence = znode_sequence(node),
         .owner = znode_owner(node),
+        .czxid = znode_czxid(node),
         .mtime_ms = PENDING_MTIME_OF_TREE,
         .data_len = znode_data(node).len,
         .version = znode_version(node),
@@ -316,6 +317,7 @@ void pending_create(struct pending *pending, struct pending_entry *parent,
     pending_acl_unref(entry->view.acl);
     entry->view = (struct pending_view){
         .owner = txn->create.ephemeral_owner,
+        .czxid = pending->zxid,
         .mtime_ms = time_ms,
         .data_len = txn->create.data.len,
     };

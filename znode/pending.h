@@ -28,6 +28,7 @@ struct pending_change;
 /* A node as later requests must see it. */
 struct pending_view {
     uint64_t sequence, owner;
+    zxid_t czxid;
     int64_t mtime_ms;
     size_t data_len;
     int32_t version, aversion;

@@ -399,12 +399,14 @@ static enum zk_code set_acl(struct prep_work *work,
     return ZK_OK;
 }
 
+/* Both kinds of check become the same txn, which older releases can apply. */
 static enum zk_code check(struct prep_work *work,
                           const struct client_request *request, struct txn *txn)
 {
-    struct slice path = request->path_version.path;
+    const struct zk_check_stat_request *stat = &request->check_stat;
+    struct slice path = request->path.path; /* both records begin with it */
     struct pending_view node;
-    int32_t version;
+    int32_t next;
 
     if (!path_is_valid(path)) {
         return ZK_BAD_ARGUMENTS;
@@ -418,10 +420,17 @@ static enum zk_code check(struct prep_work *work,
     if (!allowed(work, &node, ZK_PERM_READ)) {
         return ZK_NO_AUTH;
     }
-    txn->op = ZK_OP_CHECK;
+    txn->op = txn->request_op = ZK_OP_CHECK;
     txn->check.path = path;
     add_size(work, path.len, NULL, 0);
-    return next_version(node.version, request->path_version.version, &version);
+    if (request->op == ZK_OP_CHECK) {
+        return next_version(node.version, request->path_version.version, &next);
+    }
+    if (node.czxid != stat->czxid ||
+        next_version(node.aversion, stat->aversion, &next) != ZK_OK) {
+        return ZK_BAD_VERSION;
+    }
+    return next_version(node.version, stat->version, &next);
 }
 
 enum zk_code prep_part(struct prep_work *work,
@@ -441,6 +450,7 @@ enum zk_code prep_part(struct prep_work *work,
         case ZK_OP_SET_ACL:
             return set_acl(work, request, txn);
         case ZK_OP_CHECK:
+        case ZK_OP_CHECK_STAT:
             return check(work, request, txn);
         case ZK_OP_RECONFIG:
             return ZK_RECONFIG_DISABLED;
@@ -514,7 +524,7 @@ enum zk_code prep_request(struct prep *prep,
         if (code == ZK_OK) {
             code = check_quotas(&work, failed_index);
         }
-    } else if (request->op == ZK_OP_CHECK) {
+    } else if (request->op == ZK_OP_CHECK || request->op == ZK_OP_CHECK_STAT) {
         code = ZK_UNIMPLEMENTED; /* only inside a multi: ZOOKEEPER-2623 */
     } else {
         code = prep_part(&work, request, txn);

@@ -44,6 +44,7 @@ uint64_t znode_owner(const struct znode *node); /* stored form: zk_owner_kind */
 uint64_t znode_sequence(const struct znode *node);
 int32_t znode_version(const struct znode *node);
 int32_t znode_aversion(const struct znode *node);
+zxid_t znode_czxid(const struct znode *node);
 zxid_t znode_mzxid(const struct znode *node);
 zxid_t znode_pzxid(const struct znode *node);
 uint32_t znode_acl_id(const struct znode *node);

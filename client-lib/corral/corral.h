@@ -502,14 +502,19 @@ enum corral_op_type {
     CORRAL_OP_DELETE,
     CORRAL_OP_SET,
     CORRAL_OP_CHECK,
-    CORRAL_OP_GET,     /* these two make a multi of reads: */
-    CORRAL_OP_CHILDREN /* not together with the others */
+    CORRAL_OP_GET,      /* these two make a multi of reads: */
+    CORRAL_OP_CHILDREN, /* not together with the others */
+    /* A check that also fails for a node that was deleted and created again.
+     * data is a struct corral_stat, len its size. BAD_VERSION unless the node
+     * has its czxid, version and aversion (-1: any version). Only Corral's
+     * servers since 0.3.0 have it: others refuse the whole multi. */
+    CORRAL_OP_CHECK_STAT
 };
 
 struct corral_op {
     enum corral_op_type type;
     const char *path;
-    const void *data; /* CREATE, SET */
+    const void *data; /* CREATE, SET, CHECK_STAT */
     size_t len;
     int32_t version;                     /* DELETE, SET, CHECK */
     struct corral_create_options create; /* CREATE */

@@ -165,7 +165,7 @@ static const struct series table[] = {
 
 const struct op_series op_series[] = {
     OP("add_watch", ZK_OP_ADD_WATCH),
-    OP("check", ZK_OP_CHECK),
+    OP("check", ZK_OP_CHECK, ZK_OP_CHECK_STAT),
     OP("check_watches", ZK_OP_CHECK_WATCHES),
     OP("close_session", ZK_OP_CLOSE_SESSION),
     OP("create", ZK_OP_CREATE, ZK_OP_CREATE2, ZK_OP_CREATE_CONTAINER,

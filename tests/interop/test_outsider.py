@@ -207,6 +207,7 @@ PROTOCOL = {
     'getEphemerals': Row(on_wire(own_ephemerals)),
     'find': Row(op('find', *SEARCHES, paths=ROOTS + (GONE,))),
     'check': Row(several(op('check'), in_multi('multi', 'check'))),
+    'checkStat': Row(several(op('checkStat'), in_multi('multi', 'checkStat'))),
     'multi': Row(in_multi('multi', 'create', 'setData', 'delete')),
     'multiRead': Row(in_multi('multiRead', 'getData', 'getChildren')),
     'addWatch': Row(op('addWatch', {'mode': 0}, {'mode': 1},

@@ -15,7 +15,7 @@ OPS = {
     'multiRead': 22, 'auth': 100, 'setWatches': 101, 'sasl': 102,
     'getEphemerals': 103, 'getAllChildrenNumber': 104, 'setWatches2': 105,
     'addWatch': 106, 'whoAmI': 107, 'sessions': 1005, 'endSession': 1006,
-    'load': 1007, 'find': 1008, 'history': 1009,
+    'load': 1007, 'find': 1008, 'history': 1009, 'checkStat': 1010,
     'closeSession': -11, 'createSession': -10,
 }
 NAMES = {number: name for name, number in OPS.items()}
@@ -84,6 +84,9 @@ def body_of(op, **f):
         return body
     if op in ('delete', 'check'):
         return path + i32(f.get('version', -1))
+    if op == 'checkStat':
+        return path + i64(f.get('czxid', 0)) + i32(f.get('version', -1)) + \
+            i32(f.get('aversion', -1))
     if op in ('exists', 'getData', 'getChildren', 'getChildren2'):
         return path + boolean(f.get('watch', False))
     if op == 'setData':

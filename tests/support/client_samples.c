@@ -93,6 +93,7 @@ static const struct client_request multi[] = {
     DELETE,
     SET_DATA,
     {.xid = 4, .op = ZK_OP_CHECK, .path_version = {T("/a"), 3}},
+    {.xid = 4, .op = ZK_OP_CHECK_STAT, .check_stat = {T("/a"), 7, 3, -1}},
     DELETE,
     DELETE, /* more than the first array of a decoder holds */
 };

@@ -132,6 +132,15 @@ Test(replica_feed, an_older_leader_is_not_asked_to_end_a_session)
         "4 refused z1 -6\n");
 }
 
+static const struct client_request check_stat = {
+    .op = ZK_OP_CHECK_STAT, .check_stat.path = {(const uint8_t *)"/x", 2}};
+
+Test(replica_feed, an_older_leader_gets_no_check_stat_of_an_observer)
+{
+    ask_older_leader(request_multi(ZK_OP_MULTI, &check_stat, 1),
+                     "4 refused z1 -6\n");
+}
+
 Test(replica_feed, an_older_leader_gets_no_long_request)
 {
     char *data = MEM_ARRAY(char, PEER_FRAME_SIZE_OLD + 1);

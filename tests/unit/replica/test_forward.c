@@ -330,3 +330,21 @@ Test(replica_forward, a_close_is_the_leaders)
     rig_expect(client, "1 closeSession z2\n");
     cr_assert(client->closed);
 }
+
+Test(replica_forward, an_older_leader_gets_no_check_stat)
+{
+    const struct client_request part = {.op = ZK_OP_CHECK_STAT,
+                                        .check_stat.path = SLICE_LITERAL("/")};
+
+    for (uint32_t known = 0; known < 2; known++) {
+        end();
+        peers_init(&peers, 1, 3, 0);
+        peers.version = PEER_VERSION_CHECK_STAT - 1 + known;
+        peers_follow(&peers, 3);
+        peers_by_hand(&peers);
+        client = peers_connect(&peers, 1);
+        rig_send(rig, client, request_multi(ZK_OP_MULTI, &part, 1));
+        peers_expect_order(&peers, known ? "3 request\n" : "");
+        rig_expect(client, known ? "" : "1 multi z1 -6\n");
+    }
+}

@@ -110,6 +110,58 @@ Test(znode_prep_pending, multi_is_all_or_nothing)
     cr_assert_null(find(&leader->world, "/a/b"));
 }
 
+static enum zk_code check_stat(zxid_t czxid, int32_t version, int32_t aversion)
+{
+    struct client_request part = {
+        .op = ZK_OP_CHECK_STAT,
+        .check_stat = {SLICE_LITERAL("/a"), czxid, version, aversion}};
+
+    return ask_one(make_multi(&part, 1));
+}
+
+Test(znode_prep_pending, check_stat_sees_a_node_that_is_created_again)
+{
+    zxid_t first, second;
+
+    cr_assert_eq(ask_create(leader, "/a", 0), ZK_OK);
+    first = leader->proposed;
+    cr_assert_eq(check_stat(first, 0, 0), ZK_OK);
+    cr_assert_eq(leader->txn.multi.ops[0].op, ZK_OP_CHECK);
+    cr_assert_eq(leader->txn.multi.ops[0].request_op, ZK_OP_CHECK);
+    deliver_all(leader);
+    cr_assert_eq(check_stat(first, 0, 0), ZK_OK);
+    cr_assert_eq(ask_delete(leader, "/a"), ZK_OK);
+    cr_assert_eq(check_stat(first, 0, 0), ZK_NO_NODE);
+    cr_assert_eq(ask_create(leader, "/a", 0), ZK_OK);
+    second = leader->proposed;
+    for (int committed = 0; committed < 2; committed++) {
+        cr_assert_eq(check_stat(first, 0, 0), ZK_BAD_VERSION);
+        cr_assert_eq(check_stat(second, 0, 0), ZK_OK);
+        deliver_all(leader);
+    }
+}
+
+Test(znode_prep_pending, check_stat_sees_data_and_acls_in_flight)
+{
+    struct zk_acl read =
+        make_acl(ZK_PERM_READ | ZK_PERM_ADMIN, "world", "anyone");
+    struct zk_acl write = make_acl(ZK_PERM_WRITE, "world", "anyone");
+    zxid_t czxid;
+
+    cr_assert_eq(ask_create(leader, "/a", 0), ZK_OK);
+    czxid = leader->proposed;
+    deliver_all(leader);
+    cr_assert_eq(ask_one(make_set("/a", "x", 0)), ZK_OK);
+    cr_assert_eq(check_stat(czxid, 0, 0), ZK_BAD_VERSION);
+    cr_assert_eq(check_stat(czxid, -1, 0), ZK_OK);
+    cr_assert_eq(ask_one(make_set_acl("/a", &read, 1, -1)), ZK_OK);
+    cr_assert_eq(check_stat(czxid, 1, 0), ZK_BAD_VERSION);
+    cr_assert_eq(check_stat(czxid, 1, 1), ZK_OK);
+    cr_assert_eq(ask_one(make_set_acl("/a", &write, 1, -1)), ZK_OK);
+    cr_assert_eq(check_stat(czxid, 1, -1), ZK_NO_AUTH);
+    cr_assert_eq(check_stat(0, 0, 0), ZK_NO_AUTH);
+}
+
 Test(znode_prep_pending, a_failed_multi_puts_back_what_was_in_flight)
 {
     struct zk_acl mine = make_acl(ZK_PERM_ALL, "digest", "u:1");
