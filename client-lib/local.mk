@@ -14,10 +14,12 @@ client_sources = \
 	client-lib/backup.h \
 	client-lib/client.c client-lib/client.h \
 	client-lib/code.c \
+	client-lib/compare.c \
 	client-lib/conn.c client-lib/conn.h \
 	client-lib/dial.c \
 	client-lib/drive.c client-lib/drive.h \
 	client-lib/blocking_job.c client-lib/blocking_job.h \
+	client-lib/entries.c client-lib/entries.h \
 	client-lib/find_server.c client-lib/find_server.h \
 	client-lib/find_nodes.h \
 	client-lib/guarded.c client-lib/guarded.h \
@@ -33,9 +35,12 @@ client_sources = \
 	client-lib/login.c \
 	client-lib/loop.c client-lib/loop.h \
 	client-lib/make_path.c client-lib/make_path.h \
+	client-lib/moment_text.c client-lib/moment_text.h \
 	client-lib/multi.c \
 	client-lib/names.c client-lib/names.h \
 	client-lib/own_sessions.c client-lib/own_sessions.h \
+	client-lib/plan.h client-lib/plan_apply.c client-lib/plan_read.c \
+	client-lib/plan_steps.c \
 	client-lib/acl_text.c client-lib/acl_text.h \
 	client-lib/quota_text.c client-lib/quota_text.h \
 	client-lib/reason.c client-lib/reason.h client-lib/report.h \
@@ -52,7 +57,7 @@ client_sources = \
 	client-lib/watches.c client-lib/watches.h \
 	client-lib/word.c client-lib/word.h
 corralinclude_HEADERS += client-lib/corral/corral.h client-lib/corral/history.h \
-	client-lib/corral/recipes.h
+	client-lib/corral/recipes.h client-lib/corral/revert.h
 EXTRA_DIST += client-lib/README
 
 include $(srcdir)/client-lib/recipes/local.mk

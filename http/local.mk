@@ -25,6 +25,7 @@ http_libgateway_a_SOURCES = \
 	http/gateway/fence_list.c http/gateway/fence_list.h \
 	http/gateway/fences.c \
 	http/gateway/find.c \
+	http/gateway/forget.c http/gateway/forget.h \
 	http/gateway/found.c http/gateway/found.h \
 	http/gateway/gateway.c http/gateway/gateway.h \
 	http/gateway/gateway_internal.h \
@@ -40,6 +41,7 @@ http_libgateway_a_SOURCES = \
 	http/gateway/multi.c \
 	http/gateway/nodes.c \
 	http/gateway/password.c http/gateway/password.h \
+	http/gateway/plan_json.c http/gateway/plan_json.h \
 	http/gateway/reports.c http/gateway/reports.h \
 	http/gateway/server_client.c http/gateway/server_client.h \
 	http/gateway/servers.c http/gateway/servers.h \

@@ -168,3 +168,21 @@ struct slice path_with_sequence(struct slice path, uint64_t sequence,
     }
     return slice_make(text, path.len + count);
 }
+
+int path_text_compare(const char *a, const char *b)
+{
+    while (*a == *b && *a != '\0') {
+        a++;
+        b++;
+    }
+    if (*a == *b) {
+        return 0;
+    }
+    if (*a == '\0' || *b == '\0') {
+        return *a == '\0' ? -1 : 1;
+    }
+    if (*a == '/' || *b == '/') {
+        return *a == '/' ? -1 : 1;
+    }
+    return (unsigned char)*a < (unsigned char)*b ? -1 : 1;
+}

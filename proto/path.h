@@ -31,5 +31,7 @@ struct slice path_name(struct slice path); /* the part after the last slash */
 /* Appends "%010" of the number to path, in the arena. */
 struct slice path_with_sequence(struct slice path, uint64_t sequence,
                                 struct arena *arena);
+/* Parent before child, siblings in the order of their bytes. */
+int path_text_compare(const char *a, const char *b);
 
 #endif

@@ -12,22 +12,29 @@
 
 struct question {
     const struct server_access *access;
-    enum zk_op op;
-    const char *query;
+    report_fn *ask;
+    const void *arg;
     struct report *report;
 };
 
-static int ask_pages(const struct question *question, struct corral *client)
+struct query {
+    enum zk_op op;
+    const char *text;
+};
+
+static int ask_pages(struct corral *client, const void *arg,
+                     struct report *report)
 {
-    struct buf *lines = &question->report->lines;
+    const struct query *query = arg;
+    struct buf *lines = &report->lines;
     char *after = NULL;
     int code;
 
     do {
         struct corral_result *result = NULL;
 
-        code = client_report_wait(client, question->op, question->query, after,
-                                  &result);
+        code =
+            client_report_wait(client, query->op, query->text, after, &result);
         mem_free(after);
         after = NULL;
         if (code == CORRAL_OK) {
@@ -81,7 +88,7 @@ static void *ask_server(void *arg)
         report->session = corral_session(opened.client).id;
         do {
             buf_clear(&report->lines);
-            report->code = ask_pages(question, opened.client);
+            report->code = question->ask(opened.client, question->arg, report);
         } while (report->code == CORRAL_OPERATION_TIMEOUT && ++tries < TRIES);
     }
     server_client_close(&opened);
@@ -101,8 +108,8 @@ static void begin_report(struct report *report, const struct server *server)
     }
 }
 
-int reports_ask(const struct server_access *access, enum zk_op op,
-                const char *query, struct reports *reports, const char **why)
+int reports_ask_each(const struct server_access *access, report_fn *ask,
+                     const void *arg, struct reports *reports, const char **why)
 {
     struct question *questions;
     struct servers servers;
@@ -119,14 +126,21 @@ int reports_ask(const struct server_access *access, enum zk_op op,
     for (size_t i = 0; i < reports->count; i++) {
         begin_report(&reports->items[i], &servers.items[i]);
         questions[i] = (struct question){.access = access,
-                                         .op = op,
-                                         .query = query,
+                                         .ask = ask,
+                                         .arg = arg,
                                          .report = &reports->items[i]};
     }
     thread_each(ask_server, questions, reports->count, sizeof(*questions));
     mem_free(questions);
     servers_finish(&servers);
     return 0;
+}
+
+int reports_ask(const struct server_access *access, enum zk_op op,
+                const char *query, struct reports *reports, const char **why)
+{
+    return reports_ask_each(access, ask_pages, &(struct query){op, query},
+                            reports, why);
 }
 
 void reports_finish(struct reports *reports)

@@ -13,6 +13,7 @@ struct report {
     int code;         /* CORRAL_OK: all lines are there */
     char why[400];    /* otherwise, for people: why not */
     int64_t session;  /* the one that asked; 0: none */
+    int notes;        /* of a report_fn */
     struct buf lines; /* objects of JSON; buf_text() ends them */
 };
 
@@ -26,6 +27,13 @@ struct reports {
  * operation; NULL: none. */
 int reports_ask(const struct server_access *access, enum zk_op op,
                 const char *query, struct reports *reports, const char **why);
+/* The same with a function that asks, on a thread for each server. It returns
+ * the report's code. */
+typedef int report_fn(struct corral *client, const void *arg,
+                      struct report *report);
+int reports_ask_each(const struct server_access *access, report_fn *ask,
+                     const void *arg, struct reports *reports,
+                     const char **why);
 void reports_finish(struct reports *reports);
 /* Adds "whole", "missing" and "servers" to an object: who has answered. */
 void reports_json(const struct reports *reports, struct json *json);

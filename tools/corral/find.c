@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "http/gateway/found.h"
 #include "http/gateway/session_list.h"
+#include "proto/path.h"
 #include "tools/corral/output.h"
 #include "tools/corral/search.h"
 #include "tools/corral/text.h"
@@ -258,7 +259,7 @@ static int compare_sums(const void *a, const void *b)
     if (memory_of(x) != memory_of(y)) {
         return memory_of(x) < memory_of(y) ? 1 : -1;
     }
-    return cli_path_compare(x->path, y->path);
+    return path_text_compare(x->path, y->path);
 }
 
 static struct sum *add_sum(struct du *du, struct slice path)

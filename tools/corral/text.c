@@ -464,24 +464,6 @@ bool cli_hex_decode(struct buf *out, struct slice text)
 
 /* ---- paths --------------------------------------------------------------- */
 
-int cli_path_compare(const char *a, const char *b)
-{
-    while (*a == *b && *a != '\0') {
-        a++;
-        b++;
-    }
-    if (*a == *b) {
-        return 0;
-    }
-    if (*a == '\0' || *b == '\0') {
-        return *a == '\0' ? -1 : 1;
-    }
-    if (*a == '/' || *b == '/') {
-        return *a == '/' ? -1 : 1;
-    }
-    return (unsigned char)*a < (unsigned char)*b ? -1 : 1;
-}
-
 bool cli_path_is_below(const char *path, const char *root)
 {
     size_t len = strcmp(root, "/") == 0 ? 0 : strlen(root);

@@ -66,8 +66,6 @@ void cli_hex_dump(struct buf *out, struct slice bytes);
 /* Pairs of digits, blanks between them skipped. */
 bool cli_hex_decode(struct buf *out, struct slice text);
 
-/* Parent before child, siblings in the order of their bytes. */
-int cli_path_compare(const char *a, const char *b);
 /* True: path is root or below it. */
 bool cli_path_is_below(const char *path, const char *root);
 /* path, which begins with from, moved to to. Gives. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "proto/path.h"
 #include "tools/corral/pipe.h"
 #include "tools/corral/text.h"
 
@@ -25,7 +26,7 @@ static void put_name(const struct cli *cli, struct json *json, const char *name)
 
 static int compare_paths(const void *a, const void *b)
 {
-    return cli_path_compare(*(const char *const *)a, *(const char *const *)b);
+    return path_text_compare(*(const char *const *)a, *(const char *const *)b);
 }
 
 /* Prints the names of a result in their order, or adds them to json. */

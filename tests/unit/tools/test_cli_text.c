@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "client-lib/acl_text.h"
+#include "proto/path.h"
 #include "tools/corral/text.h"
 
 static void check_words(const char *line, int count, const char *const *wanted)
@@ -310,7 +311,7 @@ Test(cli_text, parents_stand_before_their_children_and_siblings)
         for (size_t j = 0; j < count; j++) {
             int wanted = i < j ? -1 : i > j;
 
-            cr_expect_eq(cli_path_compare(order[i], order[j]), wanted, "%s %s",
+            cr_expect_eq(path_text_compare(order[i], order[j]), wanted, "%s %s",
                          order[i], order[j]);
         }
     }

@@ -1,0 +1,74 @@
+/* Asks each server to forget, and sums up what is left. */
+#include "http/gateway/forget.h"
+
+#include <corral/history.h>
+
+/* What cannot be looked at may have a value. */
+static bool has_values(struct corral *client,
+                       const struct forget_request *request)
+{
+    struct corral_result *result = NULL;
+    int code = corral_exists_wait(client, request->path, NULL, &result);
+    bool has = code == CORRAL_OK ? result->stat->data_length > 0 ||
+                                       (request->recursive &&
+                                        result->stat->children_count > 0)
+                                 : code != CORRAL_NO_NODE;
+
+    corral_result_free(result);
+    return has;
+}
+
+static int forget(struct corral *client, const void *arg, struct report *report)
+{
+    const struct forget_request *request = arg;
+    const struct corral_history_options options = {
+        .question = CORRAL_HISTORY_FORGET,
+        .depth = request->recursive ? CORRAL_ALL_DEPTHS : 0};
+    struct corral_page *page = NULL;
+    /* A server that is behind would get the values after it has forgotten. */
+    int code = corral_sync_wait(client, "/");
+
+    if (code == CORRAL_OK) {
+        code = corral_history_wait(client, request->path, &options, &page);
+    }
+    if (code == CORRAL_OK) {
+        report->notes =
+            page->notes |
+            (has_values(client, request) ? FORGET_STILL_IN_TREE : 0);
+    }
+    corral_page_free(page);
+    return code;
+}
+
+int forget_everywhere(const struct server_access *access,
+                      const struct forget_request *request,
+                      struct reports *reports, const char **why)
+{
+    return reports_ask_each(access, forget, request, reports, why);
+}
+
+static void put_servers(const struct reports *reports, int note,
+                        const char *key, struct json *json)
+{
+    json_open(json, key, '[');
+    for (size_t i = 0; i < reports->count; i++) {
+        if ((reports->items[i].notes & note) != 0) {
+            json_text(json, NULL, reports->items[i].server);
+        }
+    }
+    json_close(json, ']');
+}
+
+void forget_json(const struct reports *reports, struct json *json)
+{
+    int notes = 0;
+
+    for (size_t i = 0; i < reports->count; i++) {
+        notes |= reports->items[i].notes;
+    }
+    reports_json(reports, json);
+    json_bool(json, "still_in_tree", (notes & FORGET_STILL_IN_TREE) != 0);
+    put_servers(reports, CORRAL_PAGE_STILL_ON_DISK, "still_on_disk", json);
+    put_servers(reports, CORRAL_PAGE_HAS_ARCHIVE, "archives", json);
+    json_text(json, "backups", FORGET_BACKUPS);
+}
