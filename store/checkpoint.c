@@ -90,7 +90,7 @@ static bool is_worth_a_file(struct checkpoint *checkpoint)
     uint64_t bytes = delta_bytes(checkpoint);
 
     txns = txns > TXNS_MIN ? txns : TXNS_MIN;
-    if (checkpoint->log_is_long || checkpoint_is_sparse(checkpoint) ||
+    if (checkpoint->file_wanted || checkpoint_is_sparse(checkpoint) ||
         checkpoint->marker.zxid - checkpoint->live.marker.zxid >= txns) {
         return true;
     }
@@ -154,7 +154,7 @@ int checkpoint_flush(struct checkpoint *checkpoint)
     }
     if (err == 0) {
         live->marker = checkpoint->marker;
-        checkpoint->log_is_long = false;
+        checkpoint->file_wanted = false;
         changes_clear(&checkpoint->changes);
     }
     return err;

@@ -59,7 +59,7 @@ struct checkpoint {
     struct checkpoint_merge merge;
     struct changes changes;      /* since the last run of the live part */
     struct marker_record marker; /* with the changes; zxid 0: none yet */
-    bool log_is_long;            /* because of the changes: write them */
+    bool file_wanted;            /* by the log or the history: write changes */
     uint64_t tree_bytes;         /* estimate of all records; 0: unknown */
     uint64_t merge_room;         /* bytes on disk that a merge may take */
     uint64_t merge_room_briefly; /* the same for one that ends at once */

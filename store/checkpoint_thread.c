@@ -120,6 +120,17 @@ void store_find_merge_room(struct store *store, uint64_t free_bytes)
     store->checkpoint.merge_room_briefly = reserve_briefly(reserve, free_bytes);
 }
 
+/* The empty tree of a recovering server was never the ensemble's state. */
+void store_serve_history(struct store *store)
+{
+    if ((store->state.flags & STATE_RECOVERING) == 0 &&
+        chapters_want(&store->chapters,
+                      checkpoint_durable(&store->checkpoint))) {
+        chapters_begin(&store->chapters, &store->state, &store->checkpoint.live,
+                       false);
+    }
+}
+
 void store_finish_checkpoint(struct store *store, const struct store_op *op,
                              struct store_result *result)
 {
@@ -135,7 +146,9 @@ void store_finish_checkpoint(struct store *store, const struct store_op *op,
         store_find_merge_room(store, reserve_free(&store->reserves[0]));
     }
     store->log.checkpoint = checkpoint_durable(checkpoint);
-    checkpoint->log_is_long =
-        log_segments_after(&store->log, store->log.checkpoint) > SEGMENTS_MAX;
+    store_serve_history(store);
+    checkpoint->file_wanted =
+        log_segments_after(&store->log, store->log.checkpoint) > SEGMENTS_MAX ||
+        chapters_want(&store->chapters, checkpoint->marker.zxid);
     store->failed = store->failed || result->err == ERR_IO;
 }

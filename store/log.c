@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "store/chapters.h"
 
 enum {
     MARK_EVERY = 256 * 1024,
@@ -420,6 +421,7 @@ static int retire(struct log *log, const struct segment *segment)
     int err = 0;
 
     log_path(log, segment, path);
+    chapters_keep_segment(log->chapters, path);
     if (log->archive_ms == 0) {
         err = file_unlink(log->volume, path);
     } else {
@@ -458,6 +460,16 @@ int log_retire_all(struct log *log)
         err = retire(log, &log->segments[i]);
     }
     return err;
+}
+
+void log_keep_all(struct log *log)
+{
+    char path[VOLUME_PATH_SIZE];
+
+    for (size_t i = 0; i < log->count; i++) {
+        log_path(log, &log->segments[i], path);
+        chapters_keep_segment(log->chapters, path);
+    }
 }
 
 uint64_t log_bytes(const struct log *log)

@@ -12,6 +12,7 @@
 #include "proto/store_op.h"
 #include "store/log_walk.h"
 
+struct chapters;
 struct state;
 
 /* A batch header, where a read can begin. */
@@ -44,6 +45,7 @@ struct segment {
 
 struct log {
     struct volume *volume;
+    struct chapters *chapters; /* gets segments before they are removed */
     uint64_t salt, segment_size;
     struct segment *segments; /* oldest first; records go into the last */
     size_t count, capacity;
@@ -86,9 +88,14 @@ int log_scan(struct log *log, struct volume *volume, const struct state *state);
 /* After a scan without damage: cuts the torn tail, removes leftovers, syncs
  * what exists, and opens the last segment for appending. */
 int log_open(struct log *log, uint64_t segment_size);
+/* Reads log.GENERATION.ZXID. False: this is not the name of a segment. */
+bool log_parse_name(const char *name, uint32_t *generation, zxid_t *first);
 /* Removes one file of another generation. */
 int log_collect(struct log *log);
 void log_mark(struct segment *segment, zxid_t before, uint64_t offset);
+/* The path of a segment in dir (VOLUME_PATH_SIZE bytes). */
+void log_path_in(const char *dir, uint32_t generation, zxid_t first,
+                 char *path);
 /* Writes the segment's path (VOLUME_PATH_SIZE bytes). */
 void log_path(const struct log *log, const struct segment *segment, char *path);
 struct segment *log_push_segment(struct log *log, zxid_t first);
@@ -112,6 +119,8 @@ int log_truncate(struct log *log, zxid_t zxid);
 int log_purge(struct log *log, zxid_t zxid);
 /* Retires all segments: their records are committed, and not needed here. */
 int log_retire_all(struct log *log);
+/* Gives all segments to the history: the log is about to be replaced. */
+void log_keep_all(struct log *log);
 /* Begins an empty log after base. The old files are removed later. */
 void log_restart(struct log *log, uint32_t generation, zxid_t base);
 uint64_t log_bytes(const struct log *log);

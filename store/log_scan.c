@@ -12,13 +12,9 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "proto/members.h"
+#include "store/chapters.h"
 #include "store/log.h"
 #include "store/state.h"
-
-struct name {
-    uint32_t generation;
-    zxid_t first;
-};
 
 static int compare_segments(const void *a, const void *b)
 {
@@ -28,18 +24,18 @@ static int compare_segments(const void *a, const void *b)
     return left->first < right->first ? -1 : left->first > right->first;
 }
 
-/* log.GENERATION.ZXID, decimal and hexadecimal, as log_path() writes it. */
-static bool parse_name(const char *text, struct name *name)
+/* Decimal and hexadecimal, as log_path_in() writes them. */
+bool log_parse_name(const char *name, uint32_t *generation, zxid_t *first)
 {
     char again[64];
 
-    if (sscanf(text, "log.%" SCNu32 ".%" SCNx64, // NOLINT(cert-err34-c)
-               &name->generation, &name->first) != 2) {
+    if (sscanf(name, "log.%" SCNu32 ".%" SCNx64, // NOLINT(cert-err34-c)
+               generation, first) != 2) {
         return false;
     }
     (void)snprintf(again, sizeof(again), "log.%" PRIu32 ".%" PRIx64,
-                   name->generation, name->first);
-    return strcmp(again, text) == 0;
+                   *generation, *first);
+    return strcmp(again, name) == 0;
 }
 
 struct segment *log_push_segment(struct log *log, zxid_t first)
@@ -60,13 +56,14 @@ static int list_segments(struct log *log)
         return volume_fail(log->volume, "open", log->volume->log_dir);
     }
     while ((file = file_next(&dir)) != NULL) {
-        struct name name;
+        uint32_t generation;
+        zxid_t first;
 
-        if (!parse_name(file, &name)) {
+        if (!log_parse_name(file, &generation, &first)) {
             continue;
         }
-        if (name.generation == log->generation) {
-            (void)log_push_segment(log, name.first);
+        if (generation == log->generation) {
+            (void)log_push_segment(log, first);
         } else {
             log->garbage = true;
         }
@@ -201,13 +198,18 @@ static int scan_items(struct log *log, size_t index, struct log_walk *walk)
     return err;
 }
 
-void log_path(const struct log *log, const struct segment *segment, char *path)
+void log_path_in(const char *dir, uint32_t generation, zxid_t first, char *path)
 {
     char name[64];
 
-    (void)snprintf(name, sizeof(name), "log.%" PRIu32 ".%" PRIx64,
-                   log->generation, segment->first);
-    volume_path(path, log->volume->log_dir, name);
+    (void)snprintf(name, sizeof(name), "log.%" PRIu32 ".%" PRIx64, generation,
+                   first);
+    volume_path(path, dir, name);
+}
+
+void log_path(const struct log *log, const struct segment *segment, char *path)
+{
+    log_path_in(log->volume->log_dir, log->generation, segment->first, path);
 }
 
 /* The walk checks across segments that number, chain and zxid continue. */
@@ -358,10 +360,13 @@ int log_collect(struct log *log)
     }
     log->garbage = false;
     while ((file = file_next(&dir)) != NULL) {
-        struct name name;
+        uint32_t generation;
+        zxid_t first;
 
-        if (parse_name(file, &name) && name.generation != log->generation) {
+        if (log_parse_name(file, &generation, &first) &&
+            generation != log->generation) {
             volume_path(path, log->volume->log_dir, file);
+            chapters_keep_segment(log->chapters, path);
             err = file_unlink(log->volume, path);
             log->garbage = true; /* there may be more: look again later */
             (void)closedir(dir);

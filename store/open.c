@@ -321,6 +321,12 @@ int store_open(const struct store_options *options, struct store **store,
     made->checkpoint_volume = made->volume;
     made->checkpoint_volume.counts = (struct volume_counts){0};
     made->checkpoint.volume = &made->checkpoint_volume;
+    made->log.chapters = &made->chapters;
+    if (options->history) {
+        chapters_open(&made->chapters, &made->state, &made->log,
+                      made->reserves[0].size);
+        store_serve_history(made);
+    }
     fill_durable(made);
     store_measure(made);
     *store = made;

@@ -52,15 +52,9 @@ static uint64_t enough(const struct reserve *reserve)
     return 2 * reserve->size + reserve->size / 2;
 }
 
-/* Some network file systems report no blocks at all. */
 uint64_t reserve_free(const struct reserve *reserve)
 {
-    struct statvfs st;
-
-    if (statvfs(reserve->dir, &st) != 0 || st.f_blocks == 0) {
-        return UINT64_MAX; /* unknown: a write will fail if there is none */
-    }
-    return (uint64_t)st.f_bavail * st.f_frsize;
+    return file_free_bytes(reserve->dir);
 }
 
 bool reserve_release(struct reserve *reserve)

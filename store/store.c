@@ -47,6 +47,11 @@ const struct durable_state *store_durable(const struct store *store)
     return &store->durable;
 }
 
+struct chapters *store_chapters(struct store *store)
+{
+    return &store->chapters;
+}
+
 uint64_t store_segment_size(const struct store *store)
 {
     return store->log.segment_size;
@@ -186,6 +191,7 @@ static int stage_end(struct store *store, const struct store_op *op,
         return err;
     }
     store->state = next;
+    log_keep_all(&store->log);
     if (op->zxid_committed != 0 && store->log.archive_ms > 0) {
         /* A leader's whole log: a restore may be regretted. */
         err = log_retire_all(&store->log);
@@ -194,6 +200,8 @@ static int stage_end(struct store *store, const struct store_op *op,
     memcpy(store->checkpoint_dir, store->checkpoint.live.dir, VOLUME_PATH_SIZE);
     store->log.checkpoint = op->zxid;
     log_restart(&store->log, next.generation, op->zxid);
+    chapters_begin(&store->chapters, &store->state, &store->checkpoint.live,
+                   true);
     log_event(LOG_INFO, "copy_taken", "zxid=0x%llx",
               (unsigned long long)op->zxid);
     return err;
@@ -301,6 +309,7 @@ int store_tidy(struct store *store)
         checkpoint_merge_drop(&store->checkpoint);
     }
     store_find_merge_room(store, free_bytes);
+    store_serve_history(store);
     err = log_prepare(&store->log);
     if (err == 0) {
         err = log_collect(&store->log);
@@ -310,6 +319,20 @@ int store_tidy(struct store *store)
     }
     store->failed = err != 0;
     return err == 0 ? 0 : ERR_IO;
+}
+
+/* Without writes no checkpoint comes that would put the changes into a file. */
+static int flush_for_history(struct store *store)
+{
+    struct checkpoint *checkpoint = &store->checkpoint;
+    int err = 0;
+
+    if (!store->low &&
+        chapters_want(&store->chapters, checkpoint->marker.zxid)) {
+        err = store_own_damage(store, checkpoint_flush(checkpoint));
+        store->log.checkpoint = checkpoint_durable(checkpoint);
+    }
+    return err == ERR_BUSY ? 0 : err;
 }
 
 int store_idle(struct store *store)
@@ -322,6 +345,9 @@ int store_idle(struct store *store)
     err = log_settle(&store->log);
     for (size_t i = 0; i < store->dirs_count && err == 0; i++) {
         err = reserve_keep(&store->reserves[i]);
+    }
+    if (err == 0) {
+        err = flush_for_history(store);
     }
     if (err == 0) {
         err = store_tidy(store);

@@ -11,6 +11,7 @@
 #include "base/histogram.h"
 #include "proto/store_op.h"
 
+struct chapters;
 struct store;
 
 struct store_options {
@@ -28,6 +29,7 @@ struct store_options {
     /* Segments of the log are finished when they are so old, and kept for the
      * archive (archive.h) when they would be removed; 0: removed. */
     int64_t archive_ms;
+    bool history; /* keeps files for it: chapters.h */
 };
 
 /* Locks the directories, verifies everything and cuts a torn tail. With
@@ -52,6 +54,8 @@ bool store_is_in(const char *dir);
 
 /* Borrowed until the store is closed. */
 const struct durable_state *store_durable(const struct store *store);
+/* For the history, on its thread. Borrowed until the store is closed. */
+struct chapters *store_chapters(struct store *store);
 /* Of the log, in bytes: as wanted, or less on a small disk. */
 uint64_t store_segment_size(const struct store *store);
 

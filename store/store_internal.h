@@ -2,6 +2,7 @@
 #ifndef CORRAL_STORE_STORE_INTERNAL_H
 #define CORRAL_STORE_STORE_INTERNAL_H
 
+#include "store/chapters.h"
 #include "store/checkpoint.h"
 #include "store/lock.h"
 #include "store/log.h"
@@ -20,6 +21,7 @@ struct store {
     struct state state;
     struct log log;
     struct checkpoint checkpoint;
+    struct chapters chapters;
     struct reserve reserves[2];
     size_t dirs_count; /* 1: log and data share a directory */
     struct durable_state durable;
@@ -68,6 +70,10 @@ int store_room_to_stage(struct store *store, int err);
 int store_own_damage(struct store *store, int err);
 /* While no operation of the checkpoint runs. */
 void store_find_merge_room(struct store *store, uint64_t free_bytes);
+
+/* Begins a chapter of the history if one is due; while no operation of the
+ * checkpoint runs. */
+void store_serve_history(struct store *store);
 
 /* ---- store.c */
 /* Returns whether that freed space. */

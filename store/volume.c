@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -313,6 +314,17 @@ int file_allocate(struct volume *volume, int fd, const char *path,
         return ERR_BUSY;
     }
     return volume_fail(volume, "fallocate", path);
+}
+
+/* Some network file systems report no blocks at all. */
+uint64_t file_free_bytes(const char *dir)
+{
+    struct statvfs st;
+
+    if (statvfs(dir, &st) != 0 || st.f_blocks == 0) {
+        return UINT64_MAX; /* unknown: a write will fail if there is none */
+    }
+    return (uint64_t)st.f_bavail * st.f_frsize;
 }
 
 uint64_t file_dir_bytes(const char *path, const char *prefix_skipped)

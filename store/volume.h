@@ -75,6 +75,8 @@ int file_allocate(struct volume *volume, int fd, const char *path,
 /* The next name in an open directory, valid until the next call. NULL: there
  * are no more, and the directory is closed. *dir NULL: it has none. */
 const char *file_next(DIR **dir);
+/* Of the file system; UINT64_MAX: unknown. */
+uint64_t file_free_bytes(const char *dir);
 /* Bytes on disk below path, without subdirectories. */
 uint64_t file_dir_bytes(const char *path, const char *prefix_skipped);
 

@@ -78,14 +78,15 @@ check import 'apache base proto znode session store import' '*'
 check zab 'base proto zab' "$pure"
 check znode 'base proto znode' "$pure"
 check session 'base proto session' "$pure"
-check store 'base proto store' "$pure errno fcntl unistd dirent malloc \
+check store 'base proto store' "$pure errno fcntl unistd dirent malloc stdatomic \
 sys/file sys/stat sys/types sys/uio sys/statvfs"
 check store/old 'base proto store' "$pure errno fcntl unistd dirent leveldb/c \
 sys/stat"
+check history 'base proto znode store history' '*'
 check replica 'apache base proto zab znode session replica' "$pure"
 for room in server server/admin server/clients server/config \
     server/migrate server/peers server/sasl; do
-    check $room 'base threads tls proto apache replica store import http server' '*'
+    check $room 'base threads tls proto apache replica store history import http server' '*'
 done
 check container 'base server container' '*'
 check client-lib 'base threads tls proto client-lib' '*'

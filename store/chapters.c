@@ -1,0 +1,254 @@
+/* Begins chapters of the history, and keeps segments for them. */
+#include "store/chapters.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/bytes.h"
+#include "base/clock.h"
+#include "base/crc32c.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "store/checkpoint.h"
+#include "store/log.h"
+#include "store/owner.h"
+#include "store/remove_tree.h"
+#include "store/state.h"
+
+#define HEAD_MAGIC SLICE_LITERAL("CORRALH1")
+#define UNFINISHED "new"
+enum { HEAD_SIZE = 52, HEAD_CRC_AT = 48 };
+
+static void encode(const struct chapter_head *head, uint8_t *to)
+{
+    memcpy(to, HEAD_MAGIC.ptr, HEAD_MAGIC.len);
+    bytes_store64(to + 8, head->salt);
+    bytes_store64(to + 16, head->data_id);
+    bytes_store64(to + 24, head->base);
+    bytes_store64(to + 32, (uint64_t)head->began_ms);
+    bytes_store32(to + 40, head->generation);
+    bytes_store32(to + 44, head->replaces);
+    bytes_store32(to + HEAD_CRC_AT, crc32c(0, slice_make(to, HEAD_CRC_AT)));
+}
+
+/* ERR_CORRUPT: it is missing or damaged. ERR_IO. */
+static int read_head(const char *dir, struct chapter_head *head)
+{
+    char path[VOLUME_PATH_SIZE];
+    uint8_t from[HEAD_SIZE];
+    ssize_t len;
+    int fd;
+
+    volume_path(path, dir, "head");
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return errno == ENOENT || errno == ENOTDIR ? ERR_CORRUPT : ERR_IO;
+    }
+    len = read(fd, from, sizeof(from));
+    (void)close(fd); /* only read */
+    if (len != HEAD_SIZE ||
+        !slice_starts_with(slice_make(from, HEAD_SIZE), HEAD_MAGIC) ||
+        bytes_load32(from + HEAD_CRC_AT) !=
+            crc32c(0, slice_make(from, HEAD_CRC_AT))) {
+        return ERR_CORRUPT;
+    }
+    head->salt = bytes_load64(from + 8);
+    head->data_id = bytes_load64(from + 16);
+    head->base = bytes_load64(from + 24);
+    head->began_ms = (int64_t)bytes_load64(from + 32);
+    head->generation = bytes_load32(from + 40);
+    head->replaces = bytes_load32(from + 44) != 0;
+    return 0;
+}
+
+/* These three return false with errno set. */
+static bool write_head(const char *dir, const struct chapter_head *head)
+{
+    char path[VOLUME_PATH_SIZE];
+    uint8_t bytes[HEAD_SIZE];
+    bool written;
+    int fd;
+
+    encode(head, bytes);
+    volume_path(path, dir, "head");
+    fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return false;
+    }
+    owner_inherit(path);
+    errno = ENOSPC; /* if the write is short */
+    written = write(fd, bytes, sizeof(bytes)) == HEAD_SIZE;
+    return close(fd) == 0 && written;
+}
+
+static bool make_dir(const char *path)
+{
+    if (mkdir(path, 0700) != 0) {
+        return errno == EEXIST;
+    }
+    owner_inherit(path);
+    return true;
+}
+
+static bool link_into(const char *dir, const char *path)
+{
+    char to[VOLUME_PATH_SIZE];
+
+    volume_path(to, dir, strrchr(path, '/') + 1);
+    return link(path, to) == 0 || errno == EEXIST;
+}
+
+static int compare_heads(const void *a, const void *b)
+{
+    const struct chapter_head *left = a;
+    const struct chapter_head *right = b;
+
+    return left->number < right->number ? -1 : left->number > right->number;
+}
+
+void chapter_path(const char *dir, uint64_t number, char *path)
+{
+    char name[32];
+
+    (void)snprintf(name, sizeof(name), "%" PRIu64, number);
+    volume_path(path, dir, name);
+}
+
+int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
+{
+    DIR *listing = opendir(dir);
+    int failed = listing == NULL && errno != ENOENT ? ERR_IO : 0;
+    size_t capacity = 0;
+    const char *name;
+
+    *heads = NULL;
+    *count = 0;
+    while ((name = file_next(&listing)) != NULL) {
+        struct chapter_head head = {.number = strtoull(name, NULL, 10)};
+        char path[VOLUME_PATH_SIZE];
+        int err;
+
+        chapter_path(dir, head.number, path);
+        if (strcmp(strrchr(path, '/') + 1, name) != 0) {
+            continue;
+        }
+        err = read_head(path, &head);
+        if (err == 0) {
+            *heads = mem_grow(*heads, &capacity, *count + 1, sizeof(head));
+            (*heads)[(*count)++] = head;
+        } else if (err == ERR_CORRUPT) {
+            remove_tree(path);
+        } else {
+            failed = err;
+        }
+    }
+    if (*count > 0) {
+        qsort(*heads, *count, sizeof(**heads), compare_heads);
+    }
+    return failed;
+}
+
+/* An earlier copy of the data may have been put back beside a later history,
+ * whose zxids may then be used again. */
+static bool is_ahead(const struct chapters *chapters,
+                     const struct chapter_head *last, const struct log *log)
+{
+    bool ahead =
+        last->generation > log->generation ||
+        (last->generation == log->generation && last->base > log->last);
+    DIR *listing = opendir(chapters->log_dir);
+    const char *name;
+
+    while ((name = file_next(&listing)) != NULL) {
+        uint32_t generation;
+        zxid_t first;
+
+        ahead |= log_parse_name(name, &generation, &first) &&
+                 generation == log->generation && log->count > 0 &&
+                 first > log->segments[0].first;
+    }
+    return ahead;
+}
+
+void chapters_open(struct chapters *chapters, const struct state *state,
+                   const struct log *log, uint64_t reserve_size)
+{
+    const struct chapter_head *last = NULL;
+    struct chapter_head *heads;
+    size_t count;
+
+    volume_path(chapters->data_dir, log->volume->data_dir, CHAPTERS_DIR);
+    volume_path(chapters->log_dir, log->volume->log_dir, CHAPTERS_DIR);
+    if (chapters_list(chapters->data_dir, &heads, &count) == 0 && count > 0) {
+        last = &heads[count - 1];
+    }
+    /* Data that were set aside leave their id to the next ones. */
+    if (last != NULL &&
+        (last->salt == state->salt || last->data_id == state->data_id) &&
+        !is_ahead(chapters, last, log)) {
+        chapters->last_number = last->number;
+    } else {
+        remove_tree(chapters->data_dir);
+        remove_tree(chapters->log_dir);
+        last = NULL;
+    }
+    /* A reserve is created again when 2.5 times its size is free. */
+    chapters->free_bytes_min = 3 * reserve_size + 2 * log->segment_size;
+    atomic_store(&chapters->on, true);
+    atomic_store(&chapters->generation, state->generation);
+    atomic_store(&chapters->wanted,
+                 last == NULL || last->generation != state->generation);
+    mem_free(heads);
+}
+
+bool chapters_want(const struct chapters *chapters, zxid_t base)
+{
+    uint64_t wanted = atomic_load(&chapters->wanted);
+
+    return wanted != 0 && base >= wanted - 1 && atomic_load(&chapters->on);
+}
+
+void chapters_begin(struct chapters *chapters, const struct state *state,
+                    const struct checkpoint_part *live, bool replaces)
+{
+    struct chapter_head head = {.salt = state->salt,
+                                .data_id = state->data_id,
+                                .base = live->marker.zxid,
+                                .began_ms = clock_wall_ms(),
+                                .generation = state->generation,
+                                .replaces = replaces};
+    char unfinished[VOLUME_PATH_SIZE], path[VOLUME_PATH_SIZE];
+    bool made;
+
+    atomic_store(&chapters->generation, state->generation);
+    if (!atomic_load(&chapters->on)) {
+        return;
+    }
+    volume_path(unfinished, chapters->data_dir, UNFINISHED);
+    chapter_path(chapters->data_dir, ++chapters->last_number, path);
+    file_remove_dir(unfinished);
+    made = make_dir(chapters->data_dir) && make_dir(unfinished) &&
+           write_head(unfinished, &head);
+    for (size_t i = 0; made && i < live->count; i++) {
+        made = link_into(unfinished, live->runs[i]->path);
+    }
+    made = made && rename(unfinished, path) == 0;
+    atomic_store(&chapters->failure, made ? 0 : errno);
+    file_remove_dir(unfinished);
+    atomic_fetch_add(&chapters->additions, 1);
+    atomic_store(&chapters->wanted, 0);
+}
+
+void chapters_keep_segment(struct chapters *chapters, const char *path)
+{
+    if (atomic_load(&chapters->on) && make_dir(chapters->log_dir) &&
+        file_free_bytes(chapters->log_dir) >= chapters->free_bytes_min &&
+        link_into(chapters->log_dir, path)) {
+        atomic_fetch_add(&chapters->additions, 1);
+    }
+}
