@@ -55,6 +55,7 @@ include $(srcdir)/zab/local.mk
 include $(srcdir)/znode/local.mk
 include $(srcdir)/session/local.mk
 include $(srcdir)/store/local.mk
+include $(srcdir)/history/local.mk
 include $(srcdir)/replica/local.mk
 include $(srcdir)/import/local.mk
 include $(srcdir)/server/local.mk

@@ -104,4 +104,21 @@ enum zk_history_cause {
     ZK_HISTORY_REPLACED,  /* by a copy from the leader, or by a restore */
 };
 
+/* A question on its way from the replica to the history. All is borrowed. */
+struct history_question {
+    uint64_t conn_id;
+    struct slice frame; /* a valid request, without its length */
+    const struct zk_auth *auth;
+    size_t auth_count;
+    zxid_t now; /* the last transaction that the server has applied */
+    uint8_t cluster_id[16];
+    bool administers;
+};
+
+/* False: the server refuses the request. */
+bool history_request_valid(const struct zk_history_request *request);
+struct history_question
+history_question_copy(const struct history_question *question,
+                      struct arena *arena);
+
 #endif

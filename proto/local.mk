@@ -11,7 +11,7 @@ proto_libproto_a_SOURCES = \
 	proto/find.c proto/find.h \
 	proto/frame.c proto/frame.h \
 	proto/hello.c proto/hello.h \
-	proto/history.h \
+	proto/history.c proto/history.h \
 	proto/jute.c proto/jute.h \
 	proto/members.c proto/members.h \
 	proto/members_text.c proto/members_text.h \
@@ -26,6 +26,7 @@ proto_libproto_a_SOURCES = \
 	proto/server_line.c proto/server_line.h \
 	proto/session_file.c proto/session_file.h \
 	proto/store_op.h \
+	proto/stored_value.c proto/stored_value.h \
 	proto/text.c proto/text.h \
 	proto/txn.c proto/txn.h \
 	proto/zxid.h

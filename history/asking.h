@@ -1,0 +1,140 @@
+/* One question while it is answered, and the files that answer it. */
+#ifndef CORRAL_HISTORY_ASKING_H
+#define CORRAL_HISTORY_ASKING_H
+
+#include "history/forget.h"
+
+struct tree;
+
+/* The fences of some moments, each in a tree without other nodes. */
+#define FENCE_TREES 4
+struct fence_trees {
+    struct fence_tree {
+        uint64_t chapter;  /* its number; 0: unused */
+        zxid_t zxid;       /* of their last change */
+        struct tree *tree; /* NULL: there are none */
+    } items[FENCE_TREES];
+    size_t next; /* is replaced */
+};
+
+/* What questions are answered from. */
+struct sources {
+    struct shelf shelf;
+    struct indexing indexing;
+    struct forgotten forgotten;
+    struct fence_trees fences;
+    bool skip_acl;
+};
+
+/* Bytes of the file from which values were last read. */
+struct value_window {
+    uint64_t chapter;
+    struct place last;
+    int fd;
+    struct buf bytes;
+    uint64_t offset;
+};
+
+/* The last parent that the client may read with all above it: then, for all
+ * moments of the chapter after since, and now. */
+struct open_parent {
+    const struct chapter *chapter;
+    struct buf path;
+    zxid_t since;
+};
+
+struct asking {
+    struct sources *sources;
+    const struct history_question *question;
+    struct zk_history_request request;
+    struct zk_history_response response;
+    enum zk_code code;
+    /* ERR_BUSY: an index is behind; ERR_IO: it cannot be built. Then the answer
+     * does not count. */
+    int err;
+    struct chapter *live;
+    bool super;
+    struct arena *arena;
+    struct zk_history_entry *entries;
+    size_t entries_capacity, bytes;
+    struct value_window window;
+    struct open_parent parent;
+};
+
+/* ---- asking.c */
+
+void asking_init(struct asking *asking, struct sources *sources,
+                 const struct history_question *question);
+void asking_finish(struct asking *asking);
+/* The chapter's index, if it is complete. NULL: asking->err is set. */
+struct index *asking_index(struct asking *asking, struct chapter *chapter);
+/* Sets asking->live. False: there is none, or its index is not complete. */
+bool asking_find_live(struct asking *asking);
+/* Drops indexes that have failed meanwhile, and sets asking->err then. Ends the
+ * lifetime of the entries' ACLs. */
+void asking_check(struct asking *asking);
+bool asking_covers(const struct asking *asking, struct slice path);
+/* Sets the outcome ZK_HISTORY_UNKNOWN. */
+void asking_unknown(struct asking *asking, const char *reason);
+
+/* ---- moment.c */
+
+/* Sets the response's zxid to what the request means. False: it is unknown, or
+ * an index is behind. */
+bool moment_resolve(struct asking *asking);
+/* The newest chapter that has the state at zxid, with its index complete.
+ * NULL: as above. */
+struct chapter *moment_chapter(struct asking *asking, zxid_t zxid);
+
+/* ---- rights.c: what the client may read. Each is true for the super user. */
+
+/* A node of some moment. */
+struct sight {
+    struct chapter *chapter;
+    struct position position;
+    struct slice path;
+};
+bool rights_acl(struct asking *asking, struct chapter *chapter, uint64_t acl,
+                enum zk_perm perm);
+bool rights_fences(struct asking *asking, struct sight sight,
+                   enum zk_perm perm);
+/* By fences and ACL now; of a deleted node, by its last ACL and by READ on its
+ * nearest living parent. */
+bool rights_now(struct asking *asking, struct slice path, enum zk_perm perm);
+/* The node with this ACL, then and now. */
+bool rights_node(struct asking *asking, struct sight sight, uint64_t acl,
+                 enum zk_perm perm);
+/* READ on all nodes above it from the request's path on, then and now. */
+bool rights_parents(struct asking *asking, struct sight sight);
+void fence_trees_finish(struct fence_trees *trees);
+
+/* ---- page.c */
+
+/* False: the page is full, and has at least one entry. node NULL: the entry has
+ * only a name. */
+bool page_has_room(const struct asking *asking, struct slice path,
+                   const struct past_node *node);
+struct zk_history_entry *page_add(struct asking *asking,
+                                  enum zk_history_kind kind, struct sight sight,
+                                  const struct past_node *node);
+/* With time, session and who. */
+struct zk_history_entry *page_add_change(struct asking *asking,
+                                         struct sight sight,
+                                         const struct past_change *change,
+                                         bool name_only);
+/* ptr NULL: unknown. Valid until the index is used again. */
+struct slice page_who(struct asking *asking, struct sight sight,
+                      const struct past_change *change);
+/* Where the page begins, if the request has a next. False: it is malformed, and
+ * the code is set. */
+bool page_position(struct asking *asking, struct position *position);
+void page_set_next(struct asking *asking, struct position position);
+
+/* ---- answer_log.c, answer_state.c, answer_changes.c */
+
+void answer_log(struct asking *asking);
+void answer_state(struct asking *asking);
+/* quiet: nothing is to be told from the request's moment up to there; or 0. */
+void answer_changes(struct asking *asking, zxid_t quiet);
+
+#endif

@@ -1,0 +1,537 @@
+/* Keeps the orders to forget, and rewrites the files that have such values. A
+ * file may be a hard link to one of the store's, so it is replaced by a copy,
+ * never changed. */
+#include "history/forget.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/crc32c.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "proto/jute.h"
+#include "proto/path.h"
+#include "proto/stored_value.h"
+#include "proto/txn.h"
+#include "store/checkpoint.h"
+#include "store/log.h"
+
+#define ORDERS_NAME "forgotten"
+#define PIECE_BYTES ((size_t)1 << 20)
+#define ARENA_SIZE ((size_t)16 << 10)
+#define RETRY_MS 10000
+#define CRC_SIZE 4
+
+/* One file on its way. */
+struct erasing {
+    const struct forgotten *forgotten;
+    struct reader reader; /* its volume is the one for all files */
+    struct arena *arena;
+    struct buf copy;
+    bool found; /* a value to erase */
+};
+
+/* ---- the orders */
+
+static void remember(struct forgotten *forgotten, struct forget_order order)
+{
+    forgotten->orders = mem_grow(forgotten->orders, &forgotten->capacity,
+                                 forgotten->count + 1, sizeof(order));
+    order.path.ptr = (const uint8_t *)text_copy(order.path);
+    forgotten->orders[forgotten->count++] = order;
+}
+
+/* The file has the CRC of the rest, then path, subtree and zxid of each. */
+static void parse(struct forgotten *forgotten, struct slice bytes,
+                  const char *path)
+{
+    struct jute_reader reader;
+
+    if (bytes.len < CRC_SIZE ||
+        bytes_load32(bytes.ptr) != crc32c(0, slice_after(bytes, CRC_SIZE))) {
+        log_one(LOG_WARN, "history_orders_damaged", "file", path);
+        return;
+    }
+    jute_reader_init(&reader, slice_after(bytes, CRC_SIZE));
+    while (reader.left.len > 0) {
+        struct forget_order order;
+
+        order.path = jute_read_bytes(&reader);
+        order.subtree = jute_read_bool(&reader);
+        order.zxid = (zxid_t)jute_read_long(&reader);
+        if (reader.err == 0) {
+            remember(forgotten, order);
+        }
+    }
+}
+
+void forgotten_load(struct forgotten *forgotten, const struct shelf *shelf,
+                    bool sync)
+{
+    char path[VOLUME_PATH_SIZE];
+    struct buf bytes = {0};
+    uint64_t size = 0;
+    int fd;
+
+    *forgotten = (struct forgotten){.sync = sync};
+    volume_path(path, shelf->store->data_dir, ORDERS_NAME);
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return;
+    }
+    if (file_size(shelf->volume, fd, path, &size) == 0) {
+        /* A short read fails the checksum. */
+        (void)file_read(shelf->volume, fd, path, buf_extend(&bytes, size), size,
+                        0, &bytes.len);
+    }
+    (void)close(fd); /* only read */
+    parse(forgotten, buf_bytes(&bytes), path);
+    buf_finish(&bytes);
+}
+
+void forgotten_finish(struct forgotten *forgotten)
+{
+    for (size_t i = 0; i < forgotten->count; i++) {
+        mem_free((void *)(uintptr_t)forgotten->orders[i].path.ptr);
+    }
+    mem_free(forgotten->orders);
+}
+
+bool forgotten_has(const struct forgotten *forgotten, struct slice path,
+                   zxid_t mzxid)
+{
+    for (size_t i = 0; i < forgotten->count; i++) {
+        const struct forget_order *order = &forgotten->orders[i];
+
+        if (mzxid <= order->zxid &&
+            (order->subtree
+                 ? order->path.len == 1 || path_is_within(path, order->path)
+                 : slice_equal(path, order->path))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- files */
+
+static struct erasing *erasing_create(const struct forgotten *forgotten,
+                                      struct shelf *shelf,
+                                      const struct chapter_head *head)
+{
+    struct erasing *erasing = MEM_NEW(struct erasing);
+
+    erasing->forgotten = forgotten;
+    erasing->arena = arena_create(ARENA_SIZE);
+    reader_init(&erasing->reader, &shelf->segments, head, 0);
+    erasing->reader.volume.sync = forgotten->sync;
+    return erasing;
+}
+
+/* Logs a failure, and returns it as ERR_IO. */
+static int erasing_destroy(struct erasing *erasing, int err)
+{
+    if (err != 0) {
+        log_one(LOG_WARN, "history_forget_failed", "reason",
+                err == ERR_BUSY ? "the disk is full"
+                                : erasing->reader.volume.failure);
+    }
+    reader_finish(&erasing->reader);
+    arena_destroy(erasing->arena);
+    buf_finish(&erasing->copy);
+    mem_free(erasing);
+    return err == 0 ? 0 : ERR_IO;
+}
+
+/* Syncs and closes a new file, and gives it its name. */
+static int put_in_place(struct volume *volume, int fd, const char *dir,
+                        const char *name)
+{
+    char from[VOLUME_PATH_SIZE], to[VOLUME_PATH_SIZE];
+    int err;
+
+    volume_path(from, dir, "rewritten");
+    volume_path(to, dir, name);
+    err = volume->err != 0 ? volume->err : file_sync_all(volume, fd, from);
+    (void)close(fd); /* synced, or failed already */
+    if (err == 0 && rename(from, to) != 0) {
+        err = volume_fail(volume, "rename", from);
+    }
+    (void)unlink(from);
+    return err != 0 ? err : file_sync_dir(volume, dir);
+}
+
+static int store_orders(const struct forgotten *forgotten, struct shelf *shelf)
+{
+    struct erasing *erasing = erasing_create(forgotten, shelf, NULL);
+    struct volume *volume = &erasing->reader.volume;
+    struct buf *bytes = &erasing->copy;
+    char path[VOLUME_PATH_SIZE];
+    int fd, err;
+
+    (void)buf_extend(bytes, CRC_SIZE);
+    for (size_t i = 0; i < forgotten->count; i++) {
+        const struct forget_order *order = &forgotten->orders[i];
+        struct jute_writer writer = {
+            buf_extend(bytes, jute_size_bytes(order->path) + 1 + 8)};
+
+        jute_write_bytes(&writer, order->path);
+        jute_write_bool(&writer, order->subtree);
+        jute_write_long(&writer, (int64_t)order->zxid);
+    }
+    bytes_store32(bytes->data,
+                  crc32c(0, slice_after(buf_bytes(bytes), CRC_SIZE)));
+    volume_path(path, shelf->store->data_dir, "rewritten");
+    err = file_make_dir(volume, shelf->store->data_dir);
+    err = err != 0 ? err : file_create(volume, path, O_WRONLY | O_TRUNC, &fd);
+    if (err == 0) {
+        /* The volume keeps a failure. */
+        (void)file_write(volume, fd, path, buf_bytes(bytes), 0);
+        err = put_in_place(volume, fd, shelf->store->data_dir, ORDERS_NAME);
+    }
+    return erasing_destroy(erasing, err);
+}
+
+int forgotten_add(struct forgotten *forgotten, struct shelf *shelf,
+                  struct forget_order order)
+{
+    size_t at = 0;
+
+    while (at < forgotten->count &&
+           !(forgotten->orders[at].subtree == order.subtree &&
+             slice_equal(forgotten->orders[at].path, order.path))) {
+        at++;
+    }
+    if (at == FORGET_ORDERS_MAX) {
+        return ERR_TOO_BIG;
+    }
+    if (at == forgotten->count) {
+        remember(forgotten, order);
+    } else if (order.zxid > forgotten->orders[at].zxid) {
+        forgotten->orders[at].zxid = order.zxid;
+    }
+    forgotten->generation = 0;
+    forgotten->retry_ms = 0;
+    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+        c->erased = false;
+    }
+    return store_orders(forgotten, shelf);
+}
+
+/* copy NULL: only finds. */
+static void erase_value(struct erasing *erasing, struct stored_value value,
+                        const uint8_t *original, uint8_t *copy)
+{
+    if (!slice_is_absent(value.data) && !value.erased) {
+        erasing->found = true;
+        if (copy != NULL) {
+            stored_value_erase(&value, original, copy);
+        }
+    }
+}
+
+static void erase_txn(struct erasing *erasing, uint8_t *copy)
+{
+    const struct log_walk *walk = &erasing->reader.walk;
+    struct slice rest = walk->payload;
+    struct txn txn;
+    bool multi;
+
+    arena_reset(erasing->arena);
+    if (txn_decode(walk->payload, erasing->arena, &txn) != 0) {
+        return;
+    }
+    multi = txn.op == ZK_OP_MULTI;
+    for (size_t i = 0; i < (multi ? txn.multi.count : 1); i++) {
+        struct stored_value value = stored_value_next(&rest);
+
+        if (forgotten_has(erasing->forgotten,
+                          txn_path(multi ? &txn.multi.ops[i] : &txn),
+                          walk->zxid)) {
+            erase_value(erasing, value, walk->payload.ptr, copy);
+        }
+    }
+}
+
+/* The next whole item, also behind damage. */
+static enum log_item next_item(struct log_walk *walk)
+{
+    enum log_item item;
+    bool dirty;
+
+    while ((item = log_walk_next(walk)) == LOG_BAD) {
+        if (log_walk_resume(walk, &dirty) != 0) {
+            return walk->volume->err != 0 ? LOG_FAILED : LOG_END;
+        }
+    }
+    return item;
+}
+
+static int search_segment(struct erasing *erasing, zxid_t first)
+{
+    int err = reader_enter(&erasing->reader, first);
+    enum log_item item = LOG_BATCH;
+
+    while (err == 0 && !erasing->found && item != LOG_END) {
+        item = next_item(&erasing->reader.walk);
+        if (item == LOG_RECORD) {
+            erase_txn(erasing, NULL);
+        }
+        err = item == LOG_FAILED ? ERR_IO : 0;
+    }
+    return err;
+}
+
+/* Appends the walk's item to the copy, and gives its new checksum. */
+static uint32_t copy_item(struct erasing *erasing, enum log_item item,
+                          uint32_t chain)
+{
+    struct log_walk *walk = &erasing->reader.walk;
+    size_t size = (size_t)(walk->offset - walk->item);
+    uint8_t *to = buf_extend(&erasing->copy, size);
+
+    if (item == LOG_BATCH) {
+        walk->header.chain = chain;
+        log_header_encode(&walk->header, walk->salt, to);
+    } else {
+        memcpy(to, walk->payload.ptr - LOG_RECORD_HEADER_SIZE, size);
+        erase_txn(erasing, to + LOG_RECORD_HEADER_SIZE);
+        bytes_store32(to, log_record_crc(chain, to, walk->payload.len));
+    }
+    return bytes_load32(to);
+}
+
+static int rewrite_segment(struct erasing *erasing, zxid_t first)
+{
+    struct reader *reader = &erasing->reader;
+    const char *dir = reader->segments->kept_dir;
+    char path[VOLUME_PATH_SIZE];
+    enum log_item item = LOG_BATCH;
+    uint64_t written = 0;
+    uint32_t chain = 0;
+    int fd, err = reader_enter(reader, first);
+
+    volume_path(path, dir, "rewritten");
+    err = err != 0
+              ? err
+              : file_create(&reader->volume, path, O_WRONLY | O_TRUNC, &fd);
+    if (err != 0) {
+        return err;
+    }
+    while (item != LOG_END && reader->volume.err == 0) {
+        item = next_item(&reader->walk);
+        if (item == LOG_BATCH || item == LOG_RECORD) {
+            chain = copy_item(erasing, item, chain);
+        }
+        if (item == LOG_END || erasing->copy.len >= PIECE_BYTES) {
+            /* The volume keeps a failure. */
+            (void)file_write(&reader->volume, fd, path,
+                             buf_bytes(&erasing->copy), written);
+            written += erasing->copy.len;
+            buf_clear(&erasing->copy);
+        }
+    }
+    return put_in_place(&reader->volume, fd, dir,
+                        strrchr(reader->path, '/') + 1);
+}
+
+/* Leaves the entry in erasing->copy. */
+static void erase_entry(struct erasing *erasing, struct slice raw)
+{
+    struct slice rest = raw;
+    struct znode_record znode;
+    struct record_entry entry;
+    uint8_t *copy;
+
+    arena_reset(erasing->arena);
+    buf_clear(&erasing->copy);
+    buf_append(&erasing->copy, raw);
+    copy = erasing->copy.data;
+    if (record_next(&rest, &entry) == 0 && !slice_is_absent(entry.value) &&
+        record_get_znode(&entry, erasing->arena, &znode) == 0 &&
+        forgotten_has(erasing->forgotten, znode.path, znode.mzxid)) {
+        struct slice value =
+            slice_make(copy + (entry.value.ptr - raw.ptr), entry.value.len);
+
+        erase_value(erasing, stored_value_of_znode(entry.value), raw.ptr, copy);
+        bytes_store32(copy + raw.len - CRC_SIZE,
+                      crc32c(crc32c(0, entry.key), value));
+    }
+}
+
+/* writer NULL: only finds. */
+static int copy_run(struct erasing *erasing, struct run *run,
+                    struct run_writer *writer)
+{
+    struct run_cursor cursor;
+    int err = run_cursor_open(&cursor, &erasing->reader.volume, run);
+
+    while (err == 0 && cursor.entry.key.len > 0) {
+        erase_entry(erasing, cursor.entry.raw);
+        err = writer == NULL ? 0 : run_write(writer, buf_bytes(&erasing->copy));
+        err = err != 0 ? err : run_cursor_next(&cursor);
+    }
+    run_cursor_close(&cursor);
+    return err;
+}
+
+static int rewrite_run(struct erasing *erasing, const char *dir,
+                       struct run *run)
+{
+    struct run_writer writer;
+    struct run *written = NULL;
+    int err = run_write_begin(&writer, &erasing->reader.volume, dir, run->kind,
+                              run->number, 0);
+
+    err = err != 0 ? err : copy_run(erasing, run, &writer);
+    err = err != 0 ? err : run_write_end(&writer, &written);
+    run_write_drop(&writer);
+    run_unref(written);
+    return err;
+}
+
+/* rewrites false: only finds. */
+static int erase_runs(struct erasing *erasing, const char *dir, bool rewrites)
+{
+    struct checkpoint_part *part = MEM_NEW(struct checkpoint_part);
+    bool found = false;
+    int err;
+
+    memcpy(part->dir, dir, strlen(dir) + 1);
+    err = checkpoint_open_part(part, &erasing->reader.volume);
+    for (size_t i = 0; i < part->count && err == 0; i++) {
+        erasing->found = false;
+        err = copy_run(erasing, part->runs[i], NULL);
+        if (err == 0 && erasing->found && rewrites) {
+            err = rewrite_run(erasing, dir, part->runs[i]);
+        }
+        found = found || erasing->found;
+    }
+    erasing->found = found;
+    checkpoint_close_part(part);
+    mem_free(part);
+    return err;
+}
+
+/* An index has checksums and sizes of values, so it goes with them. */
+static int erase_base(const struct forgotten *forgotten, struct shelf *shelf,
+                      struct chapter *chapter)
+{
+    struct erasing *erasing = erasing_create(forgotten, shelf, &chapter->head);
+    int err = erase_runs(erasing, chapter->dir, true);
+
+    if (erasing->found) {
+        chapter_remove_index(chapter);
+    }
+    chapter->useless = err == ERR_CORRUPT;
+    chapter->erased = err == 0 || chapter->useless;
+    return erasing_destroy(erasing, chapter->useless ? 0 : err);
+}
+
+static int erase_segment(const struct forgotten *forgotten, struct shelf *shelf,
+                         struct known_segment segment)
+{
+    struct erasing *erasing = NULL;
+    int err = 0;
+
+    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+        if (c->head.generation != segment.generation ||
+            segment.first > chapter_last(c, REACH_OPEN)) {
+            continue;
+        }
+        if (erasing == NULL) {
+            erasing = erasing_create(forgotten, shelf, &c->head);
+            err = search_segment(erasing, segment.first);
+        }
+        if (erasing->found) {
+            chapter_remove_index(c);
+        }
+    }
+    if (erasing == NULL) {
+        return 0; /* it is about to be removed */
+    }
+    if (err == 0 && erasing->found) {
+        err = rewrite_segment(erasing, segment.first);
+    }
+    return erasing_destroy(erasing, err == ERR_CORRUPT ? 0 : err);
+}
+
+static bool may_have_values(const struct forgotten *forgotten,
+                            const struct known_segment *segment)
+{
+    for (size_t i = 0; i < forgotten->count; i++) {
+        if (segment->first <= forgotten->orders[i].zxid) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int erase_next(struct forgotten *forgotten, struct shelf *shelf)
+{
+    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+        if (!c->erased) {
+            return erase_base(forgotten, shelf, c) != 0 ? ERR_IO : ERR_BUSY;
+        }
+    }
+    for (size_t i = 0; i < shelf->segments.count; i++) {
+        struct known_segment segment = shelf->segments.items[i];
+
+        if (segment.kept &&
+            (segment.generation != forgotten->generation
+                 ? segment.generation > forgotten->generation
+                 : segment.first > forgotten->first) &&
+            may_have_values(forgotten, &segment)) {
+            if (erase_segment(forgotten, shelf, segment) != 0) {
+                return ERR_IO;
+            }
+            forgotten->generation = segment.generation;
+            forgotten->first = segment.first;
+            return ERR_BUSY;
+        }
+    }
+    return 0;
+}
+
+int forgotten_erase(struct forgotten *forgotten, struct shelf *shelf)
+{
+    int err;
+
+    if (forgotten->count == 0) {
+        return 0;
+    }
+    if (shelf->now.monotonic_ms < forgotten->retry_ms) {
+        return ERR_IO;
+    }
+    err = erase_next(forgotten, shelf);
+    shelf->changed = shelf->changed || err != 0;
+    if (err == ERR_IO) {
+        forgotten->retry_ms = shelf->now.monotonic_ms + RETRY_MS;
+    }
+    return err;
+}
+
+bool forgotten_in_store(const struct forgotten *forgotten, struct shelf *shelf)
+{
+    const struct chapter *live = shelf_live(shelf);
+    char dir[VOLUME_PATH_SIZE];
+    struct erasing *erasing;
+    bool has;
+
+    if (live == NULL) {
+        return true;
+    }
+    erasing = erasing_create(forgotten, shelf, &live->head);
+    checkpoint_find(shelf->volume, live->head.generation, dir);
+    has = erase_runs(erasing, dir, false) != 0 || erasing->found;
+    for (size_t i = 0; i < shelf->segments.count && !has; i++) {
+        const struct known_segment *segment = &shelf->segments.items[i];
+
+        has = !segment->kept && segment->generation == live->head.generation &&
+              (search_segment(erasing, segment->first) != 0 || erasing->found);
+    }
+    (void)erasing_destroy(erasing, 0);
+    return has;
+}

@@ -1,0 +1,274 @@
+/* Opens an index, checks that it is whole, and writes its batches.
+ *
+ * LevelDB drops damaged parts of its own log, not always with an error, and
+ * goes on with what follows. So each batch removes the key of the batch before
+ * it and adds its own: if one is lost, two such keys are left. The first batch
+ * has the head. */
+#include <stdio.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "history/index_internal.h"
+
+#define INDEX_FORMAT 1
+#define BLOCK_CACHE_BYTES ((size_t)2 << 20)
+#define WRITE_BUFFER_BYTES ((size_t)8 << 20)
+#define CACHE_BYTES ((size_t)24 << 20) /* about 120,000 nodes */
+#define ARENA_SIZE ((size_t)16 << 10)
+/* LevelDB's least. Tables are mapped into memory, and need no descriptor. */
+#define OPEN_FILES 74
+
+static void fail(struct index *index, int err, const char *why)
+{
+    if (index->err == 0) {
+        index->err = err;
+        (void)snprintf(index->failure, sizeof(index->failure), "%s", why);
+    }
+}
+
+/* Takes a text of LevelDB's, or NULL. */
+static void check(struct index *index, char *error)
+{
+    if (error != NULL) {
+        fail(index, strstr(error, "Corruption") == error ? ERR_CORRUPT : ERR_IO,
+             error);
+        leveldb_free(error);
+    }
+}
+
+void index_doubt(struct index *index, const char *why)
+{
+    fail(index, ERR_CORRUPT, why);
+}
+
+int index_error(const struct index *index)
+{
+    return index->err;
+}
+
+const char *index_failure(const struct index *index)
+{
+    return index->failure;
+}
+
+struct progress *index_progress(struct index *index)
+{
+    return &index->progress;
+}
+
+void index_put(struct index *index, struct slice value)
+{
+    leveldb_writebatch_put(
+        index->batch, (const char *)index->key.data, index->key.len,
+        value.len == 0 ? "" : (const char *)value.ptr, value.len);
+    index->dirty = true;
+}
+
+leveldb_iterator_t *index_iterator(struct index *index,
+                                   leveldb_iterator_t **iterator)
+{
+    if (index->err == 0 && *iterator == NULL) {
+        *iterator = leveldb_create_iterator(index->db, index->reading);
+    }
+    return index->err == 0 ? *iterator : NULL;
+}
+
+/* An iterator skips a damaged block, and only its status tells. */
+bool index_pair(struct index *index, leveldb_iterator_t *iterator,
+                struct pair *pair)
+{
+    char *error = NULL;
+
+    leveldb_iter_get_error(iterator, &error);
+    check(index, error);
+    if (index->err != 0 || !leveldb_iter_valid(iterator)) {
+        return false;
+    }
+    pair->key.ptr = (const uint8_t *)leveldb_iter_key(iterator, &pair->key.len);
+    pair->value.ptr =
+        (const uint8_t *)leveldb_iter_value(iterator, &pair->value.len);
+    return true;
+}
+
+static bool seeker_has(struct index *index, size_t prefix_len,
+                       struct pair *pair)
+{
+    return index_pair(index, index->seeker, pair) &&
+           slice_starts_with(pair->key,
+                             slice_make(index->key.data, prefix_len));
+}
+
+bool index_seek(struct index *index, size_t prefix_len, struct pair *pair)
+{
+    if (index_iterator(index, &index->seeker) == NULL) {
+        return false;
+    }
+    leveldb_iter_seek(index->seeker, (const char *)index->key.data,
+                      index->key.len);
+    return seeker_has(index, prefix_len, pair);
+}
+
+bool index_seek_next(struct index *index, size_t prefix_len, struct pair *pair)
+{
+    leveldb_iter_next(index->seeker);
+    return seeker_has(index, prefix_len, pair);
+}
+
+bool index_get(struct index *index)
+{
+    char *error = NULL;
+    char *value;
+    size_t len;
+
+    if (index->err != 0) {
+        return false;
+    }
+    value =
+        leveldb_get(index->db, index->reading, (const char *)index->key.data,
+                    index->key.len, &len, &error);
+    check(index, error);
+    if (value == NULL) {
+        index_doubt(index, "a record is missing");
+        return false;
+    }
+    buf_clear(&index->value);
+    buf_append(&index->value, slice_make(value, len));
+    leveldb_free(value);
+    return true;
+}
+
+static void drop_iterators(struct index *index)
+{
+    leveldb_iterator_t **iterators[] = {&index->seeker, &index->walker};
+
+    for (size_t i = 0; i < 2; i++) {
+        if (*iterators[i] != NULL) {
+            leveldb_iter_destroy(*iterators[i]);
+            *iterators[i] = NULL;
+        }
+    }
+}
+
+static void write_batch(struct index *index)
+{
+    char *error = NULL;
+
+    key_begin(index, KEY_BATCH);
+    key_add_number(index, index->batches++);
+    leveldb_writebatch_delete(index->batch, (const char *)index->key.data,
+                              index->key.len);
+    key_begin(index, KEY_BATCH);
+    key_add_number(index, index->batches);
+    index_put(index, slice_make(&index->progress, sizeof(index->progress)));
+    if (index->err == 0) {
+        leveldb_write(index->db, index->writing, index->batch, &error);
+        check(index, error);
+    }
+    leveldb_writebatch_clear(index->batch);
+    index->dirty = false;
+    drop_iterators(index);
+}
+
+void index_flush(struct index *index)
+{
+    if (index->dirty) {
+        write_batch(index);
+    }
+}
+
+static void caches_init(struct index *index)
+{
+    index->arena = arena_create(ARENA_SIZE);
+    map_init(&index->nodes, index->hash_seed);
+    map_init(&index->acls_by_number, index->hash_seed);
+    map_init(&index->acls_by_bytes, index->hash_seed);
+}
+
+static void caches_finish(struct index *index)
+{
+    map_finish(&index->nodes);
+    map_finish(&index->acls_by_number);
+    map_finish(&index->acls_by_bytes);
+    arena_destroy(index->arena);
+}
+
+void index_trim(struct index *index)
+{
+    index_flush(index);
+    if (arena_used(index->arena) > CACHE_BYTES) {
+        caches_finish(index);
+        caches_init(index);
+    }
+}
+
+static void read_progress(struct index *index, struct slice head)
+{
+    struct pair pair;
+
+    buf_clear(&index->key);
+    if (!index_seek(index, 0, &pair)) {
+        key_begin(index, KEY_HEAD);
+        index_put(index, head);
+        return;
+    }
+    key_begin(index, KEY_HEAD);
+    if (!index_get(index) || !slice_equal(buf_bytes(&index->value), head)) {
+        index_doubt(index, "it is of another chapter or release");
+    }
+    key_begin(index, KEY_BATCH);
+    if (!index_seek(index, 1, &pair) || pair.key.len != 9 ||
+        pair.value.len != sizeof(index->progress)) {
+        index_doubt(index, "its progress is missing");
+        return;
+    }
+    index->batches = bytes_load64(pair.key.ptr + 1);
+    memcpy(&index->progress, pair.value.ptr, sizeof(index->progress));
+    if (index_seek_next(index, 1, &pair)) {
+        index_doubt(index, "a batch is missing");
+    }
+}
+
+struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed)
+{
+    const uint64_t head[] = {INDEX_FORMAT, identity};
+    struct index *index = MEM_NEW(struct index);
+    char *error = NULL;
+
+    index->hash_seed = hash_seed;
+    caches_init(index);
+    index->blocks = leveldb_cache_create_lru(BLOCK_CACHE_BYTES);
+    index->options = leveldb_options_create();
+    leveldb_options_set_create_if_missing(index->options, 1);
+    leveldb_options_set_paranoid_checks(index->options, 1);
+    leveldb_options_set_cache(index->options, index->blocks);
+    leveldb_options_set_write_buffer_size(index->options, WRITE_BUFFER_BYTES);
+    leveldb_options_set_max_open_files(index->options, OPEN_FILES);
+    index->reading = leveldb_readoptions_create();
+    leveldb_readoptions_set_verify_checksums(index->reading, 1);
+    index->writing = leveldb_writeoptions_create();
+    index->batch = leveldb_writebatch_create();
+    index->db = leveldb_open(index->options, dir, &error);
+    check(index, error);
+    read_progress(index, slice_make(head, sizeof(head)));
+    return index;
+}
+
+void index_close(struct index *index)
+{
+    if (index == NULL) {
+        return;
+    }
+    drop_iterators(index);
+    if (index->db != NULL) {
+        leveldb_close(index->db);
+    }
+    leveldb_writebatch_destroy(index->batch);
+    leveldb_writeoptions_destroy(index->writing);
+    leveldb_readoptions_destroy(index->reading);
+    leveldb_options_destroy(index->options);
+    leveldb_cache_destroy(index->blocks);
+    caches_finish(index);
+    buf_finish(&index->key);
+    buf_finish(&index->value);
+    mem_free(index);
+}

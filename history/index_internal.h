@@ -1,0 +1,96 @@
+/* The body of struct index, and its access to LevelDB, for index*.c. */
+#ifndef CORRAL_HISTORY_INDEX_INTERNAL_H
+#define CORRAL_HISTORY_INDEX_INTERNAL_H
+
+#include <leveldb/c.h>
+
+#include "base/arena.h"
+#include "base/bytes.h"
+#include "base/map.h"
+#include "history/index.h"
+
+/* The first byte of a key. */
+enum key_kind {
+    KEY_ACL = 'a',
+    KEY_BATCH = 'b',
+    KEY_EPHEMERAL = 'e',
+    KEY_FENCES = 'f',
+    KEY_HEAD = 'h',
+    KEY_CLOCK_BACK = 'k',
+    KEY_TIME = 'm',
+    KEY_NODE = 'n',
+    KEY_CHILDREN = 'p',
+    KEY_CHANGE = 't',
+    KEY_WHO = 'w',
+};
+
+struct index {
+    leveldb_t *db;
+    leveldb_options_t *options;
+    leveldb_cache_t *blocks;
+    leveldb_readoptions_t *reading;
+    leveldb_writeoptions_t *writing;
+    leveldb_writebatch_t *batch;
+    /* They see what was flushed when they were made; NULL: not yet made. */
+    leveldb_iterator_t *seeker, *walker;
+    uint64_t batches;
+    bool dirty; /* the batch has something */
+    struct progress progress;
+    struct buf key, value; /* under construction */
+    int err;
+    char failure[256];
+
+    /* Caches. They have all nodes and ACLs of the batch. */
+    struct arena *arena;
+    struct map nodes, acls_by_number, acls_by_bytes;
+    uint64_t hash_seed;
+};
+
+static inline void key_begin(struct index *index, enum key_kind kind)
+{
+    buf_clear(&index->key);
+    *buf_extend(&index->key, 1) = (uint8_t)kind;
+}
+
+static inline void key_add_number(struct index *index, uint64_t number)
+{
+    bytes_store64(buf_extend(&index->key, 8), number);
+}
+
+static inline void key_add_position(struct index *index,
+                                    struct position position)
+{
+    key_add_number(index, position.zxid);
+    bytes_store32(buf_extend(&index->key, 4), position.part);
+}
+
+#define POSITION_SIZE ((size_t)12)
+/* A key's last bytes. */
+static inline struct position key_position(struct slice key)
+{
+    const uint8_t *at = key.ptr + key.len - POSITION_SIZE;
+
+    return (struct position){bytes_load64(at), bytes_load32(at + 8)};
+}
+
+struct pair {
+    struct slice key, value;
+};
+
+/* All of these take index->key. */
+void index_put(struct index *index, struct slice value);
+/* Finds the first key from there on, if its first prefix_len bytes are the
+ * same. The pair is valid until the next call. */
+bool index_seek(struct index *index, size_t prefix_len, struct pair *pair);
+bool index_seek_next(struct index *index, size_t prefix_len, struct pair *pair);
+/* Copies the value of a key that must exist to index->value. */
+bool index_get(struct index *index);
+
+/* NULL: the index has failed. */
+leveldb_iterator_t *index_iterator(struct index *index,
+                                   leveldb_iterator_t **iterator);
+/* False: the iterator is at the end, or has failed. */
+bool index_pair(struct index *index, leveldb_iterator_t *iterator,
+                struct pair *pair);
+
+#endif

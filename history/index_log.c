@@ -1,0 +1,204 @@
+/* The index by zxid: changes in their order, and what belongs to transactions:
+ * sessions, times, changes of fences. */
+#include "history/index_internal.h"
+
+/* Times as keys: negative ones come first. */
+#define TIME_BIAS (UINT64_C(1) << 63)
+
+static bool walk_has(struct index *index, struct found_change *found)
+{
+    struct pair pair;
+
+    if (!index_pair(index, index->walker, &pair) ||
+        pair.key.ptr[0] != KEY_CHANGE) {
+        return false;
+    }
+    if (pair.key.len != 1 + POSITION_SIZE ||
+        pair.value.len <= sizeof(found->change)) {
+        index_doubt(index, "a change does not parse");
+        return false;
+    }
+    found->position = key_position(pair.key);
+    found->path = slice_after(pair.value, sizeof(found->change));
+    memcpy(&found->change, pair.value.ptr, sizeof(found->change));
+    return true;
+}
+
+/* To the first key at or behind the position. */
+static bool walk_seek(struct index *index, struct position position)
+{
+    if (index_iterator(index, &index->walker) == NULL) {
+        return false;
+    }
+    key_begin(index, KEY_CHANGE);
+    key_add_position(index, position);
+    leveldb_iter_seek(index->walker, (const char *)index->key.data,
+                      index->key.len);
+    return true;
+}
+
+bool index_walk_next(struct index *index, struct found_change *found)
+{
+    leveldb_iter_next(index->walker);
+    return walk_has(index, found);
+}
+
+bool index_walk_from(struct index *index, struct position position,
+                     struct found_change *found)
+{
+    if (!walk_seek(index, position) || !walk_has(index, found)) {
+        return false;
+    }
+    return position_is_before(position, found->position) ||
+           index_walk_next(index, found);
+}
+
+bool index_walk_back(struct index *index, struct found_change *found)
+{
+    leveldb_iter_prev(index->walker);
+    return walk_has(index, found);
+}
+
+bool index_walk_back_from(struct index *index, struct position position,
+                          struct found_change *found)
+{
+    struct pair pair;
+
+    if (!walk_seek(index, position)) {
+        return false;
+    }
+    if (index_pair(index, index->walker, &pair)) {
+        return index_walk_back(index, found);
+    }
+    leveldb_iter_seek_to_last(index->walker);
+    return walk_has(index, found);
+}
+
+/* These keys stay when the node is deleted: a seek would have to step over
+ * every deleted key of later sessions. */
+void index_add_ephemeral(struct index *index, uint64_t session_id,
+                         struct slice path)
+{
+    key_begin(index, KEY_EPHEMERAL);
+    key_add_number(index, session_id);
+    buf_append(&index->key, path);
+    index_put(index, (struct slice){0});
+}
+
+bool index_next_ephemeral(struct index *index, uint64_t session_id,
+                          struct buf *path)
+{
+    struct pair pair;
+    size_t path_at;
+
+    key_begin(index, KEY_EPHEMERAL);
+    key_add_number(index, session_id);
+    path_at = index->key.len;
+    buf_append(&index->key, buf_bytes(path));
+    *buf_extend(&index->key, 1) = '\0';
+    if (!index_seek(index, path_at, &pair)) {
+        return false;
+    }
+    buf_clear(path);
+    buf_append(path, slice_after(pair.key, path_at));
+    return true;
+}
+
+void index_add_who(struct index *index, uint64_t session_id, zxid_t zxid,
+                   struct slice who)
+{
+    key_begin(index, KEY_WHO);
+    key_add_number(index, session_id);
+    key_add_number(index, ~zxid);
+    index_put(index, who);
+}
+
+struct slice index_who(struct index *index, uint64_t session_id, zxid_t first,
+                       zxid_t last)
+{
+    struct pair pair;
+
+    key_begin(index, KEY_WHO);
+    key_add_number(index, session_id);
+    key_add_number(index, ~last);
+    if (!index_seek(index, 9, &pair) ||
+        ~bytes_load64(pair.key.ptr + 9) < first) {
+        return (struct slice){0};
+    }
+    return pair.value;
+}
+
+void index_add_fences_change(struct index *index, zxid_t zxid)
+{
+    index->progress.fences_zxid = zxid;
+    key_begin(index, KEY_FENCES);
+    key_add_number(index, ~zxid);
+    index_put(index, (struct slice){0});
+}
+
+zxid_t index_fences_change(struct index *index, zxid_t zxid)
+{
+    struct pair pair;
+
+    if (zxid >= index->progress.fences_zxid) {
+        return index->progress.fences_zxid;
+    }
+    key_begin(index, KEY_FENCES);
+    key_add_number(index, ~zxid);
+    return index_seek(index, 1, &pair) ? ~bytes_load64(pair.key.ptr + 1) : 0;
+}
+
+/* A chapter's first transaction counts as a step back: the time before it is
+ * another chapter's. */
+void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms)
+{
+    struct progress *progress = &index->progress;
+    bool first = progress->log.segment == 0;
+
+    if (first || time_ms > progress->time_max_ms) {
+        progress->time_max_ms = time_ms;
+        key_begin(index, KEY_TIME);
+        key_add_number(index, (uint64_t)time_ms ^ TIME_BIAS);
+        index_put(index, slice_make(&progress->zxid, sizeof(zxid_t)));
+    }
+    if (first || time_ms < progress->time_ms) {
+        key_begin(index, KEY_CLOCK_BACK);
+        key_add_number(index, zxid);
+        index_put(index, slice_make(&time_ms, sizeof(time_ms)));
+    }
+    progress->time_ms = time_ms;
+    index->dirty = true; /* the progress has changed */
+}
+
+bool index_zxid_at(struct index *index, int64_t time_ms, zxid_t *zxid)
+{
+    struct pair pair;
+
+    key_begin(index, KEY_TIME);
+    key_add_number(index, (uint64_t)time_ms ^ TIME_BIAS);
+    *buf_extend(&index->key, 1) = '\0'; /* behind that time */
+    if (!index_seek(index, 1, &pair) || pair.value.len != sizeof(*zxid)) {
+        return false;
+    }
+    memcpy(zxid, pair.value.ptr, sizeof(*zxid));
+    return true;
+}
+
+bool index_clock_returns(struct index *index, zxid_t zxid, int64_t time_ms)
+{
+    struct pair pair;
+
+    key_begin(index, KEY_CLOCK_BACK);
+    key_add_number(index, zxid + 1);
+    for (bool found = index_seek(index, 1, &pair);
+         found && pair.value.len == sizeof(int64_t);
+         found = index_seek_next(index, 1, &pair)) {
+        int64_t to_ms;
+
+        memcpy(&to_ms, pair.value.ptr, sizeof(to_ms));
+        if (to_ms <= time_ms) {
+            return true;
+        }
+    }
+    return false;
+}

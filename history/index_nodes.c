@@ -1,0 +1,280 @@
+/* The index by path: the states of a node, its children, its ACLs. */
+#include "base/err.h"
+#include "history/index_internal.h"
+#include "proto/client_records.h"
+#include "proto/path.h"
+#include "proto/pb.h"
+
+#define ACL_OPEN 0 /* its number; it is not stored */
+
+struct cached_node {
+    struct map_link link;
+    enum node_state state;
+    struct past_node node;
+};
+
+struct cached_acl {
+    struct map_link by_number, by_bytes;
+    const struct zk_acl *acl;
+    size_t count;
+};
+
+/* NULL: the bytes are no ACL. */
+static struct cached_acl *cache_acl(struct index *index, uint64_t number,
+                                    struct slice bytes)
+{
+    struct cached_acl *cached = ARENA_NEW(index->arena, struct cached_acl, 1);
+    struct slice copy = arena_copy(index->arena, bytes);
+    struct jute_reader reader;
+
+    jute_reader_init(&reader, copy);
+    cached->count = read_vector_acl(&reader, index->arena, &cached->acl);
+    if (reader.err != 0) {
+        index_doubt(index, "an ACL does not parse");
+        return NULL;
+    }
+    map_add_number(&index->acls_by_number, &cached->by_number, number);
+    if (map_find_bytes(&index->acls_by_bytes, copy) == NULL) {
+        map_add_bytes(&index->acls_by_bytes, &cached->by_bytes, copy);
+    }
+    return cached;
+}
+
+/* An ACL that has left the cache gets a new number. */
+uint64_t index_add_acl(struct index *index, const struct zk_acl *acl,
+                       size_t count)
+{
+    struct jute_writer writer;
+    struct map_link *link;
+
+    if (pb_acl_is_open(acl, count)) {
+        return ACL_OPEN;
+    }
+    buf_clear(&index->value);
+    writer.at = buf_extend(&index->value, size_vector_acl(acl, count));
+    write_vector_acl(&writer, acl, count);
+    link = map_find_bytes(&index->acls_by_bytes, buf_bytes(&index->value));
+    if (link != NULL) {
+        return MAP_ENTRY(link, struct cached_acl, by_bytes)
+            ->by_number.key.number;
+    }
+    key_begin(index, KEY_ACL);
+    key_add_number(index, ++index->progress.acls);
+    index_put(index, buf_bytes(&index->value));
+    (void)cache_acl(index, index->progress.acls, buf_bytes(&index->value));
+    return index->progress.acls;
+}
+
+const struct zk_acl *index_acl(struct index *index, uint64_t acl, size_t *count)
+{
+    static const struct zk_acl nobody = {
+        .id = {{(const uint8_t *)"world", 5}, {(const uint8_t *)"anyone", 6}}};
+    const struct cached_acl *cached = NULL;
+    const struct zk_acl *open;
+    struct map_link *link;
+
+    if (acl == ACL_OPEN) {
+        pb_acl_get(NULL, 0, false, NULL, &open, count);
+        return open;
+    }
+    link = map_find_number(&index->acls_by_number, acl);
+    key_begin(index, KEY_ACL);
+    key_add_number(index, acl);
+    if (link != NULL) {
+        cached = MAP_ENTRY(link, struct cached_acl, by_number);
+    } else if (index_get(index)) {
+        cached = cache_acl(index, acl, buf_bytes(&index->value));
+    }
+    *count = cached == NULL ? 1 : cached->count;
+    return cached == NULL ? &nobody : cached->acl;
+}
+
+/* Keys have their positions inverted: a seek finds the newest one first. */
+static struct position inverse(struct position position)
+{
+    return (struct position){~position.zxid, ~position.part};
+}
+
+static void key_add_name(struct index *index, struct slice name)
+{
+    buf_append(&index->key, name);
+    *buf_extend(&index->key, 1) = '\0';
+}
+
+/* The children of a node stand together. Returns the length without the
+ * position. */
+static size_t node_key(struct index *index, struct slice path,
+                       struct position position)
+{
+    key_begin(index, KEY_NODE);
+    key_add_name(index, path.len == 1 ? SLICE_LITERAL("") : path_parent(path));
+    key_add_name(index, path_name(path));
+    key_add_position(index, inverse(position));
+    return index->key.len - POSITION_SIZE;
+}
+
+static size_t children_key(struct index *index, struct slice path,
+                           struct position position)
+{
+    key_begin(index, KEY_CHILDREN);
+    key_add_name(index, path);
+    key_add_position(index, inverse(position));
+    return index->key.len - POSITION_SIZE;
+}
+
+static enum node_state state_after(uint32_t kind)
+{
+    return kind == ZK_HISTORY_DELETED || kind == ZK_HISTORY_EXPIRED
+               ? NODE_DELETED
+               : NODE_EXISTS;
+}
+
+static struct cached_node *find_cached(struct index *index, struct slice path)
+{
+    struct map_link *link = map_find_bytes(&index->nodes, path);
+
+    return link == NULL ? NULL : MAP_ENTRY(link, struct cached_node, link);
+}
+
+static struct cached_node *add_cached(struct index *index, struct slice path)
+{
+    struct cached_node *cached = ARENA_NEW(index->arena, struct cached_node, 1);
+
+    map_add_bytes(&index->nodes, &cached->link, arena_copy(index->arena, path));
+    return cached;
+}
+
+void index_add_change(struct index *index, struct slice path,
+                      struct position position,
+                      const struct past_change *change)
+{
+    struct cached_node *cached = find_cached(index, path);
+    uint8_t kind = (uint8_t)change->kind;
+
+    cached = cached != NULL ? cached : add_cached(index, path);
+    cached->state = state_after(kind);
+    cached->node = change->node;
+    (void)node_key(index, path, position);
+    index_put(index, slice_make(&kind, 1));
+    key_begin(index, KEY_CHANGE);
+    key_add_position(index, position);
+    buf_clear(&index->value);
+    buf_append(&index->value, slice_make(change, sizeof(*change)));
+    buf_append(&index->value, path);
+    index_put(index, buf_bytes(&index->value));
+}
+
+/* The node's last change up to the position. */
+static bool find_change(struct index *index, struct slice path,
+                        struct position position, struct found_change *found)
+{
+    struct pair pair;
+
+    if (!index_seek(index, node_key(index, path, position), &pair)) {
+        return false;
+    }
+    found->position = inverse(key_position(pair.key));
+    found->path = path;
+    key_begin(index, KEY_CHANGE);
+    key_add_position(index, found->position);
+    if (!index_get(index) ||
+        index->value.len != sizeof(found->change) + path.len) {
+        index_doubt(index, "a change does not parse");
+        return false;
+    }
+    memcpy(&found->change, index->value.data, sizeof(found->change));
+    return true;
+}
+
+enum node_state index_node_at(struct index *index, struct slice path,
+                              struct position position, struct past_node *node)
+{
+    struct found_change found;
+    struct pair pair;
+
+    *node = (struct past_node){0};
+    if (!find_change(index, path, position, &found)) {
+        return NODE_UNKNOWN;
+    }
+    *node = found.change.node;
+    if (index_seek(index, children_key(index, path, position), &pair) &&
+        position_is_before(found.position, inverse(key_position(pair.key))) &&
+        pair.value.len == sizeof(node->children)) {
+        memcpy(&node->children, pair.value.ptr, sizeof(node->children));
+    }
+    return state_after(found.change.kind);
+}
+
+static struct cached_node *latest(struct index *index, struct slice path)
+{
+    struct cached_node *cached = find_cached(index, path);
+
+    if (cached == NULL) {
+        cached = add_cached(index, path);
+        cached->state = index_node_at(index, path, position_after(UINT64_MAX),
+                                      &cached->node);
+    }
+    return cached;
+}
+
+enum node_state index_latest(struct index *index, struct slice path,
+                             struct past_node *node)
+{
+    const struct cached_node *cached = latest(index, path);
+
+    *node = cached->node;
+    return cached->state;
+}
+
+void index_set_children(struct index *index, struct slice path,
+                        struct position position, struct past_children children)
+{
+    latest(index, path)->node.children = children;
+    (void)children_key(index, path, position);
+    index_put(index, slice_make(&children, sizeof(children)));
+}
+
+bool index_change_before(struct index *index, struct slice path,
+                         struct position position, struct found_change *found)
+{
+    if (position.part == 0 && position.zxid == 0) {
+        return false;
+    }
+    position.zxid -= position.part == 0;
+    position.part--;
+    return find_change(index, path, position, found) &&
+           found->change.kind != ZK_HISTORY_NODE;
+}
+
+bool index_next_child(struct index *index, struct slice path, zxid_t zxid,
+                      struct buf *name)
+{
+    size_t name_at = 1 + path.len + 1;
+    struct pair pair;
+
+    for (;;) {
+        key_begin(index, KEY_NODE);
+        key_add_name(index, path);
+        buf_append(&index->key, buf_bytes(name));
+        *buf_extend(&index->key, 1) = 1; /* behind the name's NUL */
+        if (!index_seek(index, name_at, &pair)) {
+            return false;
+        }
+        buf_clear(name);
+        buf_append(name,
+                   slice_make(pair.key.ptr + name_at,
+                              pair.key.len - name_at - 1 - POSITION_SIZE));
+        if (inverse(key_position(pair.key)).zxid > zxid) {
+            index->key.len = name_at;
+            key_add_name(index, buf_bytes(name));
+            key_add_position(index, inverse(position_after(zxid)));
+            if (!index_seek(index, index->key.len - POSITION_SIZE, &pair)) {
+                continue;
+            }
+        }
+        if (pair.value.len == 1 &&
+            state_after(pair.value.ptr[0]) == NODE_EXISTS) {
+            return true;
+        }
+    }
+}

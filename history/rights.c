@@ -1,0 +1,207 @@
+/* Decides what a client may read of the past. The present, too, comes from the
+ * index, so that the loop's tree is never needed. */
+#include "base/mem.h"
+#include "history/asking.h"
+#include "proto/path.h"
+#include "znode/acl.h"
+#include "znode/fence.h"
+#include "znode/tree.h"
+
+#define FENCES SLICE_LITERAL(FENCES_PATH)
+
+void fence_trees_finish(struct fence_trees *trees)
+{
+    for (size_t i = 0; i < FENCE_TREES; i++) {
+        tree_destroy(trees->items[i].tree);
+    }
+    *trees = (struct fence_trees){0};
+}
+
+/* Of a fence's data only their presence counts. */
+static bool load_node(struct tree *tree, struct index *index, struct slice path,
+                      zxid_t zxid)
+{
+    struct znode_record record = {.path = path};
+    struct past_node node;
+
+    if (index_node_at(index, path, position_after(zxid), &node) !=
+        NODE_EXISTS) {
+        return false;
+    }
+    record.data = node.data.size > 0 ? SLICE_LITERAL("?") : SLICE_LITERAL("");
+    record.acl = index_acl(index, node.acl, &record.acl_count);
+    return tree_load(tree, &record) == 0;
+}
+
+/* NULL: there are none. */
+static struct tree *load_fences(struct index *index, zxid_t zxid,
+                                uint64_t hash_seed)
+{
+    struct tree *tree = tree_create(hash_seed);
+    struct buf name = {0}, path = {0};
+    bool exist = load_node(tree, index, FENCES, zxid);
+
+    while (exist && index_next_child(index, FENCES, zxid, &name)) {
+        buf_clear(&path);
+        buf_append_text(&path, FENCES_PATH "/");
+        buf_append(&path, buf_bytes(&name));
+        if (!load_node(tree, index, buf_bytes(&path), zxid)) {
+            index_doubt(index, "a fence is missing");
+        }
+    }
+    buf_finish(&name);
+    buf_finish(&path);
+    tree_load_end(tree);
+    if (!fences_exist(tree_fences(tree))) {
+        tree_destroy(tree);
+        return NULL;
+    }
+    return tree;
+}
+
+static const struct tree *fences_at(struct sources *sources,
+                                    const struct chapter *chapter, zxid_t zxid)
+{
+    struct fence_trees *trees = &sources->fences;
+    struct fence_tree *item;
+
+    zxid = index_fences_change(chapter->index, zxid);
+    for (item = trees->items; item < trees->items + FENCE_TREES; item++) {
+        if (item->chapter == chapter->head.number && item->zxid == zxid) {
+            return item->tree;
+        }
+    }
+    item = &trees->items[trees->next++ % FENCE_TREES];
+    tree_destroy(item->tree);
+    *item = (struct fence_tree){
+        chapter->head.number, zxid,
+        load_fences(chapter->index, zxid, sources->indexing.hash_seed)};
+    return item->tree;
+}
+
+bool rights_fences(struct asking *asking, struct sight sight, enum zk_perm perm)
+{
+    const struct history_question *question = asking->question;
+    struct fence_request request = {sight.path, perm, question->auth,
+                                    question->auth_count};
+    const struct tree *fences;
+
+    if (asking->super) {
+        return true;
+    }
+    fences = fences_at(asking->sources, sight.chapter, sight.position.zxid);
+    return fences == NULL || fences_check(fences, &request) != FENCE_REFUSES;
+}
+
+bool rights_acl(struct asking *asking, struct chapter *chapter, uint64_t acl,
+                enum zk_perm perm)
+{
+    const struct zk_acl *list;
+    size_t count;
+
+    if (asking->super || asking->sources->skip_acl) {
+        return true;
+    }
+    list = index_acl(chapter->index, acl, &count);
+    return acl_allows(list, count, perm, asking->question->auth,
+                      asking->question->auth_count);
+}
+
+/* For a node that the live chapter never had. If an older one ends with it, it
+ * went in a gap, and its last ACL is unknown. */
+static bool older_acl_allows(struct asking *asking, struct slice path,
+                             enum zk_perm perm)
+{
+    for (struct chapter *c = asking->live->older; c != NULL; c = c->older) {
+        struct index *index = asking_index(asking, c);
+        struct past_node node;
+        enum node_state state;
+
+        if (index == NULL) {
+            return false;
+        }
+        state = index_node_at(index, path, position_after(chapter_last(c, 0)),
+                              &node);
+        if (state != NODE_UNKNOWN) {
+            return state == NODE_DELETED &&
+                   rights_acl(asking, c, node.acl, perm);
+        }
+    }
+    return false;
+}
+
+bool rights_now(struct asking *asking, struct slice path, enum zk_perm perm)
+{
+    struct chapter *live = asking->live;
+    struct sight now = {live, position_after(UINT64_MAX), path};
+    struct past_node node;
+    enum node_state state;
+
+    if (!rights_fences(asking, now, perm)) {
+        return false;
+    }
+    if (asking->super || asking->sources->skip_acl) {
+        return true;
+    }
+    state = index_latest(live->index, path, &node);
+    if (state == NODE_UNKNOWN ? !older_acl_allows(asking, path, perm)
+                              : !rights_acl(asking, live, node.acl, perm)) {
+        return false;
+    }
+    if (state == NODE_EXISTS) {
+        return true;
+    }
+    while (state != NODE_EXISTS && path.len > 1) {
+        path = path_parent(path);
+        state = index_latest(live->index, path, &node);
+    }
+    return rights_acl(asking, live, node.acl, ZK_PERM_READ);
+}
+
+bool rights_node(struct asking *asking, struct sight sight, uint64_t acl,
+                 enum zk_perm perm)
+{
+    return rights_acl(asking, sight.chapter, acl, perm) &&
+           rights_fences(asking, sight, perm) &&
+           rights_now(asking, sight.path, perm);
+}
+
+/* Fences need no check here: a node is behind all that its parents are behind.
+ */
+bool rights_parents(struct asking *asking, struct sight sight)
+{
+    struct open_parent *known = &asking->parent;
+    struct index *index = sight.chapter->index;
+    struct slice path = sight.path;
+    zxid_t since = 0;
+
+    if (asking->super || path.len <= asking->request.path.len ||
+        (known->chapter == sight.chapter &&
+         known->since < sight.position.zxid &&
+         slice_equal(buf_bytes(&known->path), path_parent(path)))) {
+        return true;
+    }
+    while (path.len > asking->request.path.len) {
+        struct past_node node;
+
+        path = path_parent(path);
+        if (index_latest(index, path, &node) == NODE_EXISTS &&
+            node.acl_zxid < sight.position.zxid) {
+            since = node.acl_zxid > since ? node.acl_zxid : since;
+        } else if (index_node_at(index, path, sight.position, &node) ==
+                   NODE_EXISTS) {
+            since = UINT64_MAX;
+        } else {
+            return false;
+        }
+        if (!rights_acl(asking, sight.chapter, node.acl, ZK_PERM_READ) ||
+            !rights_now(asking, path, ZK_PERM_READ)) {
+            return false;
+        }
+    }
+    known->chapter = sight.chapter;
+    known->since = since;
+    buf_clear(&known->path);
+    buf_append(&known->path, path_parent(sight.path));
+    return true;
+}

@@ -1,0 +1,399 @@
+/* Finds, measures and removes chapters. */
+#include "history/shelf.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "store/checkpoint.h"
+#include "store/log.h"
+#include "store/remove_tree.h"
+#include "store/reserve.h"
+
+#define BYTES_DEFAULT (UINT64_C(1) << 30)
+#define DISK_SHARE 10
+/* A chapter's segments take this part of the limit, its index as much again.
+ * After a large base they take up to twice that. */
+#define LOG_SHARE 8
+#define AGE_SHARE 4
+#define DAY_MS INT64_C(86400000)
+#define CHECK_MS 1000
+#define MEASURE_MS 60000
+#define ASK_AGAIN_MS 10000
+#define INDEX_IDLE_MS 30000 /* then it is closed, which frees its memory */
+
+#define NO_SPACE "the disk has too little free space for a history"
+#define TOO_LARGE "the tree needs more than half of historyBytes"
+
+void shelf_init(struct shelf *shelf, const struct history_options *options)
+{
+    struct volume *volume = MEM_NEW(struct volume);
+
+    (void)snprintf(volume->data_dir, VOLUME_PATH_SIZE, "%s", options->data_dir);
+    (void)snprintf(volume->log_dir, VOLUME_PATH_SIZE, "%s", options->log_dir);
+    *shelf =
+        (struct shelf){.store = options->store,
+                       .volume = volume,
+                       .additions = UINT64_MAX,
+                       .generation = atomic_load(&options->store->generation),
+                       .bytes_max = options->bytes_max,
+                       .age_ms_max = options->days_max * DAY_MS};
+    memcpy(shelf->segments.live_dir, volume->log_dir, VOLUME_PATH_SIZE);
+    memcpy(shelf->segments.kept_dir, shelf->store->log_dir, VOLUME_PATH_SIZE);
+    if (shelf->bytes_max == HISTORY_BYTES_DEFAULT) {
+        shelf->bytes_max = reserve_share(
+            volume->log_dir,
+            reserve_share(volume->data_dir, BYTES_DEFAULT, DISK_SHARE),
+            DISK_SHARE);
+    }
+    shelf->tree_bytes_max = shelf->bytes_max / 2;
+}
+
+static void take_out(struct shelf *shelf, struct chapter *chapter)
+{
+    *(chapter->older != NULL ? &chapter->older->newer : &shelf->oldest) =
+        chapter->newer;
+    *(chapter->newer != NULL ? &chapter->newer->older : &shelf->newest) =
+        chapter->older;
+    shelf->count--;
+    chapter_destroy(chapter);
+}
+
+void shelf_finish(struct shelf *shelf)
+{
+    while (shelf->oldest != NULL) {
+        take_out(shelf, shelf->oldest);
+    }
+    segments_finish(&shelf->segments);
+    mem_free(shelf->volume);
+}
+
+/* Its segments go with the next measure(). */
+static void drop(struct shelf *shelf, struct chapter *chapter)
+{
+    chapter_close_index(chapter);
+    remove_tree(chapter->dir);
+    take_out(shelf, chapter);
+    shelf->changed = true;
+}
+
+/* A copy may be older than what this server had. */
+static void add(struct shelf *shelf, const struct chapter_head *head)
+{
+    struct chapter *chapter = chapter_create(shelf->store->data_dir, head);
+
+    while (shelf->newest != NULL && shelf->newest->head.base >= head->base) {
+        drop(shelf, shelf->newest);
+    }
+    chapter->older = shelf->newest;
+    *(shelf->newest != NULL ? &shelf->newest->newer : &shelf->oldest) = chapter;
+    shelf->newest = chapter;
+    shelf->count++;
+    shelf->last_number = head->number;
+    if (shelf->count > HISTORY_CHAPTERS_MAX) {
+        drop(shelf, shelf->oldest);
+    }
+}
+
+/* The end of a replaced log may never have been committed. What was applied
+ * while it was the live one is certain, and so is what its batches say. */
+static void close_replaced(struct shelf *shelf, uint32_t generation)
+{
+    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+        struct reader *reader;
+
+        if (c->head.generation == generation || c->reach != REACH_OPEN ||
+            (c->newer != NULL &&
+             c->newer->head.generation == c->head.generation)) {
+            continue;
+        }
+        reader = MEM_NEW(struct reader);
+        reader_init(reader, &shelf->segments, &c->head, 0);
+        c->reach = reader_committed(reader);
+        if (c->head.generation == shelf->generation &&
+            shelf->now.zxid > c->reach) {
+            c->reach = shelf->now.zxid;
+        }
+        reader_finish(reader);
+        mem_free(reader);
+    }
+}
+
+/* A zxid that was read before an unchanged generation is of that generation;
+ * otherwise it may be of either. */
+void shelf_advance(struct shelf *shelf, struct history_now now)
+{
+    uint64_t additions = atomic_load(&shelf->store->additions);
+    uint32_t generation;
+
+    if (additions != shelf->additions) {
+        struct chapter_head *heads;
+        size_t count;
+
+        if (chapters_list(shelf->store->data_dir, &heads, &count) == 0) {
+            shelf->additions = additions;
+        }
+        for (size_t i = 0; i < count && shelf->additions == additions; i++) {
+            if (heads[i].number > shelf->last_number) {
+                add(shelf, &heads[i]);
+            }
+        }
+        mem_free(heads);
+        shelf->changed = true;
+        shelf->checked_ms = 0;
+    }
+    generation = atomic_load(&shelf->store->generation);
+    if (generation != shelf->generation || shelf->checked_ms == 0) {
+        (void)segments_list(&shelf->segments); /* else chapters end earlier */
+        close_replaced(shelf, generation);
+    }
+    if (generation != shelf->generation) {
+        now.zxid = 0;
+    } else if (now.zxid == 0) {
+        now.zxid = shelf->now.zxid;
+    }
+    shelf->generation = generation;
+    shelf->now = now;
+}
+
+struct chapter *shelf_live(const struct shelf *shelf)
+{
+    struct chapter *newest = shelf->newest;
+
+    return newest != NULL && newest->reach == REACH_OPEN && !newest->useless
+               ? newest
+               : NULL;
+}
+
+const char *shelf_trouble(const struct shelf *shelf)
+{
+    int failure = atomic_load(&shelf->store->failure);
+
+    if (shelf->pause != NULL || failure == 0) {
+        return shelf->pause;
+    }
+    return failure == EPERM || failure == EOPNOTSUPP || failure == EMLINK
+               ? "the file system of dataDir has no hard links"
+               : "dataDir/history cannot be written";
+}
+
+size_t shelf_describe(const struct shelf *shelf,
+                      struct zk_history_chapter *chapters)
+{
+    size_t count = 0;
+
+    for (const struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+        enum zk_history_cause cause =
+            c->head.replaces ? ZK_HISTORY_REPLACED : ZK_HISTORY_BEGAN;
+
+        chapters[count++] = (struct zk_history_chapter){
+            .first = c->head.base,
+            .last = chapter_last(c, shelf->now.zxid),
+            .began = c->head.began_ms,
+            .cause =
+                (int32_t)(chapter_continues(c) ? ZK_HISTORY_CONTINUED : cause),
+            .bytes = (int64_t)c->bytes};
+    }
+    return count;
+}
+
+/* A segment that was finished early has allocated space behind its end. */
+static uint64_t trim_segment(const char *path)
+{
+    struct stat st = {0};
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    off_t end;
+
+    if (fd < 0) {
+        return 0;
+    }
+    if (fstat(fd, &st) == 0 && st.st_nlink == 1 &&
+        st.st_blocks * 512 >= st.st_size) {
+        end = lseek(fd, 0, SEEK_HOLE);
+        if (end >= 0 && end < st.st_size && lseek(fd, end, SEEK_DATA) < 0 &&
+            errno == ENXIO && ftruncate(fd, end) == 0) {
+            st.st_size = end;
+        }
+    }
+    (void)close(fd); /* nothing was written */
+    return (uint64_t)st.st_size;
+}
+
+/* The oldest chapter that needs the segment; NULL: none does. */
+static struct chapter *user_of(const struct shelf *shelf, size_t at)
+{
+    const struct known_segment *segment = &shelf->segments.items[at];
+    const struct known_segment *next = segment + 1;
+    bool is_last = at + 1 == shelf->segments.count ||
+                   next->generation != segment->generation;
+
+    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+        if (c->head.generation == segment->generation &&
+            (is_last || next->first > c->head.base + 1) &&
+            segment->first <= chapter_last(c, REACH_OPEN)) {
+            return c;
+        }
+    }
+    return NULL;
+}
+
+/* Also removes the segments that no chapter needs. */
+static void measure(struct shelf *shelf)
+{
+    const struct segments *segments = &shelf->segments;
+    char path[VOLUME_PATH_SIZE];
+
+    (void)segments_list(&shelf->segments); /* else nothing is removed */
+    /* Segments may be those of a chapter that is not listed yet. */
+    if (atomic_load(&shelf->store->additions) != shelf->additions) {
+        shelf_advance(shelf, shelf->now);
+    }
+    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+        c->log_bytes = 0;
+    }
+    for (size_t i = 0; i < segments->count; i++) {
+        struct chapter *user = user_of(shelf, i);
+
+        log_path_in(segments->kept_dir, segments->items[i].generation,
+                    segments->items[i].first, path);
+        if (segments->items[i].kept && user != NULL) {
+            user->log_bytes += trim_segment(path);
+        } else if (segments->items[i].kept) {
+            (void)unlink(path); /* if it stays, the next time */
+        }
+    }
+    shelf->bytes = 0;
+    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+        volume_path(path, c->dir, "index");
+        c->bytes = c->log_bytes + file_dir_bytes(c->dir, NULL) +
+                   file_dir_bytes(path, NULL);
+        shelf->bytes += c->bytes;
+    }
+    shelf->changed = false;
+    shelf->measured_ms = shelf->now.monotonic_ms;
+}
+
+/* A replaced tree without a transaction may never have been committed. */
+static void drop_outdated(struct shelf *shelf)
+{
+    for (struct chapter *c = shelf->oldest, *newer; c != NULL; c = newer) {
+        newer = c->newer;
+        if (c->useless || c->reach <= c->head.base ||
+            (newer != NULL && shelf->age_ms_max > 0 &&
+             shelf->now.wall_ms - newer->head.began_ms > shelf->age_ms_max)) {
+            drop(shelf, c);
+        } else if (c->index != NULL &&
+                   shelf->now.monotonic_ms - c->used_ms > INDEX_IDLE_MS &&
+                   c->loader == NULL) {
+            chapter_close_index(c);
+        }
+    }
+}
+
+/* The checkpoint needs as much again for a merge. A paused history waits for a
+ * quarter more. */
+static bool has_space(const struct shelf *shelf, uint64_t tree_bytes)
+{
+    uint64_t least = shelf->store->free_bytes_min / 2 * 3;
+
+    least += shelf->pause != NULL ? least / 4 : 0;
+    return file_free_bytes(shelf->volume->log_dir) >= least &&
+           file_free_bytes(shelf->volume->data_dir) >= least + tree_bytes;
+}
+
+static void set_pause(struct shelf *shelf, const char *why)
+{
+    if (why != NULL && shelf->pause == NULL) {
+        log_one(LOG_WARN, "history_paused", "reason", why);
+    } else if (why == NULL && shelf->pause != NULL) {
+        log_event(LOG_INFO, "history_resumed", "zxid=0x%llx",
+                  (unsigned long long)shelf->now.zxid);
+    }
+    shelf->pause = why;
+    atomic_store(&shelf->store->on, why == NULL);
+    while (why != NULL && shelf->oldest != NULL) {
+        drop(shelf, shelf->oldest);
+    }
+}
+
+static void keep_bytes(struct shelf *shelf)
+{
+    char path[VOLUME_PATH_SIZE];
+    const struct chapter *live;
+    uint64_t tree_bytes;
+
+    checkpoint_find(shelf->volume, shelf->generation, path);
+    tree_bytes = file_dir_bytes(path, NULL);
+    while (shelf->oldest != shelf->newest &&
+           (shelf->bytes > shelf->bytes_max || !has_space(shelf, tree_bytes))) {
+        drop(shelf, shelf->oldest);
+        measure(shelf);
+    }
+    live = shelf_live(shelf);
+    if (live != NULL && live->bytes > shelf->bytes_max &&
+        live->log_bytes == 0 && live->indexed <= live->head.base) {
+        shelf->tree_bytes_max = tree_bytes / 4 * 3; /* with its index */
+    }
+    if (tree_bytes > shelf->tree_bytes_max) {
+        set_pause(shelf, TOO_LARGE);
+    } else {
+        set_pause(shelf, has_space(shelf, tree_bytes) ? NULL : NO_SPACE);
+    }
+}
+
+static bool is_long(const struct shelf *shelf, const struct chapter *live)
+{
+    uint64_t share = shelf->bytes_max / LOG_SHARE;
+
+    return live->bytes > shelf->bytes_max || live->log_bytes >= 2 * share ||
+           (live->log_bytes >= share &&
+            live->log_bytes >= file_dir_bytes(live->dir, NULL)) ||
+           (shelf->age_ms_max > 0 && shelf->now.wall_ms - live->head.began_ms >
+                                         shelf->age_ms_max / AGE_SHARE);
+}
+
+/* Behind damage a chapter must begin at the present: an earlier one could run
+ * into the same damage. */
+static void ask_for_chapter(struct shelf *shelf)
+{
+    const struct chapter *live = shelf_live(shelf);
+    uint64_t none = 0;
+
+    if (shelf->pause != NULL || atomic_load(&shelf->store->wanted) != 0 ||
+        atomic_load(&shelf->store->additions) != shelf->additions ||
+        (live != NULL &&
+         (shelf->now.zxid <= live->head.base || !is_long(shelf, live))) ||
+        (atomic_load(&shelf->store->failure) != 0 &&
+         shelf->now.monotonic_ms - shelf->asked_ms < ASK_AGAIN_MS)) {
+        return;
+    }
+    shelf->asked_ms = shelf->now.monotonic_ms;
+    (void)atomic_compare_exchange_strong(&shelf->store->wanted, &none,
+                                         1 + shelf->now.zxid);
+}
+
+void shelf_keep(struct shelf *shelf)
+{
+    int64_t now_ms = shelf->now.monotonic_ms;
+
+    drop_outdated(shelf);
+    if (shelf->checked_ms != 0 && now_ms - shelf->checked_ms < CHECK_MS) {
+        if (shelf_live(shelf) == NULL) {
+            ask_for_chapter(shelf);
+        }
+        return;
+    }
+    if (shelf->changed || now_ms - shelf->measured_ms >= MEASURE_MS) {
+        measure(shelf);
+    }
+    keep_bytes(shelf);
+    if (shelf->changed) {
+        measure(shelf);
+    }
+    ask_for_chapter(shelf);
+    shelf->checked_ms = now_ms;
+}

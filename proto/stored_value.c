@@ -1,0 +1,72 @@
+/* Finds the field with a znode's data in an encoded message. */
+#include "proto/stored_value.h"
+
+/* Numbers of fields in record.proto. */
+enum {
+    TXN_CHANGE = 6,
+    TXN_PARTS = 7,
+    CHANGE_DATA = 4,
+    ZNODE_DATA = 3,
+    ERASED = 15
+};
+/* Wire types: the lower three bits of a tag. */
+enum { NUMBER = 0, FIXED64 = 1, BYTES = 2 };
+
+static uint64_t take_number(struct slice *rest)
+{
+    uint64_t number = 0;
+
+    for (unsigned shift = 0; rest->len > 0 && shift < 64; shift += 7) {
+        uint8_t byte = rest->ptr[0];
+
+        *rest = slice_after(*rest, 1);
+        number |= (uint64_t)(byte & 0x7f) << shift;
+        if (byte < 0x80) {
+            break;
+        }
+    }
+    return number;
+}
+
+/* The next field of bytes that has one of two numbers; erased: the second. */
+static struct stored_value take_field(struct slice *rest, unsigned first,
+                                      unsigned second)
+{
+    while (rest->len > 0) {
+        const uint8_t *begin = rest->ptr;
+        uint64_t tag = take_number(rest);
+        uint64_t size = (tag & 7) == FIXED64 ? 8 : 4;
+        struct slice bytes;
+
+        if ((tag & 7) == NUMBER) {
+            (void)take_number(rest); /* skipped */
+            continue;
+        }
+        size = (tag & 7) == BYTES ? take_number(rest) : size;
+        bytes = slice_make(rest->ptr, size < rest->len ? size : rest->len);
+        *rest = slice_after(*rest, bytes.len);
+        if (tag == (first << 3 | BYTES) || tag == (second << 3 | BYTES)) {
+            return (struct stored_value){bytes, begin, tag >> 3 == second};
+        }
+    }
+    return (struct stored_value){0};
+}
+
+struct stored_value stored_value_next(struct slice *rest)
+{
+    struct slice change = take_field(rest, TXN_CHANGE, TXN_PARTS).data;
+
+    return take_field(&change, CHANGE_DATA, ERASED);
+}
+
+struct stored_value stored_value_of_znode(struct slice message)
+{
+    return take_field(&message, ZNODE_DATA, ERASED);
+}
+
+void stored_value_erase(const struct stored_value *value,
+                        const uint8_t *original, uint8_t *copy)
+{
+    copy[value->tag - original] = ERASED << 3 | BYTES;
+    memset(copy + (value->data.ptr - original), 0, value->data.len);
+}
