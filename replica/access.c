@@ -72,6 +72,17 @@ bool access_to_restore(const struct replica *r, const struct conn *conn)
                : access_to_backup(r, conn);
 }
 
+/* An administrator may be outside a fence in the subtree. */
+bool access_to_forget(const struct replica *r, const struct conn *conn,
+                      const struct zk_history_request *request)
+{
+    const struct zk_auth *auth = conn->auth.items;
+    size_t count = conn->auth.count;
+
+    return access_administers(r, auth, count) &&
+           (request->depth == 0 || fences_all_readable(r->tree, auth, count));
+}
+
 static bool prove(const struct replica *r, struct auth_list *list,
                   const struct inspect_credentials *who)
 {

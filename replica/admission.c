@@ -158,7 +158,9 @@ static bool take_inbox(struct replica *r, struct conn *conn)
         if (outcome == FRAME_DEFERRED && conn->state != CONN_GONE) {
             list_push_front(&conn->inbox, &held->link);
             return conn->state == CONN_HANDSHAKE || is_upgrading(conn) ||
-                   conn->sasl == SASL_CHECKING || to_leader_possible(r);
+                   conn->sasl == SASL_CHECKING || conn->asks_history ||
+                   held->frame.header.type == ZK_OP_HISTORY ||
+                   to_leader_possible(r);
         }
         r->budget -= cost_of_request(conn, output);
         inbox_free(r, conn, held);

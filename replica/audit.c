@@ -150,6 +150,10 @@ static void write_op(struct replica *r, struct slice who,
         case ZK_OP_MEMBERS:
             buf_append_text(line, "\toperation=reconfig");
             break;
+        case ZK_OP_HISTORY:
+            buf_append_text(line, "\toperation=forget");
+            put(line, "znode", request->history.path);
+            break;
         case ZK_OP_RESTORE:
             buf_append_text(line, "\toperation=restore");
             break;

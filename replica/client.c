@@ -67,6 +67,9 @@ enum frame_outcome client_take(struct replica *r, struct conn *conn,
     if (conn->close_taken) {
         return FRAME_TAKEN; /* only closeSession ends a session */
     }
+    if (conn->asks_history) {
+        return FRAME_DEFERRED;
+    }
     if (conn->guarded && !auth_admits(r, conn, frame, &taken)) {
         return taken;
     }
@@ -87,6 +90,9 @@ enum frame_outcome client_take(struct replica *r, struct conn *conn,
         case ZK_OP_READ:
             if (frame->op->op == ZK_OP_BACKUP) {
                 return backup_take(r, conn, frame);
+            }
+            if (frame->op->op == ZK_OP_HISTORY) {
+                return history_take(r, conn, frame);
             }
             answer_read(r, conn, frame);
             break;

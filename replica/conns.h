@@ -115,6 +115,7 @@ struct conn {
     bool has_read_only;
     /* CloseSession was received: later frames are dropped. */
     bool close_taken;
+    bool asks_history; /* its answer is due; later frames wait */
 };
 
 static inline uint64_t conn_id(const struct conn *conn)
@@ -323,6 +324,12 @@ bool questions_due(const struct replica *r);
  * questions_end() is the questions'; then the step ends. */
 struct conn *questions_begin(struct replica *r);
 void questions_end(struct replica *r);
+
+/* ---- history.c */
+enum frame_outcome history_take(struct replica *r, struct conn *conn,
+                                const struct client_frame *frame);
+void history_answered(struct replica *r, struct conn *conn,
+                      struct slice packet);
 
 /* ---- linear.c: with linearizableReads=all */
 /* The round that a read which arrives now has to wait for; 0: none. */

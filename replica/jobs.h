@@ -121,6 +121,8 @@ bool access_to_backup(const struct replica *r, const struct conn *conn);
 /* The same to replace the tree; if that ends fences, only the super user may.
  */
 bool access_to_restore(const struct replica *r, const struct conn *conn);
+bool access_to_forget(const struct replica *r, const struct conn *conn,
+                      const struct zk_history_request *request);
 /* The path of a read of one node, which has to pass the fences; else ptr NULL.
  */
 struct slice read_path(const struct client_request *request);

@@ -25,6 +25,7 @@ replica_libreplica_a_SOURCES = \
 	replica/from_leader.c \
 	replica/from_learners.c \
 	replica/handshake.c \
+	replica/history.c \
 	replica/identities.c \
 	replica/inbox.c \
 	replica/inspect.c replica/inspect.h \

@@ -162,9 +162,6 @@ static enum read_status read_op(struct replica *r, struct conn *conn,
         case ZK_OP_LOAD:
             reply->code = load(r, conn, &request->report, &reply->report);
             break;
-        case ZK_OP_HISTORY:
-            reply->code = ZK_UNIMPLEMENTED;
-            break;
         default: /* the op table has no other reads */
             UNREACHABLE();
     }

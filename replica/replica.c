@@ -186,6 +186,10 @@ static void conn_input(struct replica *r, const struct replica_input *input)
         }
     } else if (input->type == REPLICA_CLIENT_DRAINED) {
         answers_drained(r, conn);
+    } else if (input->type == REPLICA_HISTORY_ANSWER) {
+        history_answered(r, conn, input->frame);
+    } else if (input->type == REPLICA_HISTORY_NEWS) {
+        event_send(r, conn, ZK_EVENT_CHANGES, UINT64_MAX, input->frame);
     } else {
         conn_touch(r, conn);
     }
@@ -366,6 +370,8 @@ static void step(struct replica *r, const struct replica_input *input)
         case REPLICA_CLIENT_CLOSED:
         case REPLICA_CLIENT_DRAINED:
         case REPLICA_CLIENT_UNREAD:
+        case REPLICA_HISTORY_ANSWER:
+        case REPLICA_HISTORY_NEWS:
             conn_input(r, input);
             break;
         case REPLICA_PEER_UP:
@@ -586,6 +592,11 @@ bool replica_appends_may_wait(const struct replica *r)
 bool replica_only_acks_appends(const struct replica *r, struct peer_msg *ack)
 {
     return zab_only_acks_appends(r->zab, ack);
+}
+
+zxid_t replica_applied(const struct replica *r)
+{
+    return r->load.active || r->load.tree_outdated ? 0 : r->zxid_delivered;
 }
 
 bool replica_has_work(const struct replica *r)

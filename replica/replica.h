@@ -11,6 +11,7 @@
 
 #include "base/arena.h"
 #include "base/slice.h"
+#include "proto/history.h"
 #include "proto/peer.h"
 #include "proto/store_op.h"
 #include "zab/zab.h"
@@ -119,6 +120,8 @@ enum replica_input_type {
      * leader's: it fetches a copy. */
     REPLICA_DIVERGED,
     REPLICA_RESET_CONN_STATS, /* of all connections */
+    REPLICA_HISTORY_ANSWER,   /* conn_id; frame: the reply with its length */
+    REPLICA_HISTORY_NEWS,     /* conn_id; frame: the path that it follows */
 };
 
 /* Replaces the type in a request's header when the rest was not read, as it is
@@ -200,6 +203,7 @@ enum replica_effect_type {
     /* A SASL token, which REPLICA_AUTHENTICATED answers once; ptr NULL: the
      * connection has closed, and its exchange ends. */
     REPLICA_AUTHENTICATE,
+    REPLICA_ASK_HISTORY, /* REPLICA_HISTORY_ANSWER answers it once */
 };
 
 enum replica_log_level {
@@ -218,7 +222,8 @@ struct replica_effect {
     union {
         /* SEND_CLIENT: a whole packet with its length; valid until clear(). */
         struct slice frame;
-        struct slice token; /* AUTHENTICATE: likewise */
+        struct slice token;                      /* AUTHENTICATE: likewise */
+        const struct history_question *question; /* likewise */
         struct peer_msg message;
         struct store_op store; /* owns a reference to its payload */
         const char *why;       /* CLOSE_CLIENT, CONNECT_PEER (or NULL),
@@ -269,6 +274,9 @@ bool replica_is_complete(const struct replica *replica);
 void replica_destroy(struct replica *replica); /* replica may be NULL */
 void replica_step(struct replica *replica, const struct replica_input *input,
                   struct replica_effects *effects); /* effects are appended */
+/* The last transaction of the tree; 0 from the step that asks the store for
+ * another tree until that is loaded. */
+zxid_t replica_applied(const struct replica *replica);
 /* True: step CONTINUE is due soon. */
 bool replica_has_work(const struct replica *replica);
 /* True: STORE_RESULT of appends may wait for the next other input. */

@@ -220,6 +220,7 @@ static int open_store(const struct config *config, struct store **store)
         .archive_ms = config->archive_dir == NULL
                           ? 0
                           : (int64_t)config->archive_seconds * 1000,
+        .history = config->history_bytes != 0,
         .set_aside = others_vote(config),
         .server_id = config->ensemble ? config->my_id : 0};
     struct buf zookeepers = {0};

@@ -61,6 +61,8 @@ const char *event_log_input_name(enum replica_input_type type)
         [REPLICA_RESET_STATS] = "reset_stats",
         [REPLICA_RESET_CONN_STATS] = "reset_stats",
         [REPLICA_AUTHENTICATED] = "authenticated",
+        [REPLICA_HISTORY_ANSWER] = "history",
+        [REPLICA_HISTORY_NEWS] = "history",
     };
 
     return names[type];

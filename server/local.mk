@@ -24,6 +24,7 @@ server_libserver_a_SOURCES = \
 	server/due.c server/due.h \
 	server/ephemeral.c server/ephemeral.h \
 	server/event_log.c server/event_log.h \
+	server/history.c server/history.h \
 	server/line_writer.c server/line_writer.h \
 	server/log_writer.c server/log_writer.h \
 	server/loop.c server/loop.h server/loop_input.h \
@@ -49,7 +50,7 @@ server/admin/libserver_a-version.$(OBJEXT): override CPPFLAGS += \
 	-DBUILD_TIME="\"`date -u -d @$${SOURCE_DATE_EPOCH:-\`date +%s\`} \
 	'+%Y-%m-%d %H:%M UTC'`\""
 server_libs = server/libserver.a http/libgateway.a http/libhttp.a \
-	$(replica_libs) $(import_libs) $(threads_libs) $(tls_libs) \
+	history/libhistory.a $(replica_libs) $(import_libs) $(threads_libs) $(tls_libs) \
 	$(client_libs) $(CJSON_LIBS) $(EVENT_LIBS) $(GSASL_LIBS) \
 	$(GSSAPI_LIBS) -lpthread
 

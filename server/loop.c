@@ -24,6 +24,7 @@
 #include "server/disk.h"
 #include "server/due.h"
 #include "server/event_log.h"
+#include "server/history.h"
 #include "server/loop_input.h"
 #include "server/members.h"
 #include "server/migrate/cluster.h"
@@ -92,6 +93,7 @@ struct loop {
     struct oracle oracle;
     struct replica *replica;
     struct disk *disk;
+    struct history_thread *history;
     struct net_client *clients;
     struct net_peer *peers;  /* NULL: standalone, or migrate */
     struct migrate *migrate; /* in place of peers; NULL: we do not migrate */
@@ -147,6 +149,7 @@ void loop_destroy(struct loop *loop)
     net_peer_close(loop->peers);
     migrate_close(loop->migrate);
     sasl_stop(loop->sasl);
+    history_thread_stop(loop->history);
     leave(loop);
     disk_stop(loop->disk);
     members_file_close(loop->members_file);
@@ -327,6 +330,7 @@ int loop_create(struct config *config, struct restart_state *left,
     err = boot_open(config, left, &store, &made->replica);
     if (err == 0) {
         made->disk = disk_start(made->base, store, on_disk_done, made);
+        made->history = history_thread_start(made->base, config, store, made);
         disk_warn_above(made->disk, config->sync_warning_ms);
         if (config->follows_sources) {
             made->migrate = migrate_open(made->base, config, made);
@@ -645,6 +649,9 @@ static void run_effect(struct loop *loop, struct replica_effect *e)
         case REPLICA_AUTHENTICATE:
             sasl_take(loop->sasl, e->conn_id, e->token);
             break;
+        case REPLICA_ASK_HISTORY:
+            history_thread_ask(loop->history, e->question);
+            break;
     }
 }
 
@@ -652,6 +659,7 @@ static void run_effect(struct loop *loop, struct replica_effect *e)
  * their disks begin, too. */
 void loop_run_effects(struct loop *loop)
 {
+    history_thread_advance(loop->history, replica_applied(loop->replica));
     if (loop->failure != 0 ||
         (loop->effects.count == 0 && !net_client_has_work(loop->clients))) {
         return;
@@ -740,6 +748,7 @@ void loop_view(struct loop *loop, struct loop_view *view)
     };
     waiting_view(&loop->waiting, loop->peers, loop->now_ms, view);
     net_client_memory(loop->clients, &view->client_memory);
+    history_thread_status(loop->history, &view->history);
     store_stats(disk_store(loop->disk), &view->store);
 }
 

@@ -3,6 +3,7 @@
 #ifndef CORRAL_SERVER_VIEW_H
 #define CORRAL_SERVER_VIEW_H
 
+#include "history/status.h"
 #include "proto/peer.h"
 #include "server/archive.h" /* archive_count() */
 #include "server/waiting.h"
@@ -47,6 +48,7 @@ struct loop_view {
     size_t clients; /* connections */
     struct net_memory client_memory;
     struct store_stats store;
+    struct history_status history;
     uint64_t disk_free_bytes;
     size_t disk_queued;   /* operations without a result */
     uint64_t disk_slow;   /* times that it was logged as slow */

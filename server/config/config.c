@@ -38,6 +38,8 @@ static void set_defaults(struct config *config)
         .handshake_timeout_ms = 10000,
         .frame_size_max = 1048575,
         .archive_seconds = 300,
+        .history_bytes = UINT64_MAX,
+        .history_days = 30,
         .outstanding_max = 1000,
         .sync_warning_ms = 1000,
         .reads_held_max = 64,

@@ -33,10 +33,12 @@ struct config_admin {
 enum config_provider { CONFIG_SASL_PROVIDER = 1, CONFIG_X509_PROVIDER = 2 };
 
 struct config {
-    char *file;        /* path of the zoo.cfg, NULL: embedded defaults */
-    char *data_dir;    /* ZooKeeper's dataDir */
-    char *log_dir;     /* dataLogDir; same text as data_dir when not given */
-    char *archive_dir; /* NULL: no archive of the log */
+    char *file;     /* path of the zoo.cfg, NULL: embedded defaults */
+    char *data_dir; /* ZooKeeper's dataDir */
+    char *log_dir;  /* dataLogDir; same text as data_dir when not given */
+    uint64_t history_bytes;       /* 0: none; UINT64_MAX: a share of the disk */
+    uint32_t history_days;        /* 0: no limit */
+    char *archive_dir;            /* NULL: no archive of the log */
     uint32_t archive_seconds;     /* after which a segment is finished */
     uint32_t archive_retain_days; /* 0: for ever */
     char *client_address; /* clientPortAddress, NULL: all (IPv6 and IPv4) */

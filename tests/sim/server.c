@@ -193,6 +193,8 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
                     EVENT_SASL, server->id, e->token.len > 0, e->conn_id);
             }
             break;
+        case REPLICA_ASK_HISTORY: /* simulated clients do not */
+            UNREACHABLE();
         case REPLICA_FATAL:
             return false;
     }

@@ -101,6 +101,8 @@ static uint64_t input_hash(const struct replica_input *input)
         case REPLICA_RESET_STATS:
         case REPLICA_RESET_CONN_STATS:
         case REPLICA_AUTHENTICATED:
+        case REPLICA_HISTORY_ANSWER:
+        case REPLICA_HISTORY_NEWS:
         case REPLICA_DIVERGED:
             return input->conn_id;
     }
@@ -179,6 +181,8 @@ static void input_line(struct sim *sim, const struct server *server,
         case REPLICA_RESET_STATS:
         case REPLICA_RESET_CONN_STATS:
         case REPLICA_AUTHENTICATED:
+        case REPLICA_HISTORY_ANSWER:
+        case REPLICA_HISTORY_NEWS:
         case REPLICA_DIVERGED:
             break;
     }
@@ -274,6 +278,7 @@ static void effect_line(struct sim *sim, const struct server *server,
                        conn);
             break;
         case REPLICA_AUTHENTICATE:
+        case REPLICA_ASK_HISTORY:
         case REPLICA_AUDIT: /* the audit log is off */
             break;
         case REPLICA_LOG:

@@ -138,6 +138,11 @@ static void carry_out(struct rig *rig)
                         ? "gone"
                         : (const char *)effect->token.ptr);
                 break;
+            case REPLICA_ASK_HISTORY:
+                buf_printf(&rig->log, "history conn=%llu now=%llx\n",
+                           (unsigned long long)effect->question->conn_id,
+                           (unsigned long long)effect->question->now);
+                break;
             case REPLICA_AUDIT:
                 buf_printf(&rig->audit, "%.*s\n", (int)effect->frame.len,
                            effect->frame.ptr);

@@ -1,0 +1,81 @@
+/* Passes questions to the history, which is outside the replica, and its
+ * answers to their clients. A connection has one question at a time, and no
+ * other request beside it: so the answer shows its earlier writes, and no reply
+ * is queued behind a slow disk. */
+#include "base/bytes.h"
+#include "replica/replica_internal.h"
+
+static enum zk_code check(struct replica *r, struct conn *conn,
+                          const struct zk_history_request *request)
+{
+    if (!history_request_valid(request)) {
+        return ZK_BAD_ARGUMENTS;
+    }
+    if (request->question == ZK_HISTORY_CHAPTERS) {
+        return ZK_OK;
+    }
+    if (!fence_admits_read(r, conn, request->path) ||
+        (request->question == ZK_HISTORY_FORGET &&
+         !access_to_forget(r, conn, request))) {
+        return ZK_NO_AUTH;
+    }
+    return ZK_OK;
+}
+
+enum frame_outcome history_take(struct replica *r, struct conn *conn,
+                                const struct client_frame *frame)
+{
+    struct history_question question = {.conn_id = conn_id(conn),
+                                        .frame = frame->bytes,
+                                        .auth = conn->auth.items,
+                                        .auth_count = conn->auth.count,
+                                        .now = r->zxid_delivered};
+    struct client_request request;
+    struct client_reply reply = {.code = ZK_MARSHALLING_ERROR};
+    struct history_question *copy;
+
+    if (!conn_idle(conn) || conn->output >= r->config.output_mark) {
+        return FRAME_DEFERRED;
+    }
+    question.administers =
+        access_administers(r, question.auth, question.auth_count);
+    if (client_request_decode(frame->bytes, r->arena, &request) == 0) {
+        reply.code = check(r, conn, &request.history);
+        if (request.history.question == ZK_HISTORY_FORGET &&
+            !slice_is_absent(r->config.audit_user)) {
+            struct blob *kept = audit_keep(r, conn, frame->bytes);
+
+            audit_answer(r, kept, &reply);
+            blob_unref(kept);
+        }
+    }
+    if (reply.code != ZK_OK) {
+        answer_refusal(r, conn, frame, reply.code);
+        return FRAME_TAKEN;
+    }
+    (void)zab_cluster_id(r->zab, question.cluster_id); /* else it stays 0 */
+    copy = ARENA_NEW(r->out->bytes, struct history_question, 1);
+    *copy = history_question_copy(&question, r->out->bytes);
+    effect_push(r, REPLICA_ASK_HISTORY)->question = copy;
+    conn->asks_history = true;
+    return FRAME_TAKEN;
+}
+
+void history_answered(struct replica *r, struct conn *conn, struct slice packet)
+{
+    struct client_reply reply = {.xid = (int32_t)bytes_load32(packet.ptr + 4),
+                                 .op = ZK_OP_HISTORY,
+                                 .zxid = r->zxid_delivered};
+
+    conn->asks_history = false;
+    r->conns.inboxes_wake = inboxes_hold(r);
+    if (packet.len > r->config.reply_size_max) {
+        r->reading = (struct slice){NULL, 0};
+        reply_too_big(r, conn, packet.len, &reply);
+        reply_send(r, conn, &reply);
+    } else {
+        reply_send_packet(r, conn, packet);
+    }
+    /* The time that it took says nothing of the service. */
+    count_answer(r, conn, ZK_OP_HISTORY, reply.xid, r->now_ms);
+}

@@ -1,0 +1,277 @@
+/* Runs the history on a thread of its own, with a low priority. */
+#include "server/history.h"
+
+#include <event2/event.h>
+#include <event2/event_struct.h>
+#include <poll.h>
+#include <stdatomic.h>
+#include <sys/random.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/mem.h"
+#include "history/history.h"
+#include "server/config/config.h"
+#include "server/loop_input.h"
+#include "store/store.h"
+#include "threads/mailbox.h"
+#include "threads/thread.h"
+
+enum {
+    IDLE_MS = 1000,
+    RING_MS = 20,
+    /* A question holds up the later requests of its connection, pings among
+     * them. After this time it is answered with ZK_HISTORY_BUSY. */
+    QUESTION_MS = 700,
+    STORE_WAIT_MS = 5, /* between tries while the store begins a chapter */
+    NICENESS = 10,
+    ARENA_SIZE = 512,
+};
+
+enum message_type { MESSAGE_QUESTION, MESSAGE_RING, MESSAGE_STOP };
+
+/* A question returns to the loop with its answer. */
+struct message {
+    struct list link;
+    enum message_type type;
+    struct history_question question; /* RING: only conn_id */
+    struct arena *arena;              /* the question's bytes */
+    int64_t asked_ms;
+    struct buf bytes; /* the reply; RING: the path */
+};
+
+struct history_thread {
+    struct loop *loop;
+    struct history *history; /* the thread's; NULL: it is off */
+    pthread_t thread;
+    struct mailbox questions, answers;
+    struct event answered;
+    atomic_uint_fast64_t zxid;
+    pthread_mutex_t mutex;
+    struct history_status status; /* under the mutex */
+};
+
+static struct message *message_create(enum message_type type)
+{
+    struct message *message = MEM_NEW(struct message);
+
+    message->type = type;
+    return message;
+}
+
+static struct message *message_take(struct mailbox *box)
+{
+    struct list *link = mailbox_take(box);
+
+    return link == NULL ? NULL : LIST_ENTRY(link, struct message, link);
+}
+
+static void message_destroy(struct message *message)
+{
+    arena_destroy(message->arena);
+    buf_finish(&message->bytes);
+    mem_free(message);
+}
+
+/* ---- the history's thread */
+
+static void ring(void *arg, uint64_t conn_id, struct slice path)
+{
+    struct history_thread *thread = arg;
+    struct message *message = message_create(MESSAGE_RING);
+
+    message->question.conn_id = conn_id;
+    buf_append(&message->bytes, path);
+    mailbox_put(&thread->answers, &message->link);
+}
+
+static int64_t advance(struct history_thread *thread)
+{
+    struct history_now now = {atomic_load(&thread->zxid), clock_monotonic_ms(),
+                              clock_wall_ms()};
+
+    history_advance(thread->history, now);
+    return now.monotonic_ms;
+}
+
+static void publish(struct history_thread *thread)
+{
+    CHECK(pthread_mutex_lock(&thread->mutex) == 0);
+    history_status(thread->history, &thread->status);
+    CHECK(pthread_mutex_unlock(&thread->mutex) == 0);
+}
+
+/* A question that needs more of an index goes to the end of the line, so that
+ * others are answered meanwhile. */
+static void answer(struct history_thread *thread, struct message *message,
+                   int64_t now_ms)
+{
+    if (now_ms - message->asked_ms >= QUESTION_MS) {
+        history_refuse(&message->question, ZK_HISTORY_BUSY,
+                       "the history is being indexed, or has many questions",
+                       &message->bytes);
+    } else if (!history_answer(thread->history, &message->question,
+                               &message->bytes)) {
+        mailbox_put(&thread->questions, &message->link);
+        publish(thread);
+        if (thread->status.state != HISTORY_ON) {
+            (void)poll(NULL, 0, STORE_WAIT_MS);
+        }
+        return;
+    }
+    mailbox_put(&thread->answers, &message->link);
+}
+
+static void *run(void *arg)
+{
+    struct history_thread *thread = arg;
+    struct pollfd questions = {.fd = thread->questions.fd, .events = POLLIN};
+    int64_t rung_ms = 0;
+    bool followed = false;
+
+    /* LevelDB's thread inherits it. Without it the history only competes. */
+    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICENESS);
+    for (;;) {
+        struct message *message = message_take(&thread->questions);
+        int64_t now_ms;
+
+        if (message != NULL && message->type == MESSAGE_STOP) {
+            message_destroy(message);
+            return NULL;
+        }
+        now_ms = advance(thread);
+        if (now_ms - rung_ms >= RING_MS) {
+            rung_ms = now_ms;
+            followed = history_ring(thread->history, ring, thread);
+            publish(thread);
+        }
+        if (message != NULL) {
+            answer(thread, message, now_ms);
+            followed = true;
+        } else if (!history_work(thread->history)) {
+            (void)poll(&questions, 1, /* whatever ends it, we look again */
+                       followed ? (int)(rung_ms + RING_MS - now_ms) : IDLE_MS);
+        }
+    }
+}
+
+/* ---- the loop's thread */
+
+/* What is left keeps the descriptor readable. */
+static void on_answers(evutil_socket_t fd, short what, void *arg)
+{
+    struct history_thread *thread = arg;
+    struct message *message;
+
+    (void)fd;
+    (void)what;
+    while ((message = message_take(&thread->answers)) != NULL) {
+        struct replica_input input = {.type = message->type == MESSAGE_RING
+                                                  ? REPLICA_HISTORY_NEWS
+                                                  : REPLICA_HISTORY_ANSWER,
+                                      .conn_id = message->question.conn_id,
+                                      .frame = buf_bytes(&message->bytes)};
+        bool is_page = message->type == MESSAGE_QUESTION;
+
+        loop_input(thread->loop, &input);
+        message_destroy(message);
+        if (is_page) {
+            break; /* other clients' requests come between two pages */
+        }
+    }
+}
+
+struct history_thread *history_thread_start(struct event_base *base,
+                                            const struct config *config,
+                                            struct store *store,
+                                            struct loop *loop)
+{
+    struct history_thread *thread = MEM_NEW(struct history_thread);
+    struct history_options options = {.data_dir = config->data_dir,
+                                      .log_dir = config->log_dir,
+                                      .store = store_chapters(store),
+                                      .bytes_max = config->history_bytes,
+                                      .days_max = config->history_days,
+                                      .sync = config->force_sync,
+                                      .skip_acl = config->skip_acl,
+                                      .has_archive =
+                                          config->archive_dir != NULL};
+
+    thread->loop = loop;
+    thread->status.reason = "historyBytes is 0 on this server";
+    mailbox_init(&thread->answers);
+    CHECK(pthread_mutex_init(&thread->mutex, NULL) == 0);
+    CHECK(event_assign(&thread->answered, base, thread->answers.fd,
+                       EV_READ | EV_PERSIST, on_answers, thread) == 0);
+    CHECK(event_add(&thread->answered, NULL) == 0);
+    if (config->history_bytes == 0) {
+        history_remove(config->data_dir, config->log_dir);
+        return thread;
+    }
+    CHECK(getrandom(&options.hash_seed, sizeof(options.hash_seed), 0) ==
+          sizeof(options.hash_seed));
+    thread->history = history_open(&options);
+    history_status(thread->history, &thread->status);
+    mailbox_init(&thread->questions);
+    thread_start(&thread->thread, run, thread);
+    return thread;
+}
+
+static void empty(struct mailbox *box)
+{
+    struct message *message;
+
+    while ((message = message_take(box)) != NULL) {
+        message_destroy(message);
+    }
+    mailbox_finish(box);
+}
+
+void history_thread_stop(struct history_thread *thread)
+{
+    if (thread == NULL) {
+        return;
+    }
+    if (thread->history != NULL) {
+        mailbox_put(&thread->questions, &message_create(MESSAGE_STOP)->link);
+        CHECK(pthread_join(thread->thread, NULL) == 0);
+        history_close(thread->history);
+        empty(&thread->questions);
+    }
+    (void)event_del(&thread->answered);
+    empty(&thread->answers);
+    CHECK(pthread_mutex_destroy(&thread->mutex) == 0);
+    mem_free(thread);
+}
+
+void history_thread_advance(struct history_thread *thread, zxid_t zxid)
+{
+    atomic_store_explicit(&thread->zxid, zxid, memory_order_release);
+}
+
+void history_thread_ask(struct history_thread *thread,
+                        const struct history_question *question)
+{
+    struct message *message = message_create(MESSAGE_QUESTION);
+
+    message->arena = arena_create(ARENA_SIZE);
+    message->question = history_question_copy(question, message->arena);
+    message->asked_ms = clock_monotonic_ms();
+    if (thread->history != NULL) {
+        mailbox_put(&thread->questions, &message->link);
+        return;
+    }
+    history_refuse(question, ZK_HISTORY_OFF, thread->status.reason,
+                   &message->bytes);
+    mailbox_put(&thread->answers, &message->link);
+}
+
+void history_thread_status(struct history_thread *thread,
+                           struct history_status *status)
+{
+    CHECK(pthread_mutex_lock(&thread->mutex) == 0);
+    *status = thread->status;
+    CHECK(pthread_mutex_unlock(&thread->mutex) == 0);
+}

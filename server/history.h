@@ -1,0 +1,29 @@
+/* The history's thread: takes questions from the loop, and gives it answers
+ * and the events of followers. The functions are for the loop's thread. */
+#ifndef CORRAL_SERVER_HISTORY_H
+#define CORRAL_SERVER_HISTORY_H
+
+#include "history/status.h"
+
+struct config;
+struct event_base;
+struct history_thread;
+struct loop;
+struct store;
+
+/* With historyBytes=0 it removes the history's files, starts no thread, and
+ * refuses all questions. The store must stay open until the stop. */
+struct history_thread *history_thread_start(struct event_base *base,
+                                            const struct config *config,
+                                            struct store *store,
+                                            struct loop *loop);
+void history_thread_stop(struct history_thread *thread); /* NULL is fine */
+/* With replica_applied(), before the disk gets the operations of a step. */
+void history_thread_advance(struct history_thread *thread, zxid_t zxid);
+/* Copies the question. REPLICA_HISTORY_ANSWER follows once. */
+void history_thread_ask(struct history_thread *thread,
+                        const struct history_question *question);
+void history_thread_status(struct history_thread *thread,
+                           struct history_status *status);
+
+#endif
