@@ -7,7 +7,9 @@
 #include "server/config/config.h"
 
 enum {
-    STORE = 160, /* the store's files, and all that is open for a moment */
+    /* The store's files, four for each index of the history, and all that is
+     * open for a moment. */
+    STORE = 224,
     PEERS = 384, /* other servers, in an ensemble */
     THREAD = 4,  /* each client thread */
     HTTP_MAX = 1000,

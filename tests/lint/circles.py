@@ -14,6 +14,7 @@ MAX = 4
 # Folders with another limit; 1: no circle at all. These only go down.
 LIMITS = {
     'client-lib': 15,
+    'history': 1,
     'replica': 1,
     'server/admin': 7,
     'server/clients': 4,

@@ -32,7 +32,7 @@ Test(descriptors, the_store_has_its_own)
     for (size_t i = 0; i < sizeof(limits) / sizeof(*limits); i++) {
         for (int more = 0; more < 2; more++) {
             struct descriptors shares;
-            size_t all, own = limits[i] / 2 < 160 ? limits[i] / 2 : 160;
+            size_t all, own = limits[i] / 2 < 224 ? limits[i] / 2 : 224;
 
             config.ensemble = more != 0;
             config.client_threads = more != 0 ? 4 : 0;
