@@ -18,6 +18,7 @@ include $(srcdir)/tests/unit/zab/local.mk
 include $(srcdir)/tests/unit/znode/local.mk
 include $(srcdir)/tests/unit/session/local.mk
 include $(srcdir)/tests/unit/store/local.mk
+include $(srcdir)/tests/unit/history/local.mk
 include $(srcdir)/tests/unit/replica/local.mk
 include $(srcdir)/tests/unit/server/local.mk
 include $(srcdir)/tests/unit/container/local.mk

@@ -1,0 +1,224 @@
+/* Logs, states, times and the feed, for a client that may read everything. */
+#include "base/clock.h"
+#include "past.h"
+#include "znode/tree.h"
+
+TestSuite(history_answers, .init = past_init, .fini = past_finish);
+
+Test(history_answers, a_deleted_node_has_its_last_value_in_the_log)
+{
+    change("create /a one");
+    change("set /a two");
+    change("create /b");
+    change("delete /a");
+    expect_text(log_of("/a"),
+                "deleted /a=two@4, set /a=two@2, created /a=one@1");
+    expect_text(state_of("/a", 1), "/a=one");
+    expect_text(state_of("/a", 3), "/a=two");
+    expect_text(state_of("/a", 4), "error -101");
+    expect_text(state_of("/a", 0), "error -101");
+}
+
+Test(history_answers, a_delete_and_a_create_in_one_multi_are_two_changes)
+{
+    change("create /a old");
+    change("delete /a; create /a new; set /a newer");
+    expect_text(log_of("/a"), "set /a=newer@2, created /a=new@2, "
+                              "deleted /a=old@2, created /a=old@1");
+    expect_text(state_of("/a", 2), "/a=newer");
+}
+
+Test(history_answers, the_end_of_a_session_names_its_nodes_by_path)
+{
+    change("ephemeral /z 1");
+    change("ephemeral /gone 2");
+    begin_chapter();
+    change("ephemeral /b 3");
+    change("delete /gone");
+    change("create /gone stays");
+    change("close");
+    expect_text(changes_of("/", 5), "expired /b=3@6, expired /z=1@6");
+    expect_text(state_of("/gone", 6), "/gone=stays");
+}
+
+Test(history_answers, stats_are_those_of_the_tree)
+{
+    struct zk_stat then[6];
+
+    for (int i = 0; i < 6; i++) {
+        static const char *const changes[] = {"create /a",   "create /a/b x",
+                                              "set /a data", "create /a/c",
+                                              "acl /a",      "delete /a/b"};
+
+        change("%s", changes[i]);
+        znode_stat(tree_find(past.tree, SLICE_LITERAL("/a")), &then[i]);
+        if (i == 1) {
+            begin_chapter();
+        }
+    }
+    for (zxid_t zxid = 1; zxid <= 6; zxid++) {
+        const struct zk_stat *wanted = &then[zxid - 1], *got;
+
+        (void)state_of("/a", zxid);
+        got = &past.reply.history.entries[0].stat;
+        cr_expect(got->czxid == wanted->czxid && got->mzxid == wanted->mzxid &&
+                      got->pzxid == wanted->pzxid &&
+                      got->ctime == wanted->ctime &&
+                      got->mtime == wanted->mtime &&
+                      got->version == wanted->version &&
+                      got->cversion == wanted->cversion &&
+                      got->aversion == wanted->aversion &&
+                      got->data_length == wanted->data_length &&
+                      got->num_children == wanted->num_children,
+                  "at %llu", (unsigned long long)zxid);
+    }
+}
+
+Test(history_answers, pages_of_any_size_give_the_same_answer)
+{
+    change("create /a; create /a/b 1; create /a-b; create /a/b/c 2");
+    begin_chapter();
+    change("create /a/d 3; delete /a/b/c; create /a/b/e 4");
+    take_copy("set /a 5");
+    change("set /a/d 6; set /a/b 7");
+    for (int limit = 0; limit < 4; limit++) {
+        struct zk_history_request request = about(ZK_HISTORY_STATE, "/a", 2);
+
+        request.limit = limit;
+        expect_text(ask_all(request), "/a, /a/b=1, /a/b/e=4, /a/d=3");
+        request.zxid = 4;
+        expect_text(ask_all(request), "/a=5, /a/b=7, /a/b/e=4, /a/d=6");
+        request.question = ZK_HISTORY_LOG;
+        expect_text(ask_all(request),
+                    "set /a/b=7@4, set /a/d=6@4, gap /a@3, "
+                    "created /a/b/e=4@2, deleted /a/b/c=2@2, created /a/d=3@2, "
+                    "created /a/b/c=2@1, created /a/b=1@1, created /a@1");
+        request.question = ZK_HISTORY_CHANGES;
+        request.zxid = 0;
+        expect_text(ask_all(request),
+                    "created /a@1, created /a/b=1@1, "
+                    "created /a/b/c=2@1, created /a/d=3@2, "
+                    "deleted /a/b/c=2@2, created /a/b/e=4@2, unknown");
+    }
+}
+
+Test(history_answers, only_a_transactions_last_entry_ends_it)
+{
+    struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/a", 0);
+    const struct zk_history_response *response = &past.reply.history;
+
+    change("create /a; create /a/b; create /other");
+    request.limit = 1;
+    expect_text(ask(request), "created /a@1");
+    cr_expect_eq(response->entries[0].flags & ZK_HISTORY_ENDS_TXN, 0);
+    cr_expect_eq(response->zxid, 0);
+    request.next = response->next;
+    expect_text(ask(request), "created /a/b@1");
+    cr_expect_neq(response->entries[0].flags & ZK_HISTORY_ENDS_TXN, 0);
+    cr_expect_eq(response->zxid, 1);
+}
+
+Test(history_answers, a_follower_that_is_ahead_keeps_its_place)
+{
+    change("create /a");
+    expect_text(changes_of("/", 9), "");
+    cr_expect_eq(past.reply.history.zxid, 9);
+    expect_text(changes_of("/", ZK_HISTORY_NOW), "");
+    cr_expect_eq(past.reply.history.zxid, 1);
+}
+
+Test(history_answers, a_zxid_of_another_ensemble_is_unknown)
+{
+    struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/", 0);
+
+    request.cluster = SLICE_LITERAL("another ensemble");
+    expect_text(ask(request), "unknown");
+}
+
+static const char *at_time(int64_t time_ms)
+{
+    struct zk_history_request request = about(ZK_HISTORY_STATE, "/a", 0);
+
+    request.options = ZK_HISTORY_BY_TIME;
+    request.time = time_ms;
+    return ask_all(request);
+}
+
+Test(history_answers, a_time_means_the_first_pass_of_the_clock)
+{
+    change("create /a 1010");
+    change("set /a 1020");
+    change("set /a 1030");
+    begin_chapter();
+    past.time_ms = 1005;
+    change("set /a 1015");
+    past.time_ms = 1090;
+    change("set /a 1100");
+    expect_text(at_time(1009), "error -101");
+    expect_text(at_time(1010), "/a=1010");
+    cr_expect_eq(past.reply.history.notes, 0);
+    expect_text(at_time(1025), "/a=1020");
+    cr_expect_eq(past.reply.history.zxid, 2);
+    cr_expect_eq(past.reply.history.notes, ZK_HISTORY_CLOCK_WENT_BACK);
+    expect_text(at_time(1030), "/a=1015");
+    cr_expect_eq(past.reply.history.notes, 0);
+    expect_text(at_time(INT64_MAX), "/a=1100");
+}
+
+Test(history_answers, a_time_in_a_gap_is_unknown)
+{
+    change("create /a 1010");
+    change("set /a 1020");
+    settle();
+    take_copy("set /a 1030");
+    expect_text(at_time(1015), "/a=1010");
+    expect_text(at_time(1025), "unknown");
+    expect_text(at_time(clock_wall_ms()), "/a=1030");
+}
+
+Test(history_answers, a_log_takes_conditions)
+{
+    struct zk_history_request all = about(ZK_HISTORY_LOG, "/", ZK_HISTORY_NOW);
+    struct zk_history_request request = all;
+
+    change("create /a; create /b");
+    change("delete /a");
+    begin_chapter();
+    change("delete /b");
+    change("create /b");
+    request.since_zxid = 2;
+    expect_text(ask(request), "created /b@4, deleted /b@3");
+    request = all;
+    request.since_time = 1020;
+    expect_text(ask(request), "created /b@4, deleted /b@3, deleted /a@2");
+    request = all;
+    request.options = ZK_HISTORY_ONLY_DELETED;
+    expect_text(ask(request), "deleted /a@2");
+}
+
+Test(history_answers, who_holds_for_a_session_within_its_window)
+{
+    struct zk_history_request request =
+        about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);
+
+    past.administers = true;
+    past.who = "::1 digest:anna,sasl:bob";
+    change("ephemeral /a");
+    past.who = NULL;
+    begin_chapter();
+    change("set /a x");
+    change("close");
+    past.now.zxid += 1 << TXN_WHO_WINDOW_BITS;
+    change("create /a");
+    expect_text(ask(request), "created /a@16388, expired /a@3, "
+                              "set /a@2 by ::1 digest:anna,sasl:bob, "
+                              "created /a@1 by ::1 digest:anna,sasl:bob");
+    for (int i = 0; i < 5; i++) {
+        static const char *const users[] = {"::1", "anna", "sasl:bob", "ann",
+                                            "1"};
+
+        request.user = slice_from_text(users[i]);
+        (void)ask(request);
+        cr_expect_eq(past.reply.history.entries_count, i < 3 ? 2 : 0);
+    }
+}

@@ -1,0 +1,266 @@
+/* Chapters and their limits, damaged files, forgetting. */
+#include <stdio.h>
+#include <unistd.h>
+
+#include "history/index.h"
+#include "past.h"
+#include "store/chapters.h"
+#include "store/remove_tree.h"
+
+#include <leveldb/c.h>
+
+TestSuite(history_files, .init = past_init, .fini = past_finish);
+
+static struct history_status status(void)
+{
+    struct history_status now;
+
+    history_status(past.history, &now);
+    return now;
+}
+
+static bool logged(const char *text)
+{
+    return strstr(buf_text(&past.log), text) != NULL;
+}
+
+static void remove_file(const char *name)
+{
+    char path[256];
+
+    (void)snprintf(path, sizeof(path), "%s/%s", past.dir, name);
+    cr_assert_eq(access(path, F_OK), 0, "%s", path);
+    remove_tree(path);
+}
+
+Test(history_files, finished_segments_are_indexed_without_a_question)
+{
+    change("create /a first");
+    settle();
+    expect_text(files("history/*/index"), "");
+    fill_segments("/a", 2);
+    settle();
+    cr_expect_eq(status().indexed, past.now.zxid);
+    expect_text(files("log.1.1"), "");
+    expect_text(state_of("/a", 1), "/a=first");
+}
+
+Test(history_files, the_end_of_a_replaced_log_is_known_if_it_was_applied)
+{
+    change("create /a 1");
+    change("set /a 2");
+    settle();
+    change("set /a 3");
+    take_copy("set /a 4");
+    expect_text(state_of("/a", 2), "/a=2");
+    expect_text(state_of("/a", 3), "unknown");
+    cr_assert_eq(past.reply.history.chapters_count, 2);
+    cr_expect_eq(past.reply.history.chapters[0].last, 2);
+    cr_expect_eq(past.reply.history.chapters[1].cause, ZK_HISTORY_REPLACED);
+    expect_text(state_of("/a", ZK_HISTORY_START), "/a=4");
+}
+
+Test(history_files, old_chapters_give_way_to_history_bytes)
+{
+    past.options.bytes_max = 1 << 20;
+    past_reopen(NULL);
+    change("create /a first");
+    for (int i = 0; i < 8; i++) {
+        fill_segments("/a", 1);
+        settle();
+        cr_expect_leq(status().bytes, 1 << 20);
+    }
+    cr_expect_gt(status().bytes, 1 << 19);
+    cr_expect_gt(status().chapters_count, 1);
+    expect_text(state_of("/a", 1), "unknown");
+    expect_text(files("history/log.1.1"), "");
+    expect_text(changes_of("/b", ZK_HISTORY_START), "");
+    cr_expect_eq(past.reply.history.zxid, past.now.zxid);
+}
+
+Test(history_files, old_chapters_give_way_to_history_days)
+{
+    past.options.days_max = 4;
+    past_reopen(NULL);
+    change("create /a 1");
+    change("set /a 2");
+    past.now.monotonic_ms += 2 * 86400000;
+    settle();
+    cr_expect_eq(status().chapters_count, 2);
+    expect_text(state_of("/a", 1), "/a=1");
+    past.now.monotonic_ms += 3 * 86400000;
+    settle();
+    expect_text(state_of("/a", 1), "unknown");
+    expect_text(state_of("/a", 2), "/a=2");
+}
+
+Test(history_files, it_pauses_while_the_disk_is_short_of_space)
+{
+    struct chapters *store = store_chapters(past.store);
+    uint64_t least = store->free_bytes_min;
+
+    change("create /a 1");
+    fill_segments("/a", 1);
+    store->free_bytes_min = UINT64_MAX / 4;
+    settle();
+    fill_segments("/a", 1);
+    expect_text(files("history/*"), "");
+    expect_text(log_of("/a"), "off");
+    cr_expect(logged("event=history_paused"));
+    store->free_bytes_min = least;
+    settle();
+    change("set /a again");
+    expect_text(log_of("/a"), "set /a=again@34, gap /a@33");
+}
+
+Test(history_files, it_pauses_for_a_tree_that_does_not_fit)
+{
+    past.options.bytes_max = 20000;
+    past_reopen(NULL);
+    change("create /a");
+    fill_segments("/a", 1);
+    settle();
+    cr_expect_eq(status().state, HISTORY_PAUSED);
+    cr_expect_not_null(strstr(status().reason, "historyBytes"));
+}
+
+static void three_batches(void)
+{
+    for (int i = 1; i <= 3; i++) {
+        change("create /%d x", i);
+        (void)log_of("/");
+    }
+}
+
+static void expect_rebuilt(void)
+{
+    expect_text(log_of("/"), "created /3=x@3, created /2=x@2, created /1=x@1");
+    cr_expect_eq(status().rebuilds, 1, "%s", buf_text(&past.log));
+}
+
+static void flip_log(void)
+{
+    flip_byte("history/1/index/*.log", 1500);
+}
+
+Test(history_files, an_index_with_a_bad_byte_in_its_log_is_built_again)
+{
+    three_batches();
+    past_reopen(flip_log);
+    expect_rebuilt();
+}
+
+static void flip_table(void)
+{
+    flip_byte("history/1/index/*.ldb", 100);
+}
+
+Test(history_files, an_index_with_a_bad_block_is_built_again)
+{
+    three_batches();
+    past_reopen(NULL);
+    (void)log_of("/"); /* LevelDB makes a table of its log */
+    past_reopen(flip_table);
+    expect_rebuilt();
+}
+
+/* What is left if the second batch is lost: the first one's key. */
+static void lose_batch(void)
+{
+    leveldb_options_t *options = leveldb_options_create();
+    leveldb_writeoptions_t *writing = leveldb_writeoptions_create();
+    struct progress progress = {.has_base = 1, .zxid = 1};
+    char path[256], *error = NULL;
+    leveldb_t *db;
+
+    (void)snprintf(path, sizeof(path), "%s/history/1/index", past.dir);
+    db = leveldb_open(options, path, &error);
+    cr_assert_null(error);
+    leveldb_put(db, writing, "b\0\0\0\0\0\0\0\1", 9, (const char *)&progress,
+                sizeof(progress), &error);
+    cr_assert_null(error);
+    leveldb_close(db);
+    leveldb_writeoptions_destroy(writing);
+    leveldb_options_destroy(options);
+}
+
+Test(history_files, an_index_that_has_lost_a_batch_is_built_again)
+{
+    three_batches();
+    past_reopen(lose_batch);
+    expect_rebuilt();
+    cr_expect(logged("a batch is missing"));
+}
+
+Test(history_files, a_damaged_value_is_named_as_lost)
+{
+    change("create /a %01000d", 1);
+    fill_segments("/a", 1);
+    settle();
+    flip_byte("history/log.1.1", 500);
+    expect_text(state_of("/a", 1), "/a lost");
+}
+
+Test(history_files, a_missing_segment_is_a_gap)
+{
+    change("create /a 1; create /b");
+    fill_segments("/b", 3);
+    remove_file("history/log.1.6");
+    change("set /a 2");
+    expect_text(log_of("/a"), "gap /a@26, created /a=1@1");
+    expect_text(state_of("/a", 5), "/a=1");
+    expect_text(state_of("/a", 6), "unknown");
+    expect_text(state_of("/a", ZK_HISTORY_NOW), "/a=2");
+    cr_expect(logged("event=history_gap"));
+}
+
+Test(history_files, the_chapter_before_a_damaged_base_takes_its_place)
+{
+    change("create /a 1");
+    begin_chapter();
+    change("set /a 2");
+    remove_file("history/2/base.1");
+    expect_text(log_of("/a"), "set /a=2@2, created /a=1@1");
+    expect_text(files("history/*"), "history/1");
+}
+
+static const char *forget(const char *path, zxid_t zxid)
+{
+    return ask(about(ZK_HISTORY_FORGET, path, zxid));
+}
+
+Test(history_files, forgotten_values_leave_segments_and_bases)
+{
+    change("create /a kept; create /s; create /s/key hunter2; create /b");
+    begin_chapter();
+    change("set /s/key hunter3; set /a too");
+    change("set /s/key good");
+    fill_segments("/b", 2);
+    settle();
+    cr_assert(files_contain("history/2", "hunter2"));
+    expect_text(forget("/s", 2), "");
+    cr_expect_not(files_contain("history", "hunter"));
+    cr_expect_eq(
+        past.reply.history.notes & ZK_HISTORY_STILL_ON_DISK,
+        files_contain("checkpoint", "hunter") ? ZK_HISTORY_STILL_ON_DISK : 0);
+    remove_file("history/forgotten");
+    past_reopen(NULL);
+    expect_text(log_of("/s/key"), "set /s/key=good@3, set /s/key@2 forgotten, "
+                                  "created /s/key@1 forgotten");
+    expect_text(state_of("/s/key", 1), "/s/key forgotten");
+    expect_text(log_of("/a"), "set /a=too@2, created /a=kept@1");
+}
+
+Test(history_files, a_value_in_the_live_log_is_hidden_now_and_erased_later)
+{
+    change("create /key hunter2; create /b");
+    change("set /key good");
+    expect_text(forget("/key", 1), "");
+    cr_expect_eq(past.reply.history.notes, ZK_HISTORY_STILL_ON_DISK);
+    past_reopen(NULL);
+    expect_text(state_of("/key", 1), "/key forgotten");
+    fill_segments("/b", 1);
+    settle();
+    cr_expect_not(files_contain(".", "hunter"));
+    expect_text(state_of("/key", 2), "/key=good");
+}

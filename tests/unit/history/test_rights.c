@@ -1,0 +1,179 @@
+/* The history tells nothing that a get would not. */
+#include "past.h"
+#include "proto/fence.h"
+
+TestSuite(history_rights, .init = past_init, .fini = past_finish);
+
+static void fence(const char *path, const char *verb, const char *acl)
+{
+    struct slice node =
+        fence_node_path(slice_from_text(path), FENCE_ENFORCED, past.arena);
+
+    change("%s %.*s%s", verb, (int)node.len, node.ptr, acl);
+}
+
+Test(history_rights, a_value_needs_the_acl_of_then_and_of_now)
+{
+    change("create /a open");
+    change("acl /a @anna");
+    change("set /a secret");
+    expect_text(state_of("/a", 1), "error -102");
+    expect_text(log_of("/a"), "error -102");
+    expect_text(log_of("/"), "");
+    change("set /a harmless");
+    change("acl /a");
+    expect_text(state_of("/a", 1), "/a=open");
+    expect_text(state_of("/a", 3), "error -102");
+    expect_text(log_of("/"), "acl /a=harmless@5, created /a=open@1");
+    past.user = "anna";
+    expect_text(state_of("/a", 3), "/a=secret");
+}
+
+Test(history_rights, a_deleted_node_needs_its_last_acl_and_its_parent)
+{
+    change("create /p; create /p/a 1; create /p/b 2");
+    change("acl /p/a @anna");
+    change("delete /p/a; delete /p/b");
+    begin_chapter();
+    expect_text(state_of("/p/a", 1), "error -102");
+    expect_text(state_of("/p/b", 1), "/p/b=2");
+    expect_text(state_of("/p", 1), "/p, /p/a closed, /p/b=2");
+    change("acl /p @anna");
+    expect_text(state_of("/p/b", 1), "error -102");
+    expect_text(log_of("/p/b"), "");
+}
+
+Test(history_rights, a_node_that_went_in_a_gap_is_the_super_users)
+{
+    change("create /a 1");
+    settle();
+    take_copy("delete /a");
+    expect_text(state_of("/a", 1), "error -102");
+    past.user = "super";
+    expect_text(state_of("/a", 1), "/a=1");
+}
+
+Test(history_rights, names_below_a_closed_node_are_not_told)
+{
+    change("create /p @anna; create /p/name 1");
+    change("acl /p");
+    change("set /p/name 2");
+    expect_text(log_of("/"), "set /p/name=2@3, acl /p@2");
+    expect_text(log_of("/p/name"), "set /p/name=2@3, created /p/name=1@1");
+}
+
+Test(history_rights, a_page_cannot_begin_below_a_closed_node)
+{
+    struct zk_history_request request = about(ZK_HISTORY_STATE, "/", 1);
+
+    change("create /p @anna; create /p/a; create /p/b; create /q");
+    request.next = SLICE_LITERAL("/p/a");
+    request.limit = 1;
+    expect_text(ask(request), "/q");
+}
+
+Test(history_rights, fences_count_then_and_now)
+{
+    change("create /t 1");
+    change("create " FENCES_PATH);
+    fence("/t", "create", " @anna");
+    change("set /t 2; create /t/x");
+    expect_text(state_of("/t", 1), "error -102");
+    expect_text(log_of("/"), "");
+    change("set /t 3; delete /t/x");
+    begin_chapter();
+    fence("/t", "delete", "");
+    expect_text(state_of("/t", 1), "/t=1");
+    expect_text(state_of("/t", 4), "error -102");
+    expect_text(state_of("/t/never", 4), "error -102");
+    expect_text(changes_of("/", 0),
+                "created /t=1@1, gone /t@3, appeared /t=3@6");
+}
+
+Test(history_rights, the_feed_tells_what_is_gone_and_what_appears)
+{
+    change("create /a 1; create /a/b");
+    change("acl /a @anna");
+    change("set /a 2; delete /a/b");
+    expect_text(changes_of("/", 1), "gone /a@2");
+    cr_expect_neq(past.reply.history.entries[0].flags & ZK_HISTORY_NAME_ONLY,
+                  0);
+    change("acl /a");
+    expect_text(changes_of("/", 1), "gone /a@2, appeared /a=2@4");
+    past.user = "anna";
+    expect_text(changes_of("/", 1),
+                "acl /a=1@2, set /a=2@3, deleted /a/b@3, acl /a=2@4");
+}
+
+Test(history_rights, the_feed_tells_the_deletion_of_its_own_path)
+{
+    change("create /p @anna; create /p/mine 1");
+    change("delete /p/mine");
+    expect_text(changes_of("/p/mine", 1), "deleted /p/mine@2");
+}
+
+Test(history_rights, hashes_are_told_only_when_asked_for)
+{
+    struct zk_history_request request = about(ZK_HISTORY_STATE, "/a", 1);
+    const struct zk_history_response *response = &past.reply.history;
+
+    change("create /a @anna");
+    past.user = "anna";
+    (void)ask(request);
+    cr_expect(slice_equal_text(response->entries[0].acl[0].id.id, "anna:x"));
+    cr_expect_eq(response->entries[0].flags, ZK_HISTORY_ACL_MASKED);
+    request.options = ZK_HISTORY_EXACT_ACLS;
+    (void)ask(request);
+    cr_expect(slice_equal_text(response->entries[0].acl[0].id.id, "anna:hash"));
+}
+
+Test(history_rights, who_is_for_administrators)
+{
+    struct zk_history_request request = about(ZK_HISTORY_LOG, "/a", 1);
+
+    past.who = "10.0.0.7";
+    change("create /a");
+    expect_text(ask(request), "created /a@1");
+    cr_expect_eq(past.reply.history.entries[0].session, 0);
+    request.user = SLICE_LITERAL("10.0.0.7");
+    expect_text(ask(request), "error -102");
+    past.administers = true;
+    expect_text(ask(request), "created /a@1 by 10.0.0.7");
+}
+
+static void count_ring(void *arg, uint64_t conn_id, struct slice path)
+{
+    cr_expect_eq(conn_id, past.conn_id);
+    cr_expect(slice_equal_text(path, "/a"));
+    ++*(int *)arg;
+}
+
+static int rings(void)
+{
+    int count = 0;
+
+    history_advance(past.history, past.now);
+    (void)history_ring(past.history, count_ring, &count);
+    return count;
+}
+
+Test(history_rights, a_follower_is_rung_once_and_only_for_what_it_may_read)
+{
+    struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/a", 1);
+
+    change("create /a; create /a/closed @anna");
+    request.options = ZK_HISTORY_WATCH;
+    expect_text(ask(request), "");
+    cr_expect_eq(past.reply.history.notes, ZK_HISTORY_WATCHING);
+    change("create /b");
+    change("set /a/closed x");
+    cr_expect_eq(rings(), 0);
+    change("create /a/open");
+    cr_expect_eq(rings(), 1);
+    change("delete /a/open");
+    cr_expect_eq(rings(), 0);
+    expect_text(ask(request), "created /a/open@4, deleted /a/open@5");
+    past.now.monotonic_ms += ZK_HISTORY_WATCH_MS;
+    change("create /a/late");
+    cr_expect_eq(rings(), 0);
+}
