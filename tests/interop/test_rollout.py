@@ -19,10 +19,11 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(HERE, '..', '..', 'bench')]
 import named_tests  # noqa: E402
 import names  # noqa: E402
+from corral_server import wait_for  # noqa: E402
 from pods import MANIFEST, Names, Pod, address, end_all  # noqa: E402
 from proxy import Proxy  # noqa: E402
 from session_writer import KazooClient, Writer, exceptions  # noqa: E402
-from statefulset import Controller  # noqa: E402
+from statefulset import DEADLINE_S, Controller  # noqa: E402
 
 RNG = random.Random(1)
 
@@ -91,6 +92,19 @@ def test_another_password() -> None:
         pods.until(pods.all_serve, 'all to come back', RNG)
         writer.check(pods.pods)
         writer.end()
+
+
+def test_hook_ends_when_the_quorum_goes_meanwhile() -> None:
+    """Under OrderedReady no other pod is made before it ends. The one that it
+    adds here never runs, so it is still at work when the others go."""
+    with service() as pods:
+        first, *others = pods.pods
+        hook = subprocess.Popen(first.enter(
+            ['env', 'POD=corral-3', *MANIFEST.command('postStart')]))
+        wait_for(lambda: '4=' in first.corral('member', 'list').stdout,
+                 'the hook to add an observer', 60)
+        end_all(others)
+        assert hook.wait(DEADLINE_S) == 0
 
 
 class QuotaExceeded(exceptions.KazooException):  # type: ignore
