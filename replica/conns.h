@@ -169,6 +169,7 @@ struct wait {
 };
 struct waits {
     struct ring entries; /* struct wait; request ids without gaps */
+    uint64_t base;       /* the first request id of this process */
     uint64_t first;      /* request id of the oldest entry */
     size_t bytes;        /* sum of all requests' sizes */
     /* The last request that changes fences or limits, and when the next may
@@ -254,6 +255,8 @@ uint64_t wait_add(struct replica *r, const struct wait *wait);
 /* The result is valid until the next call of a wait_ function. NULL: no client
  * waits for this request. */
 const struct wait *wait_find(const struct replica *r, uint64_t origin_request);
+/* Has this process given out the request id? */
+bool wait_is_ours(const struct replica *r, uint64_t origin_request);
 /* Removes the entry of a request that is answered. False: no client waits for
  * it any more. */
 bool wait_take(struct replica *r, uint64_t origin_request, struct wait *wait);

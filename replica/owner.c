@@ -131,6 +131,15 @@ static void set_owner(struct replica *r, struct session *session,
     }
 }
 
+/* A number is not enough: a machine and the one that replaces it have the same.
+ * The upper half of a request id identifies the process. */
+static bool stays(const struct session *session, uint64_t server_id,
+                  uint64_t origin_request)
+{
+    return session_owner(session) == server_id &&
+           session_attachment(session) >> 32 == origin_request >> 32;
+}
+
 static void accept_owner(struct replica *r, struct session *session,
                          uint64_t server_id, const struct peer_msg *msg)
 {
@@ -138,7 +147,7 @@ static void accept_owner(struct replica *r, struct session *session,
     /* A removed server may still have the old connection, and be added
      * again. */
     bool others = !r->standalone || r->members.record.payload != NULL;
-    bool moves = others && session_owner(session) != server_id;
+    bool moves = others && !stays(session, server_id, origin_request);
     const struct wait *wait;
 
     set_owner(r, session, server_id, origin_request);
@@ -317,8 +326,10 @@ void owner_delivered(struct replica *r, const struct txn *txn)
     struct session *session;
     struct conn *conn;
 
-    /* Transactions that a server creates itself have no request. */
-    if (txn->origin_id == r->self_id || txn->origin_request == 0) {
+    /* Transactions that a server creates itself have no request. Another
+     * machine may have had our number meanwhile. */
+    if (txn->origin_request == 0 || (txn->origin_id == r->self_id &&
+                                     wait_is_ours(r, txn->origin_request))) {
         return;
     }
     session = session_find(r->sessions, txn->session_id);

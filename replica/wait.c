@@ -10,6 +10,7 @@
 void waits_init(struct replica *r, uint64_t first)
 {
     ring_init(&r->waits.entries, sizeof(struct wait));
+    r->waits.base = first;
     r->waits.first = first;
 }
 
@@ -33,6 +34,12 @@ const struct wait *wait_find(const struct replica *r, uint64_t origin_request)
     entry =
         ring_at(&r->waits.entries, (size_t)(origin_request - r->waits.first));
     return entry->kind == WAIT_NOBODY ? NULL : entry;
+}
+
+bool wait_is_ours(const struct replica *r, uint64_t origin_request)
+{
+    return origin_request - r->waits.base <
+           r->waits.first - r->waits.base + r->waits.entries.count;
 }
 
 static void drop_front(struct replica *r)

@@ -212,6 +212,28 @@ Test(replica_guests, a_txn_of_it_from_elsewhere_shows_that_it_moved)
     peers_expect(&peers, "");
 }
 
+/* We were away, and a machine that was to replace us had the session. */
+Test(replica_guests, so_does_a_txn_of_another_machine_with_our_number)
+{
+    struct test_client *client;
+    struct txn txn;
+
+    peers_follow(&peers, 2);
+    client = peers_connect(&peers, 1);
+    peers.session_id = client->session_id;
+    txn = peers_create(&peers, "/ours");
+    txn.origin_id = 1;
+    txn.origin_request = peers.asked;
+    peers_deliver(&peers, &txn);
+    cr_assert_not(client->closed);
+
+    txn = peers_create(&peers, "/theirs");
+    txn.origin_id = 1;
+    txn.origin_request = peers.asked + (UINT64_C(2) << 32);
+    peers_deliver(&peers, &txn);
+    cr_assert(client->closed);
+}
+
 Test(replica_guests, each_session_heard_of_is_said_once_in_100_ms)
 {
     struct test_client *one, *two;

@@ -199,6 +199,24 @@ Test(replica_sessions, the_old_connection_is_told_before_the_new_one)
     expect_moved(3, id, 88);
 }
 
+/* The first machine may come back under the next leader, with the old
+ * connection. */
+Test(replica_sessions, a_resume_on_another_machine_of_one_number_is_a_txn)
+{
+    uint64_t id;
+    zxid_t before;
+
+    peers_lead(&peers);
+    id = peers_session(&peers, 2, 77);
+    before = rig_view(rig).zxid;
+    say_resume(2, 78, id, secret);
+    rig_settle(rig);
+    cr_assert_eq(rig_view(rig).zxid, before);
+    say_resume(2, UINT64_C(2) << 32, id, secret);
+    rig_settle(rig);
+    cr_assert_eq(rig_view(rig).zxid, before + 1);
+}
+
 Test(replica_sessions, a_resume_elsewhere_closes_the_connection_here)
 {
     struct test_client *client;
