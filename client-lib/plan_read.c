@@ -317,21 +317,31 @@ static void take_deletions(struct reading *job, const struct corral_page *page)
 {
     struct plan *plan = job->plan;
     bool alone = job->question.depth == 0, more = true;
+    const struct corral_entry *cause;
 
     for (size_t i = 0; more && i < page->entries_count; i++) {
         job->saw_gap |= page->entries[i].kind == CORRAL_ENTRY_GAP;
         more = extend_run(plan, &page->entries[i]) &&
                !(alone && plan->out.cause != NULL);
     }
-    if (more && page->next != NULL) {
+    cause = plan->out.cause;
+    if (more && page->next != NULL &&
+        (cause == NULL || job->question.since_time != 0)) {
         ask(job, job->path, page->next);
-    } else if (alone && job->options.depth != 0) {
+    } else if (alone ? job->options.depth != 0
+                     : more && cause != NULL &&
+                           (cause->zxid < job->question.at ||
+                            job->question.since_time == 0)) {
+        /* Without since_time a server would search all of its history. */
         job->question.depth = CORRAL_ALL_DEPTHS;
-        job->question.at =
-            plan->out.cause != NULL ? plan->out.cause->zxid : plan->out.base;
+        job->question.at = cause != NULL ? cause->zxid : plan->out.base;
+        job->question.since_time = cause == NULL ? 0
+                                   : cause->time > RUN_PAUSE_MS
+                                       ? cause->time - RUN_PAUSE_MS
+                                       : 1;
         ask(job, job->path, NULL);
-    } else if (plan->out.cause != NULL) {
-        begin_revert(job, CORRAL_AT_ZXID, plan->out.cause->zxid - 1);
+    } else if (cause != NULL) {
+        begin_revert(job, CORRAL_AT_ZXID, cause->zxid - 1);
     } else {
         fail(job, job->saw_gap ? CORRAL_HISTORY_UNKNOWN : CORRAL_NO_NODE,
              "this server's history has no deletion there that you may read");

@@ -3,17 +3,27 @@
 
 #include <corral/history.h>
 
-/* What cannot be looked at may have a value. */
-static bool has_values(struct corral *client,
-                       const struct forget_request *request)
+/* The value that has replaced a secret stays, if there is only one node.
+ * Returns whether the tree has values there; what cannot be looked at may have.
+ */
+static bool look_at_tree(struct corral *client,
+                         const struct forget_request *request,
+                         struct corral_history_options *options)
 {
     struct corral_result *result = NULL;
     int code = corral_exists_wait(client, request->path, NULL, &result);
-    bool has = code == CORRAL_OK ? result->stat->data_length > 0 ||
-                                       (request->recursive &&
-                                        result->stat->children_count > 0)
-                                 : code != CORRAL_NO_NODE;
+    bool has = code != CORRAL_NO_NODE;
 
+    if (code == CORRAL_OK) {
+        const struct corral_stat *stat = result->stat;
+
+        has = stat->data_length > 0 ||
+              (request->recursive && stat->children_count > 0);
+        if (!request->recursive && stat->mzxid > 0) {
+            options->moment = CORRAL_AT_ZXID;
+            options->at = stat->mzxid - 1;
+        }
+    }
     corral_result_free(result);
     return has;
 }
@@ -21,20 +31,21 @@ static bool has_values(struct corral *client,
 static int forget(struct corral *client, const void *arg, struct report *report)
 {
     const struct forget_request *request = arg;
-    const struct corral_history_options options = {
+    struct corral_history_options options = {
         .question = CORRAL_HISTORY_FORGET,
         .depth = request->recursive ? CORRAL_ALL_DEPTHS : 0};
     struct corral_page *page = NULL;
     /* A server that is behind would get the values after it has forgotten. */
     int code = corral_sync_wait(client, "/");
+    bool in_tree;
 
-    if (code == CORRAL_OK) {
-        code = corral_history_wait(client, request->path, &options, &page);
+    if (code != CORRAL_OK) {
+        return code;
     }
+    in_tree = look_at_tree(client, request, &options);
+    code = corral_history_wait(client, request->path, &options, &page);
     if (code == CORRAL_OK) {
-        report->notes =
-            page->notes |
-            (has_values(client, request) ? FORGET_STILL_IN_TREE : 0);
+        report->notes = page->notes | (in_tree ? FORGET_STILL_IN_TREE : 0);
     }
     corral_page_free(page);
     return code;

@@ -52,6 +52,7 @@ EXTRA_DIST += tests/interop/corral_cli.py \
 	tests/interop/test_corral.py \
 	tests/interop/test_corral_copies.py \
 	tests/interop/test_corral_find.py \
+	tests/interop/test_corral_history.py \
 	tests/interop/test_corral_recipes.py \
 	tests/interop/test_corral_shell.py \
 	tests/interop/guard_holder.py tests/interop/guard_support.py \

@@ -50,7 +50,7 @@ def exactly(answer: str) -> str:
     """All but zxids, times and random ids, of which only a zero counts."""
     answer = re.sub(
         r'''\b(zxid|czxid|mzxid|pzxid|ctime|mtime|ephemeralOwner|'''
-        r'''age_ms|token)(['"]: ?)[1-9]\d*''', r'\1\2N', answer)
+        r'''time|age_ms|token)(['"]: ?)[1-9]\d*''', r'\1\2N', answer)
     return re.sub(r'0x[0-9a-f]+|[0-9a-f]{32}', 'ID', answer)
 
 
@@ -388,6 +388,18 @@ def restore(asker: Asker) -> Any:
     return run('restore --yes {files}/to-restore')(asker)
 
 
+def after_changes(*lines: str) -> Ask:
+    """{zxid} has changed BELL and nodes behind the fence; {before} is the
+    moment before it. Earlier history has seen both worlds."""
+    def ask(asker: Asker) -> Any:
+        asker.world.stir()
+        zxid = asker.world.super.must('exists', path=BELL)['stat']['mzxid']
+        return run(*(line.replace('{zxid}', hex(zxid)).replace(
+            '{before}', hex(zxid - 1)) for line in lines))(asker)
+
+    return ask
+
+
 def usage(asker: Asker) -> Any:
     """Without the rates, which are of the last minute: it has seen both
     worlds. test_usage.py looks at them."""
@@ -404,16 +416,18 @@ MIGRATES = not_asked('is for servers that follow ZooKeeper, without fences')
 
 COMMANDS = {
     'create': Row(run('create {here}', 'create -p {here}/a/b')),
-    'get': Row(follow('get -s -w {here}')),
+    'get': Row(several(follow('get -s -w {here}'),
+                       run('get --at now {here}'))),
     'set': Row(run('set -v 7 {here} x', 'set {here} x')),
     'delete': Row(run('delete {here}', 'delete {closed}')),
     'exists': Row(follow('exists -w {here}')),
-    'stat': Row(run('stat {here}', 'stat {fenced}')),
+    'stat': Row(run('stat {here}', 'stat {fenced}', 'stat --at now {here}')),
     'getacl': Row(run('getacl -s {fenced}')),
     'setacl': Row(run('setacl {here} read', 'setacl -R {above} open')),
     'deleteall': Row(run('deleteall {here}', 'deleteall {above}')),
-    'ls': Row(several(run('ls -R {above}'), follow('ls -s -w {here}'))),
-    'tree': Row(run('tree {above}')),
+    'ls': Row(several(run('ls -R {above}', 'ls --at now {fenced}'),
+                      follow('ls -s -w {here}'))),
+    'tree': Row(run('tree {above}', 'tree --at now {above}')),
     'count': Row(run('count /', 'count {here}')),
     'ephemerals': Row(shell('create -e {here}/mine', 'ephemerals')),
     'find': Row(run('find -l {above}')),
@@ -430,10 +444,17 @@ COMMANDS = {
     'fence remove': Row(run('fence remove {fenced}'), SUPER),
     'watch': Row(follow('watch -R -n 1 /')),
     'multi': Row(run('multi', stdin='check %s\nset %s x\n' % (HERE, HERE))),
-    'export': Row(run('export {above}')),
+    'export': Row(run('export {above}', 'export --at now {above}')),
     'import': Row(lambda asker: asker.run(
         'import', '--to', HERE, stdin=Asker(
             asker.world, asker.server, SUPER).run('export', BELL)[1])),
+    'log': Row(after_changes('log -p --since {before}', 'log {here}',
+                             'log -R --deleted --since {before} {above}')),
+    'diff': Row(after_changes('diff {above} --at {before}',
+                              'diff {here} --at {before}')),
+    'undo': Row(after_changes('undo -p -y {zxid}', 'undo -y {zxid} {here}')),
+    'revert': Row(after_changes('revert -R -p -y {above} --at {before}',
+                                'revert -y --deleted {here}')),
     'backup': Row(run('backup {files}/backup'), SUPER),
     'backup verify': FROM_A_FILE,
     'backup export': FROM_A_FILE,

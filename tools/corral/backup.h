@@ -24,7 +24,7 @@ struct replay_end {
     uint64_t zxid;   /* 0: by time */
     int64_t time_ms; /* since 1970 */
 };
-/* "0x100000005", "2026-01-31T12:00:00Z", or local time without the Z. */
+/* A zxid or a time, as moment_parse() reads them. */
 bool replay_end_parse(const char *text, struct replay_end *end);
 /* The backup's tree with what the archive has behind it, up to the end. Gives.
  * An error was reported: its exit status, and *tree is NULL. */

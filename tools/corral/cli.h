@@ -33,6 +33,7 @@
     X(CLI_NOT_EMPTY, 8, "the node has children")                          \
     X(CLI_QUOTA, 9, "over a quota, or a full disk")                       \
     X(CLI_READ_ONLY, 10, "the server is read-only")                       \
+    X(CLI_UNKNOWN, 11, "the history does not reach there")                \
     X(CLI_LOST, 120, "lost what was held; the command was killed")        \
     X(CLI_TIMED_OUT, 121, "not within --wait")                            \
     X(CLI_NOT_EXECUTABLE, 126, "the command cannot be executed")          \
@@ -48,6 +49,9 @@ enum cli_exit {
 enum { CLI_ANSWERED = -1 };
 
 /* ---- one run ------------------------------------------------------------- */
+
+/* Large enough that the server refuses, because its message has the limit. */
+#define CLI_REQUEST_SIZE_MAX ((uint32_t)64 << 20)
 
 struct cli_auth {
     char *scheme, *cert;
@@ -147,6 +151,7 @@ enum {
     CLI_OPTION_KEEP_NUMBERS,
     CLI_OPTION_DELAY,
     CLI_OPTION_USERS,
+    CLI_OPTION_AT,
     CLI_OPTION_LAST,         /* from here on: those of one file alone */
     CLI_OPTION_GLOBAL = 512, /* from here on: options before the command */
     CLI_OPTION_ACCESS = 2048 /* and enum access_option */
@@ -167,6 +172,11 @@ struct cli_args {
 #define CLI_DELAY_OPTION                          \
     {                                             \
         CLI_OPTION_DELAY, "release-delay", "TIME" \
+    }
+
+#define CLI_AT_OPTION                    \
+    {                                    \
+        CLI_OPTION_AT, "at", "TIME|ZXID" \
     }
 
 enum cli_flags {
@@ -200,6 +210,8 @@ extern const struct cli_command cli_usage_commands[];
 extern const struct cli_command cli_watch_commands[];
 extern const struct cli_command cli_multi_commands[];
 extern const struct cli_command cli_copy_commands[];
+extern const struct cli_command cli_log_commands[];
+extern const struct cli_command cli_revert_commands[];
 extern const struct cli_command cli_claim_commands[];
 extern const struct cli_command cli_recipe_commands[];
 extern const struct cli_command cli_guard_commands[];

@@ -16,9 +16,6 @@
 #include "tools/corral/output.h"
 #include "tools/corral/recipes.h"
 
-/* Large enough that the server refuses, because its message has the limit. */
-#define REQUEST_SIZE_MAX ((uint32_t)64 << 20)
-
 enum { WHY_SIZE = 256 + 4, LOOK_EVERY_MS = 100, NOTICE_AFTER_MS = 600 };
 
 /* Not about certificates, versions or ciphers, which stay as they are. */
@@ -88,7 +85,7 @@ static struct corral *open_client(struct cli *cli, const char *hosts)
     options.hosts = hosts;
     options.timeout_ms = cli->timeout_ms;
     options.read_only = cli->read_only;
-    options.request_size_max = REQUEST_SIZE_MAX;
+    options.request_size_max = CLI_REQUEST_SIZE_MAX;
     options.listener = report_state;
     options.listener_arg = cli;
     options.log = keep_log_line;

@@ -18,6 +18,7 @@
 #include "tools/corral/fence.h"
 #include "tools/corral/output.h"
 #include "tools/corral/parents.h"
+#include "tools/corral/past.h"
 #include "tools/corral/pipe.h"
 #include "tools/corral/text.h"
 #include "tools/corral/whole_file.h"
@@ -31,6 +32,8 @@ struct export
 };
 
 static const struct cli_option export_options[] = {
+    {CLI_OPTION_NO_ACL, "no-acl", NULL}, CLI_AT_OPTION, {0}};
+static const struct cli_option backup_export_options[] = {
     {CLI_OPTION_NO_ACL, "no-acl", NULL}, {0}};
 
 /* A line of the file. */
@@ -127,6 +130,75 @@ static void note_fences(struct cli *cli, const char *path)
     fence_list_finish(&list);
 }
 
+/* ---- from the history ---------------------------------------------------- */
+
+struct past_export {
+    const struct cli *cli;
+    struct export *export;
+    bool without_system;
+    char *left_out; /* the last such node, with all below it; or NULL */
+    int status;
+};
+
+static void write_past_node(void *arg, const struct corral_entry *node)
+{
+    struct past_export *job = arg;
+    const struct line line = {
+        .path = node->path,
+        .data = slice_make(node->data, node->data_len),
+        .acl = node->acl.items,
+        .acl_count = node->acl.count,
+        .sequence = next_sequence(&node->stat),
+        .ephemeral = node->node_kind == CORRAL_EPHEMERAL,
+    };
+
+    if ((job->without_system && cli_path_is_below(node->path, "/zookeeper")) ||
+        (job->left_out != NULL &&
+         cli_path_is_below(node->path, job->left_out))) {
+        return;
+    }
+    if ((node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
+        job->status = cli_fail(job->cli, CORRAL_NO_AUTH, "export", node->path);
+    } else if (cli_value_missing(node) != NULL) {
+        /* Nobody can get the value, and the other nodes are still needed. */
+        (void)cli_error(job->cli, CLI_OK,
+                        "export: %.512s and all below it are left out: %s",
+                        node->path, cli_value_missing(node));
+        mem_free(job->left_out);
+        job->left_out = mem_copy_text(node->path);
+    } else {
+        write_line(job->export, &line);
+    }
+}
+
+static int export_past(struct cli *cli, const struct cli_args *args,
+                       struct export *export)
+{
+    const char *path = args->words[0];
+    struct past_export job = {.cli = cli,
+                              .export = export,
+                              .without_system = strcmp(path, "/") == 0 &&
+                                                cli_chroot(cli)[0] == '\0'};
+    const struct cli_past_walk walk = {
+        CORRAL_ALL_DEPTHS, CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS,
+        write_past_node, &job};
+    struct cli_past past;
+    int status = cli_past_open(cli, args, path, &past);
+
+    if (status == CLI_OK) {
+        write_head(export->file, path);
+        status = cli_past_walk(cli, &past, &walk);
+    }
+    cli_past_finish(&past);
+    mem_free(job.left_out);
+    return status != CLI_OK       ? status
+           : job.status != CLI_OK ? job.status
+           : export->nodes == 0   ? CLI_UNKNOWN
+                                  : CLI_OK;
+}
+
+/* ---- export -------------------------------------------------------------- */
+
 static int export_to(struct cli *cli, struct corral *client,
                      const struct cli_args *args, FILE *file)
 {
@@ -143,8 +215,12 @@ static int export_to(struct cli *cli, struct corral *client,
     };
     int status;
 
-    write_head(file, path);
-    status = cli_walk(cli, client, &walk);
+    if (cli_has(args, CLI_OPTION_AT)) {
+        status = export_past(cli, args, &export);
+    } else {
+        write_head(file, path);
+        status = cli_walk(cli, client, &walk);
+    }
     if (status == CLI_OK && export.masked != NULL) {
         status = cli_error_about(
             cli, CLI_NO_AUTH,
@@ -293,7 +369,7 @@ static int run_backup_export(struct cli *cli, const struct cli_args *args)
 }
 
 const struct cli_command cli_copy_commands[] = {
-    {"export", "[--no-acl] PATH [FILE]",
+    {"export", "[--no-acl] [--at TIME|ZXID] PATH [FILE]",
      "Writes a node and all below it as lines of JSON.", export_options, 1, 2,
      run_export, CLI_CLIENT},
     {"import",
@@ -305,7 +381,7 @@ const struct cli_command cli_copy_commands[] = {
      1, 1, cli_backup_verify, 0},
     {"backup export", "[--no-acl] BACKUP PATH [FILE]",
      "Writes a node of a backup and all below it as lines of JSON, for import.",
-     export_options, 2, 3, run_backup_export, 0},
+     backup_export_options, 2, 3, run_backup_export, 0},
     {"backup", "[--rate MB] FILE",
      "Copies all znodes as they are at one moment; --rate: MB a second (20; 0: "
      "any).",

@@ -38,6 +38,13 @@
     "                       created longer ago, or since then\n"           \
     "      --unchanged TIME, --changed-within TIME\n"                      \
     "                       the same of the last change of the data\n"
+#define AT_OPTION                                                            \
+    "      --at TIME|ZXID   as it was then: 10m, 14:30, 2026-01-31T14:30Z, " \
+    "0x...\n"
+#define PLAN_OPTIONS                               \
+    "  -y, --yes            does not ask\n"        \
+    "      --dry-run        only shows the plan\n" \
+    "  -p, --patch          shows the differences of the data, too\n"
 #define AS_OPERATOR "--auth-file /var/lib/corral/operator.auth "
 #define FENCE_ACL                                    \
     "ACL: scheme:id:perms of the letters cdrwa, as " \
@@ -57,13 +64,14 @@ static const struct cli_details details[] = {
      "ACL: scheme:id:perms,... of the letters cdrwa, or open, read, creator\n",
      "create -p /app/color blue"},
     {"get",
-     STAT_OPTION WATCH_OPTION "      --hex, --base64  prints the data so\n",
+     STAT_OPTION WATCH_OPTION
+     "      --hex, --base64  prints the data so\n" AT_OPTION,
      "get -s /app/color"},
     {"set", VERSION_OPTION STAT_OPTION DATA_OPTIONS,
      "set -v 3 /app/color green"},
     {"delete", VERSION_OPTION, "delete /app/color"},
     {"exists", WATCH_OPTION, "exists /app/color"},
-    {"stat", WATCH_OPTION, "stat /app/color"},
+    {"stat", WATCH_OPTION AT_OPTION, "stat /app/color"},
     {"getacl", STAT_OPTION, "getacl /app"},
     {"setacl",
      "  -v, --version N      only if the ACL still has this version\n"
@@ -73,9 +81,9 @@ static const struct cli_details details[] = {
     {"deleteall", "", "deleteall /app"},
     {"ls",
      "  -R, --recursive      the paths of all nodes below\n" STAT_OPTION
-         WATCH_OPTION,
+         WATCH_OPTION AT_OPTION,
      "ls /app"},
-    {"tree", "", "tree /app"},
+    {"tree", AT_OPTION, "tree /app"},
     {"count", "", "count /app"},
     {"ephemerals", "", "ephemerals /workers"},
     {"sync", "", "sync"},
@@ -97,7 +105,7 @@ static const struct cli_details details[] = {
      "  -n, --count EVENTS   ends after as many changes\n",
      "watch -R /app"},
     {"multi", "", "multi changes.txt"},
-    {"export", "      --no-acl         leaves ACLs out\n",
+    {"export", "      --no-acl         leaves ACLs out\n" AT_OPTION,
      "export /app app.jsonl"},
     {"import",
      "      --to PATH        there, not where the nodes were\n"
@@ -120,6 +128,37 @@ static const struct cli_details details[] = {
      "      --at TIME|ZXID   as it was then: 2026-01-31T12:00:00Z, or 0x...\n"
      "      --archive DIR    the servers' archiveDir, for --at\n",
      AS_OPERATOR "restore corral.backup"},
+    {"log",
+     "  -R, --recursive      also of all nodes below; without a PATH of all "
+     "nodes\n"
+     "  -p, --patch          with the differences of data and ACLs\n"
+     "  -n, --lines N        at most N changes (50 at a terminal); 0: all\n"
+     "      --since TIME|ZXID\n"
+     "                       only later ones: 2h, 14:30, 2026-01-31T14:30Z, "
+     "0x...\n"
+     "      --at TIME|ZXID   only those up to then\n"
+     "      --user NAME      only those of this user (for administrators)\n"
+     "      --deleted        only deletions of nodes that are missing\n"
+     "      --forget         erases the old values of PATH on all servers, for "
+     "good\n"
+     "Only administrators see who made a change.\n",
+     AS_OPERATOR "log -R --deleted /app"},
+    {"diff",
+     "      --at TIME|ZXID   the earlier moment: 10m, 14:30, "
+     "2026-01-31T14:30Z, 0x...\n"
+     "      --to TIME|ZXID   the later one (now)\n",
+     "diff --at 1h /app"},
+    {"undo",
+     PLAN_OPTIONS
+     "With a PATH: only what the transaction did at and below it.\n",
+     "undo 0x100000017"},
+    {"revert",
+     AT_OPTION
+     "  -R, --recursive      all nodes below, too: newer ones are deleted\n"
+     "      --deleted        only creates missing nodes, at and below PATH; "
+     "without\n"
+     "                       --at those of its last deletion\n" PLAN_OPTIONS,
+     "revert --deleted /app"},
     {"lock",
      "  -r, --read           shares it with other readers\n"
      "  -w, --write          excludes readers and writers\n" HOLD_OPTIONS,

@@ -1,6 +1,7 @@
 bin_PROGRAMS += corral
 corral_parse_sources = \
 	tools/corral/copy.c tools/corral/copy.h \
+	tools/corral/line_diff.c tools/corral/line_diff.h \
 	tools/corral/lines.c tools/corral/lines.h \
 	tools/corral/names.c tools/corral/names.h \
 	tools/corral/parents.c tools/corral/parents.h \
@@ -12,6 +13,7 @@ corral_SOURCES = \
 	tools/corral/backup.c tools/corral/backup.h \
 	tools/corral/backup_file.c tools/corral/backup_file.h \
 	tools/corral/barriers.c \
+	tools/corral/changes.c tools/corral/changes.h \
 	tools/corral/claims.c \
 	tools/corral/cli.h \
 	tools/corral/client.c \
@@ -29,6 +31,7 @@ corral_SOURCES = \
 	tools/corral/import_nodes.c \
 	tools/corral/import_parents.c \
 	tools/corral/line.c tools/corral/line.h \
+	tools/corral/log.c \
 	tools/corral/mail.c tools/corral/mail.h \
 	tools/corral/main.c \
 	tools/corral/members.c tools/corral/members.h \
@@ -44,6 +47,7 @@ corral_SOURCES = \
 	tools/corral/output.c tools/corral/output.h \
 	tools/corral/own_file.c tools/corral/own_file.h \
 	tools/corral/partition.c \
+	tools/corral/past.c tools/corral/past.h \
 	tools/corral/pipe.c tools/corral/pipe.h \
 	tools/corral/quota.c tools/corral/quota.h \
 	tools/corral/recipes.c \
@@ -51,6 +55,7 @@ corral_SOURCES = \
 	tools/corral/replay.c \
 	tools/corral/reports.c tools/corral/reports.h \
 	tools/corral/restore.c \
+	tools/corral/revert.c \
 	tools/corral/run.c tools/corral/run.h \
 	tools/corral/search.c tools/corral/search.h \
 	tools/corral/service.c \

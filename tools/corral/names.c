@@ -18,7 +18,9 @@ static const struct cli_alias aliases[] = {
     {"setquota", "quota set", NULL},
     {"close", NULL, "quit ends the session"},
     {"connect", NULL, "start corral with --servers HOSTS"},
-    {"history", NULL, "the arrow keys and Ctrl-R find earlier lines"},
+    {"history", NULL,
+     "log lists changes of nodes; the arrow keys and Ctrl-R find earlier "
+     "lines"},
     {"printwatches", NULL, "events are always printed"},
     {"redo", NULL, "the arrow keys and Ctrl-R find earlier lines"},
     {"removewatches", NULL, "a watch ends with the command that set it"},

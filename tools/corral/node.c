@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "client-lib/acl_text.h"
 #include "tools/corral/output.h"
+#include "tools/corral/past.h"
 #include "tools/corral/pipe.h"
 #include "tools/corral/text.h"
 
@@ -152,6 +153,7 @@ static const struct cli_option get_options[] = {
     {'w', "watch", NULL},
     {CLI_OPTION_HEX, "hex", NULL},
     {CLI_OPTION_BASE64, "base64", NULL},
+    CLI_AT_OPTION,
     {'x', NULL, NULL}, /* these two are zkCli's */
     {'b', NULL, NULL},
     {0}};
@@ -178,30 +180,58 @@ static void put_data_as(const struct cli *cli, const struct cli_args *args,
     buf_finish(&out);
 }
 
-static int run_get(struct cli *cli, const struct cli_args *args)
+/* past: NULL for the present. */
+static void put_got(const struct cli *cli, const struct cli_args *args,
+                    struct slice data, const struct corral_stat *stat,
+                    const struct cli_past *past)
 {
-    const char *path = args->words[0];
-    struct corral_watch watch = cli_watch(cli);
-    int code = corral_get_wait(
-        cli->client, path, cli_has(args, 'w') ? &watch : NULL, cli_answer(cli));
-    struct slice data;
-
-    if (code != CORRAL_OK) {
-        return cli_fail(cli, code, "get", path);
-    }
-    data = slice_make(cli->answer->data, cli->answer->data_len);
     if (cli->json) {
-        struct json json = cli_json_begin("path", path);
+        struct json json = cli_json_begin("path", args->words[0]);
 
         json_bytes(&json, "data", data);
-        json_stat(&json, cli->answer->stat);
+        json_stat(&json, stat);
+        cli_past_json(past, &json);
         cli_put_json(&json);
     } else {
         put_data_as(cli, args, data);
         if (cli_has(args, 's')) {
-            cli_put_stat(cli, cli->answer->stat);
+            cli_put_stat(cli, stat);
         }
     }
+}
+
+static int get_past(struct cli *cli, const struct cli_args *args)
+{
+    struct cli_past past;
+    int status = cli_past_open(cli, args, args->words[0], &past);
+
+    if (status == CLI_OK && cli_value_missing(past.node) != NULL) {
+        status = cli_error(cli, CLI_UNKNOWN, "get: %.512s: %s", args->words[0],
+                           cli_value_missing(past.node));
+    } else if (status == CLI_OK) {
+        put_got(cli, args, slice_make(past.node->data, past.node->data_len),
+                &past.node->stat, &past);
+    }
+    cli_past_finish(&past);
+    return status;
+}
+
+static int run_get(struct cli *cli, const struct cli_args *args)
+{
+    const char *path = args->words[0];
+    struct corral_watch watch = cli_watch(cli);
+    int code;
+
+    if (cli_has(args, CLI_OPTION_AT)) {
+        return get_past(cli, args);
+    }
+    code = corral_get_wait(cli->client, path,
+                           cli_has(args, 'w') ? &watch : NULL, cli_answer(cli));
+    if (code != CORRAL_OK) {
+        return cli_fail(cli, code, "get", path);
+    }
+    put_got(cli, args, slice_make(cli->answer->data, cli->answer->data_len),
+            cli->answer->stat, NULL);
     return cli_has(args, 'w') ? cli_watch_wait(cli) : CLI_OK;
 }
 
@@ -273,6 +303,8 @@ static int run_delete(struct cli *cli, const struct cli_args *args)
 /* ---- exists, stat -------------------------------------------------------- */
 
 static const struct cli_option watch_options[] = {{'w', "watch", NULL}, {0}};
+static const struct cli_option stat_options[] = {
+    {'w', "watch", NULL}, CLI_AT_OPTION, {0}};
 
 static int run_exists_or_stat(struct cli *cli, const struct cli_args *args)
 {
@@ -300,6 +332,28 @@ static int run_exists_or_stat(struct cli *cli, const struct cli_args *args)
         return cli_watch_wait(cli);
     }
     return there ? CLI_OK : CLI_NO_NODE;
+}
+
+static int run_stat(struct cli *cli, const struct cli_args *args)
+{
+    struct cli_past past;
+    int status;
+
+    if (!cli_has(args, CLI_OPTION_AT)) {
+        return run_exists_or_stat(cli, args);
+    }
+    status = cli_past_open(cli, args, args->words[0], &past);
+    if (status == CLI_OK && cli->json) {
+        struct json json = cli_json_begin("path", args->words[0]);
+
+        json_stat(&json, &past.node->stat);
+        cli_past_json(&past, &json);
+        cli_put_json(&json);
+    } else if (status == CLI_OK) {
+        cli_put_stat(cli, &past.node->stat);
+    }
+    cli_past_finish(&past);
+    return status;
 }
 
 /* ---- ACLs ---------------------------------------------------------------- */
@@ -389,7 +443,7 @@ static int run_setacl(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_node_commands[] = {
     {"create", "[-e | -c | -t TIME] [-s] [-p] PATH [DATA | -f FILE] [ACL]",
      "Makes a node and prints its path.", create_options, 1, 3, run_create, 0},
-    {"get", "[-s] [-w] [--hex | --base64] PATH",
+    {"get", "[-s] [-w | --at TIME|ZXID] [--hex | --base64] PATH",
      "Prints a node's data; -s its stat, -w waits for a change.", get_options,
      1, 1, run_get, CLI_CLIENT},
     {"set", "[-v VERSION] [-s] PATH DATA | -f FILE",
@@ -399,8 +453,8 @@ const struct cli_command cli_node_commands[] = {
      version_options, 1, 1, run_delete, 0},
     {"exists", "[-w] PATH", "Prints yes or no (status 3).", watch_options, 1, 1,
      run_exists_or_stat, CLI_CLIENT},
-    {"stat", "[-w] PATH", "Prints a node's stat.", watch_options, 1, 1,
-     run_exists_or_stat, CLI_CLIENT},
+    {"stat", "[-w | --at TIME|ZXID] PATH", "Prints a node's stat.",
+     stat_options, 1, 1, run_stat, CLI_CLIENT},
     {"getacl", "[-s] PATH", "Prints who may do what.", getacl_options, 1, 1,
      run_getacl, CLI_CLIENT},
     {"setacl", "[-v ACL-VERSION | -R] [-s] PATH ACL",

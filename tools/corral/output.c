@@ -47,6 +47,8 @@ int cli_exit_status(int code)
             return CLI_QUOTA;
         case CORRAL_NOT_READ_ONLY:
             return CLI_READ_ONLY;
+        case CORRAL_HISTORY_UNKNOWN:
+            return CLI_UNKNOWN;
         case CORRAL_LOST:
             return CLI_LOST;
         case CORRAL_BAD_ARGUMENTS:
@@ -297,6 +299,23 @@ int cli_fail_superuser(const struct cli *cli, const char *what)
     return fail_privileged(cli, what, "the superuser",
                            "the login of superDigest or superUser in zoo.cfg; "
                            "'administrators' there is not enough");
+}
+
+int cli_confirm(const struct cli *cli, const char *what)
+{
+    char answer[16] = "";
+
+    if (cli->shell || isatty(STDIN_FILENO) != 1) {
+        return cli_error(cli, CLI_USAGE, "%s: --yes says that you want it",
+                         what);
+    }
+    (void)fflush(stdout);
+    (void)fprintf(stderr, "Type yes to go on: ");
+    if (fgets(answer, sizeof(answer), stdin) == NULL ||
+        strcmp(answer, "yes\n") != 0) {
+        return cli_error(cli, CLI_FAILED, "%s: nothing was changed", what);
+    }
+    return CLI_OK;
 }
 
 void cli_notice(const struct cli *cli, const char *format, ...)

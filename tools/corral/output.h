@@ -33,6 +33,9 @@ int cli_fail_superuser(const struct cli *cli, const char *what);
 /* Prints "corral: text: about", about escaped, and gives status. */
 int cli_error_about(const struct cli *cli, int status, const char *text,
                     const char *about);
+/* Asks at the terminal whether to go on. Without one, or in the shell, it says
+ * that --yes is needed. CLI_OK: the answer was yes. */
+int cli_confirm(const struct cli *cli, const char *what);
 /* On stderr, unless quiet. */
 void cli_notice(const struct cli *cli, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -6,10 +6,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "client-lib/moment_text.h"
 #include "proto/record.h"
 #include "proto/txn.h"
 #include "tools/corral/backup.h"
@@ -36,33 +37,15 @@ struct replay {
 
 bool replay_end_parse(const char *text, struct replay_end *end)
 {
-    struct tm tm = {.tm_isdst = -1};
-    const char *rest;
-    char *stop;
-    int day;
+    struct moment moment;
 
-    *end = (struct replay_end){0};
-    if (strncmp(text, "0x", 2) == 0) {
-        errno = 0;
-        end->zxid = strtoull(text + 2, &stop, 16);
-        return errno == 0 && text[2] != '\0' && *stop == '\0' && end->zxid != 0;
-    }
-    rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
-    if (rest == NULL) {
+    if (moment_parse(text, clock_wall_ms(), &moment) != NULL) {
         return false;
     }
-    if (rest[0] == '.') {
-        int64_t unit = 100;
-
-        for (rest++; *rest >= '0' && *rest <= '9'; rest++, unit /= 10) {
-            end->time_ms += (*rest - '0') * unit;
-        }
-    }
-    day = tm.tm_mday;
-    end->time_ms +=
-        (int64_t)(strcmp(rest, "Z") == 0 ? timegm(&tm) : mktime(&tm)) * 1000;
-    /* February 30 has become another day. */
-    return (rest[0] == '\0' || strcmp(rest, "Z") == 0) && tm.tm_mday == day;
+    *end = moment.kind == CORRAL_AT_ZXID
+               ? (struct replay_end){.zxid = (uint64_t)moment.at}
+               : (struct replay_end){.time_ms = moment.at};
+    return moment.kind == CORRAL_AT_TIME || end->zxid != 0;
 }
 
 static int load(struct replay *replay, struct backup_file *file)

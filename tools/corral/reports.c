@@ -66,6 +66,30 @@ int cli_reports_ask(struct cli *cli, enum zk_op op, const char *query,
     return fail_to_ask(cli, err, why);
 }
 
+int cli_forget_everywhere(struct cli *cli, const struct forget_request *request,
+                          struct reports *reports)
+{
+    struct server_login *logins = make_logins(cli);
+    struct server_access access = make_access(cli, logins);
+    const char *why;
+    int err = forget_everywhere(&access, request, reports, &why);
+
+    mem_free(logins);
+    return fail_to_ask(cli, err, why);
+}
+
+bool cli_server_open(struct cli *cli, const char *hosts,
+                     struct server_client *opened)
+{
+    struct server_login *logins = make_logins(cli);
+    struct server_access access = make_access(cli, logins);
+
+    access.client.request_size_max = CLI_REQUEST_SIZE_MAX;
+    server_client_open(&access, hosts, opened);
+    mem_free(logins);
+    return opened->code == CORRAL_OK;
+}
+
 int cli_reports_status(const struct cli *cli, const char *what,
                        const struct reports *reports)
 {

@@ -45,19 +45,16 @@ struct restore {
     struct cli_progress progress;
 };
 
-enum { OPTION_AT = CLI_OPTION_LAST, OPTION_ARCHIVE };
+enum { OPTION_ARCHIVE = CLI_OPTION_LAST };
 
 const struct cli_option cli_restore_options[] = {
-    {'y', "yes", NULL},
-    {OPTION_AT, "at", "TIME|ZXID"},
-    {OPTION_ARCHIVE, "archive", "DIR"},
-    {0}};
+    {'y', "yes", NULL}, CLI_AT_OPTION, {OPTION_ARCHIVE, "archive", "DIR"}, {0}};
 
 /* Without --at the tree stays NULL: the file's records will do. */
 static int replay_to(struct cli *cli, const struct cli_args *args,
                      struct backup_file *file, struct tree **tree)
 {
-    const char *at = cli_value(args, OPTION_AT);
+    const char *at = cli_value(args, CLI_OPTION_AT);
     const char *archive = cli_value(args, OPTION_ARCHIVE);
     struct replay_end end;
 
@@ -91,7 +88,6 @@ static int confirm(struct cli *cli, const char *name,
                    const struct backup_file *file)
 {
     struct fence_list fences = {0};
-    char answer[16] = "";
     char time[40];
     int status;
     struct corral *client = cli_root_client(cli, &status);
@@ -114,16 +110,10 @@ static int confirm(struct cli *cli, const char *name,
                     stderr);
     }
     fence_list_finish(&fences);
-    if (cli->shell || strcmp(name, "-") == 0 || isatty(STDIN_FILENO) != 1) {
-        return cli_error(cli, CLI_USAGE,
-                         "restore: --yes says that you want it");
-    }
-    (void)fprintf(stderr, "Type yes to go on: ");
-    if (fgets(answer, sizeof(answer), stdin) == NULL ||
-        strcmp(answer, "yes\n") != 0) {
-        return cli_error(cli, CLI_FAILED, "restore: nothing was changed");
-    }
-    return CLI_OK;
+    return strcmp(name, "-") == 0
+               ? cli_error(cli, CLI_USAGE,
+                           "restore: --yes says that you want it")
+               : cli_confirm(cli, "restore");
 }
 
 static int leader_is_gone(const struct cli *cli)

@@ -6,13 +6,18 @@
 
 #include "base/mem.h"
 #include "proto/path.h"
+#include "tools/corral/past.h"
 #include "tools/corral/pipe.h"
 #include "tools/corral/text.h"
 
 /* ---- ls, tree ------------------------------------------------------------ */
 
-static const struct cli_option ls_options[] = {
-    {'R', "recursive", NULL}, {'s', "stat", NULL}, {'w', "watch", NULL}, {0}};
+static const struct cli_option ls_options[] = {{'R', "recursive", NULL},
+                                               {'s', "stat", NULL},
+                                               {'w', "watch", NULL},
+                                               CLI_AT_OPTION,
+                                               {0}};
+static const struct cli_option tree_options[] = {CLI_AT_OPTION, {0}};
 
 /* Prints a name, or adds it to json. */
 static void put_name(const struct cli *cli, struct json *json, const char *name)
@@ -60,14 +65,54 @@ static void end_names(const struct cli *cli, struct json *json,
     cli_put_json(json);
 }
 
-static int list_all(struct cli *cli, struct corral *client, const char *path)
+struct past_paths {
+    struct cli_paths *paths;
+    const char *unreadable; /* the first one */
+};
+
+static void add_past_path(void *arg, const struct corral_entry *node)
+{
+    struct past_paths *found = arg;
+
+    cli_paths_add(found->paths, slice_from_text(node->path));
+    if (found->unreadable == NULL &&
+        (node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
+        found->unreadable = found->paths->items[found->paths->count - 1];
+    }
+}
+
+/* Collects path and all below it, now or --at, in their order. Gives the exit
+ * status: there may be paths after an error. */
+static int sorted_paths(struct cli *cli, const struct cli_args *args,
+                        const char *path, struct cli_paths *paths)
+{
+    struct past_paths found = {.paths = paths};
+    struct cli_past past = {0};
+    int status = cli_has(args, CLI_OPTION_AT)
+                     ? cli_past_open(cli, args, path, &past)
+                     : cli_paths_below(cli, cli->client, path, paths);
+
+    if (past.node != NULL) {
+        status = cli_past_walk(cli, &past,
+                               &(struct cli_past_walk){CORRAL_ALL_DEPTHS, 0,
+                                                       add_past_path, &found});
+    }
+    if (status == CLI_OK && found.unreadable != NULL) {
+        status = cli_fail(cli, CORRAL_NO_AUTH, args->name, found.unreadable);
+    }
+    cli_past_finish(&past);
+    if (paths->count > 0) {
+        qsort(paths->items, paths->count, sizeof(*paths->items), compare_paths);
+    }
+    return status;
+}
+
+static int list_all(struct cli *cli, const struct cli_args *args,
+                    const char *path)
 {
     struct cli_paths paths = {0};
-    int status = cli_paths_below(cli, client, path, &paths);
+    int status = sorted_paths(cli, args, path, &paths);
 
-    if (paths.count > 0) {
-        qsort(paths.items, paths.count, sizeof(*paths.items), compare_paths);
-    }
     for (size_t i = 0; i < paths.count; i++) {
         if (cli->json) {
             struct json json = cli_json_begin("path", paths.items[i]);
@@ -120,6 +165,34 @@ static int list_pages(struct cli *cli, struct corral *client, const char *path,
     return CLI_OK;
 }
 
+static int list_past(struct cli *cli, const struct cli_args *args,
+                     const char *path)
+{
+    struct cli_paths paths = {0};
+    struct past_paths found = {.paths = &paths};
+    struct cli_past past;
+    int status = cli_past_open(cli, args, path, &past);
+
+    if (status == CLI_OK) {
+        status = cli_past_walk(
+            cli, &past, &(struct cli_past_walk){1, 0, add_past_path, &found});
+    }
+    if (status == CLI_OK) {
+        struct json json = cli_json_begin("path", path);
+
+        json_open(&json, "children", '[');
+        for (size_t i = 1; i < paths.count; i++) { /* the first is path */
+            put_name(cli, &json, strrchr(paths.items[i], '/') + 1);
+        }
+        json_close(&json, ']');
+        cli_past_json(&past, &json);
+        end_names(cli, &json, &past.node->stat, cli_has(args, 's'));
+    }
+    cli_paths_finish(&paths);
+    cli_past_finish(&past);
+    return status;
+}
+
 static int run_ls(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->count > 0 ? args->words[0] : "/";
@@ -137,7 +210,10 @@ static int run_ls(struct cli *cli, const struct cli_args *args)
         return status;
     }
     if (cli_has(args, 'R')) {
-        return list_all(cli, client, path);
+        return list_all(cli, args, path);
+    }
+    if (cli_has(args, CLI_OPTION_AT)) {
+        return list_past(cli, args, path);
     }
     code = corral_children_wait(client, path, watches ? &watch : NULL,
                                 cli_answer(cli));
@@ -234,13 +310,8 @@ static int run_tree(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->count > 0 ? args->words[0] : "/";
     struct cli_paths paths = {0};
-    int status = CLI_OK;
-    struct corral *client = cli->client;
+    int status = sorted_paths(cli, args, path, &paths);
 
-    status = cli_paths_below(cli, client, path, &paths);
-    if (paths.count > 0) {
-        qsort(paths.items, paths.count, sizeof(*paths.items), compare_paths);
-    }
     /* Unreadable nodes were reported; all others have their parents. */
     if (paths.count > 0 && cli->json) {
         put_tree_json(&paths);
@@ -328,11 +399,11 @@ static int run_sync(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_tree_commands[] = {
     {"deleteall", "PATH", "Deletes a node and all below it.", deleteall_options,
      1, 1, run_deleteall, 0},
-    {"ls", "[-R] [-s] [-w] [PATH]",
+    {"ls", "[-R] [-s] [-w | --at TIME|ZXID] [PATH]",
      "Lists children; -R all below; -s the stat; -w waits for a change.",
      ls_options, 0, 1, run_ls, 0},
-    {"tree", "[PATH]", "Draws a node and all below it.", NULL, 0, 1, run_tree,
-     CLI_CLIENT},
+    {"tree", "[--at TIME|ZXID] [PATH]", "Draws a node and all below it.",
+     tree_options, 0, 1, run_tree, CLI_CLIENT},
     {"count", "[PATH]", "Counts all nodes below.", NULL, 0, 1, run_count,
      CLI_CLIENT},
     {"ephemerals", "[PREFIX]", "Lists this session's ephemerals.", NULL, 0, 1,

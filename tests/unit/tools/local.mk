@@ -8,6 +8,7 @@ tests_unit_tools_SOURCES = \
 	tests/unit/tools/test_cli_names.c \
 	tests/unit/tools/test_cli_parents.c \
 	tests/unit/tools/test_cli_text.c \
+	tests/unit/tools/test_line_diff.c \
 	tests/unit/tools/test_hist.c \
 	tests/unit/tools/test_migrate.c \
 	tools/corral/migrate.c tools/corral/migrate_attempt.c \
