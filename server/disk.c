@@ -29,6 +29,10 @@
  * space is checked this often, and when store_space_is_old(). */
 #define IDLE_MS 100
 
+/* Free disk space counts as changed by this much, or when it falls below or
+ * rises above the reserve. */
+#define SPACE_STEP ((uint64_t)16 * 1024 * 1024)
+
 /* Most appends that one result acknowledges. */
 #define APPENDS_AT_ONCE 128
 
@@ -55,6 +59,8 @@ struct loop_part {
     struct recent_syncs syncs;
     size_t queued;
     bool damaged;
+    bool space_reported;
+    struct store_space space; /* as last reported */
     struct answers taken;
     struct store_result *passed; /* for done */
     size_t passed_capacity;
@@ -678,4 +684,22 @@ void disk_space(struct disk *disk, struct store_space *space)
     CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
     *space = disk->shared.space;
     CHECK(pthread_mutex_unlock(&disk->shared.mutex) == 0);
+}
+
+bool disk_space_changed(struct disk *disk, struct store_space *space)
+{
+    struct store_space *last = &disk->loop.space;
+    uint64_t change;
+
+    disk_space(disk, space);
+    change = space->free_bytes > last->free_bytes
+                 ? space->free_bytes - last->free_bytes
+                 : last->free_bytes - space->free_bytes;
+    if (disk->loop.space_reported && space->low == last->low &&
+        change < SPACE_STEP) {
+        return false;
+    }
+    disk->loop.space_reported = true;
+    *last = *space;
+    return true;
 }

@@ -55,5 +55,7 @@ size_t disk_queued(struct disk *disk);       /* ops not yet answered */
 struct store *disk_store(struct disk *disk); /* for store_stats() only */
 /* As last checked. */
 void disk_space(struct disk *disk, struct store_space *space);
+/* The same. False: it is nearly what this function has last given with true. */
+bool disk_space_changed(struct disk *disk, struct store_space *space);
 
 #endif

@@ -54,9 +54,6 @@
  * Later, other servers take over by time-out. */
 #define CLOSE_SESSIONS_MS_MAX 500
 #define HAND_OVER_MS_MAX 1000
-/* Free disk space is reported when it changes by this much, or falls below or
- * rises above the reserve. */
-#define SPACE_STEP ((uint64_t)16 * 1024 * 1024)
 
 /* What one wake-up has done: it ends when it is full. */
 struct wakeup {
@@ -71,12 +68,6 @@ struct sleep {
     int64_t tick_due_ms;
     int64_t suspended_ms;   /* how long the machine has slept, in all */
     int64_t doubt_until_ms; /* after a sleep: see DOUBT_MS */
-};
-
-/* Free disk space as the replica knows it. */
-struct reported_space {
-    uint64_t free;
-    bool low, known;
 };
 
 /* Monotonic times; 0: not begun. */
@@ -109,7 +100,6 @@ struct loop {
     int64_t now_ms, wall_ms; /* when the clocks were last read */
     struct steps steps;
     struct sleep sleep;
-    struct reported_space space;
     struct waiting waiting;
     struct service_status service_status;
     struct watchdog *watchdog; /* while it runs */
@@ -251,17 +241,10 @@ static void report_disk_space(struct loop *loop)
 {
     struct replica_input input = {.type = REPLICA_DISK_SPACE};
     struct store_space space;
-    uint64_t changed;
 
-    disk_space(loop->disk, &space);
-    changed = space.free_bytes > loop->space.free
-                  ? space.free_bytes - loop->space.free
-                  : loop->space.free - space.free_bytes;
-    if (loop->space.known && space.low == loop->space.low &&
-        changed < SPACE_STEP) {
+    if (!disk_space_changed(loop->disk, &space)) {
         return;
     }
-    loop->space = (struct reported_space){space.free_bytes, space.low, true};
     input.disk.free_bytes = space.free_bytes;
     input.disk.reserve_bytes = space.reserve_bytes;
     input.disk.low = space.low;
