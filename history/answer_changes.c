@@ -57,7 +57,7 @@ static bool tell_change(struct asking *asking, struct sight sight,
     if (read != reads) {
         change.kind = reads ? ZK_HISTORY_APPEARED : ZK_HISTORY_GONE;
     }
-    readable = rights_node(asking, sight, change.node.acl, ZK_PERM_READ);
+    readable = rights_node(asking, sight, &change.node, ZK_PERM_READ);
     if (removes || !reads ? !may_list_parent(asking, sight)
                           : !readable || !rights_parents(asking, sight)) {
         return true;

@@ -54,7 +54,7 @@ static bool is_wanted(struct asking *asking, struct sight sight,
             is_still_deleted(asking, found)) &&
            (slice_is_absent(request->user) ||
             is_by(page_who(asking, sight, &found->change), request->user)) &&
-           rights_node(asking, sight, found->change.node.acl, ZK_PERM_READ) &&
+           rights_node(asking, sight, &found->change.node, ZK_PERM_READ) &&
            rights_parents(asking, sight);
 }
 

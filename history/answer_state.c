@@ -23,7 +23,7 @@ static bool look(struct walk *walk)
         return false;
     }
     walk->readable =
-        rights_node(walk->asking, *sight, walk->node.acl, ZK_PERM_READ);
+        rights_node(walk->asking, *sight, &walk->node, ZK_PERM_READ);
     return true;
 }
 

@@ -101,9 +101,9 @@ bool rights_fences(struct asking *asking, struct sight sight,
 /* By fences and ACL now; of a deleted node, by its last ACL and by READ on its
  * nearest living parent. */
 bool rights_now(struct asking *asking, struct slice path, enum zk_perm perm);
-/* The node with this ACL, then and now. */
-bool rights_node(struct asking *asking, struct sight sight, uint64_t acl,
-                 enum zk_perm perm);
+/* The node in this state, then and now. */
+bool rights_node(struct asking *asking, struct sight sight,
+                 const struct past_node *node, enum zk_perm perm);
 /* READ on all nodes above it from the request's path on, then and now. */
 bool rights_parents(struct asking *asking, struct sight sight);
 void fence_trees_finish(struct fence_trees *trees);

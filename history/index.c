@@ -10,7 +10,8 @@
 #include "base/mem.h"
 #include "history/index_internal.h"
 
-#define INDEX_FORMAT 1
+#define INDEX_FORMAT 2
+#define FILTER_BITS 10 /* for each key */
 #define BLOCK_CACHE_BYTES ((size_t)2 << 20)
 #define WRITE_BUFFER_BYTES ((size_t)8 << 20)
 #define CACHE_BYTES ((size_t)24 << 20) /* about 120,000 nodes */
@@ -114,7 +115,7 @@ bool index_seek_next(struct index *index, size_t prefix_len, struct pair *pair)
     return seeker_has(index, prefix_len, pair);
 }
 
-bool index_get(struct index *index)
+bool index_find(struct index *index)
 {
     char *error = NULL;
     char *value;
@@ -128,13 +129,20 @@ bool index_get(struct index *index)
                     index->key.len, &len, &error);
     check(index, error);
     if (value == NULL) {
-        index_doubt(index, "a record is missing");
         return false;
     }
     buf_clear(&index->value);
     buf_append(&index->value, slice_make(value, len));
     leveldb_free(value);
     return true;
+}
+
+bool index_get(struct index *index)
+{
+    if (!index_find(index)) {
+        index_doubt(index, "a record is missing");
+    }
+    return index->err == 0;
 }
 
 static void drop_iterators(struct index *index)
@@ -153,6 +161,15 @@ static void write_batch(struct index *index)
 {
     char *error = NULL;
 
+    for (; index->changed != NULL;
+         index->changed = index->changed->next_changed) {
+        struct cached_node *node = index->changed;
+
+        node->changed = false;
+        key_begin(index, KEY_LATEST);
+        buf_append(&index->key, node->link.key.bytes);
+        index_put(index, slice_make(&node->latest, sizeof(node->latest)));
+    }
     key_begin(index, KEY_BATCH);
     key_add_number(index, index->batches++);
     leveldb_writebatch_delete(index->batch, (const char *)index->key.data,
@@ -237,7 +254,9 @@ struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed)
     index->hash_seed = hash_seed;
     caches_init(index);
     index->blocks = leveldb_cache_create_lru(BLOCK_CACHE_BYTES);
+    index->filter = leveldb_filterpolicy_create_bloom(FILTER_BITS);
     index->options = leveldb_options_create();
+    leveldb_options_set_filter_policy(index->options, index->filter);
     leveldb_options_set_create_if_missing(index->options, 1);
     leveldb_options_set_paranoid_checks(index->options, 1);
     leveldb_options_set_cache(index->options, index->blocks);
@@ -266,6 +285,7 @@ void index_close(struct index *index)
     leveldb_writeoptions_destroy(index->writing);
     leveldb_readoptions_destroy(index->reading);
     leveldb_options_destroy(index->options);
+    leveldb_filterpolicy_destroy(index->filter);
     leveldb_cache_destroy(index->blocks);
     caches_finish(index);
     buf_finish(&index->key);

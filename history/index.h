@@ -135,6 +135,9 @@ enum node_state index_latest(struct index *index, struct slice path,
                              struct past_node *node);
 enum node_state index_node_at(struct index *index, struct slice path,
                               struct position position, struct past_node *node);
+/* False: the node with this czxid was not deleted in this chapter. */
+bool index_last_acl(struct index *index, struct slice path, zxid_t czxid,
+                    uint64_t *acl);
 /* The node's last change before the position; none from the base. */
 bool index_change_before(struct index *index, struct slice path,
                          struct position position, struct found_change *found);

@@ -13,10 +13,12 @@
 enum key_kind {
     KEY_ACL = 'a',
     KEY_BATCH = 'b',
+    KEY_DELETED = 'd',
     KEY_EPHEMERAL = 'e',
     KEY_FENCES = 'f',
     KEY_HEAD = 'h',
     KEY_CLOCK_BACK = 'k',
+    KEY_LATEST = 'l',
     KEY_TIME = 'm',
     KEY_NODE = 'n',
     KEY_CHILDREN = 'p',
@@ -24,10 +26,23 @@ enum key_kind {
     KEY_WHO = 'w',
 };
 
+/* A node after all that is indexed. */
+struct cached_node {
+    struct map_link link; /* key: its path */
+    struct cached_node *next_changed;
+    bool changed; /* since the last batch */
+    struct latest_node {
+        uint64_t state; /* enum node_state */
+        zxid_t zxid;    /* of its last change, or of its children's */
+        struct past_node node;
+    } latest;
+};
+
 struct index {
     leveldb_t *db;
     leveldb_options_t *options;
     leveldb_cache_t *blocks;
+    leveldb_filterpolicy_t *filter;
     leveldb_readoptions_t *reading;
     leveldb_writeoptions_t *writing;
     leveldb_writebatch_t *batch;
@@ -43,6 +58,7 @@ struct index {
     /* Caches. They have all nodes and ACLs of the batch. */
     struct arena *arena;
     struct map nodes, acls_by_number, acls_by_bytes;
+    struct cached_node *changed;
     uint64_t hash_seed;
 };
 
@@ -83,7 +99,8 @@ void index_put(struct index *index, struct slice value);
  * same. The pair is valid until the next call. */
 bool index_seek(struct index *index, size_t prefix_len, struct pair *pair);
 bool index_seek_next(struct index *index, size_t prefix_len, struct pair *pair);
-/* Copies the value of a key that must exist to index->value. */
+/* Copies the value to index->value; for index_get() it must exist. */
+bool index_find(struct index *index);
 bool index_get(struct index *index);
 
 /* NULL: the index has failed. */

@@ -7,12 +7,6 @@
 
 #define ACL_OPEN 0 /* its number; it is not stored */
 
-struct cached_node {
-    struct map_link link;
-    enum node_state state;
-    struct past_node node;
-};
-
 struct cached_acl {
     struct map_link by_number, by_bytes;
     const struct zk_acl *acl;
@@ -122,6 +116,13 @@ static size_t children_key(struct index *index, struct slice path,
     return index->key.len - POSITION_SIZE;
 }
 
+static void deleted_key(struct index *index, struct slice path, zxid_t czxid)
+{
+    key_begin(index, KEY_DELETED);
+    key_add_number(index, czxid);
+    buf_append(&index->key, path);
+}
+
 static enum node_state state_after(uint32_t kind)
 {
     return kind == ZK_HISTORY_DELETED || kind == ZK_HISTORY_EXPIRED
@@ -140,8 +141,45 @@ static struct cached_node *add_cached(struct index *index, struct slice path)
 {
     struct cached_node *cached = ARENA_NEW(index->arena, struct cached_node, 1);
 
+    cached->changed = false;
     map_add_bytes(&index->nodes, &cached->link, arena_copy(index->arena, path));
     return cached;
+}
+
+/* A seek reads a block of each level. A look-up of one key reads one block, as
+ * the filters know where it is not. */
+static struct latest_node read_latest(struct index *index, struct slice path)
+{
+    struct latest_node latest = {.state = NODE_UNKNOWN};
+
+    key_begin(index, KEY_LATEST);
+    buf_append(&index->key, path);
+    if (index_find(index) && index->value.len == sizeof(latest)) {
+        memcpy(&latest, index->value.data, sizeof(latest));
+    }
+    return latest;
+}
+
+static struct cached_node *get_cached(struct index *index, struct slice path)
+{
+    struct cached_node *cached = find_cached(index, path);
+
+    if (cached == NULL) {
+        cached = add_cached(index, path);
+        cached->latest = read_latest(index, path);
+    }
+    return cached;
+}
+
+static void mark_changed(struct index *index, struct cached_node *cached,
+                         zxid_t zxid)
+{
+    cached->latest.zxid = zxid;
+    if (!cached->changed) {
+        cached->changed = true;
+        cached->next_changed = index->changed;
+        index->changed = cached;
+    }
 }
 
 void index_add_change(struct index *index, struct slice path,
@@ -152,8 +190,13 @@ void index_add_change(struct index *index, struct slice path,
     uint8_t kind = (uint8_t)change->kind;
 
     cached = cached != NULL ? cached : add_cached(index, path);
-    cached->state = state_after(kind);
-    cached->node = change->node;
+    cached->latest.state = state_after(kind);
+    cached->latest.node = change->node;
+    mark_changed(index, cached, position.zxid);
+    if (cached->latest.state == NODE_DELETED) {
+        deleted_key(index, path, change->node.czxid);
+        index_put(index, slice_make(&change->node.acl, sizeof(uint64_t)));
+    }
     (void)node_key(index, path, position);
     index_put(index, slice_make(&kind, 1));
     key_begin(index, KEY_CHANGE);
@@ -189,10 +232,16 @@ static bool find_change(struct index *index, struct slice path,
 enum node_state index_node_at(struct index *index, struct slice path,
                               struct position position, struct past_node *node)
 {
+    const struct cached_node *cached = find_cached(index, path);
+    struct latest_node latest =
+        cached != NULL ? cached->latest : read_latest(index, path);
     struct found_change found;
     struct pair pair;
 
-    *node = (struct past_node){0};
+    *node = latest.node;
+    if (!position_is_before(position, position_after(latest.zxid))) {
+        return (enum node_state)latest.state;
+    }
     if (!find_change(index, path, position, &found)) {
         return NODE_UNKNOWN;
     }
@@ -205,33 +254,35 @@ enum node_state index_node_at(struct index *index, struct slice path,
     return state_after(found.change.kind);
 }
 
-static struct cached_node *latest(struct index *index, struct slice path)
-{
-    struct cached_node *cached = find_cached(index, path);
-
-    if (cached == NULL) {
-        cached = add_cached(index, path);
-        cached->state = index_node_at(index, path, position_after(UINT64_MAX),
-                                      &cached->node);
-    }
-    return cached;
-}
-
 enum node_state index_latest(struct index *index, struct slice path,
                              struct past_node *node)
 {
-    const struct cached_node *cached = latest(index, path);
+    const struct cached_node *cached = get_cached(index, path);
 
-    *node = cached->node;
-    return cached->state;
+    *node = cached->latest.node;
+    return (enum node_state)cached->latest.state;
 }
 
 void index_set_children(struct index *index, struct slice path,
                         struct position position, struct past_children children)
 {
-    latest(index, path)->node.children = children;
+    struct cached_node *cached = get_cached(index, path);
+
+    cached->latest.node.children = children;
+    mark_changed(index, cached, position.zxid);
     (void)children_key(index, path, position);
     index_put(index, slice_make(&children, sizeof(children)));
+}
+
+bool index_last_acl(struct index *index, struct slice path, zxid_t czxid,
+                    uint64_t *acl)
+{
+    deleted_key(index, path, czxid);
+    if (!index_find(index) || index->value.len != sizeof(*acl)) {
+        return false;
+    }
+    memcpy(acl, index->value.data, sizeof(*acl));
+    return true;
 }
 
 bool index_change_before(struct index *index, struct slice path,

@@ -99,12 +99,13 @@ static void put_data(struct asking *asking, struct sight sight,
     }
 }
 
-static void put_acl(struct asking *asking, struct sight sight, uint64_t acl,
+static void put_acl(struct asking *asking, struct sight sight,
+                    const struct past_node *node,
                     struct zk_history_entry *entry)
 {
     bool has_hash = false;
 
-    entry->acl = index_acl(sight.chapter->index, acl, &entry->acl_count);
+    entry->acl = index_acl(sight.chapter->index, node->acl, &entry->acl_count);
     for (size_t i = 0; i < entry->acl_count; i++) {
         const struct zk_id *id = &entry->acl[i].id;
 
@@ -112,7 +113,7 @@ static void put_acl(struct asking *asking, struct sight sight, uint64_t acl,
         asking->bytes += 3 * sizeof(int32_t) + id->scheme.len + id->id.len;
     }
     if (has_hash && ((asking->request.options & ZK_HISTORY_EXACT_ACLS) == 0 ||
-                     !rights_node(asking, sight, acl, ZK_PERM_ADMIN))) {
+                     !rights_node(asking, sight, node, ZK_PERM_ADMIN))) {
         entry->acl =
             acl_mask_digests(entry->acl, entry->acl_count, asking->arena);
         entry->flags |= ZK_HISTORY_ACL_MASKED;
@@ -172,7 +173,7 @@ struct zk_history_entry *page_add(struct asking *asking,
         entry->stat = stat_of(node);
         entry->owner = node->owner;
         put_data(asking, sight, node, entry);
-        put_acl(asking, sight, node->acl, entry);
+        put_acl(asking, sight, node, entry);
     }
     return entry;
 }

@@ -158,12 +158,35 @@ bool rights_now(struct asking *asking, struct slice path, enum zk_perm perm)
     return rights_acl(asking, live, node.acl, ZK_PERM_READ);
 }
 
-bool rights_node(struct asking *asking, struct sight sight, uint64_t acl,
-                 enum zk_perm perm)
+/* Whoever creates a path again does not open the node that was there before. */
+static bool own_last_acl_allows(struct asking *asking, struct sight sight,
+                                zxid_t czxid, enum zk_perm perm)
 {
-    return rights_acl(asking, sight.chapter, acl, perm) &&
+    struct past_node node;
+    uint64_t acl;
+
+    if (asking->super || asking->sources->skip_acl ||
+        (index_latest(asking->live->index, sight.path, &node) != NODE_UNKNOWN &&
+         node.czxid == czxid)) {
+        return true;
+    }
+    for (struct chapter *c = sight.chapter; c != NULL; c = c->newer) {
+        struct index *index = asking_index(asking, c);
+
+        if (index != NULL && index_last_acl(index, sight.path, czxid, &acl)) {
+            return rights_acl(asking, c, acl, perm);
+        }
+    }
+    return false;
+}
+
+bool rights_node(struct asking *asking, struct sight sight,
+                 const struct past_node *node, enum zk_perm perm)
+{
+    return rights_acl(asking, sight.chapter, node->acl, perm) &&
            rights_fences(asking, sight, perm) &&
-           rights_now(asking, sight.path, perm);
+           rights_now(asking, sight.path, perm) &&
+           own_last_acl_allows(asking, sight, node->czxid, perm);
 }
 
 /* Fences need no check here: a node is behind all that its parents are behind.

@@ -43,6 +43,18 @@ Test(history_rights, a_deleted_node_needs_its_last_acl_and_its_parent)
     expect_text(log_of("/p/b"), "");
 }
 
+Test(history_rights, creating_a_path_again_does_not_open_its_past)
+{
+    change("create /a secret; create /b 1");
+    change("acl /a @anna");
+    begin_chapter();
+    change("delete /a; delete /b");
+    change("create /a mine; create /b 2");
+    expect_text(log_of("/a"), "created /a=mine@4");
+    expect_text(state_of("/a", 1), "error -102");
+    expect_text(state_of("/b", 1), "/b=1");
+}
+
 Test(history_rights, a_node_that_went_in_a_gap_is_the_super_users)
 {
     change("create /a 1");
