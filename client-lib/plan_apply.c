@@ -42,16 +42,29 @@ void plan_end(struct plan *plan, int code, const char *format, ...)
 
 static void end_too_large(struct plan *plan, const char *how)
 {
+    char by_copy[128] = "";
+    size_t deletions = 0;
+
+    for (size_t i = 0; i < plan->out.steps_count; i++) {
+        deletions += plan->steps[i].action == CORRAL_STEP_DELETE;
+    }
+    if (deletions < plan->out.changes) {
+        (void)snprintf(by_copy, sizeof(by_copy),
+                       "; or copy old nodes one by one: " BY_COPY,
+                       (uint64_t)plan->out.zxid);
+    }
     plan_end(plan, CORRAL_MARSHALLING_ERROR,
              "%zu changes do not fit into one transaction (%s). Take smaller "
-             "subtrees, or copy the nodes one by one: " BY_COPY,
-             plan->out.changes, how, (uint64_t)plan->out.zxid);
+             "subtrees%s%s",
+             plan->out.changes, how,
+             deletions > 0 ? "; or delete new nodes with corral deleteall" : "",
+             by_copy);
 }
 
 static void end_forbidden(struct plan *plan, const struct corral_op *op)
 {
-    struct slice path = slice_from_text(op->path);
-    const struct plan_row *parent = plan_find_row(plan, path)->parent;
+    const struct plan_row *row = plan_find_row(plan, slice_from_text(op->path));
+    const struct plan_row *parent = row == NULL ? NULL : row->parent;
 
     if (op->type == CORRAL_OP_CREATE && parent != NULL &&
         parent->states[PLAN_NOW] == NULL) {

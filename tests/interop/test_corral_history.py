@@ -14,10 +14,12 @@ from kazoo.client import KazooClient  # type: ignore
 from kazoo.security import make_acl, make_digest_acl  # type: ignore
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+sys.path.insert(0, os.path.join(sys.path[0], '..', 'chaos'))
 import named_tests  # noqa: E402
 from corral_cli import CONFIG, SOURCE, Cli, Terminal, equal  # noqa: E402
 from corral_server import CorralServer, wait_for  # noqa: E402
 from ensemble import Ensemble  # noqa: E402
+from shim_disk import ShimDisk  # noqa: E402
 
 BOB = ('--auth', 'digest:bob:secret')
 BOB_ALL = make_digest_acl('bob', 'secret', all=True)
@@ -82,9 +84,10 @@ def nodes(zk: KazooClient, path: str) -> Dict[str, Any]:
 
 def create_many(zk: KazooClient, parent: str, count: int, data: bytes) -> None:
     zk.create(parent)
-    for first in range(0, count, 250):
+    batch = 50000 // (len(data) + 100)
+    for first in range(0, count, batch):
         request = zk.transaction()
-        for i in range(first, min(count, first + 250)):
+        for i in range(first, min(count, first + batch)):
             request.create('%s/n%d' % (parent, i), data)
         request.commit()
 
@@ -242,7 +245,7 @@ def test_the_commands_of_the_docs_bring_a_subtree_back() -> None:
     with world() as (server, zk, cli, operator):
         zk.create('/app/old', makepath=True)
         zk.delete('/app/old')  # on purpose
-        create_many(zk, '/app/many', 600, b'x')
+        create_many(zk, '/app/many', 100, b'x')
         zk.create('/app/none', None)
         zk.create('/app/secret', b's', acl=[BOB_ALL])
         cli('create', '-t', '1h', '/app/ttl', 't')
@@ -375,7 +378,7 @@ def copy_as_told(cli: Cli, error: str) -> None:
 
 def test_a_refusal_names_a_way_that_works() -> None:
     with world('jute.maxbuffer=100000\n') as (_, zk, cli, _):
-        create_many(zk, '/large', 400, b'x' * 250)
+        create_many(zk, '/large', 30, b'x' * 4000)
         zk.create('/closed/child', makepath=True)
         zk.set_acls('/closed', [make_acl('world', 'anyone', read=True,
                                          delete=True, admin=True)])
@@ -394,8 +397,59 @@ def test_too_many_operations_are_refused() -> None:
     with world() as (_, zk, cli, _):
         zxid = last(zk)
         create_many(zk, '/many', 5000, b'')
-        assert '10002 operations' in said(
-            cli, 'revert', '/many', '-R', '--at', zxid, '-y', status=1)
+        error = said(cli, 'revert', '/many', '-R', '--at', zxid, '-y',
+                     status=1)
+        assert '10002 operations' in error and 'deleteall' in error, error
+        assert 'import' not in error, error
+
+
+def test_undo_below_an_unreadable_root() -> None:
+    with world() as (_, zk, cli, _):
+        zk.create('/open', b'old')
+        zk.set_acls('/', [BOB_ALL])
+        zk.set('/open', b'new')
+        zxid = last(zk)
+        assert 'name a path' in said(cli, 'undo', zxid, '-y', status=6)
+        equal(steps(cli, 'undo', zxid, '/open', '-y'), ['set /open'])
+
+
+@contextlib.contextmanager
+def shifting() -> Generator[Tuple[ShimDisk, KazooClient, Cli], None, None]:
+    """A server whose clock the test sets."""
+    with CorralServer(CONFIG, start=False) as server:
+        disk = ShimDisk(os.environ['SHIM'], server.data_dir, power=False)
+        server.env.update(disk.env)
+        server.start()
+        with contextlib.closing(disk), bob(server.hosts) as zk:
+            yield disk, zk, Cli(server.hosts)
+
+
+def test_a_slow_deletion_is_one_and_an_earlier_one_is_not_in_it() -> None:
+    with shifting() as (clock, zk, cli):
+        names = ['/a/%d' % i for i in range(9)]
+        for name in names + ['/a/earlier']:
+            zk.create(name, makepath=True)
+        zk.delete('/a/earlier')
+        for i, name in enumerate(names + ['/a']):
+            clock.shift_clock(60000 + 1000 * i)
+            zk.delete(name)
+        zk.create('/a', b'by an application')
+        equal(steps(cli, 'revert', '--deleted', '/a', '-y'),
+              ['create ' + name for name in names])
+        equal(cli('get', '/a'), 'by an application')
+
+
+def test_a_clock_that_went_back_is_named() -> None:
+    with shifting() as (clock, zk, cli):
+        zk.create('/c')
+        times = []
+        for minutes in (0, 20, 5, 30):
+            clock.shift_clock(minutes * 60000)
+            times.append(zk.set('/c', b'%d' % minutes).mtime // 1000)
+        words = ('get', '/c', '--at', '@%d' % (times[0] + 600))
+        got, = cli.json(*words)
+        equal((got['data'], got['clock_went_back']), ('0', True))
+        assert 'clock went back' in said(cli, *words, status=0)
 
 
 def test_a_change_between_plan_and_multi_stops_all_of_it() -> None:
@@ -474,6 +528,17 @@ def test_other_members_are_asked_and_forget() -> None:
             assert member.hosts + ': forgotten' in text
             patch = Cli(member.hosts)('log', '-p', '/s')
             assert 'password' not in patch and 'better' in patch, patch
+
+
+def test_a_follower_of_an_older_leader_refuses_the_plan() -> None:
+    with Ensemble(config='peerProtocolVersion=4\n') as ensemble:
+        ensemble.start()
+        ensemble.wait_serving()
+        cli = Cli(ensemble.followers()[0].hosts)
+        zxid = hex(cli.json('create', '/a')[0]['stat']['czxid'])
+        assert 'cannot check nodes by czxid' in said(cli, 'undo', zxid, '-y',
+                                                     status=1)
+        cli('exists', '/a')
 
 
 def test_unknown_says_how_far_the_history_reaches() -> None:

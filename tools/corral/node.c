@@ -205,10 +205,10 @@ static int get_past(struct cli *cli, const struct cli_args *args)
     struct cli_past past;
     int status = cli_past_open(cli, args, args->words[0], &past);
 
-    if (status == CLI_OK && cli_value_missing(past.node) != NULL) {
+    if (past.node != NULL && cli_value_missing(past.node) != NULL) {
         status = cli_error(cli, CLI_UNKNOWN, "get: %.512s: %s", args->words[0],
                            cli_value_missing(past.node));
-    } else if (status == CLI_OK) {
+    } else if (past.node != NULL) {
         put_got(cli, args, slice_make(past.node->data, past.node->data_len),
                 &past.node->stat, &past);
     }
@@ -343,13 +343,13 @@ static int run_stat(struct cli *cli, const struct cli_args *args)
         return run_exists_or_stat(cli, args);
     }
     status = cli_past_open(cli, args, args->words[0], &past);
-    if (status == CLI_OK && cli->json) {
+    if (past.node != NULL && cli->json) {
         struct json json = cli_json_begin("path", args->words[0]);
 
         json_stat(&json, &past.node->stat);
         cli_past_json(&past, &json);
         cli_put_json(&json);
-    } else if (status == CLI_OK) {
+    } else if (past.node != NULL) {
         cli_put_stat(cli, &past.node->stat);
     }
     cli_past_finish(&past);

@@ -48,7 +48,7 @@ struct cli_past {
     int64_t zxid;
     int notes;
     struct corral_page *page;
-    const struct corral_entry *node; /* with its data */
+    const struct corral_entry *node; /* with its data; NULL after an error */
 };
 /* Gives the exit status; an error was reported. Finish it in any case. */
 int cli_past_open(struct cli *cli, const struct cli_args *args,

@@ -39,6 +39,7 @@ struct planning {
 static struct corral_page make_plan(struct corral *client, void *arg)
 {
     struct planning *job = arg;
+    struct corral_page page;
     int code;
 
     corral_plan_free(job->plan);
@@ -48,7 +49,12 @@ static struct corral_page make_plan(struct corral *client, void *arg)
         return (struct corral_page){
             .code = job->plan == NULL ? code : CORRAL_OK, .reason = ""};
     }
-    return plan_as_page(job->plan);
+    page = plan_as_page(job->plan);
+    if (page.code == CORRAL_NO_AUTH && job->options.kind == CORRAL_PLAN_UNDO) {
+        page.reason =
+            "not authorised (behind the zxid, name a path that you may read)";
+    }
+    return page;
 }
 
 /* ---- the plan as text ---------------------------------------------------- */
@@ -121,9 +127,9 @@ static void put_plan(const struct planning *job)
     for (size_t i = 0; i < plan->steps_count; i++) {
         put_step(job, &plan->steps[i]);
     }
-    if (plan->cause != NULL) {
+    if (plan->cause != NULL && plan->changes > 0) {
         (void)puts(job->options.kind == CORRAL_PLAN_UNDO
-                       ? "This takes back the transaction with:"
+                       ? "This takes back the transaction of:"
                        : "The deletion began with:");
         cli_put_change(job->cli, plan->cause);
     }
@@ -146,7 +152,7 @@ static void put_plan(const struct planning *job)
 
 /* ---- other ways ---------------------------------------------------------- */
 
-/* The deepest path that all changes are at or below. Gives. */
+/* The deepest path that all old nodes and values are at or below. Gives. */
 static char *top_of(const struct corral_plan *plan)
 {
     struct slice top = {0};
@@ -155,6 +161,7 @@ static char *top_of(const struct corral_plan *plan)
         struct slice path = slice_from_text(plan->steps[i].path);
 
         if (plan->steps[i].action == CORRAL_STEP_STAYS ||
+            plan->steps[i].action == CORRAL_STEP_DELETE ||
             plan->steps[i].why == CORRAL_WHY_PARENT) {
             continue;
         }
@@ -169,17 +176,18 @@ static char *top_of(const struct corral_plan *plan)
 static void suggest_copy(const struct planning *job)
 {
     const struct corral_plan *plan = job->plan;
+    bool sets = count_steps(plan, CORRAL_STEP_SET) > 0;
     char *top = top_of(plan);
     struct buf quoted = {0};
 
     cli_word_quote(&quoted, top);
     cli_notice(job->cli,
                "a copy goes node by node, continues counters, deletes nothing, "
-               "and makes all nodes persistent: corral export --at 0x%" PRIx64
+               "%sand makes new nodes persistent: corral export --at 0x%" PRIx64
                " %s | corral import %s",
+               sets ? "overwrites all later changes, " : "",
                (uint64_t)plan->zxid, buf_text(&quoted),
-               count_steps(plan, CORRAL_STEP_SET) > 0 ? "--overwrite"
-                                                      : "--skip-existing");
+               sets ? "--overwrite" : "--skip-existing");
     buf_finish(&quoted);
     mem_free(top);
 }
