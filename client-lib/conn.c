@@ -52,6 +52,7 @@ void conn_init(struct conn *conn, struct hosts *hosts, uint64_t entropy)
     prng_init(&search->prng, entropy);
     session->watches = watches_create(prng_next(&search->prng));
     list_init(&session->auths);
+    list_init(&session->bells);
 }
 
 void conn_finish(struct conn *conn)

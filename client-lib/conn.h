@@ -138,6 +138,7 @@ struct session {
     int ghost_resumes; /* of the ghost that is ended before it begins */
     struct watches *watches;
     struct list auths;
+    struct list bells; /* of history.h */
 };
 
 struct conn {

@@ -4,6 +4,7 @@
 #include "client-lib/history.h"
 
 #include "base/clock.h"
+#include "base/hash.h"
 #include "client-lib/client.h"
 #include "client-lib/history_page.h"
 #include "client-lib/reason.h"
@@ -14,6 +15,7 @@
 SIZED_IS_FULL(struct corral_history_options, wait_ms);
 
 #define FIRST_CHUNK 1024
+#define REPLY_SIZE_MIN (2 << 20) /* a page, and the largest node behind it */
 #define PUBLIC_FLAGS                                     \
     (CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS | \
      CORRAL_HISTORY_ONLY_DELETED)
@@ -22,7 +24,8 @@ struct question {
     struct corral *client;
     struct arena *arena; /* has this struct, and the request's bytes */
     struct client_request request;
-    int64_t until_ms;
+    int wait_ms;
+    int64_t sent_ms; /* for the first time */
     corral_page_fn *done;
     void *arg;
 };
@@ -71,12 +74,19 @@ static void on_page(void *arg, const struct corral_result *result)
     if (result->code != CORRAL_OK) {
         fail(question, result->code);
     } else if (response->outcome == ZK_HISTORY_BUSY &&
-               clock_boot_ms() < question->until_ms) {
+               (question->wait_ms == 0 ||
+                clock_boot_ms() - question->sent_ms < question->wait_ms)) {
         submit(question, &question->request, on_page);
     } else {
         answer(question,
                history_page_create(response, question->client->chroot_len));
     }
+}
+
+static void send_first(struct question *question)
+{
+    question->sent_ms = clock_boot_ms();
+    submit(question, &question->request, on_page);
 }
 
 static void on_probe(void *arg, const struct corral_result *result)
@@ -86,7 +96,7 @@ static void on_probe(void *arg, const struct corral_result *result)
 
     if (result->code == CORRAL_OK) {
         link->has_history = true;
-        submit(question, &question->request, on_page);
+        send_first(question);
     } else if (result->code == CORRAL_NO_NODE ||
                result->code == CORRAL_BAD_ARGUMENTS) {
         fail(question, CORRAL_UNIMPLEMENTED);
@@ -103,37 +113,65 @@ static void begin(void *arg)
         .op = ZK_OP_EXISTS, .path_watch.path = SLICE_LITERAL(ZK_HISTORY_PROBE)};
 
     if (question->client->conn.link.has_history) {
-        submit(question, &question->request, on_page);
+        send_first(question);
     } else {
         submit(question, &probe, on_probe);
     }
 }
 
+void client_history_add_bell(struct corral *client, struct history_bell *bell)
+{
+    list_push_back(&client->conn.session.bells, &bell->link);
+}
+
+uint64_t client_history_viewpoint(const struct corral *client)
+{
+    uint64_t hash = hash_bytes(0, slice_from_text(client->chroot));
+
+    LIST_EACH (&client->conn.session.auths, at, after) {
+        hash = hash_bytes(hash,
+                          buf_bytes(&LIST_ENTRY(at, struct auth, link)->frame));
+    }
+    return hash;
+}
+
 /* ---- on any thread ------------------------------------------------------- */
 
-static int set_moment(const struct corral_history_options *options,
-                      struct zk_history_request *request)
+int client_history_check_moment(enum corral_moment moment, int64_t at)
 {
-    request->zxid = ZK_HISTORY_NOW;
-    switch (options->moment) {
+    switch (moment) {
         case CORRAL_AT_NOW:
         case CORRAL_AT_START:
-            if (options->moment == CORRAL_AT_START) {
-                request->zxid = ZK_HISTORY_START;
-            }
-            return options->at == 0
+            return at == 0
                        ? CORRAL_OK
                        : reason_bad("`at` needs the moment CORRAL_AT_ZXID or "
                                     "CORRAL_AT_TIME");
         case CORRAL_AT_ZXID:
-            request->zxid = (uint64_t)options->at;
-            return options->at >= 0 ? CORRAL_OK : reason_bad("a negative zxid");
+            return at >= 0 ? CORRAL_OK : reason_bad("a negative zxid");
         case CORRAL_AT_TIME:
-            request->options |= ZK_HISTORY_BY_TIME;
-            request->time = options->at;
             return CORRAL_OK;
         default: /* the caller's number */
-            return reason_bad("no kind of moment: %d", (int)options->moment);
+            return reason_bad("no kind of moment: %d", (int)moment);
+    }
+}
+
+int client_history_check_size(const struct corral *client)
+{
+    return client->options.reply_size_max >= REPLY_SIZE_MIN
+               ? CORRAL_OK
+               : reason_bad("the feed needs a reply_size_max of %d at least",
+                            REPLY_SIZE_MIN);
+}
+
+static void set_moment(const struct corral_history_options *options,
+                       struct zk_history_request *request)
+{
+    request->zxid = options->moment == CORRAL_AT_ZXID    ? (uint64_t)options->at
+                    : options->moment == CORRAL_AT_START ? ZK_HISTORY_START
+                                                         : ZK_HISTORY_NOW;
+    if (options->moment == CORRAL_AT_TIME) {
+        request->options |= ZK_HISTORY_BY_TIME;
+        request->time = options->at;
     }
 }
 
@@ -141,8 +179,6 @@ static int set_moment(const struct corral_history_options *options,
 static int make_request(const struct corral_history_options *options,
                         struct arena *arena, struct zk_history_request *request)
 {
-    int code;
-
     *request = (struct zk_history_request){
         .question = (int32_t)options->question,
         .options = options->flags,
@@ -169,17 +205,17 @@ static int make_request(const struct corral_history_options *options,
         !history_parse_cluster(options->cluster, arena, request)) {
         return reason_bad("not the cluster of a page");
     }
-    code = set_moment(options, request);
-    if (code == CORRAL_OK && options->next != NULL &&
+    set_moment(options, request);
+    if (options->next != NULL &&
         !history_parse_next(options->next, arena, request)) {
         return reason_bad("not the `next` of a page");
     }
-    return code;
+    return client_history_check_moment(options->moment, options->at);
 }
 
-int history_ask(struct corral *client, const char *path,
-                const struct corral_history_options *options,
-                corral_page_fn *done, void *arg)
+int client_history_ask(struct corral *client, const char *path,
+                       const struct corral_history_options *options,
+                       corral_page_fn *done, void *arg)
 {
     struct arena *arena = arena_create(FIRST_CHUNK);
     struct question *question = ARENA_NEW(arena, struct question, 1);
@@ -190,8 +226,7 @@ int history_ask(struct corral *client, const char *path,
         .client = client,
         .arena = arena,
         .request.op = ZK_OP_HISTORY,
-        .until_ms = options->wait_ms == 0 ? INT64_MAX
-                                          : clock_boot_ms() + options->wait_ms,
+        .wait_ms = options->wait_ms,
         .done = done,
         .arg = arg,
     };
@@ -230,7 +265,7 @@ int corral_history_sized(struct corral *client, const char *path,
     if ((options.flags & ~PUBLIC_FLAGS) != 0) {
         return reason_bad("unknown flags: %d", options.flags & ~PUBLIC_FLAGS);
     }
-    return history_ask(client, path, &options, done, arg);
+    return client_history_ask(client, path, &options, done, arg);
 }
 
 struct page_waiter {

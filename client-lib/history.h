@@ -4,9 +4,30 @@
 
 #include <corral/history.h>
 
+#include "base/list.h"
+
 /* As corral_history(), with any flags of enum zk_history_option. */
-int history_ask(struct corral *client, const char *path,
-                const struct corral_history_options *options,
-                corral_page_fn *done, void *arg);
+int client_history_ask(struct corral *client, const char *path,
+                       const struct corral_history_options *options,
+                       corral_page_fn *done, void *arg);
+/* OK, BAD_ARGUMENTS. */
+int client_history_check_moment(enum corral_moment moment, int64_t at);
+
+/* BAD_ARGUMENTS: a page may be over the client's reply_size_max, and would
+ * break each connection that it is asked on. */
+int client_history_check_size(const struct corral *client);
+
+/* Hears ZK_EVENT_CHANGES for a path. All of this is for the client's thread. */
+struct history_bell {
+    struct list link; /* list_remove() ends it */
+    const char *path;
+    void (*fn)(void *arg); /* must not add or remove bells */
+    void *arg;
+};
+void client_history_add_bell(struct corral *client, struct history_bell *bell);
+
+/* Changes when the client gets other credentials, and differs for another
+ * chroot. The client's thread. */
+uint64_t client_history_viewpoint(const struct corral *client);
 
 #endif

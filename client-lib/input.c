@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/client.h"
+#include "client-lib/history.h"
 #include "client-lib/reason.h"
 #include "client-lib/result.h"
 #include "client-lib/watches.h"
@@ -32,6 +33,17 @@ static const char *below_chroot(struct corral *client, struct slice path)
     return text;
 }
 
+static void ring_bells(struct corral *client, const char *path)
+{
+    LIST_EACH (&client->conn.session.bells, at, after) {
+        struct history_bell *bell = LIST_ENTRY(at, struct history_bell, link);
+
+        if (strcmp(bell->path, path) == 0) {
+            bell->fn(bell->arg);
+        }
+    }
+}
+
 static void on_event(struct corral *client, struct slice frame)
 {
     struct conn *conn = &client->conn;
@@ -43,6 +55,10 @@ static void on_event(struct corral *client, struct slice frame)
         client_event_decode(slice_after(frame, ZK_REPLY_HEADER_SIZE), &told) !=
             0) {
         conn_break(client, "a notification that does not parse");
+        return;
+    }
+    if (told.type == ZK_EVENT_CHANGES && !slice_is_absent(told.path)) {
+        ring_bells(client, below_chroot(client, told.path));
         return;
     }
     if (told.type < CORRAL_EVENT_CREATED || told.type > CORRAL_EVENT_CHILDREN ||

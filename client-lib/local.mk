@@ -20,6 +20,7 @@ client_sources = \
 	client-lib/drive.c client-lib/drive.h \
 	client-lib/blocking_job.c client-lib/blocking_job.h \
 	client-lib/entries.c client-lib/entries.h \
+	client-lib/feed.c client-lib/feed.h \
 	client-lib/find_server.c client-lib/find_server.h \
 	client-lib/find_nodes.h \
 	client-lib/guarded.c client-lib/guarded.h \
@@ -56,7 +57,8 @@ client_sources = \
 	client-lib/result.c client-lib/result.h client-lib/result_copy.c \
 	client-lib/watches.c client-lib/watches.h \
 	client-lib/word.c client-lib/word.h
-corralinclude_HEADERS += client-lib/corral/corral.h client-lib/corral/history.h \
+corralinclude_HEADERS += client-lib/corral/corral.h client-lib/corral/follow.h \
+	client-lib/corral/history.h \
 	client-lib/corral/recipes.h client-lib/corral/revert.h
 EXTRA_DIST += client-lib/README
 

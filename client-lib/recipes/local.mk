@@ -15,6 +15,7 @@ recipes_sources = \
 	client-lib/recipes/common_read.c \
 	client-lib/recipes/counter.c \
 	client-lib/recipes/double_barrier.c \
+	client-lib/recipes/follower.c \
 	client-lib/recipes/gather.c \
 	client-lib/recipes/gather.h \
 	client-lib/recipes/group.c \

@@ -199,7 +199,7 @@ def test_each_recipe_has_code_that_compiles() -> None:
 def headers():
     found = sorted(glob.glob(installed('include', 'corral', '*.h')))
     assert [os.path.basename(h) for h in found] == [
-        'corral.h', 'history.h', 'recipes.h', 'revert.h']
+        'corral.h', 'follow.h', 'history.h', 'recipes.h', 'revert.h']
     return found
 
 
@@ -242,7 +242,8 @@ def test_cpp_names_each_type_without_struct() -> None:
     assert hidden == {'corral_session', 'corral_state', 'corral_reconfig'}
     source = os.path.join(PLACE, 'types.cpp')
     with open(source, 'w') as f:
-        f.write('#include <corral/revert.h>\n#include <corral/recipes.h>\n')
+        for path in headers():
+            f.write('#include <corral/%s>\n' % os.path.basename(path))
         for name in sorted(types):
             f.write('extern %s%s *a_%s;\n' % (
                 name, '_t' if name in hidden else '', name))

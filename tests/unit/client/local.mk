@@ -5,6 +5,7 @@ tests_unit_client_SOURCES = \
 	tests/support/certificates.c tests/support/certificates.h \
 	tests/unit/client/fake.c tests/unit/client/fake.h \
 	tests/unit/client/test_code.c \
+	tests/unit/client/test_follower.c \
 	tests/unit/client/test_history.c \
 	tests/unit/client/test_hosts.c \
 	tests/unit/client/test_hosts_rounds.c \

@@ -1,0 +1,190 @@
+/* A follower and a scripted server: what real servers seldom do. */
+#include <corral/follow.h>
+#include <criterion/criterion.h>
+
+#include "proto/history.h"
+#include "tests/unit/client/fake.h"
+
+#define CLUSTER "\1\2\3\4\5\6\7\10"
+#define ID_9 "0102030405060708-0000000000000009"
+
+struct scene {
+    struct fake fake;
+    struct corral_follower *follower;
+    struct buf heard; /* a word for each event, with its id's zxid */
+    bool pauses;
+};
+
+static bool on_event(void *arg, const struct corral_feed_event *event)
+{
+    static const char *const words[] = {"", "mark", "current", "stale", "end"};
+    struct scene *scene = arg;
+
+    buf_printf(&scene->heard, "%s%s%s ",
+               event->entry != NULL ? event->entry->path : words[event->type],
+               event->id != NULL ? "@" : "",
+               event->id != NULL ? event->id + strlen(event->id) - 1 : "");
+    return !scene->pauses;
+}
+
+static void hears(struct scene *scene, const char *wanted)
+{
+    for (int ms = 0; ms < DEADLINE_MS && scene->heard.len < strlen(wanted);
+         ms++) {
+        fake_turn(&scene->fake, 1);
+    }
+    cr_assert_str_eq(buf_text(&scene->heard), wanted);
+    buf_clear(&scene->heard);
+}
+
+/* Returns the question. */
+static struct zk_history_request answer(struct scene *scene,
+                                        struct zk_history_response response)
+{
+    struct client_request request = fake_expect(&scene->fake, ZK_OP_HISTORY);
+
+    response.cluster = slice_from_text(CLUSTER);
+    fake_reply(&scene->fake, &(struct client_reply){.op = ZK_OP_HISTORY,
+                                                    .xid = request.xid,
+                                                    .history = response});
+    return request.history;
+}
+
+static struct zk_history_response quiet(uint64_t zxid)
+{
+    return (struct zk_history_response){.zxid = zxid,
+                                        .notes = ZK_HISTORY_WATCHING};
+}
+
+/* Up to the server's answer that its last zxid is 5. */
+static void begin(struct scene *scene, struct corral_follow_options options)
+{
+    *scene = (struct scene){.pauses = false};
+    options.fn = on_event;
+    options.arg = scene;
+    fake_start(&scene->fake, FAKE_TIMEOUT_MS);
+    cr_assert_eq(
+        corral_follow(scene->fake.client, "/", &options, &scene->follower),
+        CORRAL_OK);
+    fake_reply(&scene->fake,
+               &(struct client_reply){
+                   .op = ZK_OP_EXISTS,
+                   .xid = fake_expect(&scene->fake, ZK_OP_EXISTS).xid});
+    answer(scene, quiet(5));
+}
+
+static void stop(void *follower)
+{
+    corral_follow_stop(follower);
+}
+
+static void finish(struct scene *scene)
+{
+    corral_post(scene->fake.client, 0, stop, scene->follower);
+    fake_finish(&scene->fake);
+    buf_finish(&scene->heard);
+}
+
+Test(follower, waits_for_the_bell_also_if_it_overtakes_the_reply)
+{
+    struct client_request request;
+    struct scene scene;
+
+    begin(&scene, (struct corral_follow_options){.id = NULL});
+    answer(&scene, quiet(5));
+    hears(&scene, "mark@5 current@5 ");
+    cr_assert_not(fake_hears(&scene.fake, 300));
+    fake_event(&scene.fake, ZK_EVENT_CHANGES, "/");
+    request = fake_expect(&scene.fake, ZK_OP_HISTORY);
+    fake_event(&scene.fake, ZK_EVENT_CHANGES, "/");
+    fake_reply(&scene.fake, &(struct client_reply){.op = ZK_OP_HISTORY,
+                                                   .xid = request.xid,
+                                                   .history = quiet(6)});
+    cr_assert_eq(answer(&scene, quiet(6)).zxid, 6);
+    finish(&scene);
+}
+
+Test(follower, asks_by_itself_if_the_server_does_not_watch)
+{
+    struct scene scene;
+
+    begin(&scene, (struct corral_follow_options){.mark_ms = 30000});
+    answer(&scene, (struct zk_history_response){.zxid = 6});
+    cr_assert_eq(answer(&scene, quiet(6)).zxid, 6);
+    finish(&scene);
+}
+
+Test(follower, marks_move_the_place_of_a_quiet_one_but_never_back)
+{
+    struct scene scene;
+
+    begin(&scene, (struct corral_follow_options){.mark_ms = 20});
+    answer(&scene, quiet(5));
+    hears(&scene, "mark@5 current@5 ");
+    answer(&scene, quiet(7));
+    hears(&scene, "mark@7 ");
+    answer(&scene, quiet(6));
+    hears(&scene, "mark@7 ");
+    finish(&scene);
+}
+
+Test(follower, a_transaction_whose_end_is_hidden_gets_a_mark)
+{
+    const struct zk_history_entry entries[] = {
+        {.kind = ZK_HISTORY_SET, .zxid = 6, .path = slice_from_text("/a")},
+        {.kind = ZK_HISTORY_SET, .zxid = 8, .path = slice_from_text("/b")}};
+    struct zk_history_response part = {.zxid = 5,
+                                       .next = slice_from_text("more"),
+                                       .entries = entries,
+                                       .entries_count = 1};
+    struct scene scene;
+
+    begin(&scene, (struct corral_follow_options){.id = NULL});
+    answer(&scene, part);
+    part.zxid = 7;
+    part.entries++;
+    answer(&scene, part);
+    hears(&scene, "mark@5 /a mark@6 /b ");
+    answer(&scene, quiet(9));
+    hears(&scene, "current@9 ");
+    finish(&scene);
+}
+
+static void answer_sync(struct scene *scene)
+{
+    fake_reply(
+        &scene->fake,
+        &(struct client_reply){.op = ZK_OP_SYNC,
+                               .xid = fake_expect(&scene->fake, ZK_OP_SYNC).xid,
+                               .path.path = slice_from_text("/")});
+}
+
+Test(follower, a_server_that_lags_behind_the_id_catches_up_first)
+{
+    struct scene scene;
+
+    begin(&scene, (struct corral_follow_options){.id = ID_9});
+    answer_sync(&scene);
+    answer(&scene, quiet(9));
+    cr_assert_eq(answer(&scene, quiet(9)).zxid, 9);
+    hears(&scene, "mark@9 current@9 ");
+    finish(&scene);
+}
+
+Test(follower, a_paused_one_asks_nothing_but_hears_the_end_of_its_session)
+{
+    struct scene scene;
+
+    begin(&scene, (struct corral_follow_options){.mark_ms = 1});
+    scene.pauses = true;
+    answer(&scene, quiet(5));
+    hears(&scene, "mark@5 ");
+    fake_event(&scene.fake, ZK_EVENT_CHANGES, "/");
+    cr_assert_not(fake_hears(&scene.fake, 20));
+    corral_follow_resume(scene.follower);
+    hears(&scene, "current@5 ");
+    fake_finish(&scene.fake);
+    cr_assert_str_eq(buf_text(&scene.heard), "end ");
+    corral_follow_stop(scene.follower);
+    buf_finish(&scene.heard);
+}
