@@ -1,4 +1,4 @@
-# Programs that users may copy: they see the two public headers only, are built
+# Programs that users may copy: they see the public headers only, are built
 # with plain flags, and link what is installed. tests/interop/test_examples.py
 # runs them.
 example_programs = \
@@ -6,9 +6,11 @@ example_programs = \
 	examples/cache \
 	examples/config \
 	examples/election \
+	examples/follow \
 	examples/lock \
 	examples/loop \
 	examples/membership \
+	examples/mirror \
 	examples/partition \
 	examples/queue
 noinst_PROGRAMS += $(example_programs)
@@ -38,6 +40,11 @@ examples_election_CPPFLAGS = $(example_cppflags)
 examples_election_CFLAGS = $(example_cflags)
 examples_election_LDADD = libcorral.la
 
+examples_follow_SOURCES = examples/follow.c
+examples_follow_CPPFLAGS = $(example_cppflags)
+examples_follow_CFLAGS = $(example_cflags)
+examples_follow_LDADD = libcorral.la
+
 examples_lock_SOURCES = examples/lock.c
 examples_lock_CPPFLAGS = $(example_cppflags)
 examples_lock_CFLAGS = $(example_cflags)
@@ -52,6 +59,11 @@ examples_membership_SOURCES = examples/membership.c
 examples_membership_CPPFLAGS = $(example_cppflags)
 examples_membership_CFLAGS = $(example_cflags)
 examples_membership_LDADD = libcorral.la
+
+examples_mirror_SOURCES = examples/mirror.c
+examples_mirror_CPPFLAGS = $(example_cppflags)
+examples_mirror_CFLAGS = $(example_cflags)
+examples_mirror_LDADD = libcorral.la
 
 examples_partition_SOURCES = examples/partition.c
 examples_partition_CPPFLAGS = $(example_cppflags)

@@ -349,9 +349,9 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
 /* ---- cache -----------------------------------------------------------------
  */
 
-/* A copy of a subtree in memory, kept current by a persistent recursive watch.
- * It is read again after a reconnect, since servers do not report what such a
- * watch missed. */
+/* A copy of a subtree in memory. It follows the feed (follow.h), so after a
+ * reconnect it reads only what has changed. On a server without a feed it uses
+ * a persistent recursive watch, and reads everything after each reconnect. */
 struct corral_cache; /* opaque */
 enum corral_cache_change {
     CORRAL_CACHE_ADDED,
@@ -367,6 +367,13 @@ typedef void corral_cache_fn(void *arg, enum corral_cache_change change,
 CORRAL_API int corral_cache_create(struct corral *client, const char *path,
                                    corral_cache_fn *fn, void *arg,
                                    struct corral_cache **cache);
+/* The same after the end of earlier's session, on a new client with the same
+ * credentials. It begins with a copy of earlier's nodes, and reports only what
+ * has changed since. earlier must still be destroyed. */
+CORRAL_API int corral_cache_create_from(struct corral *client,
+                                        struct corral_cache *earlier,
+                                        corral_cache_fn *fn, void *arg,
+                                        struct corral_cache **cache);
 CORRAL_API void corral_cache_destroy(struct corral_cache *cache);
 /* Waits until the whole subtree is in memory. */
 CORRAL_API int corral_cache_await(struct corral_cache *cache, int wait_ms,

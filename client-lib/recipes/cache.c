@@ -3,33 +3,13 @@
 
 #include "base/mem.h"
 
-bool cache_report(struct corral_cache *cache, enum corral_cache_change change,
-                  const struct cache_node *node)
-{
-    if (!cache->recipe.ended && cache->fn != NULL) {
-        cache->fn(cache->arg, change, node == NULL ? NULL : node->path,
-                  node == NULL ? NULL : node->data,
-                  node == NULL ? 0 : node->len,
-                  node == NULL ? NULL : &node->stat);
-    }
-    return !cache->recipe.ended;
-}
-
-static void stale(struct corral_cache *cache)
-{
-    if (cache->known) {
-        cache->known = false;
-        settled_set(&cache->settled, CORRAL_BUSY);
-        (void)cache_report(cache, CORRAL_CACHE_STALE, NULL);
-    }
-}
-
 void cache_die(struct corral_cache *cache, int code)
 {
     cache->dead = true;
+    cache_feed_stop(cache);
     cache_read_none(cache);
     recipe_ref(&cache->recipe);
-    stale(cache);
+    cache_set_stale(cache);
     settled_set(&cache->settled, code);
     recipe_unref(&cache->recipe);
 }
@@ -38,7 +18,7 @@ void cache_broken(struct corral_cache *cache)
 {
     cache_read_none(cache);
     recipe_ref(&cache->recipe);
-    stale(cache);
+    cache_set_stale(cache);
     if (!cache->recipe.ended && !cache->dead) {
         /* If the client reconnects before, state() reads everything at once. */
         recipe_timer_set(&cache->pause, 1 + recipe_pause_ms(cache->tries++));
@@ -50,7 +30,7 @@ static void on_event(void *arg, const struct corral_event *event)
 {
     struct corral_cache *cache = arg;
 
-    if (cache->recipe.ended || cache->dead) {
+    if (cache->recipe.ended || cache->dead || cache->follower != NULL) {
         return;
     }
     recipe_ref(&cache->recipe);
@@ -66,18 +46,21 @@ static void on_release(void *arg)
 
     if (cache->watched) {
         cache->watched = false;
-        if (!cache->recipe.ended && !cache->dead) {
+        if (!cache->recipe.ended && !cache->dead && cache->follower == NULL) {
             cache_broken(cache);
         }
     }
     recipe_unref(&cache->recipe);
 }
 
-static void remove_watch(struct corral_cache *cache)
+void cache_drop_watch(struct corral_cache *cache)
 {
     struct corral_watch watch = {
         .fn = on_event, .arg = cache, .release = on_release};
 
+    if (!cache->watched) {
+        return;
+    }
     cache->watched = false;
     /* If the client refuses, the watch is released with the client. */
     (void)corral_remove_watches(cache->recipe.client, cache->path,
@@ -92,9 +75,7 @@ static void on_watch(void *arg, const struct corral_result *result)
     cache->watch_asked = false;
     cache->watched = result->code == CORRAL_OK;
     if (cache->recipe.ended) {
-        if (cache->watched) {
-            remove_watch(cache);
-        }
+        cache_drop_watch(cache);
     } else if (cache->dead) {
         /* The watch ended with the session. */
     } else if (cache->watched) {
@@ -131,7 +112,7 @@ static void set_watch(struct corral_cache *cache)
     }
 }
 
-static void go_on(struct corral_cache *cache)
+void cache_use_watch(struct corral_cache *cache)
 {
     if (cache->watched) {
         cache_read_all(cache);
@@ -148,7 +129,7 @@ static void start(void *arg)
     cache->started = true;
     if (code != CORRAL_OK) {
         cache_die(cache, code);
-    } else {
+    } else if (!cache_feed_start(cache)) {
         set_watch(cache);
     }
 }
@@ -157,8 +138,8 @@ static void pause_due(void *arg)
 {
     struct corral_cache *cache = arg;
 
-    if (!cache->recipe.ended && !cache->dead) {
-        go_on(cache);
+    if (!cache->recipe.ended && !cache->dead && cache->follower == NULL) {
+        cache_use_watch(cache);
     }
 }
 
@@ -175,10 +156,17 @@ static void state(void *recipe, enum corral_state state)
     } else if (state == CORRAL_STATE_CONNECTED ||
                state == CORRAL_STATE_READ_ONLY) {
         recipe_timer_stop(&cache->pause);
-        go_on(cache);
+        /* This server may have a feed. But a watch that is on its way is set
+         * first: a server may close each connection that asks for a feed. */
+        if ((cache->follower == NULL && !cache->watched) ||
+            !cache_feed_start(cache)) {
+            cache_use_watch(cache);
+        }
     } else { /* CONNECTING, LOST */
-        cache_read_none(cache);
-        stale(cache);
+        if (cache->follower == NULL) {
+            cache_read_none(cache);
+        }
+        cache_set_stale(cache);
     }
 }
 
@@ -189,30 +177,25 @@ static void end(void *recipe)
     recipe_timer_stop(&cache->pause);
     cache_read_none(cache);
     settled_set(&cache->settled, CORRAL_CLOSING);
-    if (cache->watched) {
-        remove_watch(cache);
-    }
+    cache_feed_stop(cache);
+    cache_drop_watch(cache);
 }
 
 static void cache_free(void *recipe)
 {
     struct corral_cache *cache = recipe;
-    struct map_link *link;
 
     cache_read_none(cache);
     map_finish(&cache->queued);
-    while ((link = map_first(&cache->nodes)) != NULL) {
-        map_remove(&cache->nodes, link);
-        cache_node_free(MAP_ENTRY(link, struct cache_node, link));
-    }
-    map_finish(&cache->nodes);
+    cache_free_nodes(cache);
     mem_free(cache->path);
     mem_free(cache);
 }
 
-int corral_cache_create(struct corral *client, const char *path,
-                        corral_cache_fn *fn, void *arg,
-                        struct corral_cache **cache)
+/* earlier may be NULL. */
+static int create(struct corral *client, const char *path,
+                  struct corral_cache *earlier, corral_cache_fn *fn, void *arg,
+                  struct corral_cache **cache)
 {
     static const struct recipe_type type = {
         .state = state, .end = end, .free = cache_free};
@@ -227,16 +210,38 @@ int corral_cache_create(struct corral *client, const char *path,
     made->path = mem_copy_text(path);
     made->fn = fn;
     made->arg = arg;
+    made->may_reread = true;
     settled_init(&made->settled, &made->recipe);
     map_init(&made->nodes, recipe_random());
     map_init(&made->queued, recipe_random());
     list_init(&made->root);
     list_init(&made->jobs);
+    if (earlier != NULL) {
+        recipe_lock(&earlier->recipe);
+        cache_copy_nodes(made, earlier);
+        made->place = earlier->place;
+        made->ever_known = earlier->ever_known;
+        recipe_unlock(&earlier->recipe);
+    }
     recipe_init(&made->recipe, client, &type);
     recipe_timer_init(&made->pause, &made->recipe, pause_due);
     recipe_call(&made->recipe, start, made);
     *cache = made;
     return CORRAL_OK;
+}
+
+int corral_cache_create(struct corral *client, const char *path,
+                        corral_cache_fn *fn, void *arg,
+                        struct corral_cache **cache)
+{
+    return create(client, path, NULL, fn, arg, cache);
+}
+
+int corral_cache_create_from(struct corral *client,
+                             struct corral_cache *earlier, corral_cache_fn *fn,
+                             void *arg, struct corral_cache **cache)
+{
+    return create(client, earlier->path, earlier, fn, arg, cache);
 }
 
 void corral_cache_destroy(struct corral_cache *cache)

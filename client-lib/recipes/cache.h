@@ -1,5 +1,6 @@
 /* A cache's inside. cache.c has its life, the user's calls and the watch;
- * cache_read.c reads the subtree.
+ * cache_nodes.c the nodes. cache_feed.c follows the feed. Where that fails,
+ * cache_read.c reads the subtree until the next connection, as follows.
  *
  * A persistent recursive watch reports which paths have changed, but not their
  * data, so each is read again. A connection delivers answers and events in the
@@ -13,6 +14,8 @@
 #ifndef CORRAL_RECIPES_CACHE_H
 #define CORRAL_RECIPES_CACHE_H
 
+#include <corral/follow.h>
+
 #include "base/map.h"
 #include "client-lib/recipes/settled.h"
 
@@ -20,11 +23,18 @@ struct cache_node {
     struct map_link link; /* its key is path */
     char *path;
     struct list children, sibling;
-    void *data; /* NULL: none at all */
+    struct list *place; /* the list that has it */
+    void *data;         /* NULL: none at all */
     size_t len;
     struct corral_stat stat;
     uint64_t seen; /* number of the last walk that found it */
     bool listed;   /* in the listing at hand */
+};
+
+/* Where in the feed the nodes are. */
+struct cache_place {
+    char id[CORRAL_FEED_ID_SIZE]; /* "": nowhere */
+    uint64_t viewpoint;           /* client_history_viewpoint() of the id */
 };
 
 struct corral_cache {
@@ -42,6 +52,12 @@ struct corral_cache {
     struct map nodes; /* struct cache_node by path */
     struct list root; /* the node of the path, if it exists */
     bool ever_known;
+    struct cache_place place;
+
+    /* The feed. */
+    struct corral_follower *follower; /* NULL: the watch is used */
+    bool reads_state;
+    bool may_reread; /* false: the last state has led nowhere */
 
     /* Reads. Answers to requests of an earlier walk are ignored. */
     uint64_t walk;
@@ -52,20 +68,56 @@ struct corral_cache {
     bool walking, known;
 };
 
+/* ---- cache_nodes.c: functions that report need a reference --------------- */
+
+void cache_set_known(struct corral_cache *cache);
+void cache_set_stale(struct corral_cache *cache);
+struct cache_node *cache_find(const struct corral_cache *cache,
+                              const char *path);
+/* The list for a node with this path: its parent's children. NULL: its parent
+ * is unknown. */
+struct list *cache_place_of(struct corral_cache *cache, const char *path);
+/* With all below it; NULL is fine. False: the user has destroyed the cache. */
+bool cache_remove(struct corral_cache *cache, struct cache_node *node);
+
+enum cache_stored { STORED_SAME, STORED_NEW, STORED_OTHER };
+/* NULL: its parent is unknown, or the user has destroyed the cache. Otherwise
+ * cache_report_stored() must follow. */
+struct cache_node *cache_store(struct corral_cache *cache, const char *path,
+                               struct slice data,
+                               const struct corral_stat *stat,
+                               enum cache_stored *stored);
+void cache_report_stored(struct corral_cache *cache,
+                         const struct cache_node *node,
+                         enum cache_stored stored);
+
+/* Removes the nodes that the current walk has not seen. */
+void cache_remove_unseen(struct corral_cache *cache);
+/* to is empty, and not in use yet. */
+void cache_copy_nodes(struct corral_cache *to, const struct corral_cache *from);
+void cache_free_nodes(struct corral_cache *cache);
+
+/* ---- cache_read.c -------------------------------------------------------- */
+
 /* Begins a walk, which replaces all queued reads. */
 void cache_read_all(struct corral_cache *cache);
 /* Stops reading: answers that are still to come are ignored. */
 void cache_read_none(struct corral_cache *cache);
-struct cache_node *cache_find(const struct corral_cache *cache,
-                              const char *path);
-void cache_node_free(struct cache_node *node);
 /* An event of the watch. */
 void cache_read_event(struct corral_cache *cache,
                       const struct corral_event *event);
 
-/* In cache.c: calls the user. False: the user has destroyed the cache. */
-bool cache_report(struct corral_cache *cache, enum corral_cache_change change,
-                  const struct cache_node *node);
+/* ---- cache_feed.c -------------------------------------------------------- */
+
+/* Follows the feed, unless it does already. False: the client cannot. */
+bool cache_feed_start(struct corral_cache *cache);
+void cache_feed_stop(struct corral_cache *cache);
+
+/* ---- cache.c ------------------------------------------------------------- */
+
+/* Sets the watch if it is not set, and reads everything. */
+void cache_use_watch(struct corral_cache *cache);
+void cache_drop_watch(struct corral_cache *cache);
 /* A request got no answer: everything is read again after a pause. */
 void cache_broken(struct corral_cache *cache);
 /* Ends the cache: code says why it cannot be read. */

@@ -1,6 +1,4 @@
 /* Reads a cache's nodes from the servers and reports what has changed. */
-#include <string.h>
-
 #include "base/mem.h"
 #include "client-lib/recipes/cache.h"
 
@@ -16,63 +14,6 @@ struct job {
     bool walks; /* belongs to the walk */
     uint64_t walk;
 };
-
-/* ---- the nodes in memory ------------------------------------------------- */
-
-struct cache_node *cache_find(const struct corral_cache *cache,
-                              const char *path)
-{
-    struct map_link *link =
-        map_find_bytes(&cache->nodes, slice_from_text(path));
-
-    return link == NULL ? NULL : MAP_ENTRY(link, struct cache_node, link);
-}
-
-void cache_node_free(struct cache_node *node)
-{
-    mem_free(node->path);
-    mem_free(node->data);
-    mem_free(node);
-}
-
-/* The list for a node with this path: its parent's children. NULL: its parent
- * is unknown. */
-static struct list *place_of(struct corral_cache *cache, const char *path)
-{
-    struct cache_node *parent;
-    char *parent_path;
-
-    if (strcmp(path, cache->path) == 0) {
-        return &cache->root;
-    }
-    parent_path = recipe_parent(path);
-    parent = cache_find(cache, parent_path);
-    mem_free(parent_path);
-    return parent == NULL ? NULL : &parent->children;
-}
-
-/* From the leaves up, so that the user never sees a child without its parent.
- * False: the cache was destroyed. */
-static bool remove_tree(struct corral_cache *cache, struct cache_node *node)
-{
-    bool more = node != NULL;
-
-    while (more) {
-        struct cache_node *leaf = node;
-
-        while (!list_empty(&leaf->children)) {
-            leaf = LIST_ENTRY(leaf->children.next, struct cache_node, sibling);
-        }
-        more = leaf != node;
-        recipe_lock(&cache->recipe);
-        list_remove(&leaf->sibling);
-        map_remove(&cache->nodes, &leaf->link);
-        recipe_unlock(&cache->recipe);
-        more &= cache_report(cache, CORRAL_CACHE_REMOVED, leaf);
-        cache_node_free(leaf);
-    }
-    return !cache->recipe.ended;
-}
 
 /* ---- what is to be read -------------------------------------------------- */
 
@@ -139,54 +80,27 @@ static void want(struct corral_cache *cache, const char *path, bool walks)
 static void take_node(struct corral_cache *cache, const struct job *job,
                       const struct corral_result *result)
 {
-    struct cache_node *node = cache_find(cache, job->path);
-    struct list *place;
-    bool added, changed;
+    struct cache_node *node;
+    enum cache_stored stored;
 
-    /* A node that we may not read is treated as missing, one with another czxid
-     * was deleted and created again. */
-    if (result->code != CORRAL_OK ||
-        (node != NULL && node->stat.czxid != result->stat->czxid)) {
-        (void)remove_tree(cache, node);
-        node = NULL;
-    }
-    if (result->code != CORRAL_OK || cache->recipe.ended ||
-        job->walk != cache->walk) {
+    /* A node that we may not read is treated as missing. */
+    if (result->code != CORRAL_OK) {
+        (void)cache_remove(cache, cache_find(cache, job->path));
         return;
     }
-    place = place_of(cache, job->path);
-    if (place == NULL) {
+    node = cache_store(cache, job->path,
+                       slice_make(result->data, result->data_len), result->stat,
+                       &stored);
+    if (node == NULL) {
         return;
     }
-    added = node == NULL;
-    changed = added || node->stat.mzxid != result->stat->mzxid;
-    recipe_lock(&cache->recipe);
-    if (added) {
-        node = MEM_NEW(struct cache_node);
-        node->path = mem_copy_text(job->path);
-        list_init(&node->children);
-        list_push_back(place, &node->sibling);
-        map_add_bytes(&cache->nodes, &node->link, slice_from_text(node->path));
-    }
-    if (changed) {
-        mem_free(node->data);
-        node->data = result->data == NULL
-                         ? NULL
-                         : recipe_copy(result->data, result->data_len);
-        node->len = result->data_len;
-    }
-    node->stat = *result->stat; /* children come and go, ACLs change */
-    recipe_unlock(&cache->recipe);
     if (node->seen != cache->walk) {
         node->seen = cache->walk;
         if (result->stat->children_count > 0 || !list_empty(&node->children)) {
             add_job(cache, job->path, true, job->walks || !cache->known);
         }
     }
-    if (changed) {
-        (void)cache_report(
-            cache, added ? CORRAL_CACHE_ADDED : CORRAL_CACHE_CHANGED, node);
-    }
+    cache_report_stored(cache, node, stored);
 }
 
 static void take_list(struct corral_cache *cache, const struct job *job,
@@ -213,24 +127,10 @@ static void take_list(struct corral_cache *cache, const struct job *job,
     LIST_EACH (&node->children, at, after) {
         struct cache_node *child = LIST_ENTRY(at, struct cache_node, sibling);
 
-        if (!child->listed && !remove_tree(cache, child)) {
+        if (!child->listed && !cache_remove(cache, child)) {
             return;
         }
     }
-}
-
-static void check_known(struct corral_cache *cache)
-{
-    if (cache->known || !cache->walking || cache->walk_left > 0) {
-        return;
-    }
-    cache->known = true;
-    cache->tries = 0;
-    recipe_lock(&cache->recipe);
-    cache->ever_known = true;
-    recipe_unlock(&cache->recipe);
-    settled_set(&cache->settled, CORRAL_OK);
-    (void)cache_report(cache, CORRAL_CACHE_KNOWN, NULL);
 }
 
 static void pump(struct corral_cache *cache);
@@ -254,7 +154,9 @@ static void on_answer(void *arg, const struct corral_result *result)
             }
             if (!cache->recipe.ended && job->walk == cache->walk) {
                 cache->walk_left -= job->walks;
-                check_known(cache);
+                if (cache->walking && cache->walk_left == 0) {
+                    cache_set_known(cache);
+                }
             }
         }
     }
@@ -329,10 +231,10 @@ void cache_read_event(struct corral_cache *cache,
                       const struct corral_event *event)
 {
     if (event->type == CORRAL_EVENT_DELETED) {
-        (void)remove_tree(cache, cache_find(cache, event->path));
+        (void)cache_remove(cache, cache_find(cache, event->path));
     } else if ((event->type == CORRAL_EVENT_CREATED ||
                 event->type == CORRAL_EVENT_DATA) &&
-               place_of(cache, event->path) != NULL) {
+               cache_place_of(cache, event->path) != NULL) {
         /* Otherwise its parent is still to be listed, and that list will
          * include it. */
         want(cache, event->path, false);

@@ -2,6 +2,8 @@ recipes_sources = \
 	client-lib/recipes/barrier.c \
 	client-lib/recipes/cache.c \
 	client-lib/recipes/cache.h \
+	client-lib/recipes/cache_feed.c \
+	client-lib/recipes/cache_nodes.c \
 	client-lib/recipes/cache_read.c \
 	client-lib/recipes/claim.c \
 	client-lib/recipes/claim.h \

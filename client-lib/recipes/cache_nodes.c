@@ -1,0 +1,235 @@
+/* A cache's nodes in memory, and what its user hears of them. */
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/recipes/cache.h"
+
+/* ---- reports ------------------------------------------------------------- */
+
+/* False: the user has destroyed the cache. */
+static bool report(struct corral_cache *cache, enum corral_cache_change change,
+                   const struct cache_node *node)
+{
+    if (!cache->recipe.ended && cache->fn != NULL) {
+        cache->fn(cache->arg, change, node == NULL ? NULL : node->path,
+                  node == NULL ? NULL : node->data,
+                  node == NULL ? 0 : node->len,
+                  node == NULL ? NULL : &node->stat);
+    }
+    return !cache->recipe.ended;
+}
+
+void cache_set_stale(struct corral_cache *cache)
+{
+    if (cache->known) {
+        cache->known = false;
+        settled_set(&cache->settled, CORRAL_BUSY);
+        (void)report(cache, CORRAL_CACHE_STALE, NULL);
+    }
+}
+
+void cache_set_known(struct corral_cache *cache)
+{
+    if (cache->known) {
+        return;
+    }
+    cache->known = true;
+    cache->tries = 0;
+    recipe_lock(&cache->recipe);
+    cache->ever_known = true;
+    recipe_unlock(&cache->recipe);
+    settled_set(&cache->settled, CORRAL_OK);
+    (void)report(cache, CORRAL_CACHE_KNOWN, NULL);
+}
+
+void cache_report_stored(struct corral_cache *cache,
+                         const struct cache_node *node,
+                         enum cache_stored stored)
+{
+    if (stored != STORED_SAME) {
+        (void)report(cache,
+                     stored == STORED_NEW ? CORRAL_CACHE_ADDED
+                                          : CORRAL_CACHE_CHANGED,
+                     node);
+    }
+}
+
+/* ---- nodes --------------------------------------------------------------- */
+
+struct cache_node *cache_find(const struct corral_cache *cache,
+                              const char *path)
+{
+    struct map_link *link =
+        map_find_bytes(&cache->nodes, slice_from_text(path));
+
+    return link == NULL ? NULL : MAP_ENTRY(link, struct cache_node, link);
+}
+
+static void node_free(struct cache_node *node)
+{
+    mem_free(node->path);
+    mem_free(node->data);
+    mem_free(node);
+}
+
+struct list *cache_place_of(struct corral_cache *cache, const char *path)
+{
+    struct cache_node *parent;
+    char *parent_path;
+
+    if (strcmp(path, cache->path) == 0) {
+        return &cache->root;
+    }
+    parent_path = recipe_parent(path);
+    parent = cache_find(cache, parent_path);
+    mem_free(parent_path);
+    return parent == NULL ? NULL : &parent->children;
+}
+
+/* From the leaves up, so that the user never sees a child without its parent.
+ */
+bool cache_remove(struct corral_cache *cache, struct cache_node *node)
+{
+    bool more = node != NULL;
+
+    while (more) {
+        struct cache_node *leaf = node;
+
+        while (!list_empty(&leaf->children)) {
+            leaf = LIST_ENTRY(leaf->children.next, struct cache_node, sibling);
+        }
+        more = leaf != node;
+        recipe_lock(&cache->recipe);
+        list_remove(&leaf->sibling);
+        map_remove(&cache->nodes, &leaf->link);
+        recipe_unlock(&cache->recipe);
+        more &= report(cache, CORRAL_CACHE_REMOVED, leaf);
+        node_free(leaf);
+    }
+    return !cache->recipe.ended;
+}
+
+static struct cache_node *add_node(struct corral_cache *cache,
+                                   struct list *place, const char *path)
+{
+    struct cache_node *node = MEM_NEW(struct cache_node);
+
+    node->path = mem_copy_text(path);
+    list_init(&node->children);
+    node->place = place;
+    list_push_back(place, &node->sibling);
+    map_add_bytes(&cache->nodes, &node->link, slice_from_text(node->path));
+    return node;
+}
+
+static void set_data(struct cache_node *node, struct slice data)
+{
+    mem_free(node->data);
+    node->data = data.ptr == NULL ? NULL : recipe_copy(data.ptr, data.len);
+    node->len = data.len;
+}
+
+struct cache_node *cache_store(struct corral_cache *cache, const char *path,
+                               struct slice data,
+                               const struct corral_stat *stat,
+                               enum cache_stored *stored)
+{
+    struct cache_node *node = cache_find(cache, path);
+    struct list *place;
+
+    /* It was deleted and created again. */
+    if (node != NULL && node->stat.czxid != stat->czxid) {
+        if (!cache_remove(cache, node)) {
+            return NULL;
+        }
+        node = NULL;
+    }
+    place = node == NULL ? cache_place_of(cache, path) : NULL;
+    if (node == NULL && place == NULL) {
+        return NULL;
+    }
+    /* After a restore, the same zxid may have written other data. */
+    *stored = node == NULL ? STORED_NEW
+              : node->stat.mzxid == stat->mzxid &&
+                      slice_equal(slice_make(node->data, node->len), data)
+                  ? STORED_SAME
+                  : STORED_OTHER;
+    recipe_lock(&cache->recipe);
+    if (node == NULL) {
+        node = add_node(cache, place, path);
+    }
+    if (*stored != STORED_SAME) {
+        set_data(node, data);
+    }
+    node->stat = *stat; /* children come and go, ACLs change */
+    recipe_unlock(&cache->recipe);
+    return node;
+}
+
+/* ---- all nodes, parents first -------------------------------------------- */
+
+static struct cache_node *first_of(const struct list *nodes)
+{
+    return list_empty(nodes)
+               ? NULL
+               : LIST_ENTRY(nodes->next, struct cache_node, sibling);
+}
+
+/* The next one that is not below node. */
+static struct cache_node *next_beside(const struct corral_cache *cache,
+                                      const struct cache_node *node)
+{
+    while (node->place != &cache->root) {
+        if (node->sibling.next != node->place) {
+            return first_of(&node->sibling);
+        }
+        node = LIST_ENTRY(node->place, struct cache_node, children);
+    }
+    return NULL;
+}
+
+static struct cache_node *next_of(const struct corral_cache *cache,
+                                  const struct cache_node *node)
+{
+    return list_empty(&node->children) ? next_beside(cache, node)
+                                       : first_of(&node->children);
+}
+
+void cache_remove_unseen(struct corral_cache *cache)
+{
+    struct cache_node *node = first_of(&cache->root);
+
+    while (node != NULL) {
+        bool seen = node->seen == cache->walk;
+        struct cache_node *next =
+            seen ? next_of(cache, node) : next_beside(cache, node);
+
+        if (!seen && !cache_remove(cache, node)) {
+            return;
+        }
+        node = next;
+    }
+}
+
+void cache_copy_nodes(struct corral_cache *to, const struct corral_cache *from)
+{
+    for (const struct cache_node *node = first_of(&from->root); node != NULL;
+         node = next_of(from, node)) {
+        struct cache_node *copy =
+            add_node(to, cache_place_of(to, node->path), node->path);
+
+        set_data(copy, slice_make(node->data, node->len));
+        copy->stat = node->stat;
+    }
+}
+
+void cache_free_nodes(struct corral_cache *cache)
+{
+    struct map_link *link;
+
+    while ((link = map_first(&cache->nodes)) != NULL) {
+        map_remove(&cache->nodes, link);
+        node_free(MAP_ENTRY(link, struct cache_node, link));
+    }
+    map_finish(&cache->nodes);
+}
