@@ -18,6 +18,7 @@ http_libgateway_a_SOURCES = \
 	http/gateway/api_reports.c \
 	http/gateway/background.c http/gateway/background.h \
 	http/gateway/call.c \
+	http/gateway/changes.c \
 	http/gateway/children.c \
 	http/gateway/conditions.c \
 	http/gateway/ensemble.c \

@@ -59,6 +59,7 @@ static const struct route {
     {"multi", HTTP_POST, BODY, api_multi_post, ""},
     {"whoami", HTTP_GET, 0, api_whoami_get, ""},
     {"watch", HTTP_GET, 0, api_watch_get, "path tree"},
+    {"changes", HTTP_GET, PATH, api_changes_get, "from state"},
     {"ensemble", HTTP_GET, 0, api_ensemble_get, ""},
     {"load", HTTP_GET, 0, api_load_get, "history"},
     {"lock", HTTP_GET, PATH, api_lock_get, "addresses"},
@@ -76,7 +77,7 @@ enum { ROUTES_COUNT = sizeof(routes) / sizeof(*routes) };
  * there several times. */
 static const char flags[] =
     "raw base64 nodata ephemeral sequential container parents stat "
-    "history addresses refused trial";
+    "history addresses refused trial state";
 static const char lists[] = "path tree";
 
 static void on_sweep(evutil_socket_t fd, short what, void *arg)

@@ -182,7 +182,7 @@ call_fn api_acl_get, api_acl_set, api_quota_get, api_quota_set,
     api_quota_delete;
 call_fn api_fences_get, api_fences_put, api_fences_post, api_fences_delete;
 call_fn api_sync_post, api_multi_post, api_whoami_get;
-call_fn api_watch_get, api_ensemble_get;
+call_fn api_watch_get, api_changes_get, api_ensemble_get;
 call_fn api_lock_get, api_lock_post, api_lock_delete;
 call_fn api_session_post, api_session_get, api_session_delete;
 

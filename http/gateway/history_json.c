@@ -111,3 +111,18 @@ void json_page_error(struct json *json, const struct corral_page *page,
         json_chapters(json, page);
     }
 }
+
+void json_feed_event(struct json *json, const struct corral_feed_event *event)
+{
+    if (event->id != NULL) {
+        json_text(json, "id", event->id);
+    }
+    if (event->entry != NULL) {
+        json_entry(json, event->entry, true);
+    }
+    if (event->type == CORRAL_FEED_END) {
+        json_error_as(json, event->code,
+                      event->reason[0] != '\0' ? event->reason
+                                               : corral_code_text(event->code));
+    }
+}

@@ -3,7 +3,7 @@
 #ifndef CORRAL_HTTP_GATEWAY_HISTORY_JSON_H
 #define CORRAL_HTTP_GATEWAY_HISTORY_JSON_H
 
-#include <corral/history.h>
+#include <corral/follow.h>
 
 #include "base/json.h"
 
@@ -27,5 +27,8 @@ void json_chapters(struct json *json, const struct corral_page *page);
  * moment is unknown, "chapters". */
 void json_page_error(struct json *json, const struct corral_page *page,
                      const char *about);
+/* An event of the feed: "id" if it has one; its change, or of its end "error",
+ * "code" and "message". */
+void json_feed_event(struct json *json, const struct corral_feed_event *event);
 
 #endif

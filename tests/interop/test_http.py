@@ -366,6 +366,11 @@ def test_events_come_through_nginx_as_it_is_installed() -> None:
             cli('create', '/proxied')
             equal(next(events)[1], {'type': 'created', 'path': '/proxied'})
             events.close()
+            events = Api('127.0.0.1', port).events('/v1/changes/proxied')
+            equal([next(events)[0] for _ in range(2)], ['mark', 'current'])
+            cli('set', '/proxied', 'new')
+            equal(next(events)[1]['data'], 'new')
+            events.close()
         finally:
             proxy.terminate()
             proxy.wait(30)

@@ -1,0 +1,203 @@
+/* GET /v1/changes: the feed as server-sent events. The follower pauses while
+ * the client has not taken what was written. The answer begins with the first
+ * event, so that a feed that cannot begin has a status. */
+#include <event2/event.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client-lib/feed.h"
+#include "http/gateway/gateway_internal.h"
+#include "http/gateway/history_json.h"
+
+/* About what the page of a paused follower takes, without its largest node. */
+#define PAGE_BYTES ((size_t)1 << 20)
+
+struct stream {
+    struct call *call;
+    struct corral_follower *follower;
+    struct event *beat;
+    bool with_state;
+    bool resumes; /* by Last-Event-ID */
+    bool begun, paused;
+};
+
+/* The call is answered afterwards. */
+static void stream_free(struct stream *stream)
+{
+    http_on_gone(stream->call->request, NULL, NULL);
+    http_on_drained(stream->call->request, NULL, NULL);
+    corral_follow_stop(stream->follower);
+    if (stream->beat != NULL) {
+        event_free(stream->beat);
+    }
+    mem_free(stream);
+}
+
+static void begin(struct stream *stream)
+{
+    struct http_request *request = stream->call->request;
+
+    if (!stream->begun) {
+        stream->begun = true;
+        http_begin(request, 200, "text/event-stream");
+        if (stream->with_state) {
+            http_write(request, SLICE_LITERAL("event: state\ndata: {}\n\n"));
+        }
+    }
+}
+
+static void end(void *arg)
+{
+    struct stream *stream = arg;
+    struct call *call = stream->call;
+
+    begin(stream);
+    stream_free(stream);
+    http_end(call->request);
+    call_free(call);
+}
+
+static void refuse(struct stream *stream, int code, const char *reason)
+{
+    struct call *call = stream->call;
+
+    stream_free(stream);
+    call_fail_as(call, code, *reason == '\0' ? NULL : reason);
+}
+
+static void write_event(struct stream *stream,
+                        const struct corral_feed_event *event)
+{
+    struct buf out = {0};
+    struct json json = {.out = &out};
+
+    buf_printf(&out, "event: %s\n", feed_event_name(event));
+    if (event->id != NULL) {
+        buf_printf(&out, "id: %s\n", event->id);
+    } else if (event->code == CORRAL_HISTORY_UNKNOWN) {
+        /* A browser connects again, and must not ask for that place. */
+        buf_append_text(&out, "id:\n");
+    }
+    buf_append_text(&out, "data: ");
+    json_open(&json, NULL, '{');
+    json_feed_event(&json, event);
+    json_close(&json, '}');
+    buf_append_text(&out, "\n\n");
+    begin(stream);
+    http_write(stream->call->request, buf_bytes(&out));
+    buf_finish(&out);
+}
+
+static bool on_event(void *arg, const struct corral_feed_event *event)
+{
+    struct stream *stream = arg;
+    struct http_request *request = stream->call->request;
+
+    /* A browser hides an answer's status, and gives up after it. */
+    if (event->type == CORRAL_FEED_END && !stream->begun &&
+        !(stream->resumes && event->code == CORRAL_HISTORY_UNKNOWN)) {
+        refuse(stream, event->code, event->reason);
+        return false;
+    }
+    write_event(stream, event);
+    if (event->type == CORRAL_FEED_END || http_is_gone(request) ||
+        http_method(request) == HTTP_HEAD) {
+        end(stream);
+        return false;
+    }
+    stream->paused = http_waiting(request) >= HTTP_WAITING_MAX;
+    if (stream->paused) {
+        http_hold(request,
+                  PAGE_BYTES +
+                      (event->entry == NULL ? 0 : event->entry->data_len));
+    }
+    return !stream->paused;
+}
+
+static void on_drained(void *arg)
+{
+    struct stream *stream = arg;
+
+    if (stream->paused) {
+        stream->paused = false;
+        http_hold(stream->call->request, 0);
+        corral_follow_resume(stream->follower);
+    }
+}
+
+/* Marks need a server. Without one, this keeps proxies from taking the stream
+ * for dead. */
+static void on_beat(evutil_socket_t fd, short what, void *arg)
+{
+    struct stream *stream = arg;
+
+    (void)fd;
+    (void)what;
+    if (!stream->begun) {
+        refuse(stream, CORRAL_OPERATION_TIMEOUT,
+               "no server has answered, or its history's index is behind");
+    } else if (!stream->paused) {
+        http_write(stream->call->request, SLICE_LITERAL(":\n\n"));
+    }
+}
+
+/* NULL, or what is wrong. */
+static const char *take_options(struct http_request *request,
+                                struct stream *stream,
+                                struct corral_follow_options *options)
+{
+    const char *from = http_query(request, "from");
+    const char *id = http_header(request, "Last-Event-ID");
+    const char *wrong = feed_parse_beginning(from == NULL ? "now" : from,
+                                             clock_wall_ms(), options);
+
+    stream->resumes = id != NULL && *id != '\0';
+    stream->with_state =
+        !stream->resumes && http_query(request, "state") != NULL;
+    if (wrong != NULL) {
+        return "from is the id of an event, a zxid (0x...), a time, now or "
+               "start";
+    }
+    if (stream->resumes) {
+        *options = (struct corral_follow_options){.id = id};
+    }
+    options->with_state = stream->with_state;
+    options->fn = on_event;
+    options->arg = stream;
+    return stream->resumes && (!feed_is_id(id) ||
+                               http_header_at(request, "Last-Event-ID", 1))
+               ? "Last-Event-ID is not the id of one event"
+               : NULL;
+}
+
+void api_changes_get(struct call *call)
+{
+    static const struct timeval beat = {15, 0};
+    struct corral_follow_options options;
+    struct stream *stream = MEM_NEW(struct stream);
+    const char *wrong = take_options(call->request, stream, &options);
+    int code;
+
+    stream->call = call;
+    if (wrong != NULL) {
+        refuse(stream, CORRAL_BAD_ARGUMENTS, wrong);
+        return;
+    }
+    if (!http_may_last(call->request)) {
+        stream_free(stream);
+        call_busy(call);
+        return;
+    }
+    code = corral_follow(call->client, call->path, &options, &stream->follower);
+    if (code != CORRAL_OK) {
+        refuse(stream, code, "");
+        return;
+    }
+    stream->beat = event_new(http_base(call->session->gateway->http), -1,
+                             EV_PERSIST, on_beat, stream);
+    if (stream->beat != NULL) {
+        (void)event_add(stream->beat, &beat);
+    }
+    http_on_drained(call->request, on_drained, stream);
+    http_on_gone(call->request, end, stream);
+}
