@@ -21,6 +21,7 @@ EXTRA_DIST += tests/interop/hostile_server.py \
 # What client-recipes is told to do.
 EXTRA_DIST += tests/interop/proxy.py tests/interop/recipe_agent.py \
 	tests/interop/recipe_servers.py \
+	tests/interop/test_cache_feed.py \
 	tests/interop/test_client_barriers.py \
 	tests/interop/test_client_caches.py \
 	tests/interop/test_client_counters.py \
@@ -55,6 +56,7 @@ EXTRA_DIST += tests/interop/corral_cli.py \
 	tests/interop/test_corral_history.py \
 	tests/interop/test_corral_recipes.py \
 	tests/interop/test_corral_shell.py \
+	tests/interop/test_follow.py \
 	tests/interop/guard_holder.py tests/interop/guard_support.py \
 	tests/interop/test_guard.py tests/interop/test_guard_access.py \
 	tests/interop/test_guard_commands.py \

@@ -15,6 +15,7 @@ ROWS=TEXT runs only the rows with TEXT in their names."""
 
 import atexit
 import glob
+import itertools
 import json
 import os
 import re
@@ -52,6 +53,11 @@ def exactly(answer: str) -> str:
         r'''\b(zxid|czxid|mzxid|pzxid|ctime|mtime|ephemeralOwner|'''
         r'''time|age_ms|token)(['"]: ?)[1-9]\d*''', r'\1\2N', answer)
     return re.sub(r'0x[0-9a-f]+|[0-9a-f]{32}', 'ID', answer)
+
+
+def but_places(answer: str) -> str:
+    """Of a feed: as exactly(), and without the ids and times of its events."""
+    return exactly(re.sub(r'-[0-9a-f]{16}\b|"time":\d+', '', answer))
 
 
 def but_totals(answer: str) -> str:
@@ -283,6 +289,24 @@ def stream(query: str) -> Ask:
     return asks
 
 
+def feed(read: Callable[[Asker, str, str], Any]) -> Ask:
+    """read: the state at an id, and the changes since."""
+    def asks(asker: Asker) -> Any:
+        place = asker.cli.json('follow', '--once')[-1]['id']
+        asker.world.stir()
+        return [read(asker, path, place) for path in ROOTS]
+
+    return asks
+
+
+def feed_by_http(asker: Asker, path: str, place: str) -> Any:
+    with asker.world.apis[asker.server].open(
+            'GET', '/v1/changes%s?state&from=%s' % (path, place),
+            **asker.headers) as answer:
+        return answer.status, list(itertools.takewhile(
+            lambda line: line != b'event: current\n', answer))
+
+
 def multi_of(*kinds: str) -> Ask:
     return several(*(call('POST multi', paths=[''], body=json.dumps(
         [dict({'op': kind, 'path': path}, **{'data': ''} if kind == 'set'
@@ -331,6 +355,7 @@ HTTP = {
                                'delete')),
     'GET watch': Row(several(stream('tree=/'), stream('path=' + HERE),
                              stream('tree=' + FENCED))),
+    'GET changes': Row(feed(feed_by_http), compared=but_places),
     'GET lock': Row(call('GET lock', '', '?addresses', paths=(LOCK, GONE))),
     'POST lock': Row(in_session('POST lock')),
     'DELETE lock': Row(in_session('POST lock', 'DELETE lock')),
@@ -442,6 +467,9 @@ COMMANDS = {
     'fence set': Row(run('fence set {fenced} world:anyone:r'), SUPER),
     'fence try': Row(run('fence try {here} world:anyone:r'), SUPER),
     'fence remove': Row(run('fence remove {fenced}'), SUPER),
+    'follow': Row(feed(lambda asker, path, place: asker.run(
+        'follow', '--once', '--state', '--from', place, path)),
+        compared=but_places),
     'watch': Row(follow('watch -R -n 1 /')),
     'multi': Row(run('multi', stdin='check %s\nset %s x\n' % (HERE, HERE))),
     'export': Row(run('export {above}', 'export --at now {above}')),

@@ -208,6 +208,7 @@ extern const struct cli_command cli_session_commands[];
 extern const struct cli_command cli_top_commands[];
 extern const struct cli_command cli_usage_commands[];
 extern const struct cli_command cli_watch_commands[];
+extern const struct cli_command cli_follow_commands[];
 extern const struct cli_command cli_multi_commands[];
 extern const struct cli_command cli_copy_commands[];
 extern const struct cli_command cli_log_commands[];

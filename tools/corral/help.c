@@ -104,6 +104,14 @@ static const struct cli_details details[] = {
      "  -R, --recursive      also of all nodes below\n"
      "  -n, --count EVENTS   ends after as many changes\n",
      "watch -R /app"},
+    {"follow",
+     "      --from PLACE     the id that an earlier run ended with, a zxid, a "
+     "time,\n"
+     "                       start, or now (the default)\n"
+     "      --state          first prints all nodes as they were there\n"
+     "      --once           ends when it has caught up\n"
+     "  -n, --count CHANGES  ends after as many, with their last transaction\n",
+     "follow --from 10m /app"},
     {"multi", "", "multi changes.txt"},
     {"export", "      --no-acl         leaves ACLs out\n" AT_OPTION,
      "export /app app.jsonl"},

@@ -23,6 +23,7 @@ corral_SOURCES = \
 	tools/corral/export.c \
 	tools/corral/fence.c tools/corral/fence.h \
 	tools/corral/find.c \
+	tools/corral/follow.c \
 	tools/corral/globals.c \
 	tools/corral/guard.c \
 	tools/corral/help.c tools/corral/help.h \

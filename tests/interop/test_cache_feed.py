@@ -1,0 +1,224 @@
+#!/usr/bin/python3
+"""Caches on the feed, by examples/mirror.c: they read only what has changed,
+and equal the tree whatever happens. LONG=yes: a larger tree, more seeds."""
+
+import contextlib
+import os
+import random
+import subprocess
+import sys
+import tempfile
+import threading
+from typing import Dict, Iterator, List, Tuple
+
+import kazoo.exceptions
+from kazoo.client import KazooClient
+from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
+
+import named_tests
+from corral_cli import equal
+from corral_server import ServerFailed, wait_for
+from fenced import SUPER
+from outsider_worlds import Client
+from proxy import Proxy
+from test_client_caches import picture
+from test_follow import LONG, end_sessions, operator, server, writer
+
+CLOSED = [make_digest_acl('shop', 'secret', all=True)]
+FORGET = 5
+
+
+class Mirror:
+    """The example behind a proxy."""
+
+    def __init__(self, proxy: Proxy, path: str) -> None:
+        self.proxy = proxy
+        self.told: List[List[str]] = []
+        self.process = subprocess.Popen(
+            [os.environ['CLIENT_BIN'] + '/../examples/mirror', proxy.hosts,
+             path], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
+            text=True)
+        threading.Thread(target=self.read, daemon=True).start()
+
+    def read(self) -> None:
+        for line in self.process.stdout or []:
+            self.told.append(line.split())
+
+    def count(self, word: str) -> int:
+        return sum(line[0] == word for line in self.told)
+
+    def becomes(self, wanted: Dict[str, str], what: object) -> None:
+        try:
+            wait_for(lambda: self.count('known') > self.count('stale') and
+                     picture(self.told[:]) == wanted, 'the tree', 40)
+        except ServerFailed:
+            raise AssertionError('%s: they differ in %s; last: %s' % (
+                what, sorted(picture(self.told).items() ^ wanted.items())[:9],
+                self.told[-5:]))
+
+    @contextlib.contextmanager
+    def away(self) -> Iterator[None]:
+        self.proxy.refuse()
+        wait_for(lambda: self.count('known') <= self.count('stale'), 'stale')
+        yield
+        self.proxy.allow()
+
+
+@contextlib.contextmanager
+def mirror(address: Tuple[str, int], path: str) -> Iterator[Mirror]:
+    with contextlib.closing(Proxy(address)) as proxy:
+        made = Mirror(proxy, path)
+        try:
+            yield made
+        finally:
+            made.process.terminate()
+            status = made.process.wait(30)
+        equal(status, 0)
+
+
+def readable(zk: KazooClient, path: str) -> Dict[str, str]:
+    try:
+        found = {path: zk.get(path)[0].decode()}
+    except (kazoo.exceptions.NoNodeError, kazoo.exceptions.NoAuthError):
+        return {}
+    for name in zk.get_children(path):
+        found.update(readable(zk, path + '/' + name))
+    return found
+
+
+def bytes_after_breaks(config: str, nodes: int) -> List[int]:
+    """What a cache is sent after a reconnect, and in a new session."""
+    wanted = {'/t': ''}
+    wanted.update(('/t/%d' % i, 'x' * 50) for i in range(nodes))
+    sent = []
+    with server(config) as own, writer(own.hosts) as zk:
+        for first in range(0, len(wanted), 1000):
+            request = zk.transaction()
+            for path, data in list(wanted.items())[first:first + 1000]:
+                request.create(path, data.encode())
+            request.commit()
+        with mirror(own.address, '/t') as cache:
+            cache.becomes(wanted, 'at first')
+            for run in range(2):
+                with cache.away():
+                    if run == 1:
+                        end_sessions(own.hosts, zk)
+                    zk.delete('/t/%d' % run)
+                    del wanted['/t/%d' % run]
+                    wanted['/t/9'] = wanted['/t/new%d' % run] = str(run)
+                    zk.set('/t/9', b'%d' % run)
+                    zk.create('/t/new%d' % run, b'%d' % run)
+                    before = cache.proxy.bytes['down'], len(cache.told)
+                cache.becomes(wanted, run)
+                sent.append(cache.proxy.bytes['down'] - before[0])
+                equal(sorted(line[0] for line in cache.told[before[1]:]),
+                      ['added', 'changed', 'known', 'removed'])
+    print('        %s bytes for 3 changes among %d nodes' % (sent, nodes))
+    return sent
+
+
+def test_after_a_break_it_reads_only_what_changed() -> None:
+    assert max(bytes_after_breaks('', 100000 if LONG else 5000)) < 2000
+
+
+def test_without_a_history_it_reads_everything() -> None:
+    nodes = 100000 if LONG else 500
+    assert min(bytes_after_breaks('historyBytes=0\n', nodes)) > 100 * nodes
+
+
+def test_it_moves_between_watch_and_feed() -> None:
+    with server('historyBytes=0\n') as own:
+        operator(own.hosts)('create', '/t', 'first')
+        with mirror(own.address, '/t') as cache:
+            for limit, watches in (100 << 20, 0), (0, 1), (100 << 20, 0):
+                equal(own.stop(), 0)
+                own.config = own.config.partition('historyBytes')[0] + \
+                    'historyBytes=%d\n' % limit
+                own.start()
+                for value in 'ab':
+                    operator(own.hosts)('set', '/t', value)
+                    cache.becomes({'/t': value}, limit)
+                wait_for(lambda: 'zk_watch_count\t%d\n' % watches in
+                         own.word('mntr'), '%d watches' % watches)
+
+
+def test_a_forgotten_value_is_read_from_the_tree() -> None:
+    with server() as own:
+        operator(own.hosts)('create', '/t', 'kept')
+        with contextlib.closing(Client(own, SUPER)) as root:
+            root.must('history', question=FORGET, path='/t')
+        with mirror(own.address, '/t') as cache:
+            cache.becomes({'/t': 'kept'}, 'forgotten')
+
+
+def change(zk: KazooClient, dice: random.Random) -> None:
+    def path() -> str:
+        return '/t/' + '/'.join(dice.choices('abc', k=dice.randint(1, 3)))
+
+    data = b'%d' % dice.randrange(10 ** 6)
+    where, kind = path(), dice.randrange(10)
+    with contextlib.suppress(kazoo.exceptions.NoNodeError,
+                             kazoo.exceptions.NodeExistsError):
+        if kind < 3:
+            zk.create(where, data, makepath=True)
+        elif kind < 5:
+            zk.set(where, data)
+        elif kind < 8:
+            zk.set_acls(where, dice.choice((CLOSED, OPEN_ACL_UNSAFE,
+                                            OPEN_ACL_UNSAFE)))
+        elif kind < 9:
+            zk.delete(where, recursive=True)
+        else:
+            request = zk.transaction()
+            request.delete(where)
+            request.create(where, data, dice.choice((CLOSED, None)))
+            request.commit()
+
+
+def drawn(seed: int) -> None:
+    dice = random.Random(seed)
+    faults = ['none', 'away', 'cuts', 'away', 'expiry', 'restore', 'kill',
+              'fence'] * 2
+    dice.shuffle(faults)
+    with server() as own, tempfile.TemporaryDirectory() as place, \
+            mirror(own.address, '/t') as cache:
+        root = operator(own.hosts)
+        root('create', '-p', '/t/a/b', 'first')
+        root('backup', place + '/backup')
+        fenced = False
+        for number, fault in enumerate(faults):
+            with contextlib.ExitStack() as stack:
+                if fault == 'restore':
+                    root('restore', '--yes', place + '/backup')
+                    fenced = False
+                elif fault == 'kill':
+                    own.kill()
+                    own.start()
+                elif fault == 'cuts':
+                    cache.proxy.cut_after(dice.randrange(900), 'down', 1500)
+                    stack.callback(cache.proxy.cut_after, None, 'down')
+                zk = stack.enter_context(writer(own.hosts))
+                if fault in ('away', 'expiry'):
+                    stack.enter_context(cache.away())
+                if fault == 'expiry':
+                    end_sessions(own.hosts, zk)
+                zk.add_auth('digest', SUPER)
+                for _ in range(dice.randint(5, 40)):
+                    change(zk, dice)
+                if fault == 'fence':
+                    zk.ensure_path('/t/a')
+                    root('fence', *(('remove', '/t/a') if fenced else (
+                        'set', '/t/a', 'digest:shop:secret:cdrwa')))
+                    fenced = not fenced
+            with writer(own.hosts) as zk:
+                cache.becomes(readable(zk, '/t'), (seed, number, fault))
+
+
+def test_it_equals_the_tree_under_drawn_faults() -> None:
+    first = int(os.environ.get('SEED', random.randrange(10 ** 6)))
+    for seed in range(first, first + (30 if LONG else 1)):
+        drawn(seed)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))
