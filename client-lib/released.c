@@ -3,11 +3,15 @@
  * here when options grow. */
 #define CORRAL_NO_INLINE
 #include <corral/recipes.h>
+#include <corral/revert.h>
 
 #include "client-lib/sized.h"
 
 #define CREATE_SIZE SIZED_UNTIL(struct corral_create_options, acl)
 #define OP_SIZE SIZED_UNTIL(struct corral_op, create.acl)
+#define HISTORY_SIZE SIZED_UNTIL(struct corral_history_options, wait_ms)
+#define DIFF_SIZE SIZED_UNTIL(struct corral_diff_options, cancelled)
+#define PLAN_SIZE SIZED_UNTIL(struct corral_plan_options, depth)
 
 int corral_open(const struct corral_options *options, struct corral **client)
 {
@@ -60,4 +64,46 @@ int corral_claim_create(struct corral *client, const char *path,
     return corral_claim_create_sized(
         client, path, options, claim,
         SIZED_UNTIL(struct corral_claim_options, changed_arg));
+}
+
+int corral_history(struct corral *client, const char *path,
+                   const struct corral_history_options *options,
+                   corral_page_fn *done, void *arg)
+{
+    return corral_history_sized(client, path, options, done, arg, HISTORY_SIZE);
+}
+
+int corral_history_wait(struct corral *client, const char *path,
+                        const struct corral_history_options *options,
+                        struct corral_page **page)
+{
+    return corral_history_wait_sized(client, path, options, page, HISTORY_SIZE);
+}
+
+int corral_compare(struct corral *client, const char *path,
+                   const struct corral_diff_options *options,
+                   corral_diff_fn *done, void *arg)
+{
+    return corral_compare_sized(client, path, options, done, arg, DIFF_SIZE);
+}
+
+int corral_compare_wait(struct corral *client, const char *path,
+                        const struct corral_diff_options *options,
+                        struct corral_diff **diff)
+{
+    return corral_compare_wait_sized(client, path, options, diff, DIFF_SIZE);
+}
+
+int corral_plan_make(struct corral *client, const char *path,
+                     const struct corral_plan_options *options,
+                     corral_plan_fn *done, void *arg)
+{
+    return corral_plan_make_sized(client, path, options, done, arg, PLAN_SIZE);
+}
+
+int corral_plan_make_wait(struct corral *client, const char *path,
+                          const struct corral_plan_options *options,
+                          struct corral_plan **plan)
+{
+    return corral_plan_make_wait_sized(client, path, options, plan, PLAN_SIZE);
 }
