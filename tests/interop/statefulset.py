@@ -169,7 +169,9 @@ class Controller:
                 return True
             time.sleep(ROUND_S)
             return False
-        wait_for(looked, what, DEADLINE_S)
+        # In order, each pod waits for a quorum in vain before the next starts.
+        wait_for(looked, what,
+                 DEADLINE_S * (max(self.replicas, 1) if self.ordered else 1))
 
     def all_serve(self) -> bool:
         return set(self.made) == set(range(self.replicas)) and \
