@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """corral-bench and corral-dump as a user calls them."""
 
+import fcntl
 import json
 import os
 import re
@@ -9,6 +10,7 @@ import struct
 import subprocess
 import sys
 import tarfile
+import termios
 import threading
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
@@ -104,6 +106,9 @@ class Gap:
     def mark(self, name):
         self.process.stdin.write(name + '\n')
         self.process.stdin.flush()
+        # What happens next must not count for the mark before.
+        wait_for(lambda: fcntl.ioctl(self.process.stdin, termios.FIONREAD,
+                                     bytes(4)) == bytes(4), 'the mark')
 
     def finish(self, status=0):
         out, _ = self.process.communicate(timeout=120)
