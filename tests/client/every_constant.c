@@ -46,7 +46,7 @@ void every_constant(void)
     NUMBER(ZOO_CHILD_EVENT);
     NUMBER(ZOO_SESSION_EVENT);
     NUMBER(ZOO_NOTWATCHING_EVENT);
-    say("version %s", ZOO_VERSION);
+    say("version %.2s", ZOO_VERSION); /* the rest is that of Debian's release */
     say("anyone %s %s", ZOO_ANYONE_ID_UNSAFE.scheme, ZOO_ANYONE_ID_UNSAFE.id);
     say("auth %s \"%s\"", ZOO_AUTH_IDS.scheme, ZOO_AUTH_IDS.id);
     say_list("open", &ZOO_OPEN_ACL_UNSAFE);
