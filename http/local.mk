@@ -15,6 +15,7 @@ http_libhttp_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS)
 noinst_LIBRARIES += http/libgateway.a
 http_libgateway_a_SOURCES = \
 	http/gateway/access.c \
+	http/gateway/api_forget.c \
 	http/gateway/api_reports.c \
 	http/gateway/background.c http/gateway/background.h \
 	http/gateway/call.c \
@@ -30,6 +31,7 @@ http_libgateway_a_SOURCES = \
 	http/gateway/found.c http/gateway/found.h \
 	http/gateway/gateway.c http/gateway/gateway.h \
 	http/gateway/gateway_internal.h \
+	http/gateway/history_calls.h \
 	http/gateway/history_json.c http/gateway/history_json.h \
 	http/gateway/input.c http/gateway/input.h \
 	http/gateway/json.c http/gateway/json.h \
@@ -38,11 +40,14 @@ http_libgateway_a_SOURCES = \
 	http/gateway/line.c \
 	http/gateway/lock_line.c http/gateway/lock_line.h \
 	http/gateway/locks.c \
+	http/gateway/log.c \
 	http/gateway/members.c http/gateway/members.h \
 	http/gateway/multi.c \
 	http/gateway/nodes.c \
 	http/gateway/password.c http/gateway/password.h \
+	http/gateway/past.c \
 	http/gateway/plan_json.c http/gateway/plan_json.h \
+	http/gateway/plans.c \
 	http/gateway/reports.c http/gateway/reports.h \
 	http/gateway/server_client.c http/gateway/server_client.h \
 	http/gateway/servers.c http/gateway/servers.h \

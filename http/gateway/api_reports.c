@@ -18,6 +18,8 @@ struct asking {
     bool begun;        /* the same; false: it waits for others to end */
     enum zk_op op;
     const char *query; /* static text, or NULL */
+    char *forgotten;   /* instead of those two: a path; or NULL */
+    bool recursive;
     answer_reports_fn *answer;
     struct own_access own;
     struct server_login login;
@@ -30,6 +32,7 @@ static void free_asking(void *arg)
     struct asking *asking = arg;
 
     reports_finish(&asking->reports);
+    mem_free(asking->forgotten);
     buf_wipe(&asking->user);
     own_access_finish(&asking->own);
     mem_free(asking);
@@ -40,8 +43,16 @@ static void ask_servers(void *arg)
     struct asking *asking = arg;
     const char *why;
 
-    (void)reports_ask(&asking->own.access, asking->op, asking->query,
-                      &asking->reports, &why);
+    if (asking->forgotten != NULL) {
+        const struct forget_request request = {asking->forgotten,
+                                               asking->recursive};
+
+        (void)forget_everywhere(&asking->own.access, &request, &asking->reports,
+                                &why);
+    } else {
+        (void)reports_ask(&asking->own.access, asking->op, asking->query,
+                          &asking->reports, &why);
+    }
 }
 
 static struct asking *find_waiting(const struct gateway *gateway)
@@ -127,22 +138,18 @@ static void log_in_as_caller(struct asking *asking,
     }
 }
 
-void api_reports_ask(struct call *call, enum zk_op op, const char *query,
-                     bool as_operator, answer_reports_fn *answer)
+/* Takes asking, which has the question and its answer. */
+static void enqueue(struct call *call, struct asking *asking, bool as_operator)
 {
     struct gateway *gateway = call->session->gateway;
     const struct ensemble *ensemble = call->session->ensemble;
-    struct asking *asking;
 
     if (gateway->stopping || gateway->asked_count >= ASKED_MAX) {
+        free_asking(asking);
         call_busy(call);
         return;
     }
-    asking = MEM_NEW(struct asking);
     asking->call = call;
-    asking->op = op;
-    asking->query = query;
-    asking->answer = answer;
     own_access_init(&asking->own, &ensemble->options, ASK_MS);
     asking->own.access.logins = &asking->login;
     if (as_operator) {
@@ -153,6 +160,28 @@ void api_reports_ask(struct call *call, enum zk_op op, const char *query,
     list_push_back(&gateway->asked, &asking->link);
     gateway->asked_count++;
     ask_next(gateway);
+}
+
+void api_reports_ask(struct call *call, enum zk_op op, const char *query,
+                     bool as_operator, answer_reports_fn *answer)
+{
+    struct asking *asking = MEM_NEW(struct asking);
+
+    asking->op = op;
+    asking->query = query;
+    asking->answer = answer;
+    enqueue(call, asking, as_operator);
+}
+
+void api_reports_forget(struct call *call, const struct forget_request *request,
+                        answer_reports_fn *answer)
+{
+    struct asking *asking = MEM_NEW(struct asking);
+
+    asking->forgotten = mem_copy_text(request->path);
+    asking->recursive = request->recursive;
+    asking->answer = answer;
+    enqueue(call, asking, call->session->ensemble->operator_file != NULL);
 }
 
 void api_reports_end(struct gateway *gateway)

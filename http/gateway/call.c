@@ -44,17 +44,30 @@ void call_answer_nothing(struct call *call)
     call_free(call);
 }
 
-void call_fail(struct call *call, int code, const char *about)
+void call_answer_raw(struct call *call, struct slice data)
+{
+    /* Never shown as a page, whatever it looks like. */
+    http_add_header(call->request, "Content-Disposition", "attachment");
+    http_answer(call->request, 200, "application/octet-stream", data);
+    call_free(call);
+}
+
+void call_answer_error(struct call *call, int code)
 {
     /* The servers hang up behind this answer: the next call would be lost. */
     if (code == CORRAL_SESSION_CLOSED_REQUIRE_SASL && !call->session->over) {
         api_session_end(call->session);
     }
-    json_error(call_begin(call, NULL), code, about);
     if (status_of(code) == 503) {
         http_add_header(call->request, "Retry-After", "1");
     }
     call_answer(call, status_of(code));
+}
+
+void call_fail(struct call *call, int code, const char *about)
+{
+    json_error(call_begin(call, NULL), code, about);
+    call_answer_error(call, code);
 }
 
 void call_fail_as(struct call *call, int code, const char *message)

@@ -30,14 +30,14 @@ static const struct route {
     const char *parameters;
 } routes[] = {
     {"", HTTP_GET, 0, NULL, ""},
-    {"node", HTTP_GET, PATH | CONDITIONS, api_node_get, "raw base64 nodata"},
+    {"node", HTTP_GET, PATH | CONDITIONS, api_node_get, "raw base64 nodata at"},
     {"node", HTTP_POST, GIVEN_PATH | BODY | CONDITIONS, api_node_create,
      "ephemeral sequential container ttl parents acl"},
     {"node", HTTP_PUT, GIVEN_PATH | BODY | CONDITIONS, api_node_set, "version"},
     {"node", HTTP_DELETE, GIVEN_PATH | CONDITIONS, api_node_delete, "version"},
-    {"children", HTTP_GET, PATH, api_children_get, "stat limit after"},
+    {"children", HTTP_GET, PATH, api_children_get, "stat limit after at"},
     {"count", HTTP_GET, PATH, api_count_get, ""},
-    {"tree", HTTP_GET, PATH, api_tree_get, "match limit"},
+    {"tree", HTTP_GET, PATH, api_tree_get, "match limit at"},
     {"tree", HTTP_DELETE, GIVEN_PATH, api_tree_delete, ""},
     {"find", HTTP_GET, PATH, api_find_get,
      "name text kind owner larger smaller children older newer unchanged "
@@ -45,8 +45,8 @@ static const struct route {
     {"du", HTTP_GET, PATH, api_du_get,
      "name text kind owner larger smaller children older newer unchanged "
      "changed_within"},
-    {"export", HTTP_GET, PATH, api_export_get, "stat"},
-    {"acl", HTTP_GET, PATH | CONDITIONS, api_acl_get, ""},
+    {"export", HTTP_GET, PATH, api_export_get, "stat at"},
+    {"acl", HTTP_GET, PATH | CONDITIONS, api_acl_get, "at"},
     {"acl", HTTP_PUT, GIVEN_PATH | BODY | CONDITIONS, api_acl_set, "version"},
     {"quota", HTTP_GET, PATH, api_quota_get, ""},
     {"quota", HTTP_PUT, GIVEN_PATH | BODY, api_quota_set, ""},
@@ -55,6 +55,17 @@ static const struct route {
     {"fences", HTTP_PUT, GIVEN_PATH | BODY, api_fences_put, "trial"},
     {"fences", HTTP_POST, GIVEN_PATH, api_fences_post, ""},
     {"fences", HTTP_DELETE, GIVEN_PATH, api_fences_delete, "trial"},
+    {"log", HTTP_GET, PATH, api_log_get,
+     "recursive values deleted at since user limit next"},
+    {"history", HTTP_GET, 0, api_history_get, ""},
+    {"diff", HTTP_GET, PATH, api_diff_get, "at to recursive nodata"},
+    {"undo", HTTP_GET, PATH, api_undo, "zxid nodata"},
+    {"undo", HTTP_POST, PATH, api_undo, "zxid base nodata"},
+    {"revert", HTTP_GET, GIVEN_PATH, api_revert, "at recursive nodata"},
+    {"revert", HTTP_POST, GIVEN_PATH, api_revert, "at recursive base nodata"},
+    {"undelete", HTTP_GET, GIVEN_PATH, api_undelete, "at nodata"},
+    {"undelete", HTTP_POST, GIVEN_PATH, api_undelete, "at base nodata"},
+    {"forget", HTTP_POST, GIVEN_PATH, api_forget_post, "recursive"},
     {"sync", HTTP_POST, PATH, api_sync_post, ""},
     {"multi", HTTP_POST, BODY, api_multi_post, ""},
     {"whoami", HTTP_GET, 0, api_whoami_get, ""},
@@ -73,11 +84,20 @@ static const struct route {
 };
 enum { ROUTES_COUNT = sizeof(routes) / sizeof(*routes) };
 
+/* Reads that the history answers if they have ?at=. */
+static const struct {
+    call_fn *present, *past;
+} reads[] = {{api_node_get, past_node_get},
+             {api_acl_get, past_acl_get},
+             {api_children_get, past_children_get},
+             {api_tree_get, past_tree_get},
+             {api_export_get, past_export_get}};
+
 /* Parameters without a value, which are there or not; and those that may be
  * there several times. */
 static const char flags[] =
     "raw base64 nodata ephemeral sequential container parents stat "
-    "history addresses refused trial state";
+    "history addresses refused trial state recursive values deleted";
 static const char lists[] = "path tree";
 
 static void on_sweep(evutil_socket_t fd, short what, void *arg)
@@ -255,6 +275,18 @@ static const struct route *find_route(struct http_request *request,
     return NULL;
 }
 
+static call_fn *choose_fn(const struct route *route,
+                          const struct http_request *request)
+{
+    for (size_t i = 0; i < sizeof(reads) / sizeof(*reads); i++) {
+        if (reads[i].present == route->fn &&
+            http_query(request, "at") != NULL) {
+            return reads[i].past;
+        }
+    }
+    return route->fn;
+}
+
 static void on_request(void *arg, struct http_request *request)
 {
     struct gateway *gateway = arg;
@@ -285,7 +317,7 @@ static void on_request(void *arg, struct http_request *request)
     call->client = session->client;
     call->request = request;
     call->path = name[len] == '\0' ? "/" : name + len;
-    route->fn(call);
+    choose_fn(route, request)(call);
 }
 
 struct gateway *gateway_create(struct http *http,

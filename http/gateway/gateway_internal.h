@@ -13,6 +13,7 @@
 #include "base/list.h"
 #include "http/gateway/background.h"
 #include "http/gateway/fence_list.h"
+#include "http/gateway/forget.h"
 #include "http/gateway/found.h"
 #include "http/gateway/gateway.h"
 #include "http/gateway/json.h"
@@ -49,6 +50,7 @@ struct gateway {
     size_t names_held; /* bytes of all sessions' names */
     struct list asked; /* api_reports.c: calls that wait for all servers */
     size_t asked_count, asking_count; /* of them; that have a thread */
+    size_t comparing_count; /* plans.c: differences and plans in the making */
     struct event *sweep;
     bool closing; /* no new sessions */
     bool stopping;
@@ -126,6 +128,9 @@ struct json *call_begin(struct call *call, const char *path);
 /* Frees the call, too: the last thing that is done with it. */
 void call_answer(struct call *call, int status);
 void call_answer_nothing(struct call *call); /* 204 */
+void call_answer_raw(struct call *call, struct slice data);
+/* Sends the object with the status of a code of the library. */
+void call_answer_error(struct call *call, int code);
 /* code: of the library; about: a path, or NULL. */
 void call_fail(struct call *call, int code, const char *about);
 /* The same with a message that says more than the code's text; or NULL. */
@@ -184,6 +189,11 @@ call_fn api_fences_get, api_fences_put, api_fences_post, api_fences_delete;
 call_fn api_sync_post, api_multi_post, api_whoami_get;
 call_fn api_watch_get, api_changes_get, api_ensemble_get;
 call_fn api_lock_get, api_lock_post, api_lock_delete;
+call_fn api_log_get, api_history_get, api_forget_post;
+call_fn api_diff_get, api_undo, api_revert, api_undelete; /* GET and POST */
+/* past.c: the reads with ?at= */
+call_fn past_node_get, past_acl_get, past_children_get, past_tree_get,
+    past_export_get;
 call_fn api_session_post, api_session_get, api_session_delete;
 
 /* Finds by reading each node, for servers that cannot search. */
@@ -203,6 +213,10 @@ typedef void answer_reports_fn(struct call *call, struct reports *reports);
  * NULL. */
 void api_reports_ask(struct call *call, enum zk_op op, const char *query,
                      bool as_operator, answer_reports_fn *answer);
+/* Has all servers forget: with operator_file if there is one, so the caller
+ * must have proved the right to it here. */
+void api_reports_forget(struct call *call, const struct forget_request *request,
+                        answer_reports_fn *answer);
 /* Answers waiting calls without waiting for servers. */
 void api_reports_end(struct gateway *gateway);
 

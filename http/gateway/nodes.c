@@ -22,10 +22,7 @@ static void on_read(void *arg, const struct corral_result *result)
     }
     call_add_tag(call, OF_DATA, result->stat);
     if (http_query(request, "raw") != NULL) {
-        /* Never shown as a page, whatever it looks like. */
-        http_add_header(request, "Content-Disposition", "attachment");
-        http_answer(request, 200, "application/octet-stream", data);
-        call_free(call);
+        call_answer_raw(call, data);
         return;
     }
     json = call_begin(call, call->path);

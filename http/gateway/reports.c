@@ -152,14 +152,36 @@ void reports_finish(struct reports *reports)
     *reports = (struct reports){0};
 }
 
-void reports_json(const struct reports *reports, struct json *json)
+int reports_code(const struct reports *reports)
+{
+    int code = CORRAL_CONNECTION_LOSS;
+
+    for (size_t i = 0; i < reports->count; i++) {
+        int next = reports->items[i].code;
+
+        if (next == CORRAL_OK) {
+            return CORRAL_OK;
+        }
+        if (next == CORRAL_NO_AUTH || code == CORRAL_CONNECTION_LOSS) {
+            code = next;
+        }
+    }
+    return code;
+}
+
+bool reports_are_whole(const struct reports *reports)
 {
     bool whole = reports->missing == 0;
 
     for (size_t i = 0; i < reports->count; i++) {
         whole &= reports->items[i].code == CORRAL_OK;
     }
-    json_bool(json, "whole", whole);
+    return whole;
+}
+
+void reports_json(const struct reports *reports, struct json *json)
+{
+    json_bool(json, "whole", reports_are_whole(reports));
     json_int(json, "missing", (int64_t)reports->missing);
     json_open(json, "servers", '[');
     for (size_t i = 0; i < reports->count; i++) {

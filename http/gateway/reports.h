@@ -35,6 +35,9 @@ int reports_ask_each(const struct server_access *access, report_fn *ask,
                      const void *arg, struct reports *reports,
                      const char **why);
 void reports_finish(struct reports *reports);
+/* CORRAL_OK if any server has answered; otherwise the most telling code. */
+int reports_code(const struct reports *reports);
+bool reports_are_whole(const struct reports *reports); /* all have answered */
 /* Adds "whole", "missing" and "servers" to an object: who has answered. */
 void reports_json(const struct reports *reports, struct json *json);
 

@@ -2,27 +2,9 @@
 #include "http/gateway/gateway_internal.h"
 #include "http/gateway/session_list.h"
 
-/* CORRAL_OK if any server has answered. */
-static int code_of(const struct reports *reports)
-{
-    int code = CORRAL_CONNECTION_LOSS;
-
-    for (size_t i = 0; i < reports->count; i++) {
-        int next = reports->items[i].code;
-
-        if (next == CORRAL_OK) {
-            return CORRAL_OK;
-        }
-        if (next == CORRAL_NO_AUTH || code == CORRAL_CONNECTION_LOSS) {
-            code = next;
-        }
-    }
-    return code;
-}
-
 static void answer_sessions(struct call *call, struct reports *reports)
 {
-    int code = code_of(reports);
+    int code = reports_code(reports);
     struct session_list list;
     struct json *json;
 

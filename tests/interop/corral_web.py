@@ -30,8 +30,9 @@ class Answer(NamedTuple):
 class Api:
     """Calls by HTTP, each on a connection of its own."""
 
-    def __init__(self, host: str, port: int) -> None:
-        self.host, self.port = host, port
+    def __init__(self, host: str, port: int, source: str = '') -> None:
+        """source: the address that calls come from."""
+        self.host, self.port, self.source = host, port, source
 
     @property
     def url(self) -> str:
@@ -40,7 +41,9 @@ class Api:
     def open(self, method: str, path: str, body: Union[str, bytes] = b'',
              **headers: str) -> http.client.HTTPResponse:
         """Headers as If_Match='"1"'."""
-        link = http.client.HTTPConnection(self.host, self.port, timeout=60)
+        link = http.client.HTTPConnection(
+            self.host, self.port, timeout=60,
+            source_address=(self.source, 0) if self.source else None)
         link.request(method, path, body, {
             name.replace('_', '-'): value for name, value in headers.items()})
         return link.getresponse()

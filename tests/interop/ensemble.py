@@ -446,3 +446,12 @@ class Ensemble:
             '-Dorg.slf4j.simpleLogger.showDateTime=true',
             'org.apache.zookeeper.server.quorum.QuorumPeerMain',
             member.config_path]
+
+
+class NamedPorts(Ensemble):
+    """/zookeeper/config says where clients connect."""
+
+    def server_lines(self):
+        lines = super().server_lines()
+        return ''.join('%s;%s\n' % (line, member.hosts) for line, member in
+                       zip(lines.splitlines(), self.servers))

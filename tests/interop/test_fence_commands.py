@@ -18,10 +18,9 @@ import named_tests  # noqa: E402
 from corral_cli import CONFIG, CORRAL, SOURCE, Cli, equal  # noqa: E402
 from corral_server import CorralServer, binary  # noqa: E402
 from corral_web import Api, Web  # noqa: E402
-from ensemble import Ensemble  # noqa: E402
+from ensemble import Ensemble, NamedPorts  # noqa: E402
 from fenced import (SHOP, SHOP_ACL, STRANGER, SUPER,  # noqa: E402
                     SUPER_CONFIG, basic, hashed)
-from test_sessions import Servers  # noqa: E402
 
 SHOP_ENTRY = {'scheme': 'digest', 'id': hashed(SHOP), 'perms': 'cdrwa'}
 READERS = {'scheme': 'world', 'id': 'anyone', 'perms': 'r'}
@@ -165,7 +164,7 @@ def test_operators_at_the_same_time() -> None:
 
 
 def test_refusals_are_summed_over_the_servers() -> None:
-    with Servers(config='admin.serverPort=0\n') as servers:
+    with NamedPorts(config='admin.serverPort=0\n') as servers:
         servers.start().wait_serving()
         first = servers.followers()[0]
         first.corral('fence', 'set', '/shop', SHOP_ACL)

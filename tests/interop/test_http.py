@@ -44,11 +44,13 @@ set -e
 """
 
 
-def calls_of_the_page(of: Api) -> List[str]:
+def calls_of_the_page(of: Api, has_history: bool) -> List[str]:
     """Inline ones, and indented blocks that begin with a command; but not
     those that need the operator's file of an installed server."""
     with open(os.path.join(SOURCE, 'docs/http.md'), encoding='utf-8') as page:
-        text = page.read()
+        text = page.read().replace('at=10m', 'at=0s')  # the server is younger
+    if not has_history:
+        text = re.sub(r'(?s)\n## History\n.*?(?=\n## )', '', text)
     found = re.finditer(
         r'`(curl [^`]*)`|(?:^|\n\n)((?:    (?:curl|session=|tag=).*)'
         r'(?:\n    .*)*)', text)
@@ -57,8 +59,8 @@ def calls_of_the_page(of: Api) -> List[str]:
             for call in found if 'operator.auth' not in call[0]]
 
 
-def make_every_call_of_the_page(of: Api) -> None:
-    calls = calls_of_the_page(of)
+def make_every_call_of_the_page(of: Api, has_history: bool = True) -> None:
+    calls = calls_of_the_page(of, has_history)
     assert len(calls) >= 30, calls
     for call in calls:
         done = subprocess.run(['bash', '-c', CURL + call],
@@ -78,7 +80,11 @@ def test_every_call_of_the_page_on_apache() -> None:
     with apache_server.ApacheServer(
             properties=['zookeeper.extendedTypesEnabled=true']) as apache, \
             Web('--servers', '%s:%d' % apache.address) as other:
-        make_every_call_of_the_page(other)
+        make_every_call_of_the_page(other, has_history=False)
+        for url in ('log', 'history', 'node?at=1m', 'undelete/app'):
+            answer = other('GET', '/v1/' + url)
+            equal((answer.status, answer.json['error']),
+                  (501, 'UNIMPLEMENTED'))
 
 
 def test_data_stay_as_they_are() -> None:

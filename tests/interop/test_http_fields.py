@@ -31,6 +31,7 @@ class Row(NamedTuple):
     path: str
     parameters: Dict[str, str] = {}
     bodies: Tuple[Any, ...] = ()
+    needs: Tuple[str, ...] = ()  # parameters that it does not work without
 
 
 EVERYBODY = {'scheme': 'world', 'id': 'anyone', 'perms': 'cdrwa'}
@@ -48,22 +49,27 @@ CONDITIONS = {
     'name': 'n*', 'text': 'keep', 'kind': 'ttl,sequential', 'owner': '0x7',
     'larger': '5', 'smaller': '5', 'children': '5', 'older': '5',
     'newer': '5', 'unchanged': '5', 'changed_within': '5'}
+UNKNOWN = 'of an earlier answer'  # test_http_history.py sends a real one
+AT = {'at': 'now'}
+ZXID = hex(web('POST', '/v1/node/past').json['stat']['czxid'])
+PLAN = {'at': ZXID, 'nodata': ''}
+UNDO = {'zxid': ZXID, 'nodata': ''}
 CALLS = {
     ('GET', ''): Row(''),
-    ('GET', 'node'): Row('/n', {'raw': '', 'base64': '', 'nodata': ''}),
+    ('GET', 'node'): Row('/n', dict(AT, raw='', base64='', nodata='')),
     ('POST', 'node'): Row('/p', {
         'ephemeral': '', 'sequential': '', 'container': '', 'ttl': '60000',
         'parents': '', 'acl': 'open'}, (b'text',)),
     ('PUT', 'node'): Row('/n', VERSION, (b'text',)),
     ('DELETE', 'node'): Row('/d', VERSION),
-    ('GET', 'children'): Row('/n', {'stat': '', 'limit': '5', 'after': 'a'}),
+    ('GET', 'children'): Row('/n', dict(AT, stat='', limit='5', after='a')),
     ('GET', 'count'): Row('/n'),
-    ('GET', 'tree'): Row('/n', {'match': 'n', 'limit': '5'}),
+    ('GET', 'tree'): Row('/n', dict(AT, match='n', limit='5')),
     ('DELETE', 'tree'): Row('/t'),
     ('GET', 'find'): Row('/n', dict(CONDITIONS, limit='5')),
     ('GET', 'du'): Row('/n', CONDITIONS),
-    ('GET', 'export'): Row('/n', {'stat': ''}),
-    ('GET', 'acl'): Row('/n'),
+    ('GET', 'export'): Row('/n', dict(AT, stat='')),
+    ('GET', 'acl'): Row('/n', AT),
     ('PUT', 'acl'): Row('/n', VERSION, ([EVERYBODY],)),
     ('GET', 'quota'): Row('/q'),
     ('PUT', 'quota'): Row('/n', {}, (
@@ -74,6 +80,21 @@ CALLS = {
     ('PUT', 'fences'): Row('/f', {'trial': ''}, ([EVERYBODY],)),
     ('POST', 'fences'): Row('/f'),
     ('DELETE', 'fences'): Row('/g', {'trial': ''}),
+    ('GET', 'log'): Row('/n', dict(
+        AT, recursive='', values='', deleted='', since='1h', user='bob',
+        limit='5', next=UNKNOWN)),
+    ('GET', 'history'): Row(''),
+    ('GET', 'diff'): Row('/n', dict(AT, to='now', recursive='', nodata=''),
+                         needs=('at',)),
+    ('GET', 'undo'): Row('/', UNDO, needs=('zxid',)),
+    ('POST', 'undo'): Row('/', dict(UNDO, base=ZXID), needs=('zxid', 'base')),
+    ('GET', 'revert'): Row('/past', dict(PLAN, recursive=''), needs=('at',)),
+    ('POST', 'revert'): Row('/past', dict(PLAN, recursive='', base=ZXID),
+                            needs=('at', 'base')),
+    ('GET', 'undelete'): Row('/past', PLAN, needs=('at',)),
+    ('POST', 'undelete'): Row('/past', dict(PLAN, base=ZXID),
+                              needs=('at', 'base')),
+    ('POST', 'forget'): Row('/f', {'recursive': ''}),
     ('POST', 'sync'): Row('/n'),
     ('POST', 'multi'): Row('', {}, tuple([op] for op in OPS)),
     ('GET', 'whoami'): Row(''),
@@ -96,9 +117,9 @@ OPTIONAL_DATA = ('create',)
 # Only lines of exports have them, which no call takes.
 EXPORTED = {'corral_export', 'root', 'nodes', 'sequence', 'stat'}
 # Parameters.
-ANY_TEXT = {'after', 'data', 'match', 'name', 'path', 'text', 'tree'}
-NOT_EMPTY = {'name', 'text'}  # an unset variable must not choose all
-HEX = {'owner'}
+ANY_TEXT = {'after', 'data', 'match', 'name', 'path', 'text', 'tree', 'user'}
+NOT_EMPTY = {'name', 'text', 'user'}  # an unset variable must not choose all
+HEX = {'owner', 'at', 'to', 'since', 'zxid', 'base'}
 SEVERAL = {'path', 'tree'}
 
 
@@ -240,17 +261,24 @@ def refused(answer: Answer, word: str, what: Any) -> None:
         what, word, answer.json)
 
 
+def query_of(row: Row, name: str, query: str) -> str:
+    """With the other parameters that the call needs."""
+    return '?' + '&'.join([query] + [
+        '%s=%s' % (other, row.parameters[other])
+        for other in row.needs if other != name])
+
+
 def requests(name: str, row: Row) -> Generator[
         Tuple[str, str, bytes], None, None]:
     """(the word that the refusal has, the URL, the body)"""
     url = '/v1/' + name + row.path
     for parameter, value in row.parameters.items():
         for word, query in slips_of_parameter(parameter, value):
-            yield word, url + '?' + query, b''
+            yield word, url + query_of(row, parameter, query), b''
     yield 'parameter', url + '?pretty', b''
-    if row.path:
+    if row.path not in ('', '/'):
         yield 'path', '/v1/' + name, b''
-    else:
+    elif not row.path:
         yield 'name', url + '/n', b''
     if not row.bodies:
         yield 'body', url, b'{"wait":5}'
@@ -322,7 +350,8 @@ def test_the_same_calls_without_slips() -> None:
         if (method, name) in (('DELETE', 'session'), ('DELETE', 'sessions')):
             continue  # the others need it; there is no such session
         url = '/v1/' + name + row.path
-        alone = [url + '?%s=%s' % pair for pair in row.parameters.items()]
+        alone = [url + query_of(row, key, key + '=' + value)
+                 for key, value in row.parameters.items() if value != UNKNOWN]
         if name in ('watch', 'lock') or method == 'DELETE':
             alone = alone[:1]
         for i, one in enumerate(alone or [url]):
@@ -330,6 +359,9 @@ def test_the_same_calls_without_slips() -> None:
                 one = one.replace('/p?', '/p%d?' % i)
             if (method, name) == ('POST', 'lock'):
                 one = one.replace('/l?', '/other?')
+            if (method, name) == ('POST', 'undo'):  # a plan works once
+                one = one.replace(ZXID, hex(web(
+                    'PUT', '/v1/node/past', str(i)).json['stat']['mzxid']))
             for body in row.bodies or (b'',):
                 answer = world.call(
                     method, one,

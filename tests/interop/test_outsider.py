@@ -313,6 +313,18 @@ def multi_of(*kinds: str) -> Ask:
               else {})])) for kind in kinds for path in (HERE, GONE)))
 
 
+def of_the_past(route: str, *queries: str, paths: Any = ROOTS) -> Ask:
+    """In queries {zxid} has changed BELL and nodes behind the fence, and
+    {before} is the moment before. Earlier history has seen both worlds."""
+    def asks(asker: Asker) -> Any:
+        asker.world.stir()
+        zxid = asker.world.super.must('exists', path=BELL)['stat']['mzxid']
+        return call(route, *(query.format(zxid=hex(zxid), before=hex(zxid - 1))
+                             for query in queries), paths=paths)(asker)
+
+    return asks
+
+
 def end_resident_by_http(asker: Asker) -> Any:
     return asker.http('DELETE', '/v1/sessions/0x%x' %
                       asker.world.residents[0].link.session)
@@ -322,7 +334,8 @@ OPEN = '[{"scheme":"world","id":"anyone","perms":"cdrwa"}]'
 FILTERS = ('', '?name=h*', '?text=secre', '?kind=ephemeral', '?larger=1')
 
 HTTP = {
-    'GET node': Row(several(call('GET node', '', '?raw'), call('HEAD node'),
+    'GET node': Row(several(call('GET node', '', '?raw', '?at=now'),
+                            call('HEAD node'),
                             call('GET node', If_None_Match='*'))),
     'POST node': Row(several(call('POST node', '', '?parents', paths=NEW),
                              call('POST node', If_None_Match='*'))),
@@ -330,14 +343,16 @@ HTTP = {
                             call('PUT node', If_Match='"1-2-3-0"'))),
     'DELETE node': Row(several(call('DELETE node', '?version=7', ''),
                                call('DELETE node', If_Match='*'))),
-    'GET children': Row(call('GET children', '', '?stat', paths=ROOTS)),
+    'GET children': Row(call('GET children', '', '?stat', '?stat&at=now',
+                             paths=ROOTS)),
     'GET count': Row(call('GET count', paths=ROOTS + ('/',))),
-    'GET tree': Row(call('GET tree', '', '?match=here', paths=ROOTS)),
+    'GET tree': Row(call('GET tree', '', '?match=here', '?at=now',
+                         paths=ROOTS)),
     'DELETE tree': Row(call('DELETE tree', paths=ROOTS[::-1])),
     'GET find': Row(call('GET find', *FILTERS, paths=ROOTS)),
     'GET du': Row(call('GET du', *FILTERS, paths=ROOTS)),
-    'GET export': Row(call('GET export', '', '?stat', paths=ROOTS)),
-    'GET acl': Row(call('GET acl')),
+    'GET export': Row(call('GET export', '', '?stat', '?at=now', paths=ROOTS)),
+    'GET acl': Row(call('GET acl', '', '?at=now')),
     'PUT acl': Row(call('PUT acl', '?version=1', '', body=OPEN)),
     'GET quota': Row(call('GET quota', paths=(FENCED, HERE, ABOVE))),
     'PUT quota': Row(call('PUT quota', paths=(FENCED, HERE),
@@ -351,6 +366,21 @@ HTTP = {
         call('PUT fences', '?trial', paths=[FENCED], body=OPEN),
         call('POST fences', paths=[FENCED])), SUPER),
     'DELETE fences': Row(call('DELETE fences', paths=(HERE, FENCED)), SUPER),
+    'GET log': Row(of_the_past('GET log', '?recursive&values&since={before}',
+                               '?recursive&deleted&since={before}')),
+    'GET diff': Row(of_the_past('GET diff', '?recursive&at={before}')),
+    'GET undo': Row(of_the_past('GET undo', '?zxid={zxid}')),
+    'POST undo': Row(of_the_past('POST undo', '?zxid={zxid}&base={zxid}')),
+    'GET revert': Row(of_the_past('GET revert', '?recursive&at={before}')),
+    'POST revert': Row(of_the_past('POST revert',
+                                   '?recursive&at={before}&base={zxid}')),
+    'GET undelete': Row(several(of_the_past('GET undelete', '?at={before}'),
+                                call('GET undelete', paths=(HERE, GONE)))),
+    'POST undelete': Row(of_the_past('POST undelete',
+                                     '?at={before}&base={zxid}')),
+    'POST forget': Row(call('POST forget', '', '?recursive',
+                            paths=(HERE, FENCED, GONE)), SUPER),
+    'GET history': no_node(call('GET history', paths=['']), but_totals),
     'POST multi': Row(multi_of('get', 'children', 'check', 'create', 'set',
                                'delete')),
     'GET watch': Row(several(stream('tree=/'), stream('path=' + HERE),

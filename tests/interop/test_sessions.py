@@ -18,19 +18,9 @@ import named_tests  # noqa: E402
 import zkwire  # noqa: E402
 from corral_cli import Cli, equal  # noqa: E402
 from corral_web import Api, Web  # noqa: E402
-from ensemble import Ensemble, Member, wait_for  # noqa: E402
+from ensemble import Ensemble, Member, NamedPorts, wait_for  # noqa: E402
 
 NO_AUTH = -102
-
-
-class Servers(Ensemble):  # type: ignore[misc]
-    """/zookeeper/config says where clients connect."""
-
-    def server_lines(self) -> str:
-        lines: str = super().server_lines()
-        return ''.join('%s;%s\n' % (line, member.hosts) for line, member in
-                       zip(lines.splitlines(), self.servers))
-
 
 # Of all tests.
 ENSEMBLE: Ensemble
@@ -242,8 +232,8 @@ def test_a_restore_by_any_operator() -> None:
 
 def test_local_sessions() -> None:
     """Only their server knows them, and any ends them."""
-    with Servers(kind='corral', config='administrators=ip:127.0.0.1\n'
-                 'localSessionsEnabled=true\n') as e:
+    with NamedPorts(kind='corral', config='administrators=ip:127.0.0.1\n'
+                    'localSessionsEnabled=true\n') as e:
         e.start()
         e.wait_serving()
         link = zkwire.Conn(e.servers[2].address)
@@ -269,8 +259,8 @@ def asked_from(address: str, port: int, path: str, **headers: str) -> Any:
 def test_who_may_not_log_in_learns_no_members() -> None:
     """Whoever has asked before."""
     port = apache_server.free_port()
-    with Servers(kind='corral', config='enforce.auth.enabled=true\n'
-                 'enforce.auth.schemes=digest\n') as e:
+    with NamedPorts(kind='corral', config='enforce.auth.enabled=true\n'
+                    'enforce.auth.schemes=digest\n') as e:
         e.servers[0].config += 'admin.serverPort=%d\n' % port
         e.start()
         e.wait_serving()
@@ -301,7 +291,8 @@ def test_who_may_not_log_in_learns_no_members() -> None:
 def test_a_server_asks_others_but_not_for_everybody() -> None:
     """It is an administrator to them by its address, the caller is not."""
     port = apache_server.free_port()
-    with Servers(kind='corral', config='administrators=ip:127.0.0.1\n') as e:
+    with NamedPorts(kind='corral',
+                    config='administrators=ip:127.0.0.1\n') as e:
         e.servers[0].config += 'admin.serverPort=%d\n' % port
         e.start()
         e.wait_serving()
@@ -335,8 +326,8 @@ def test_apaches_servers() -> None:
 
 if __name__ == '__main__':
     ADMIN_PORT = apache_server.free_port()
-    with Servers(servers=3, kind='corral',
-                 config='audit.enable=true\n') as ENSEMBLE:
+    with NamedPorts(servers=3, kind='corral',
+                    config='audit.enable=true\n') as ENSEMBLE:
         ENSEMBLE.servers[0].config += 'admin.serverPort=%d\n' % ADMIN_PORT
         ENSEMBLE.start()
         ENSEMBLE.wait_serving()

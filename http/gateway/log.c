@@ -1,0 +1,174 @@
+/* /v1/log and /v1/history, and what all calls about the history share. */
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "http/gateway/history_calls.h"
+#include "http/gateway/history_json.h"
+
+enum {
+    PAGE = 100,
+    PAGE_MAX = 10000,
+    SEARCH_MS = 2000 /* then a page without changes is an answer, too */
+};
+
+struct log {
+    struct call *call;
+    struct corral_history_options options;
+    int64_t until_ms;
+    int notes; /* of all pages */
+};
+
+bool call_moment(struct call *call, const char *name, struct moment *moment)
+{
+    const char *text = http_query(call->request, name);
+    const char *wrong =
+        text == NULL ? NULL : moment_parse(text, clock_wall_ms(), moment);
+    struct buf why = {0};
+
+    if (wrong != NULL) {
+        buf_printf(&why, "%s is a time or a zxid: %s", name, wrong);
+        call_refuse_input(call, "BAD_ARGUMENTS", &why);
+    }
+    return wrong == NULL;
+}
+
+int call_depth(const struct call *call)
+{
+    return http_query(call->request, "recursive") != NULL ? CORRAL_ALL_DEPTHS
+                                                          : 0;
+}
+
+bool call_check_page(struct call *call, const struct corral_page *page)
+{
+    if (page->code != CORRAL_OK) {
+        json_page_error(call_begin(call, NULL), page, call->path);
+        call_answer_error(call, page->code);
+    }
+    return page->code == CORRAL_OK;
+}
+
+/* ---- /v1/log ------------------------------------------------------------- */
+
+static void answer_log(const struct log *log, const struct corral_page *page)
+{
+    struct call *call = log->call;
+    struct json *json = call_begin(call, call->path);
+
+    json_moment(json, page->zxid, log->notes);
+    json_open(json, "changes", '[');
+    for (size_t i = 0; i < page->entries_count; i++) {
+        json_open(json, NULL, '{');
+        json_entry(json, &page->entries[i],
+                   http_query(call->request, "values") != NULL);
+        json_close(json, '}');
+    }
+    json_close(json, ']');
+    json_text(json, "next", page->next);
+    call_answer(call, 200);
+}
+
+static void on_log(void *arg, const struct corral_page *page);
+
+static void ask_log(struct log *log)
+{
+    struct call *call = log->call;
+
+    if (!call_check(call, corral_history(call->client, call->path,
+                                         &log->options, on_log, log))) {
+        mem_free(log);
+    }
+}
+
+static void on_log(void *arg, const struct corral_page *page)
+{
+    struct log *log = arg;
+    struct call *call = log->call;
+
+    log->notes |= page->notes;
+    if (page->code == CORRAL_OK && page->entries_count == 0 &&
+        page->next != NULL && clock_monotonic_ms() < log->until_ms &&
+        !http_is_gone(call->request)) {
+        log->options.next = page->next;
+        ask_log(log);
+        return;
+    }
+    if (call_check_page(call, page)) {
+        answer_log(log, page);
+    }
+    mem_free(log);
+}
+
+/* False: refused. */
+static bool take_conditions(struct call *call,
+                            struct corral_history_options *options)
+{
+    struct moment at = {CORRAL_AT_NOW, 0}, since = {CORRAL_AT_START, 0};
+    const char *wrong = NULL;
+    int64_t limit = PAGE;
+
+    if (!call_moment(call, "at", &at) || !call_moment(call, "since", &since) ||
+        !call_number(call, "limit", 1, PAGE_MAX, &limit)) {
+        return false;
+    }
+    options->moment = at.kind;
+    options->at = at.at;
+    options->since_zxid = since.kind == CORRAL_AT_ZXID ? since.at : 0;
+    options->since_time = since.kind == CORRAL_AT_TIME  ? since.at
+                          : since.kind == CORRAL_AT_NOW ? clock_wall_ms()
+                                                        : 0;
+    options->limit = (int)limit;
+    options->user = http_query(call->request, "user");
+    options->next = http_query(call->request, "next");
+    if (options->user != NULL && options->user[0] == '\0') {
+        wrong = "user is empty: leave it out for any";
+    } else if (options->next != NULL && options->next[0] == '\0') {
+        wrong = "next is empty: leave it out for the first page";
+    }
+    if (wrong != NULL) {
+        call_refuse(call, 400, "BAD_ARGUMENTS", wrong);
+    }
+    return wrong == NULL;
+}
+
+void api_log_get(struct call *call)
+{
+    struct corral_history_options options = {.question = CORRAL_HISTORY_LOG,
+                                             .depth = call_depth(call),
+                                             .wait_ms = HISTORY_WAIT_MS};
+    struct log *log;
+
+    if (!take_conditions(call, &options)) {
+        return;
+    }
+    if (http_query(call->request, "values") != NULL) {
+        options.flags |= CORRAL_HISTORY_VALUES;
+    }
+    if (http_query(call->request, "deleted") != NULL) {
+        options.flags |= CORRAL_HISTORY_ONLY_DELETED;
+    }
+    log = MEM_NEW(struct log);
+    *log = (struct log){call, options, clock_monotonic_ms() + SEARCH_MS, 0};
+    ask_log(log);
+}
+
+/* ---- /v1/history --------------------------------------------------------- */
+
+static void on_chapters(void *arg, const struct corral_page *page)
+{
+    struct call *call = arg;
+
+    if (call_check_page(call, page)) {
+        json_chapters(call_begin(call, NULL), page);
+        call_answer(call, 200);
+    }
+}
+
+void api_history_get(struct call *call)
+{
+    const struct corral_history_options options = {
+        .question = CORRAL_HISTORY_CHAPTERS, .wait_ms = HISTORY_WAIT_MS};
+
+    call_ask(call,
+             corral_history(call->client, "/", &options, on_chapters, call));
+}

@@ -1,0 +1,232 @@
+/* /v1/diff, and the calls that bring earlier states back: /v1/undo, /v1/revert
+ * and /v1/undelete. GET makes a plan. POST makes the same plan again from its
+ * base, and the servers check it against the present. */
+#include "http/gateway/history_calls.h"
+#include "http/gateway/history_json.h"
+#include "http/gateway/plan_json.h"
+
+enum {
+    BYTES_MAX = 16 << 20, /* of the nodes that one call compares */
+    COMPARING_MAX = 8     /* calls at once */
+};
+
+/* False: refused. */
+static bool begin_comparing(struct call *call)
+{
+    struct gateway *gateway = call->session->gateway;
+
+    if (gateway->comparing_count >= COMPARING_MAX) {
+        http_add_header(call->request, "Retry-After", "1");
+        call_refuse(call, 503, "BUSY",
+                    "too many differences and plans at once");
+        return false;
+    }
+    gateway->comparing_count++;
+    return true;
+}
+
+static void end_comparing(const struct call *call)
+{
+    call->session->gateway->comparing_count--;
+}
+
+/* code: of the function that was to begin the work. */
+static void check_begun(struct call *call, int code)
+{
+    if (code != CORRAL_OK) {
+        end_comparing(call);
+        call_fail(call, code, call->path);
+    }
+}
+
+static bool is_gone(void *arg)
+{
+    return http_is_gone(((struct call *)arg)->request);
+}
+
+static bool wants_values(const struct call *call)
+{
+    return http_query(call->request, "nodata") == NULL;
+}
+
+/* As call_moment(), for one that must be there. */
+static bool take_moment(struct call *call, const char *name,
+                        struct moment *moment)
+{
+    struct buf why = {0};
+
+    if (http_query(call->request, name) != NULL) {
+        return call_moment(call, name, moment);
+    }
+    buf_printf(&why, "the parameter %s is missing", name);
+    call_refuse_input(call, "BAD_ARGUMENTS", &why);
+    return false;
+}
+
+/* what: the zxid that is meant. False: refused. */
+static bool take_zxid(struct call *call, const char *name, const char *what,
+                      struct moment *moment)
+{
+    const char *text = http_query(call->request, name);
+    struct buf why = {0};
+
+    if (text != NULL && moment_parse(text, 0, moment) == NULL &&
+        moment->kind == CORRAL_AT_ZXID) {
+        return true;
+    }
+    buf_printf(&why, "%s must be %s, as 0x...", name, what);
+    call_refuse_input(call, "BAD_ARGUMENTS", &why);
+    return false;
+}
+
+/* ---- differences --------------------------------------------------------- */
+
+static void on_diff(void *arg, struct corral_diff *diff)
+{
+    struct call *call = arg;
+    const struct corral_page outcome = diff_as_page(diff);
+
+    end_comparing(call);
+    if (call_check_page(call, &outcome)) {
+        json_diff(call_begin(call, call->path), diff, wants_values(call));
+        call_answer(call, 200);
+    }
+    corral_diff_free(diff);
+}
+
+void api_diff_get(struct call *call)
+{
+    struct moment from = {CORRAL_AT_NOW, 0}, to = {CORRAL_AT_NOW, 0};
+
+    if (call_moment(call, "to", &to) && take_moment(call, "at", &from) &&
+        begin_comparing(call)) {
+        const struct corral_diff_options options = {.from_moment = from.kind,
+                                                    .from_at = from.at,
+                                                    .to_moment = to.kind,
+                                                    .to_at = to.at,
+                                                    .depth = call_depth(call),
+                                                    .bytes_max = BYTES_MAX,
+                                                    .cancelled = is_gone};
+
+        check_begun(call, corral_compare(call->client, call->path, &options,
+                                         on_diff, call));
+    }
+}
+
+/* ---- plans --------------------------------------------------------------- */
+
+static bool applies(const struct call *call)
+{
+    return http_method(call->request) == HTTP_POST;
+}
+
+/* Do the servers refuse the plan because its nodes have changed? */
+static bool is_outdated(const struct corral_plan *plan)
+{
+    return plan->applied == 0 &&
+           (plan->code == CORRAL_BAD_VERSION || plan->code == CORRAL_NO_NODE ||
+            plan->code == CORRAL_NODE_EXISTS ||
+            plan->code == CORRAL_NOT_EMPTY ||
+            plan->code == CORRAL_NO_CHILDREN_FOR_EPHEMERALS);
+}
+
+/* A plan that is refused is still an answer to GET. */
+static void answer_plan(void *arg, struct corral_plan *plan)
+{
+    struct call *call = arg;
+    const struct corral_page outcome = plan_as_page(plan);
+
+    end_comparing(call);
+    if (plan->steps_count > 0 || call_check_page(call, &outcome)) {
+        struct json *json = call_begin(call, call->path);
+
+        json_plan(json, plan, wants_values(call));
+        if (plan->code == CORRAL_OK || !applies(call)) {
+            call_answer(call, 200);
+        } else {
+            json_page_error(json, &outcome, call->path);
+            call_answer_error(call, is_outdated(plan) ? CORRAL_BAD_VERSION
+                                                      : plan->code);
+        }
+    }
+    corral_plan_free(plan);
+}
+
+static void on_plan(void *arg, struct corral_plan *plan)
+{
+    struct call *call = arg;
+    int code;
+
+    if (!applies(call) || plan->code != CORRAL_OK || plan->changes == 0) {
+        answer_plan(call, plan);
+        return;
+    }
+    code = corral_plan_apply(call->client, plan, answer_plan, call);
+    if (code != CORRAL_OK) {
+        corral_plan_free(plan);
+    }
+    check_begun(call, code);
+}
+
+static void make_plan(struct call *call, enum corral_plan_kind kind,
+                      struct moment moment, int depth)
+{
+    struct corral_plan_options options = {.kind = kind,
+                                          .moment = moment.kind,
+                                          .at = moment.at,
+                                          .bytes_max = BYTES_MAX,
+                                          .cancelled = is_gone,
+                                          .depth = depth};
+    struct moment base = {CORRAL_AT_ZXID, 0};
+
+    if (applies(call)) {
+        if (!take_zxid(call, "base", "the base of the plan that GET shows",
+                       &base)) {
+            return;
+        }
+        if (base.at == 0) { /* to the library it means the present */
+            call_refuse(call, 400, "BAD_ARGUMENTS", "no plan has the base 0x0");
+            return;
+        }
+    }
+    options.base = base.at;
+    if (begin_comparing(call)) {
+        check_begun(call, corral_plan_make(call->client, call->path, &options,
+                                           on_plan, call));
+    }
+}
+
+/* A time such as "10m" would mean another moment than it did in the plan. */
+static bool take_plans_zxid(struct call *call, struct moment *at)
+{
+    return take_zxid(call, "at", "the zxid of the plan that GET shows", at);
+}
+
+void api_undo(struct call *call)
+{
+    struct moment zxid;
+
+    if (take_zxid(call, "zxid", "the transaction to take back", &zxid)) {
+        make_plan(call, CORRAL_PLAN_UNDO, zxid, 0);
+    }
+}
+
+void api_revert(struct call *call)
+{
+    struct moment at;
+
+    if (applies(call) ? take_plans_zxid(call, &at)
+                      : take_moment(call, "at", &at)) {
+        make_plan(call, CORRAL_PLAN_REVERT, at, call_depth(call));
+    }
+}
+
+void api_undelete(struct call *call)
+{
+    struct moment at = {CORRAL_AT_NOW, 0};
+
+    if (applies(call) ? take_plans_zxid(call, &at)
+                      : call_moment(call, "at", &at)) {
+        make_plan(call, CORRAL_PLAN_UNDELETE, at, CORRAL_ALL_DEPTHS);
+    }
+}
