@@ -272,6 +272,14 @@ export function linkToSessions(client) {
 }
 
 /**
+ * Where this page shows the deleted nodes of a subtree.
+ * @param {string} path
+ */
+export function linkToDeleted(path) {
+    return `#deleted=${encodeURIComponent(path)}`;
+}
+
+/**
  * Where this page shows a node.
  * @param {string} path
  */

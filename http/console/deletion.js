@@ -78,7 +78,7 @@ function describe(all) {
         lost === undefined ? `. ${size(bytes)} of data.` : "."),
         owners(copies.flatMap((copy) => copy?.ephemerals ?? [])),
         h("p", { class: lost === undefined ? "hint" : "error" },
-            lost !== undefined ? `It cannot be taken back: ${lost.why}.`
+            lost !== undefined ? `This page cannot take it back: ${lost.why}.`
                 : copies.every((copy) => copy?.nodes.length === 0)
                     ? "Only its own program can create an ephemeral node again."
                     : `You can take it back as long as this page is open${

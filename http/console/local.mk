@@ -9,6 +9,7 @@ console_files = \
 	http/console/connections.js \
 	http/console/copies.js \
 	http/console/data.js \
+	http/console/deleted_nodes.js \
 	http/console/deletion.js \
 	http/console/dialogs.js \
 	http/console/difference.js \
@@ -16,6 +17,7 @@ console_files = \
 	http/console/ensemble.js \
 	http/console/fences.js \
 	http/console/health.js \
+	http/console/history.js \
 	http/console/icon.svg \
 	http/console/index.html \
 	http/console/json.js \
@@ -27,6 +29,7 @@ console_files = \
 	http/console/menu.js \
 	http/console/node.js \
 	http/console/paths.js \
+	http/console/plans.js \
 	http/console/quota.js \
 	http/console/rows.js \
 	http/console/saving.js \
@@ -36,6 +39,7 @@ console_files = \
 	http/console/sizes.js \
 	http/console/style.css \
 	http/console/text.js \
+	http/console/timeline.js \
 	http/console/tree.js \
 	http/console/unsaved.js
 EXTRA_DIST += $(console_files) http/console/embed.sh

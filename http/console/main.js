@@ -1,6 +1,7 @@
 /* The console's frame: which page is shown, who is logged in, which ensemble it
  * is about, and the keys. */
 import { api, at, isAway, linkTo, parentOf, Refusal } from "./api.js";
+import { DeletedNodes } from "./deleted_nodes.js";
 import { deleted } from "./deletion.js";
 import { ask, choice, closeDialogs, field, messageOf, say, valueOf }
     from "./dialogs.js";
@@ -42,6 +43,7 @@ const node = new Node(go);
 const ensemble = new Ensemble();
 const sessions = new Sessions();
 const fences = new Fences();
+const deletedNodes = new DeletedNodes(go);
 const dot = h("a", { class: "dot", href: "#ensemble" });
 const alarm = h("div", { class: "alarm", role: "alert", hidden: true });
 const names = h("span", { class: "ensembles" });
@@ -67,7 +69,7 @@ unsaved.onchange = () => {
 };
 
 /** @type {Record<string, {show: (wanted?: string) => unknown, hide: () => void, element: HTMLElement}>} */
-const PAGES = { ensemble, fences, sessions };
+const PAGES = { deleted: deletedNodes, ensemble, fences, sessions };
 
 /* ---- what is shown ---- */
 
@@ -404,6 +406,8 @@ async function start() {
             search(go),
             h("nav", { class: "pages", "aria-label": "Pages" },
                 h("a", { href: "#/" }, icon("tree"), h("span", {}, "Nodes")),
+                h("a", { href: "#deleted" }, icon("trash"),
+                    h("span", {}, "Deleted")),
                 h("a", { href: "#ensemble" }, icon("servers"),
                     h("span", {}, "Ensemble")),
                 h("a", { href: "#sessions" }, icon("plug"),
@@ -414,7 +418,7 @@ async function start() {
                 { title: "Light or dark", class: "theme" }),
             button(null, "?", help, { title: "Keys", class: "help" })),
         alarm, h("main", {}, tree.element, node.element, ensemble.element,
-            fences.element, sessions.element),
+            deletedNodes.element, fences.element, sessions.element),
         deleted.element, h("div", { id: "toasts" }));
     window.addEventListener("hashchange", route);
     document.addEventListener("login", () => logIn());

@@ -17,13 +17,14 @@ import { menu } from "./menu.js";
 import { quota } from "./quota.js";
 import { sizes } from "./sizes.js";
 import { ago, count, counted, date, size, visible } from "./text.js";
+import { Timeline } from "./timeline.js";
 import { unsaved } from "./unsaved.js";
 
 /** @typedef {import("./api.js").Content} Content */
 
 /** @type {Record<string, string>} */
 const SIDES = { children: "Children", data: "Data", sizes: "Sizes",
-    access: "Access", quota: "Quota", details: "Details" };
+    history: "History", access: "Access", quota: "Quota", details: "Details" };
 const OF_PARENTS = ["children", "sizes"];
 
 export class Node {
@@ -38,6 +39,8 @@ export class Node {
         this.forbidden = false; // behind a fence servers refuse a watch, too
         this.data = this.dataOf("/");
         this.children = new Children("/", go);
+        /** @type {Timeline | null} */
+        this.timeline = null;
         this.health = h("div");
         this.facts = h("span", { class: "facts" });
         this.fences = h("span", { class: "facts" });
@@ -108,7 +111,7 @@ export class Node {
                 const gone = error instanceof Refusal && error.name === "NO_NODE";
 
                 this.fail(gone ? "There is no node at this path." : messageOf(error),
-                    gone && wayBack(path));
+                    gone && new Timeline(path, () => this.read(), wayBack(path)).element);
             }
         }
     }
@@ -282,6 +285,9 @@ export class Node {
             this.children.pzxid = content.stat.pzxid;
             this.children.refresh();
         }
+        if (wanted === this.drawn && this.side === "history") {
+            this.timeline?.compareWith(content.stat);
+        }
         if (wanted !== this.drawn || this.side === "details") {
             this.drawn = wanted;
 
@@ -309,6 +315,9 @@ export class Node {
                 return this.children.element;
             case "sizes":
                 return sizes(path);
+            case "history":
+                this.timeline = new Timeline(path, () => this.read());
+                return this.timeline.element;
             case "details":
                 return details(stat);
             default:

@@ -7,7 +7,7 @@ import { equal, fromBase64, visible } from "./text.js";
 
 /** @typedef {import("./api.js").Content} Content */
 
-/** @param {Content} content */
+/** @param {{data?: string | null, data_base64?: string}} content */
 export function bytesOf({ data, data_base64: base64 }) {
     return base64 !== undefined ? fromBase64(base64)
         : new TextEncoder().encode(data ?? "");

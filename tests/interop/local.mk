@@ -41,6 +41,7 @@ EXTRA_DIST += tests/interop/fenced.py tests/interop/test_fence_commands.py \
 # The console.
 EXTRA_DIST += tests/interop/browser.py tests/interop/test_console.py \
 	tests/interop/test_console_data.py tests/interop/test_console_edit.py \
+	tests/interop/test_console_history.py \
 	tests/interop/test_console_load.py tests/interop/test_console_nodes.py \
 	tests/interop/web_proxy.py
 

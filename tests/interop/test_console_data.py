@@ -148,7 +148,7 @@ def test_what_cannot_be_read_is_named() -> None:
     page.see('/closed/queue/secret', 'dialog .error')
     page.click('dialog button', 'Cancel')
     page.choose('Delete')
-    page.see('cannot be taken back: .*/closed/queue/secret', 'dialog .error')
+    page.see('cannot take it back: .*/closed/queue/secret', 'dialog .error')
     page.click('dialog button', 'Cancel')
 
 

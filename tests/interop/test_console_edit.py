@@ -256,7 +256,7 @@ def test_unsaved_text_stays() -> None:
     page.see('Somebody has changed', '.data .notice')
     equal(typed(), 'typed')
     equal(web('DELETE', '/v1/node/left').status, 204)
-    page.see(r'no node(?s:.*)backup export BACKUP /left ', '.node')
+    page.see(r'no node(?s:.*)Deleted(?s:.*)- theirs', '.node')
     equal(typed(), 'typed')
     page.click('#save')
     page.click('dialog button', 'Create it with my text')

@@ -1,0 +1,166 @@
+/* The nodes that were deleted and are still missing: who did it, and the way
+ * back. What was deleted with its parent is counted there. */
+import { linkTo, parentOf } from "./api.js";
+import { attempt, field, valueOf } from "./dialogs.js";
+import { button, fill, h, titled } from "./dom.js";
+import { gapText, hidesAuthors, Log, noHistory, when, who } from "./history.js";
+import { forAdministrators } from "./login.js";
+import { undelete } from "./plans.js";
+import { counted, date, visible } from "./text.js";
+
+/** @typedef {import("./history.js").Change} Change */
+/** @typedef {{top: Change, first: Change, below: number}} Deletion
+ *     first: the oldest that belongs to it */
+
+const TITLES = ["Node", "Deleted", "By", ""];
+const ROWS = 50, PAGES = 20; // at a time: the one or the other
+const PAUSE_MS = 10000; // between two deletions that belong together, at most
+
+/**
+ * A subtree is deleted node by node, children first. Is the older deletion a part
+ * of the same work as the newer one?
+ * @param {Change} older
+ * @param {Change} newer
+ */
+function belongTogether(older, newer) {
+    return older.session === newer.session && newer.time - older.time <= PAUSE_MS;
+}
+
+export class DeletedNodes {
+    /** @param {(path: string) => void} go shows a node */
+    constructor(go) {
+        this.go = go;
+        /** @type {HTMLFormElement} */
+        this.form = h("form", { class: "filters", onsubmit:
+            (/** @type {Event} */ event) => {
+                event.preventDefault();
+                this.begin();
+            } },
+        field("Below", "path", { value: "/", required: true, pattern: "/|/.*[^\\/]",
+            title: "the path of a node, as /app" }),
+        field("By user", "user"),
+        h("label", { class: "check" }, h("input", { type: "checkbox", name: "ephemeral",
+            onchange: () => this.begin() }), "ephemeral nodes, too"),
+        h("button", {}, "Show"));
+        this.body = h("div");
+        this.element = h("section", { class: "page", "aria-label": "Deleted nodes" },
+            h("h1", {}, "Deleted nodes"), this.form, this.body);
+        this.log = new Log("/", {});
+        /** @type {Deletion[]} newest first, with gaps */
+        this.rows = [];
+        /** @type {Map<string, Deletion>} the oldest of each path */
+        this.byPath = new Map();
+        this.reached = 0; // the time of the oldest change that was read
+    }
+
+    /** @param {string} [path] below which they are looked for */
+    show(path) {
+        this.form.path.value = path ?? this.form.path.value;
+        return this.begin();
+    }
+
+    hide() { }
+
+    begin() {
+        this.log = new Log(valueOf(this.form, "path"), { recursive: true, deleted: true,
+            user: valueOf(this.form, "user").trim() || false });
+        this.rows = [];
+        this.byPath.clear();
+        fill(this.body, h("p", { class: "empty" }, "Reading the history…"));
+        return this.more();
+    }
+
+    /**
+     * The deletion of a node above, of which this one was a part.
+     * @param {Change} change
+     */
+    wholeOf(change) {
+        for (let path = change.path; path !== "/";) {
+            path = parentOf(path);
+
+            const whole = this.byPath.get(path);
+
+            if (whole !== undefined && belongTogether(change, whole.first)) {
+                return whole;
+            }
+        }
+        return undefined;
+    }
+
+    /** @param {Change} change */
+    add(change) {
+        const own = { top: change, first: change, below: 0 };
+
+        this.reached = change.time;
+        if (change.type === "gap") {
+            this.rows.push(own);
+            return;
+        }
+        const whole = this.wholeOf(change);
+
+        if (whole !== undefined) {
+            whole.first = change;
+            whole.below++;
+        } else if (change.stat.owner === null || this.form.ephemeral.checked) {
+            this.rows.push(own);
+            this.byPath.set(change.path, own);
+        }
+    }
+
+    async more() {
+        const { log } = this, wanted = this.rows.length + ROWS;
+
+        try {
+            for (let i = 0; i < PAGES && this.rows.length < wanted && !log.ended; i++) {
+                const page = await log.page();
+
+                if (log !== this.log) {
+                    return;
+                }
+                page.forEach((change) => this.add(change));
+            }
+            this.draw();
+        } catch (error) {
+            if (log === this.log) {
+                fill(this.body, noHistory(error));
+            }
+        }
+    }
+
+    draw() {
+        const { rows, log } = this, tops = rows.map(({ top }) => top);
+
+        fill(this.body, tops.every(({ type }) => type === "gap") && log.ended &&
+            h("p", { class: "empty" }, "The history has no deleted nodes here."),
+        rows.length > 0 && h("table", { class: "deletions" },
+            h("thead", {}, h("tr", {}, TITLES.map((title) => h("th", {}, title)))),
+            h("tbody", {}, rows.map((row) => this.row(row)))),
+        !log.ended && h("p", {}, button(null, "Older deletions", (event) => {
+            /** @type {HTMLButtonElement} */ (event.currentTarget).disabled = true;
+            this.more();
+        }), this.reached > 0 && h("span", { class: "hint" },
+            ` The list reaches back to ${date(this.reached)}.`)),
+        hidesAuthors(tops) && forAdministrators("who deleted each node"));
+    }
+
+    /** @param {Deletion} deletion */
+    row({ top, below }) {
+        if (top.type === "gap") {
+            return h("tr", {}, h("td", { colspan: TITLES.length, class: "gap" },
+                gapText(top)));
+        }
+        return titled(TITLES, h("tr", {},
+            h("th", { scope: "row" }, h("div", {},
+                h("a", { class: "path", href: linkTo(top.path) }, visible(top.path)),
+                below > 0 && h("div", { class: "quiet" },
+                    `with ${counted(below, "node")} below`))),
+            h("td", {}, when(top)), h("td", {}, who(top)),
+            h("td", {}, top.stat.owner !== null
+                ? h("span", { class: "quiet" }, "ephemeral")
+                : button("undo", "Bring back…", () => attempt(async () => {
+                    if (await undelete(top.path)) {
+                        this.go(top.path);
+                    }
+                })))));
+    }
+}

@@ -1,0 +1,178 @@
+/* The history of a node, newest first: who changed what, and the ways back. */
+import { api, at, linkTo, linkToDeleted } from "./api.js";
+import { attempt, messageOf } from "./dialogs.js";
+import { button, fill, h } from "./dom.js";
+import { before, gapText, hidesAuthors, isDeletion, Log, noHistory, when, who }
+    from "./history.js";
+import { forAdministrators } from "./login.js";
+import { aclDifference, dataDifference, revert, undelete, undo } from "./plans.js";
+import { visible } from "./text.js";
+
+/** @typedef {import("./history.js").Change} Change */
+
+const PAGE = 20;
+
+/** @type {Record<string, string>} */
+const TITLES = { created: "Created", set: "Data changed",
+    "acl-set": "Access changed", deleted: "Deleted", expired: "Deleted" };
+
+/**
+ * The node before a change of its data or its ACL.
+ * @param {Change} change
+ * @param {Change[]} older may lack changes that the user may not read
+ * @returns {Promise<import("./history.js").State>}
+ */
+async function stateBefore({ path, zxid, stat }, older) {
+    const versions = (/** @type {import("./api.js").Stat} */ of) =>
+        of.version + of.aversion;
+    const last = older.find((one) => one.type !== "gap" && one.path === path);
+
+    return last?.stat.czxid === stat.czxid && versions(last.stat) + 1 === versions(stat)
+        ? last : api.json(at("node", path), { query: { at: before(zxid) } });
+}
+
+/**
+ * @param {Change} change
+ * @param {Change[]} older
+ */
+async function whatChanged(change, older) {
+    const compare = change.type === "acl-set" ? aclDifference : dataDifference;
+
+    if (change.type === "created" || isDeletion(change)) {
+        return (change.stat.bytes > 0 || change.data_missing !== undefined) &&
+            (isDeletion(change) ? compare(change, null) : compare(null, change));
+    }
+    try {
+        return compare(await stateBefore(change, older), change);
+    } catch (error) {
+        return [h("p", { class: "hint" }, `What it was before is not known: ${
+            messageOf(error)}. It became:`), compare(null, change)];
+    }
+}
+
+export class Timeline {
+    /**
+     * @param {string} path
+     * @param {() => void} ondone nodes were brought back
+     * @param {HTMLElement | null} [otherwise] for a path without a node: what helps
+     *     if the history does not
+     */
+    constructor(path, ondone, otherwise = null) {
+        this.path = path;
+        this.ondone = ondone;
+        this.otherwise = otherwise;
+        this.below = h("input", { type: "checkbox", onchange: () => this.begin() });
+        this.newer = h("p", { class: "notice", hidden: true },
+            "There are newer changes. ", button(null, "Show", () => this.begin()));
+        this.list = h("ol");
+        this.end = h("div");
+        this.element = h("div", { class: "timeline" },
+            otherwise === null && h("div", { class: "bar" },
+                h("label", {}, this.below, " with all nodes below"),
+                h("a", { href: linkToDeleted(path) }, "Deleted nodes below")),
+            this.newer, this.list, this.end);
+        this.log = new Log(path, {});
+        /** @type {Change[]} */
+        this.changes = [];
+        this.begin();
+    }
+
+    /**
+     * The list does not move by itself while somebody reads it.
+     * @param {import("./api.js").Stat} stat of the node now
+     */
+    compareWith({ czxid, version, aversion }) {
+        const last = this.changes.find(({ type, path }) => type !== "gap" &&
+            path === this.path)?.stat;
+
+        this.newer.hidden = last === undefined || last.czxid > czxid ||
+            last.czxid === czxid && last.version >= version && last.aversion >= aversion;
+    }
+
+    begin() {
+        this.log = new Log(this.path,
+            { values: true, limit: PAGE, recursive: this.below.checked });
+        this.changes = [];
+        this.newer.hidden = true;
+        fill(this.list);
+        return this.more();
+    }
+
+    async more() {
+        const { log } = this;
+        /** @type {Change[]} */
+        let page = [];
+
+        fill(this.end, h("p", { class: "empty" }, "Reading the history…"));
+        try {
+            while (page.length === 0 && !log.ended && log === this.log) {
+                page = await log.page();
+            }
+        } catch (error) {
+            if (log === this.log) {
+                fill(this.end, noHistory(error), this.otherwise);
+            }
+            return;
+        }
+        if (log === this.log) {
+            this.changes.push(...page);
+            this.list.append(...page.map((change, i) => this.item(change,
+                page.slice(i + 1))));
+            this.drawEnd();
+        }
+    }
+
+    drawEnd() {
+        const last = this.changes.find(({ type }) => type !== "gap");
+
+        fill(this.end, !this.log.ended && button(null, "Older changes", () => this.more()),
+            last === undefined && h("p", { class: "empty" }, "The history has no changes "
+                + `of this ${this.otherwise === null ? "node" : "path"}.`),
+            !(last !== undefined && isDeletion(last)) && this.otherwise,
+            hidesAuthors(this.changes) && forAdministrators("who made each change"));
+    }
+
+    /**
+     * @param {string} text
+     * @param {() => Promise<boolean>} act
+     */
+    action(text, act) {
+        return button(null, text, () => attempt(async () => {
+            if (await act()) {
+                this.ondone();
+                await this.begin();
+            }
+        }));
+    }
+
+    /**
+     * @param {Change} change
+     * @param {Change[]} older of its page
+     */
+    item(change, older) {
+        if (change.type === "gap") {
+            return h("li", { class: "gap" }, gapText(change));
+        }
+        const { path, type, zxid, stat } = change;
+        const last = change ===
+            this.changes.find((one) => one.type !== "gap" && one.path === path);
+        const comesBack = change.data_missing === undefined &&
+            (isDeletion(change) ? stat.owner === null : !last);
+        const bringBack = () => !isDeletion(change) ? revert(path, zxid)
+            : last ? undelete(path) : revert(path, before(zxid));
+        const author = who(change), what = h("div");
+
+        whatChanged(change, older).then((shown) => fill(what, shown));
+        return h("li", { class: `is-${type}` },
+            h("div", { class: "event" }, h("div", {},
+                h("div", {}, h("b", {}, TITLES[type]), " ", path !== this.path &&
+                    [h("a", { class: "mono", href: linkTo(path) }, visible(path)), " "],
+                when(change)),
+                h("div", { class: "facts" }, author && ["by ", author, " · "],
+                    `zxid ${zxid}`, stat.owner !== null && " · ephemeral")),
+            h("div", { class: "bar" },
+                comesBack && this.action("Bring this back…", bringBack),
+                !isDeletion(change) && this.action("Undo…", () => undo(zxid)))),
+            what);
+    }
+}
