@@ -67,6 +67,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'the disk of {{ $labels.instance }} is full within a day'
+      - alert: CorralHistoryPaused
+        expr: corral_history_paused == 1
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} keeps no history of changes: corral status
+            says why
       - alert: CorralDiskSlow
         expr: >-
           histogram_quantile(0.99,

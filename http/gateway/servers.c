@@ -11,6 +11,7 @@
 #include "client-lib/hosts.h"
 #include "client-lib/secure.h"
 #include "client-lib/word.h"
+#include "http/gateway/json.h"
 #include "http/gateway/members.h"
 #include "threads/thread.h"
 
@@ -406,6 +407,35 @@ static void put_number(struct json *json, const char *key, int64_t value)
     }
 }
 
+static void put_history(struct json *json, const struct server_history *history)
+{
+    if (history->state[0] == '\0') {
+        json_null(json, "history");
+        return;
+    }
+    json_open(json, "history", '{');
+    json_text(json, "state", history->state);
+    put_text(json, "reason", history->reason);
+    put_number(json, "bytes", history->bytes);
+    put_number(json, "max_bytes", history->bytes_max);
+    put_number(json, "since", history->since);
+    if (history->since == STATE_UNKNOWN) {
+        json_null(json, "first");
+    } else {
+        json_hex(json, "first", (int64_t)history->first);
+    }
+    json_open(json, "gaps", '[');
+    for (size_t i = 0; i < history->gaps_count; i++) {
+        json_open(json, NULL, '{');
+        json_hex(json, "from", (int64_t)history->gaps[i].from);
+        json_hex(json, "to", (int64_t)history->gaps[i].to);
+        json_int(json, "ended", history->gaps[i].ended);
+        json_close(json, '}');
+    }
+    json_close(json, ']');
+    json_close(json, '}');
+}
+
 static void put_server(struct json *json, const struct server *server)
 {
     const struct server_state *state = &server->state;
@@ -441,6 +471,7 @@ static void put_server(struct json *json, const struct server *server)
     } else {
         json_double(json, "latency_ms", state->latency_ms);
     }
+    put_history(json, &state->history);
     json_close(json, '}');
 }
 

@@ -54,6 +54,33 @@ static void drop_hash(char *version)
     }
 }
 
+static void read_history(struct server_history *history, const char *hlth)
+{
+    const char *since = find_line(hlth, "history_since\t");
+    const char *gap = hlth;
+    char *rest;
+
+    read_word(find_line(hlth, "history\t"), "\r\n", history->state,
+              sizeof(history->state));
+    read_word(find_line(hlth, "history_reason\t"), "\r\n", history->reason,
+              sizeof(history->reason));
+    history->bytes = read_number(hlth, "history_bytes\t");
+    history->bytes_max = read_number(hlth, "history_max_bytes\t");
+    history->since = STATE_UNKNOWN;
+    if (since != NULL) {
+        history->since = strtoll(since, &rest, 10);
+        history->first = strtoull(rest, NULL, 16);
+    }
+    while (history->gaps_count < STATE_GAPS_MAX &&
+           (gap = find_line(gap, "history_gap\t")) != NULL) {
+        struct server_gap *next = &history->gaps[history->gaps_count++];
+
+        next->ended = strtoll(gap, &rest, 10);
+        next->from = strtoull(rest, &rest, 16);
+        next->to = strtoull(rest, NULL, 16);
+    }
+}
+
 static void read_health(struct server_state *state, const char *hlth)
 {
     int64_t free_bytes = read_number(hlth, "disk_free_bytes\t");
@@ -102,6 +129,7 @@ void state_read(struct server_state *state, const char *srvr, const char *mntr,
     state->voters = read_number(mntr, "zk_quorum_size\t");
     state->synced_followers = read_number(mntr, "zk_synced_followers\t");
     read_health(state, hlth);
+    read_history(&state->history, hlth);
 }
 
 static bool is_leader(const struct server_state *state)

@@ -9,6 +9,22 @@
 
 #define STATE_UNKNOWN (-1)
 
+#define STATE_GAPS_MAX 15
+
+/* From hlth. Times are ms since 1970, by the server's clock. */
+struct server_history {
+    char state[8];    /* "on", "paused", "off"; "": the server has not said */
+    char reason[120]; /* why it is not on */
+    int64_t bytes, bytes_max;
+    int64_t since;  /* STATE_UNKNOWN: it has nothing */
+    uint64_t first; /* the zxid of that time */
+    struct server_gap {
+        int64_t ended;
+        uint64_t from, to; /* the states between them are not known */
+    } gaps[STATE_GAPS_MAX];
+    size_t gaps_count;
+};
+
 struct server_state {
     bool answered;    /* srvr, with what follows */
     char role[16];    /* "leader", "follower", ...; "" does not serve */
@@ -30,6 +46,7 @@ struct server_state {
     int64_t certificate_days;
     bool certificate_ended;
     bool limits_open; /* there are quotas, and anybody may change them */
+    struct server_history history;
     /* By state_judge(). */
     int64_t lag;        /* transactions behind the leader; STATE_UNKNOWN */
     char problem[400];  /* "": none */

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "proto/server_id.h"
-#include "server/admin/admin_internal.h"
+#include "server/admin/mntr.h"
 #include "server/config/config.h"
 
 /* Committed transactions that a ready server may not have applied yet: with
@@ -186,6 +186,9 @@ bool admin_health(struct admin_job *job, struct buf *out)
 
         put_number(job, out, "certificate_days", days < 0 ? 0 : (uint64_t)days);
         put_number(job, out, "certificate_ended", days < 0);
+    }
+    if (!job->as_json) { /* /v1/history and monitor have it as JSON */
+        health_history(&job->view.history, out);
     }
     put_members(job, out);
     return true;

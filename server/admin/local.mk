@@ -7,6 +7,7 @@ server_admin_sources = \
 	server/admin/dump.c \
 	server/admin/ensemble.c \
 	server/admin/health.c \
+	server/admin/history.c \
 	server/admin/info.c \
 	server/admin/metrics.c server/admin/metrics.h \
 	server/admin/migrate.c \

@@ -195,6 +195,7 @@ void mntr_walk(struct admin_job *job, const struct inspect_server *server,
         mntr_quotas(job, to);
     }
     add_disk(job, server, to);
+    mntr_history(&job->view.history, to);
     add_ops(server, to);
     add_times(job, server, to);
 }

@@ -16,4 +16,9 @@ void mntr_peers(const struct admin_job *job,
 void mntr_learners(const struct inspect_server *server, struct metrics *to);
 void mntr_quotas(const struct admin_job *job, struct metrics *to);
 
+/* history.c */
+void mntr_history(const struct history_status *history, struct metrics *to);
+/* Its lines of hlth. */
+void health_history(const struct history_status *history, struct buf *out);
+
 #endif

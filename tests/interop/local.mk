@@ -31,7 +31,8 @@ EXTRA_DIST += tests/interop/proxy.py tests/interop/recipe_agent.py \
 # The HTTP API.
 EXTRA_DIST += tests/interop/test_crowd.py
 EXTRA_DIST += tests/interop/corral_web.py tests/interop/test_http.py \
-	tests/interop/test_http_fields.py tests/interop/test_http_history.py
+	tests/interop/test_http_fields.py tests/interop/test_http_history.py \
+	tests/interop/test_history_status.py
 
 # Fences, for those who use them.
 EXTRA_DIST += tests/interop/fenced.py tests/interop/test_fence_commands.py \

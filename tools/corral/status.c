@@ -3,10 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "tools/corral/output.h"
 #include "tools/corral/reports.h"
 #include "tools/corral/status.h"
+#include "tools/corral/text.h"
 
 #define COLUMNS 120 /* of a wide terminal */
 
@@ -213,6 +215,59 @@ static void put_advice(const struct cli *cli, const struct servers *servers)
     }
 }
 
+static void describe_history(const struct server_history *history,
+                             struct buf *line)
+{
+    char age[24], bytes[16], bytes_max[16];
+    int64_t now_ms = clock_wall_ms();
+
+    if (strcmp(history->state, "on") != 0) {
+        buf_printf(line, "%s: %s%s", history->state, history->reason,
+                   history->since != STATE_UNKNOWN ? "; " : "");
+    }
+    if (history->since == STATE_UNKNOWN) {
+        return;
+    }
+    cli_age_format(now_ms > history->since ? now_ms - history->since : 0, age);
+    cli_size_format(history->bytes, bytes);
+    cli_size_format(history->bytes_max, bytes_max);
+    buf_printf(line, "%s back, %s of %s", age, bytes, bytes_max);
+    for (size_t i = 0; i < history->gaps_count; i++) {
+        const struct server_gap *gap = &history->gaps[i];
+
+        cli_age_format(now_ms > gap->ended ? now_ms - gap->ended : 0, age);
+        buf_printf(line,
+                   "; a gap until %s ago (0x%" PRIx64 " to 0x%" PRIx64 ")", age,
+                   gap->from, gap->to);
+    }
+}
+
+/* A history that is paused or has gaps is no problem of the server's. */
+static void put_histories(const struct cli *cli, const struct servers *servers)
+{
+    for (size_t i = 0; i < servers->count; i++) {
+        const struct server *server = &servers->items[i];
+        const struct server_history *history = &server->state.history;
+        struct buf line = {0};
+
+        if (history->state[0] == '\0') {
+            continue;
+        }
+        buf_append_text(&line, "History");
+        if (server->state.number != 0) {
+            buf_printf(&line, " of %" PRIu64, server->state.number);
+        } else if (servers->count > 1) {
+            buf_printf(&line, " of %s", server->address);
+        }
+        buf_append_text(&line, ": ");
+        describe_history(history, &line);
+        put_text(cli,
+                 strcmp(history->state, "paused") == 0 ? CLI_YELLOW : CLI_DIM,
+                 buf_text(&line), 0);
+        buf_finish(&line);
+    }
+}
+
 static void print_missing(const struct cli *cli, const struct servers *servers)
 {
     (void)fflush(stdout);
@@ -245,6 +300,7 @@ static int show(struct cli *cli, const struct servers *servers)
         buf_finish(&text);
     } else {
         put_table(cli, servers);
+        put_histories(cli, servers);
         put_quorum(cli, servers);
         put_advice(cli, servers);
         if (servers->limits_open) {
