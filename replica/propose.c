@@ -134,7 +134,8 @@ struct slice propose_who(struct replica *r, const struct origin *origin)
     return auth_who(origin->auth, origin->auth_count, r->arena);
 }
 
-/* by asked for the end; NULL: the session has expired. */
+/* by asked for the end: NULL if the session has expired, without ids if it was
+ * a server. */
 static void close_session(struct replica *r, const struct origin *origin,
                           const struct origin *by)
 {
@@ -146,7 +147,7 @@ static void close_session(struct replica *r, const struct origin *origin,
     session_set_closing(session, true);
     propose_context(r, origin, &context);
     prep_close_session(r->prep, &context, &txn);
-    if (by != NULL) {
+    if (by != NULL && by->auth_count > 0) {
         txn.who = propose_who(r, by);
     }
     propose_txn(r, &txn);
