@@ -506,6 +506,7 @@ void client_opened(struct clients *clients, struct client *client)
     client->passed = 0;
     client->pings = 0;
     client->auths = 0;
+    client->user[0] = '\0';
     client->said_us = sim_now_us(clients->sim);
     client->steady_us = client->touched_us = client->said_us;
     buf_clear(&clients->out);

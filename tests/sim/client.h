@@ -21,6 +21,12 @@ void clients_destroy(struct clients *clients);
 /* Sets the model of committed txns, with which replies are compared. */
 void clients_attach(struct clients *clients, struct model *model);
 
+/* Sets a function that is told each request, with its who (proto/txn.h). */
+typedef void clients_listener(void *context, uint64_t session_id, int32_t xid,
+                              struct slice who);
+void clients_listen(struct clients *clients, clients_listener *listener,
+                    void *context);
+
 /* Input from the network and from timers. */
 void client_connected(struct clients *clients, unsigned client,
                       uint64_t conn_id);

@@ -104,6 +104,7 @@ struct client {
     uint32_t asks_first, asks_count;
     uint64_t serial;
     uint32_t pings, auths; /* not answered yet */
+    char user[8];          /* of this connection's digest; or empty */
     struct watch watches[WATCHES_MAX];
     int32_t versions[REGISTERS]; /* last versions seen */
     /* Sequential nodes that this client has created. */
@@ -146,7 +147,9 @@ struct clients {
     bool upgrades; /* local sessions are upgraded when they create ephemerals */
     /* Reads must show everything that any client had seen before. */
     bool linear;
-    zxid_t seen; /* highest zxid in any reply to any client */
+    zxid_t seen;                /* highest zxid in any reply to any client */
+    clients_listener *listener; /* or NULL */
+    void *context;
     struct buf out;
     struct arena *arena;
     uint8_t padding[4096];

@@ -38,6 +38,28 @@ void work_ping(struct clients *clients, struct client *client)
     client_request_encode(&request, &clients->out);
 }
 
+void clients_listen(struct clients *clients, clients_listener *listener,
+                    void *context)
+{
+    clients->listener = listener;
+    clients->context = context;
+}
+
+static void tell_listener(struct clients *clients, const struct client *client)
+{
+    bool digest = client->user[0] != '\0';
+    char who[64];
+
+    (void)snprintf(who, sizeof(who), "10.0.0.%u%s%s%s", client->index + 1,
+                   clients->sasl ? " sasl:user" : "",
+                   !digest         ? ""
+                   : clients->sasl ? ",digest:"
+                                   : " digest:",
+                   client->user);
+    clients->listener(clients->context, client->session_id, client->xid,
+                      slice_from_text(who));
+}
+
 struct ask *work_ask(struct clients *clients, struct client *client,
                      enum zk_op op)
 {
@@ -61,6 +83,9 @@ struct ask *work_ask(struct clients *clients, struct client *client,
     ask->one.data = 0;
     ask->one.path[0] = '\0';
     ask->parts_count = 0;
+    if (clients->listener != NULL) {
+        tell_listener(clients, client);
+    }
     return ask;
 }
 
@@ -358,8 +383,8 @@ static void draw_write(struct clients *clients, struct client *client)
         ask_create(clients, client, "/l/n-", ZK_EPHEMERAL_SEQUENTIAL);
     } else if (die < 94) {
         ask_multi(clients, client);
-    } else if (die < 96) {
-        ask_limits(clients, client);
+    } else if (die < 96 && clients->listener == NULL) {
+        ask_limits(clients, client); /* beside fences only a superuser may */
     } else if (die < 98) {
         ask_set(clients, client, "/none", -1); /* always refused */
     } else {
@@ -367,13 +392,16 @@ static void draw_write(struct clients *clients, struct client *client)
     }
 }
 
+/* Each connection of a session may have another user. */
 static void ask_auth(struct clients *clients, struct client *client)
 {
-    struct client_request request = {
-        .xid = ZK_XID_AUTH,
-        .op = ZK_OP_AUTH,
-        .auth = {0, SLICE_LITERAL("digest"), SLICE_LITERAL("user:secret")}};
+    struct client_request request = {.xid = ZK_XID_AUTH,
+                                     .op = ZK_OP_AUTH,
+                                     .auth.scheme = SLICE_LITERAL("digest")};
 
+    (void)snprintf(client->user, sizeof(client->user), "user%u",
+                   (unsigned)(client->conn_id % 7));
+    request.auth.auth = slice_from_text(client->user);
     client->auths++;
     client_request_encode(&request, &clients->out);
 }

@@ -178,6 +178,10 @@ static void run(struct sim *sim, struct server *server, int lane, size_t count,
         if (!read && results[i].err == 0) {
             checker_durable(sim->checker, server->id, op);
         }
+        if (sim->histories != NULL && results[i].err == 0) {
+            histories_durable(sim->histories, server->id, op,
+                              platter_checkpoint(disk->platter));
+        }
     }
     for (size_t i = 0; i < count; i++) {
         lanes_pop(&disk->lanes, lane);

@@ -566,6 +566,9 @@ void sim_lose_all(struct sim *sim)
                     sim->options.voters + sim->options.observers);
     sim->uncommitted.leader = 0;
     clients_outlive(sim->clients, checker_model(sim->checker));
+    if (sim->histories != NULL) {
+        histories_lost(sim->histories);
+    }
     for (unsigned id = 1; id <= sim->servers_count; id++) {
         server_start(sim, server_of(sim, id));
     }

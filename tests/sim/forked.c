@@ -12,7 +12,9 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
+#include "store/remove_tree.h"
 
 #define CPU_SECONDS_MAX 600 /* of one seed: more means that it hangs */
 
@@ -51,7 +53,8 @@ static void fill_report(const struct sim *sim, struct report *report)
     }
 }
 
-static void child(const struct plan *plan, struct shared *shared)
+static void child(const struct plan *plan, struct shared *shared,
+                  const char *dir)
 {
     struct rlimit limit = {CPU_SECONDS_MAX, CPU_SECONDS_MAX};
     struct sim_options options;
@@ -83,6 +86,10 @@ static void child(const struct plan *plan, struct shared *shared)
     } else {
         /* Observers that followers feed are not members. */
         options.fed = options.unnamed = false;
+    }
+    if (plan->history) {
+        options.history_dir = dir;
+        log_set_level(plan->trace ? LOG_INFO : LOG_ERROR);
     }
     options.trace = plan->trace ? stdout : NULL;
     options.trace_from = plan->trace_from;
@@ -116,8 +123,22 @@ static void child(const struct plan *plan, struct shared *shared)
     shared->report.finished = true;
 }
 
+/* In memory, where that is possible. */
+static void make_dir(char *dir, size_t size)
+{
+    const char *parent = getenv("TMPDIR"); // NOLINT(concurrency-mt-unsafe)
+
+    if (access("/dev/shm", W_OK) == 0) {
+        parent = "/dev/shm";
+    }
+    (void)snprintf(dir, size, "%s/corral-sim-XXXXXX",
+                   parent != NULL ? parent : "/tmp");
+    CHECK(mkdtemp(dir) != NULL);
+}
+
 enum outcome forked_run(const struct plan *plan, struct shared *shared)
 {
+    char dir[200];
     int status;
     pid_t pid;
 
@@ -125,14 +146,20 @@ enum outcome forked_run(const struct plan *plan, struct shared *shared)
     if (!shared->script.replay) {
         shared->script.count = 0;
     }
+    if (plan->history) {
+        make_dir(dir, sizeof(dir));
+    }
     (void)fflush(NULL);
     pid = fork();
     CHECK(pid >= 0);
     if (pid == 0) {
-        child(plan, shared);
+        child(plan, shared, dir);
         exit(EXIT_SUCCESS); // NOLINT(concurrency-mt-unsafe)
     }
     CHECK(waitpid(pid, &status, 0) == pid);
+    if (plan->history) {
+        remove_tree(dir);
+    }
     if (!WIFEXITED(status) || WEXITSTATUS(status) != EXIT_SUCCESS ||
         !shared->report.finished) {
         (void)snprintf(shared->report.finding, sizeof(shared->report.finding),

@@ -12,6 +12,7 @@ struct plan {
     int spares;                     /* likewise; 0: members never change */
     int seconds;                    /* virtual; 0: as drawn */
     uint64_t until;                 /* no later event is run; 0: no limit */
+    bool history;                   /* the machines keep real ones */
     bool trace;
     uint64_t trace_from;
     int perturb; /* byte that malloc fills memory with */

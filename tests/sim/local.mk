@@ -17,10 +17,17 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/client_work.c \
 	tests/sim/disk.c \
 	tests/sim/faults.c \
+	tests/sim/history.c tests/sim/history_internal.h \
+	tests/sim/history_ask.c \
+	tests/sim/history_check.c \
+	tests/sim/history_feed.c \
+	tests/sim/history_work.c \
+	tests/sim/mirror.c tests/sim/mirror.h \
 	tests/sim/model.c tests/sim/model.h \
 	tests/sim/model_quota.c tests/sim/model_quota.h \
 	tests/sim/net.c \
 	tests/sim/packet.c \
+	tests/sim/past.c tests/sim/past.h \
 	tests/sim/replace.c \
 	tests/sim/runs.c tests/sim/runs.h \
 	tests/sim/server.c \
@@ -29,7 +36,8 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/wire.c \
 	tests/support/lanes.c tests/support/lanes.h \
 	tests/support/platter.c tests/support/platter.h
-sim_libs = tests/sim/libsim.a $(text_libs) $(replica_libs)
+sim_libs = tests/sim/libsim.a $(text_libs) history/libhistory.a \
+	store/libstore.a $(replica_libs) $(LEVELDB_LIBS)
 
 check_PROGRAMS += tests/corral-sim
 tests_corral_sim_SOURCES = \

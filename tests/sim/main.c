@@ -43,6 +43,7 @@ enum option_id {
     OPT_FAULTS,
     OPT_SAVE,
     OPT_MARKS,
+    OPT_HISTORY,
     OPT_HELP,
 };
 
@@ -64,6 +65,7 @@ static const struct option options[] = {
     {"faults", required_argument, NULL, OPT_FAULTS},
     {"save", required_argument, NULL, OPT_SAVE},
     {"marks-required", no_argument, NULL, OPT_MARKS},
+    {"history", no_argument, NULL, OPT_HISTORY},
     {"help", no_argument, NULL, OPT_HELP},
     {NULL, 0, NULL, 0},
 };
@@ -76,6 +78,7 @@ static const char usage[] =
     "  --servers N, --observers N, --clients N   not as the seed draws\n"
     "  --spares N        machines that may become members; 0: none change\n"
     "  --seconds N       of virtual time before all is healed\n"
+    "  --history         each machine keeps a real history, which is checked\n"
     "  --trace           every event as a line\n"
     "  --verbose-from N  ... from event N on\n"
     "  --until N         stop at event N\n"
@@ -136,6 +139,8 @@ static bool parse(struct work *work, int argc, char **argv)
             work->faults_out = optarg;
         } else if (option == OPT_MARKS) {
             work->marks_required = true;
+        } else if (option == OPT_HISTORY) {
+            plan->history = true;
         } else {
             return false;
         }
@@ -208,6 +213,9 @@ static void print_replay(const struct work *work, const char *again)
     if (plan->seconds > 0) {
         (void)printf(" --seconds %d", plan->seconds);
     }
+    if (plan->history) {
+        (void)printf(" --history");
+    }
     if (again[0] != '\0') {
         (void)printf(" --faults %s", again);
     }
@@ -265,6 +273,25 @@ static int run_one(struct work *work)
                                          : 129;
 }
 
+static uint64_t count_of(const struct report *total, const char *name)
+{
+    for (size_t i = 0; i < total->counters_count; i++) {
+        if (strcmp(total->counters[i].name, name) == 0) {
+            return total->counters[i].count;
+        }
+    }
+    return 0;
+}
+
+/* A history that knew nothing would never be wrong. One seed may have little
+ * but copies. */
+static bool knows_most(const struct work *work)
+{
+    return !work->plan.history || work->done < 10 ||
+           count_of(&work->total, HISTORY_STATES_TOLD) >
+               count_of(&work->total, HISTORY_STATES_UNKNOWN);
+}
+
 /* Returns 1 if a required mark is missing. */
 static int print_total(const struct work *work)
 {
@@ -284,6 +311,10 @@ static int print_total(const struct work *work)
             (void)printf("not passed: %s\n", total->marks[i].name);
             missing = true;
         }
+    }
+    if (!knows_most(work)) {
+        (void)printf("History: most earlier states are unknown\n");
+        return 129;
     }
     (void)printf("%" PRIu64 " seeds, %" PRIu64
                  " events in %.1f s of CPU (%.2f million a minute), %.0f s of "

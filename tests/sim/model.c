@@ -40,8 +40,11 @@ struct model {
     struct list dead;
     size_t dead_count, open_count, alive;
     zxid_t zxid, horizon; /* horizon: deleted paths before it may be unknown */
-    void (*listener)(void *context, zxid_t zxid, const struct txn *txn);
-    void *context;
+    struct {
+        void (*call)(void *context, zxid_t zxid, const struct txn *txn);
+        void *context;
+    } listeners[2];
+    size_t listeners_count;
     struct model_quotas quotas;
     struct arena *arena;
     char wrong[400];
@@ -183,6 +186,7 @@ struct model *model_create(void)
     state->exists = true;
     state->children = model_hash(SLICE_LITERAL("zookeeper"));
     state->children_count = 1;
+    add_builtin(model, "/zookeeper");
     add_builtin(model, "/zookeeper/config");
     add_builtin(model, "/zookeeper/quota");
     return model;
@@ -482,8 +486,8 @@ const char *model_apply(struct model *model, zxid_t zxid, const struct txn *txn)
                     (unsigned long long)zxid, passed);
         return model->wrong;
     }
-    if (model->listener != NULL) {
-        model->listener(model->context, zxid, txn);
+    for (size_t i = 0; i < model->listeners_count; i++) {
+        model->listeners[i].call(model->listeners[i].context, zxid, txn);
     }
     return NULL;
 }
@@ -493,8 +497,9 @@ void model_listen(struct model *model,
                                    const struct txn *txn),
                   void *context)
 {
-    model->listener = listener;
-    model->context = context;
+    CHECK(model->listeners_count < 2);
+    model->listeners[model->listeners_count].call = listener;
+    model->listeners[model->listeners_count++].context = context;
 }
 
 zxid_t model_zxid(const struct model *model)
@@ -636,7 +641,7 @@ static bool differs(struct model *model, const struct znode *node,
     }
     if (stat.version != state->version || stat.czxid != state->czxid ||
         stat.mzxid != state->mzxid || stat.pzxid != state->pzxid ||
-        stat.ephemeral_owner != state->owner ||
+        znode_owner(node) != state->owner ||
         (uint32_t)stat.num_children != state->children_count ||
         model_hash(znode_data(node)) != state->data) {
         return !wrong(model,
@@ -659,11 +664,9 @@ const char *model_compare(struct model *model, const struct tree *tree)
          node = znode_walk_next(root, node)) {
         struct slice path = znode_path(node, model->arena);
 
-        if (slice_equal_text(path, "/zookeeper")) {
-            continue;
-        }
         seen++;
-        if (differs(model, node, path)) {
+        if (!slice_equal_text(path, "/zookeeper") &&
+            differs(model, node, path)) {
             return model->wrong;
         }
     }

@@ -43,7 +43,7 @@ void model_destroy(struct model *model); /* model may be NULL */
 /* Returns NULL, or what is wrong with the txn, valid until the next call. */
 const char *model_apply(struct model *model, zxid_t zxid,
                         const struct txn *txn);
-/* Sets a function that is called after every txn. */
+/* Adds a function that is called after every txn; two at most. */
 void model_listen(struct model *model,
                   void (*listener)(void *context, zxid_t zxid,
                                    const struct txn *txn),

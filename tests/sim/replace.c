@@ -1,6 +1,7 @@
 /* Replaces the tree as a restore does, but by one with the same contents, so
  * that everything clients have seen stays true. In the model it is a
- * transaction without changes. */
+ * transaction without changes. Only what no client looks at differs: the
+ * versions of ACLs. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 #include "tests/sim/sim_internal.h"
@@ -17,11 +18,14 @@ static bool can_replace(const struct server *server)
            zab_logged(r->zab) == r->zxid_delivered;
 }
 
-static void put_tree(const struct replica *r, struct buf *list)
+/* Returns the tree as it will be loaded. */
+static struct tree *put_tree(const struct replica *r, struct buf *list)
 {
     const struct znode *root = tree_find(r->tree, SLICE_LITERAL("/"));
     struct arena *arena = arena_create(4096);
+    struct tree *tree = tree_create(1);
 
+    tree_load_begin(tree);
     for (const struct znode *node = root; node != NULL;
          node = znode_walk_next(root, node)) {
         struct znode_record record = {.path = znode_path(node, arena),
@@ -29,7 +33,7 @@ static void put_tree(const struct replica *r, struct buf *list)
                                       .mzxid = znode_mzxid(node),
                                       .pzxid = znode_pzxid(node),
                                       .version = znode_version(node),
-                                      .aversion = znode_aversion(node),
+                                      .aversion = znode_aversion(node) + 1,
                                       .sequence = znode_sequence(node),
                                       .ephemeral_owner = znode_owner(node)};
         struct zk_stat stat;
@@ -40,8 +44,11 @@ static void put_tree(const struct replica *r, struct buf *list)
         record.mtime_ms = stat.mtime;
         record.acl = tree_acl(r->tree, znode_acl_id(node), &record.acl_count);
         record_put_znode(list, &record);
+        CHECK(tree_load(tree, &record) == 0);
     }
+    tree_load_end(tree);
     arena_destroy(arena);
+    return tree;
 }
 
 /* Sessions keep the time-outs that they negotiated last. Returns them as they
@@ -75,23 +82,29 @@ void replace_tree(struct sim *sim)
     struct marker_record marker;
     const struct replica *r;
     struct buf list = {0};
+    struct tree *tree;
 
     if (sim_leader(sim) == 0 || !can_replace(leader)) {
         return;
     }
     r = leader->replica;
-    put_tree(r, &list);
+    tree = put_tree(r, &list);
     sessions = put_sessions(r, &list);
     members_record_store(r, &list);
     marker = (struct marker_record){
         .zxid = zab_next_zxid(r->zab),
-        .tree_digest = tree_digest(r->tree),
+        .tree_digest = tree_digest(tree),
         .session_digest = session_digest(sessions),
         .znode_count = tree_count(r->tree) - 1,
         .session_count = session_count(sessions),
     };
     record_put_marker(&list, &marker);
     session_table_destroy(sessions);
+    if (sim->histories != NULL) {
+        histories_restored(sim->histories, marker.zxid, tree);
+    } else {
+        tree_destroy(tree);
+    }
     ops[0].zxid = marker.zxid;
     ops[1].payload = blob_copy(buf_bytes(&list));
     buf_finish(&list);

@@ -373,10 +373,8 @@ void server_input(struct sim *sim, struct server *server,
     stepped(sim, server, input, from);
 }
 
-/* Passes zab_input to zab, or begins a change to members; the other is NULL. */
-static void take_directly(struct sim *sim, struct server *server,
-                          const struct zab_input *zab_input,
-                          const struct members *members)
+void server_call(struct sim *sim, struct server *server,
+                 void (*call)(struct replica *r, void *context), void *context)
 {
     struct replica_input input = {.type = REPLICA_CONTINUE};
     struct replica *r = server->replica;
@@ -384,26 +382,35 @@ static void take_directly(struct sim *sim, struct server *server,
 
     input.now_ms = (int64_t)(monotonic_us(sim, server) / 1000);
     r->out = &server->effects;
-    if (members != NULL) {
-        members_begin_change(r, &(struct origin){.id = server->number},
-                             members);
-    } else {
-        replica_zab(r, zab_input);
-    }
+    call(r, context);
     r->out = NULL;
     stepped(sim, server, &input, from);
+}
+
+static void give(struct replica *r, void *input)
+{
+    replica_zab(r, input);
 }
 
 void server_give(struct sim *sim, struct server *server,
                  const struct zab_input *input)
 {
-    take_directly(sim, server, input, NULL);
+    struct zab_input copy = *input;
+
+    server_call(sim, server, give, &copy);
+}
+
+static void begin_change(struct replica *r, void *members)
+{
+    members_begin_change(r, &(struct origin){.id = r->self_id}, members);
 }
 
 void server_change(struct sim *sim, struct server *server,
                    const struct members *members)
 {
-    take_directly(sim, server, NULL, members);
+    struct members copy = *members;
+
+    server_call(sim, server, begin_change, &copy);
 }
 
 static void wake(struct sim *sim, struct server *server)
@@ -498,6 +505,9 @@ void server_start(struct sim *sim, struct server *server)
     server->role_traced = ZAB_LOOKING;
     checker_is(sim->checker, server->id, server->number, server->data_id);
     checker_started(sim->checker, server->id, &durable);
+    if (sim->histories != NULL) {
+        histories_started(sim->histories, server->id);
+    }
     server->tick_due_us = 0;
     sim_schedule(sim, sim->now_us, EVENT_TICK, server->id, 0,
                  server->incarnation);
@@ -527,6 +537,9 @@ void server_die(struct sim *sim, struct server *server, bool polite)
     sim_trace(sim, server->id, "! ends");
     disk_crash(sim, server);
     checker_died(sim->checker, server->id);
+    if (sim->histories != NULL) {
+        histories_ended(sim->histories, server->id);
+    }
     server_add_marks(server, sim->marks);
     server->up = false;
     server->incarnation++;

@@ -161,6 +161,9 @@ struct sim *sim_create_scripted(const struct sim_options *options,
     sim->clients = clients_create(sim, options, prng_next(&seeds));
     clients_attach(sim->clients, checker_model(sim->checker));
     change_init(sim);
+    if (options->history_dir != NULL) {
+        sim->histories = histories_create(sim);
+    }
     for (unsigned id = 1; id <= sim->servers_count; id++) {
         server_init(sim, id);
     }
@@ -180,6 +183,9 @@ void sim_destroy(struct sim *sim)
     }
     for (unsigned id = 1; id <= sim->servers_count; id++) {
         server_finish(sim, server_of(sim, id));
+    }
+    if (sim->histories != NULL) {
+        histories_destroy(sim->histories);
     }
     clients_destroy(sim->clients);
     checker_destroy(sim->checker);
@@ -224,6 +230,9 @@ static void dispatch(struct sim *sim, const struct event *event)
             break;
         case EVENT_FAULTS:
             faults_tick(sim);
+            if (sim->histories != NULL) {
+                histories_tick(sim->histories);
+            }
             break;
     }
 }
@@ -361,6 +370,9 @@ void sim_wipe(struct sim *sim, unsigned server)
     sim_trace(sim, server, "! wiped");
     disk_wipe(server_of(sim, server)->disk);
     checker_wiped(sim->checker, server);
+    if (sim->histories != NULL) {
+        histories_wiped(sim->histories, server);
+    }
     change_wiped(sim, server_of(sim, server));
 }
 
@@ -682,6 +694,9 @@ bool sim_must_settle(struct sim *sim)
     }
     if (!sim->failed) {
         compare_trees(sim);
+    }
+    if (!sim->failed && sim->histories != NULL) {
+        histories_settled(sim->histories);
     }
     return !sim->failed;
 }

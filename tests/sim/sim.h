@@ -96,6 +96,8 @@ struct sim_options {
     bool clients_idle;
     /* Messages and ends of connections are never delayed. */
     bool prompt;
+    /* Each machine keeps a real history below this directory; or NULL. */
+    const char *history_dir;
     bool keep_lines;     /* for sim_expect() */
     FILE *trace;         /* every event, readable; or NULL */
     uint64_t trace_from; /* the first event to be printed */

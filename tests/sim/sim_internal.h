@@ -211,6 +211,7 @@ struct sim {
     struct replica_config config; /* common to all servers */
     struct clients *clients;
     struct checker *checker;
+    struct histories *histories;         /* NULL without options.history_dir */
     uint64_t client_stamps[CLIENTS_MAX]; /* stamps of their timers */
 
     struct wire **wires;
@@ -285,6 +286,9 @@ void server_give(struct sim *sim, struct server *server,
 /* The leader begins a change of the members, as for a client's request. */
 void server_change(struct sim *sim, struct server *server,
                    const struct members *members);
+/* Lets a function work on the server's replica, as a step would. */
+void server_call(struct sim *sim, struct server *server,
+                 void (*call)(struct replica *r, void *context), void *context);
 /* The members by their bits in effects. */
 size_t server_members(const struct server *server);
 unsigned server_member(const struct server *server, size_t index);
@@ -390,6 +394,24 @@ bool disk_is_low(const struct disk *disk);
 
 /* ---- replace.c */
 void replace_tree(struct sim *sim);
+
+/* ---- history.c */
+#define HISTORY_STATES_TOLD "earlier states compared"
+#define HISTORY_STATES_UNKNOWN "earlier states that a history does not know"
+struct histories *histories_create(struct sim *sim);
+void histories_destroy(struct histories *all);
+void histories_started(struct histories *all, unsigned id);
+/* checkpoint: the disk's durable one after this op. */
+void histories_durable(struct histories *all, unsigned id,
+                       const struct store_op *op, zxid_t checkpoint);
+void histories_ended(struct histories *all, unsigned id);
+void histories_wiped(struct histories *all, unsigned id);
+/* All disks were emptied, and there is a new checker. */
+void histories_lost(struct histories *all);
+/* The tree is the state at this zxid, if that is committed. Takes it. */
+void histories_restored(struct histories *all, zxid_t zxid, struct tree *tree);
+void histories_tick(struct histories *all);
+void histories_settled(struct histories *all);
 
 /* ---- faults.c */
 void faults_tick(struct sim *sim);

@@ -237,6 +237,11 @@ uint32_t platter_epoch(const struct platter *platter)
     return platter->epoch_current;
 }
 
+zxid_t platter_checkpoint(const struct platter *platter)
+{
+    return platter->checkpoint;
+}
+
 void platter_process_ends(struct platter *platter)
 {
     forget_changes(platter);

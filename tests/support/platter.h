@@ -15,6 +15,7 @@ void platter_process_ends(struct platter *platter);
 /* Borrowed until the next call. */
 const struct durable_state *platter_durable(struct platter *platter);
 uint32_t platter_epoch(const struct platter *platter); /* current; 0: blank */
+zxid_t platter_checkpoint(const struct platter *platter); /* the durable one */
 /* Does it, and fills in what of the result is not the op's own; payloads in it
  * are the caller's. What no server may ask is the answer, as text; NULL: fine.
  */
