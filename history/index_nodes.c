@@ -193,7 +193,9 @@ void index_add_change(struct index *index, struct slice path,
     cached->latest.state = state_after(kind);
     cached->latest.node = change->node;
     mark_changed(index, cached, position.zxid);
-    if (cached->latest.state == NODE_DELETED) {
+    /* A later part of its multi may create another node with this czxid. */
+    if (cached->latest.state == NODE_DELETED &&
+        change->node.czxid != position.zxid) {
         deleted_key(index, path, change->node.czxid);
         index_put(index, slice_make(&change->node.acl, sizeof(uint64_t)));
     }

@@ -218,7 +218,10 @@ bool rights_parents(struct asking *asking, struct sight sight)
             return false;
         }
         if (!rights_acl(asking, sight.chapter, node.acl, ZK_PERM_READ) ||
-            !rights_now(asking, path, ZK_PERM_READ)) {
+            !rights_now(asking, path, ZK_PERM_READ) ||
+            !own_last_acl_allows(
+                asking, (struct sight){sight.chapter, sight.position, path},
+                node.czxid, ZK_PERM_READ)) {
             return false;
         }
     }

@@ -55,6 +55,26 @@ Test(history_rights, creating_a_path_again_does_not_open_its_past)
     expect_text(state_of("/b", 1), "/b=1");
 }
 
+Test(history_rights, a_parent_that_is_created_again_does_not_open_its_children)
+{
+    change("create /a 1; create /a/secret 2");
+    change("acl /a @anna");
+    change("delete /a/secret; delete /a");
+    change("create /a mine");
+    expect_text(log_of("/a"), "created /a=mine@4");
+}
+
+/* Both nodes have one czxid. */
+Test(history_rights, the_last_acl_is_not_that_of_an_earlier_part_of_a_multi)
+{
+    change("create /a 1; delete /a; create /a secret");
+    change("acl /a @anna");
+    begin_chapter();
+    change("delete /a");
+    change("create /a mine");
+    expect_text(state_of("/a", 1), "error -102");
+}
+
 Test(history_rights, a_node_that_went_in_a_gap_is_the_super_users)
 {
     change("create /a 1");
