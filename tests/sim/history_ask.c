@@ -243,7 +243,7 @@ void question_check_node(const struct question *q,
         question_fail(q, "%.*s of 0x%llx (kind %d) %s", (int)entry->path.len,
                       entry->path.ptr, (unsigned long long)then->zxid,
                       entry->kind, wrong);
-        past_trace(q->all, then, q->now, entry->path);
+        past_trace(q->all, q->all->past.moments, q->now, entry->path);
     }
 }
 

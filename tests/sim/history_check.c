@@ -27,9 +27,10 @@ static enum past_right right_of(const struct question *q,
 {
     enum past_right right =
         past_right(then, q->now, q->request.path, path, q->identity);
+    const struct was *now = past_find(q->now, path);
 
     return right == PAST_SHOWN && q->identity != history_identities &&
-                   past_find(q->now, path) == NULL &&
+                   (now == NULL || now->stat.czxid > then->zxid) &&
                    question_reach(q, q->now->zxid) > then->zxid
                ? PAST_EITHER
                : right;

@@ -302,12 +302,9 @@ static enum past_right right_now(const struct moment *then,
     while (past_find(now, living) == NULL) {
         living = path_parent(living);
     }
-    if (!past_may_get(now, living, identity) ||
+    if (!allows(last, identity) || !past_may_get(now, living, identity) ||
         !passes_fences(now, path, identity)) {
         return PAST_HIDDEN;
-    }
-    if (!allows(last, identity)) {
-        return created_again ? PAST_EITHER : PAST_HIDDEN;
     }
     return created_again && living.len < path.len ? PAST_EITHER : PAST_SHOWN;
 }
