@@ -35,7 +35,11 @@ BY_TESTS = {
     53: ('unit-replica', 'replica_members_change/*'),
     54: ('unit-server-peer', 'net_peer_hello/*'),
     63: ('unit-replica', 'replica_lazy/*'),
+    81: ('unit-replica', 'replica_who/*'),
+    **dict.fromkeys((71, 76, 77, 78, 92, 93),
+                    ('unit-history', 'history_files/*')),
 }
+WITH_HISTORY = range(69, 96)
 FOUND = {127: 'crash', 128: 'liveness', 129: 'correctness'}
 
 
@@ -51,11 +55,12 @@ def cpu_s():
     return usage.ru_utime + usage.ru_stime
 
 
-def one_try(args, program, seed):
+def one_try(args, program, seed, more):
     """(CPU seconds, what was found or None, the line that says it)"""
     before = cpu_s()
     run = subprocess.run(
-        [program, '--seed', str(seed), '--minutes', '%g' % (args.limit / 60)],
+        [program, '--seed', str(seed), '--minutes', '%g' % (args.limit / 60),
+         *more],
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
         errors='replace')
     lines = run.stdout.splitlines()
@@ -106,7 +111,8 @@ def main():
             while len(tries) < most and not (args.any and found):
                 tries.append(
                     tests(program, which) if which else
-                    one_try(args, program, args.seed + 100000 * len(tries)))
+                    one_try(args, program, args.seed + 100000 * len(tries),
+                            ['--history'] if number in WITH_HISTORY else []))
                 found = [t for t in tries if t[1]]
         median = statistics.median(
             t[0] if t[1] else float('inf') for t in tries)
