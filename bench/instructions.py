@@ -28,10 +28,10 @@ DATA = b'x' * 100
 
 
 class Counted(CorralServer):  # type: ignore[misc]
-    def __init__(self, corrald: str) -> None:
+    def __init__(self, corrald: str, config: str) -> None:
         self.corrald = corrald
-        super().__init__('tickTime=2000\nmaxClientCnxns=0\nforceSync=no\n',
-                         deadline_s=120.0)
+        super().__init__('tickTime=2000\nmaxClientCnxns=0\nforceSync=no\n' +
+                         config, deadline_s=120.0)
 
     def command(self) -> List[str]:
         return ['valgrind', '--tool=callgrind',
@@ -107,10 +107,11 @@ LOADS: Dict[str, Tuple[Load, Load]] = {
 }
 
 
-def per_request(corrald: str, load: Load, count: int) -> float:
+def per_request(corrald: str, load: Load, count: int,
+                config: str = '') -> float:
     counts = []
     for requests in count, 3 * count:
-        server = Counted(corrald)
+        server = Counted(corrald, config)
         try:
             load(server, requests)
             counts.append(server.count())
