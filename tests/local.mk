@@ -111,6 +111,7 @@ EXTRA_DIST += \
 	tests/chaos/recipes_guard.py \
 	tests/chaos/recipes_proxy.py \
 	tests/chaos/recipes_run.py \
+	tests/chaos/history_faults.py \
 	tests/chaos/recover.py \
 	tests/chaos/shim_disk.py \
 	tests/chaos/slowlink.py \
@@ -168,6 +169,7 @@ EXTRA_DIST += \
 	tests/interop/test_prometheus.py \
 	tests/interop/test_web_admin.py \
 	tests/interop/test_words.py \
+	tests/interop/history_wire.py \
 	tests/interop/zkwire.py \
 	tests/mutants/mutant.py \
 	tests/mutants/patches \

@@ -60,6 +60,7 @@ EXTRA_DIST += tests/interop/corral_cli.py \
 	tests/interop/test_corral_shell.py \
 	tests/interop/test_follow.py \
 	tests/interop/guard_holder.py tests/interop/guard_support.py \
+	tests/interop/test_history_rights.py \
 	tests/interop/test_guard.py tests/interop/test_guard_access.py \
 	tests/interop/test_guard_commands.py \
 	tests/interop/test_guard_library.py \

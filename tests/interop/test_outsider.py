@@ -23,13 +23,14 @@ import sys
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import history_wire as h  # noqa: E402
 import named_tests  # noqa: E402
 import zkwire  # noqa: E402
 from corral_cli import SOURCE, equal  # noqa: E402
 from corral_web import Web  # noqa: E402
 from outsider_worlds import (  # noqa: E402
     ABOVE, ADMINISTRATOR, ANONYMOUS, BELL, CLOSED, COUNTER, FENCE, FENCED,
-    GONE, HERE, INSIDER, LIMITS, LOCK, OPCODES, OTHER_TEAM, QUEUE,
+    FENCES, GONE, HERE, INSIDER, LIMITS, LOCK, OPCODES, OTHER_TEAM, QUEUE,
     QUOTA, SECRET, SUPER, Asker, Client, World, source)
 
 OUTSIDERS = (ANONYMOUS, OTHER_TEAM, ADMINISTRATOR)
@@ -180,6 +181,54 @@ def end_resident(asker: Asker) -> Any:
         'endSession', session=asker.world.residents[0].link.session))(asker)
 
 
+def history(question: int, *options: int) -> Ask:
+    """About the moments before and after changes. Earlier ones have seen both
+    worlds, so only the secret is looked for in a log of them."""
+    def told(wire: h.Wire, path: str, **fields: Any) -> Any:
+        answer = wire.ask(question, path, **fields)
+        return answer['error'], answer['outcome'], answer.get('notes'), [
+            {key: value for key, value in entry.items()
+             if key not in ('time', 'session')} for entry in answer['entries']]
+
+    def asks(asker: Asker) -> Any:
+        asker.world.stir()
+        zxid = asker.world.super.must('exists', path=BELL)['stat']['mzxid']
+        with h.Wire(asker.server.address, asker.login) as wire:
+            earlier = question == h.LOG and told(
+                wire, FENCED, depth=h.ALL, options=h.VALUES, limit=1000)
+            return SECRET in repr(earlier), [
+                told(wire, path, depth=depth, zxid=moment,
+                     sinceZxid=zxid - 1 if question == h.LOG else 0,
+                     options=option | h.VALUES | h.EXACT_ACLS)
+                for path in PATHS + ROOTS + (FENCES,) for depth in (0, h.ALL)
+                for moment in (zxid - 1, zxid) for option in options or [0]]
+
+    return asks
+
+
+def forget_nothing(asker: Asker) -> Any:
+    with h.Wire(asker.server.address, asker.login) as wire:
+        return [SECRET for path in (HERE, FENCED, ABOVE) if not wire.page(
+            h.FORGET, path, depth=h.ALL, zxid=1)['error']]
+
+
+def chapters(asker: Asker) -> Any:
+    """Their sizes are totals, and for administrators."""
+    with h.Wire(asker.server.address, asker.login) as wire:
+        return [{(chapter['cause'], chapter['bytes'] > 0) for chapter in
+                 wire.page(h.CHAPTERS, path)['chapters']}
+                for path in ('/', HERE, GONE)]
+
+
+HISTORY = {
+    'LOG': Row(history(h.LOG, 0, h.ONLY_DELETED)),
+    'STATE': Row(history(h.STATE)),
+    'CHANGES': Row(history(h.CHANGES, 0, h.WATCH)),
+    'CHAPTERS': no_node(chapters),
+    'FORGET': Row(forget_nothing, SUPER),
+}
+
+
 def restore_begins(asker: Asker) -> Any:
     answer = raw('restore', zkwire.i32(1) + zkwire.blob(None))(asker)
     return SECRET if answer[0][0][0] == 0 else answer
@@ -212,6 +261,7 @@ PROTOCOL = {
                                    paths=PATHS + ROOTS + ('/', ''))),
     'getEphemerals': Row(on_wire(own_ephemerals)),
     'find': Row(op('find', *SEARCHES, paths=ROOTS + (GONE,))),
+    'history': not_asked('each of its questions has a row in HISTORY'),
     'check': Row(several(op('check'), in_multi('multi', 'check'))),
     'checkStat': Row(several(op('checkStat'), in_multi('multi', 'checkStat'))),
     'multi': Row(in_multi('multi', 'create', 'setData', 'delete')),
@@ -672,6 +722,12 @@ def check(rows: Dict[str, Row], offered: Set[str],
 def test_the_client_protocol() -> None:
     equal(len(OPCODES), source('proto/client_ops.def').count('\nOP('))
     check(PROTOCOL, set(OPCODES))
+
+
+def test_the_questions_of_the_history() -> None:
+    questions = source('proto/history.h').split('enum zk_history_question')[1]
+    check(HISTORY, set(re.findall(r'^    ZK_HISTORY_(\w+)',
+                                  questions.split('};')[0], re.M)))
 
 
 def test_the_http_api() -> None:

@@ -271,8 +271,8 @@ def parse_reply(data, op_of_xid):
 class Conn:
     """One raw connection with a session."""
 
-    def __init__(self, address, timeout_s=20):
-        self.sock = socket.create_connection(address, timeout=timeout_s)
+    def __init__(self, address, timeout_s=20, source=None):
+        self.sock = socket.create_connection(address, timeout_s, source)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.buffer = b''
         self.ops = {}
