@@ -55,6 +55,8 @@ static void answer(struct past *past)
     past_free(past);
 }
 
+static void ask(void *arg);
+
 /* Sends the object that call_begin() began as a line of a long answer. */
 static void write_line(struct past *past)
 {
@@ -63,6 +65,8 @@ static void write_line(struct past *past)
     if (!past->streams) {
         past->streams = true;
         http_begin(call->request, 200, "application/x-ndjson");
+        http_on_drained(call->request, ask, past);
+        http_on_gone(call->request, ask, past);
     }
     buf_append_text(&call->out, "}\n");
     http_write(call->request, buf_bytes(&call->out));
@@ -73,9 +77,9 @@ static void end_lines(struct past *past)
 {
     struct call *call = past->call;
 
+    write_line(past);
     http_on_gone(call->request, NULL, NULL);
     http_on_drained(call->request, NULL, NULL);
-    write_line(past);
     http_end(call->request);
     call_free(call);
     past_free(past);
@@ -316,14 +320,8 @@ void past_children_get(struct call *call)
 /* False: there is no more to ask for. */
 static bool go_on(struct past *past)
 {
-    struct http_request *request = past->call->request;
-
     if (past->next == NULL || past->shown >= past->limit) {
         return false;
-    }
-    if (past->streams) {
-        http_on_drained(request, ask, past);
-        http_on_gone(request, ask, past);
     }
     ask(past);
     return true;

@@ -3,20 +3,24 @@
 forgetting, and the answers of servers that do not know."""
 
 import atexit
+import contextlib
 import json
 import os
+import socket
 import sys
 import tempfile
 from typing import Any, Dict, List, Tuple
 from urllib.parse import quote
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+sys.path.insert(0, os.path.join(sys.path[0], '..', 'chaos'))
 import named_tests  # noqa: E402
 from corral_cli import CONFIG, Cli, equal  # noqa: E402
 from corral_server import CorralServer, wait_for  # noqa: E402
 from corral_web import Answer, Api, Web  # noqa: E402
 from ensemble import NamedPorts  # noqa: E402
 from fenced import SUPER, SUPER_CONFIG, basic, hashed  # noqa: E402
+from shim_disk import ShimDisk  # noqa: E402
 
 ANNA = 'anna:hers'
 
@@ -115,7 +119,8 @@ def test_reads_of_the_past_are_the_answers_of_then() -> None:
             'children/past?stat&limit=3&after=job-',
             'children/past?limit=10000', 'children/past?after=z')
     then = [get(url) for url in urls]
-    walks = ('tree/past?', 'tree/past?match=LARGE', 'export/past?stat')
+    walks = ('tree/past?', 'tree/past?match=LARGE', 'tree/past?match=none',
+             'export/past?stat')
     walked = [call('GET', url).lines() for url in walks]
     put('/past', 'now')
     for i in range(4):
@@ -147,6 +152,49 @@ def test_a_time_is_answered_with_its_zxid() -> None:
     equal((answer['data'], answer['zxid']), ('x', zxid))
     get('node/timed?at=' + at_time(time - 1), 404)
     assert '0x' in get('node/timed?at=%d' % time, 400)['message']
+
+
+def test_a_clock_that_went_back_is_named() -> None:
+    with CorralServer(CONFIG, start=False) as shifted, contextlib.closing(
+            ShimDisk(os.environ['SHIM'], shifted.data_dir,
+                     power=False)) as clock:
+        shifted.env.update(clock.env)
+        shifted.start()
+        with Web('--servers', shifted.hosts) as other:
+            stat = other('POST', '/v1/node/c', 'first').json['stat']
+            for minutes in (20, 5, 30):
+                clock.shift_clock(minutes * 60000)
+                other('PUT', '/v1/node/c', 'later')
+            at = '?at=' + at_time(stat['mtime'] + 600000)
+            for url in ('node/c', 'log/c', 'diff/c', 'revert/c'):
+                answer = other('GET', '/v1/' + url + at)
+                equal((url, answer.json['clock_went_back']), (url, True))
+            raw = other('GET', '/v1/node/c%s&raw' % at)
+            equal((raw.body, raw.headers['Corral-Clock']),
+                  (b'first', 'went-back'))
+
+
+def test_an_export_whose_first_line_is_megabytes() -> None:
+    zxid = create('/quotes', '"' * 1000000)
+    lines = call('GET', 'export/quotes?at=' + zxid).lines()
+    equal((len(lines[1]['data']), lines[2]), (1000000, {'nodes': 1}))
+
+
+def test_clients_that_leave_take_no_place() -> None:
+    """More of them than may compare at once, in the middle of their calls."""
+    for i in range(8):
+        zxid = create('/crowd/%d' % i, 'x' * 500000)
+    with contextlib.ExitStack() as links:
+        for url in ('export/crowd?stat', 'diff/crowd?recursive',
+                    'revert/crowd?recursive', 'children/crowd?stat') * 6:
+            link = links.enter_context(
+                socket.create_connection((web.host, web.port)))
+            link.sendall(('GET /v1/%s&at=%s HTTP/1.0\r\n\r\n' %
+                          (url, zxid)).encode())
+        equal(get('node/crowd?at=' + zxid)['zxid'], zxid)
+    wait_for(lambda: web('GET', '/v1/diff/crowd?at=' + zxid).status == 200,
+             'a place')
+    equal(len(call('GET', 'export/crowd?at=' + zxid).lines()), 11)
 
 
 def test_differences() -> None:
@@ -318,6 +366,10 @@ def test_all_servers_forget() -> None:
         equal((answer.status, answer.json['error']), (503, 'INCOMPLETE'))
         equal([one['server'] for one in answer.json['servers']
                if one['problem']], [down.hosts])
+
+
+def test_it_ends_with_all_calls_answered() -> None:
+    equal(web.stop(), 0)
 
 
 if __name__ == '__main__':
