@@ -50,7 +50,7 @@ def calls_of_the_page(of: Api, has_history: bool) -> List[str]:
     with open(os.path.join(SOURCE, 'docs/http.md'), encoding='utf-8') as page:
         text = page.read().replace('at=10m', 'at=0s')  # the server is younger
     if not has_history:
-        text = re.sub(r'(?s)\n## History\n.*?(?=\n## )', '', text)
+        text = re.sub(r'(?s)\n## (History|The feed)\n.*?(?=\n## )', '', text)
     found = re.finditer(
         r'`(curl [^`]*)`|(?:^|\n\n)((?:    (?:curl|session=|tag=).*)'
         r'(?:\n    .*)*)', text)

@@ -99,6 +99,7 @@ CALLS = {
     ('POST', 'multi'): Row('', {}, tuple([op] for op in OPS)),
     ('GET', 'whoami'): Row(''),
     ('GET', 'watch'): Row('', {'path': '/n', 'tree': '/n'}),
+    ('GET', 'changes'): Row('/n', {'from': 'now', 'state': ''}),
     ('GET', 'ensemble'): Row(''),
     ('GET', 'load'): Row('', {'history': ''}),
     ('GET', 'lock'): Row('/l', {'addresses': ''}),
@@ -119,7 +120,7 @@ EXPORTED = {'corral_export', 'root', 'nodes', 'sequence', 'stat'}
 # Parameters.
 ANY_TEXT = {'after', 'data', 'match', 'name', 'path', 'text', 'tree', 'user'}
 NOT_EMPTY = {'name', 'text', 'user'}  # an unset variable must not choose all
-HEX = {'owner', 'at', 'to', 'since', 'zxid', 'base'}
+HEX = {'owner', 'at', 'to', 'since', 'zxid', 'base', 'from'}
 SEVERAL = {'path', 'tree'}
 
 
