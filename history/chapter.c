@@ -90,7 +90,19 @@ static void end_at(struct chapter *chapter, zxid_t zxid, const char *reason)
     chapter->reach = zxid;
 }
 
-/* A new index that fails would do so again, so that takes a while. */
+/* A new index that cannot be written would fail again, like one that cannot be
+ * removed. A transaction that does not fit has ended the chapter. */
+static bool would_fail_again(const struct chapter *chapter, int64_t now_ms)
+{
+    if (chapter->is_new &&
+        strcmp(index_failure(chapter->index), INDEXER_MISFIT) == 0) {
+        return false;
+    }
+    return (chapter->is_new && index_error(chapter->index) == ERR_IO) ||
+           (chapter->dropped_ms != 0 &&
+            now_ms - chapter->dropped_ms < RETRY_MS);
+}
+
 int chapter_check_index(struct chapter *chapter, struct indexing *indexing)
 {
     int err = ERR_BUSY;
@@ -98,12 +110,13 @@ int chapter_check_index(struct chapter *chapter, struct indexing *indexing)
     if (chapter->index == NULL || index_error(chapter->index) == 0) {
         return 0;
     }
-    if (chapter->is_new && index_error(chapter->index) == ERR_IO) {
+    if (would_fail_again(chapter, indexing->now_ms)) {
         err = fail(chapter, indexing, index_failure(chapter->index));
     } else {
         warn(chapter, "history_index_dropped", index_failure(chapter->index));
     }
     indexing->rebuilds++;
+    chapter->dropped_ms = indexing->now_ms;
     chapter_remove_index(chapter);
     return err;
 }

@@ -22,9 +22,10 @@ struct chapter {
     struct base_loader *loader; /* NULL: none runs */
     bool has_base;              /* these two are known once it was open */
     zxid_t indexed;
-    bool is_new;      /* the index was empty when it was opened */
-    int64_t used_ms;  /* monotonic */
-    int64_t retry_ms; /* after ERR_IO nothing is tried until then */
+    bool is_new;        /* the index was empty when it was opened */
+    int64_t used_ms;    /* monotonic */
+    int64_t dropped_ms; /* its last index, in doubt */
+    int64_t retry_ms;   /* after ERR_IO nothing is tried until then */
 };
 
 /* What chapter_index() works with. */

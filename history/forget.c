@@ -194,6 +194,19 @@ static int store_orders(const struct forgotten *forgotten, struct shelf *shelf)
     return erasing_destroy(erasing, err);
 }
 
+/* Files that may have values from this zxid on are searched again. */
+static void search_again(struct shelf *shelf, zxid_t from)
+{
+    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+        c->erased = c->erased && c->head.base < from;
+    }
+    for (size_t i = 0; i < shelf->segments.count; i++) {
+        if (shelf->segments.items[i].erased >= from) {
+            shelf->segments.items[i].erased = 0;
+        }
+    }
+}
+
 int forgotten_add(struct forgotten *forgotten, struct shelf *shelf,
                   struct forget_order order)
 {
@@ -208,16 +221,18 @@ int forgotten_add(struct forgotten *forgotten, struct shelf *shelf,
         return ERR_TOO_BIG;
     }
     if (at == forgotten->count) {
+        search_again(shelf, 0);
         remember(forgotten, order);
+        forgotten->unsaved = true;
     } else if (order.zxid > forgotten->orders[at].zxid) {
+        search_again(shelf, forgotten->orders[at].zxid + 1);
         forgotten->orders[at].zxid = order.zxid;
+        forgotten->unsaved = true;
     }
-    forgotten->generation = 0;
     forgotten->retry_ms = 0;
-    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
-        c->erased = false;
-    }
-    return store_orders(forgotten, shelf);
+    forgotten->unsaved =
+        forgotten->unsaved && store_orders(forgotten, shelf) != 0;
+    return forgotten->unsaved ? ERR_IO : 0;
 }
 
 /* copy NULL: only finds. */
@@ -431,31 +446,38 @@ static int erase_base(const struct forgotten *forgotten, struct shelf *shelf,
 }
 
 static int erase_segment(const struct forgotten *forgotten, struct shelf *shelf,
-                         struct known_segment segment)
+                         struct known_segment *segment)
 {
     struct erasing *erasing = NULL;
     int err = 0;
 
     for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
-        if (c->head.generation != segment.generation ||
-            segment.first > chapter_last(c, REACH_OPEN)) {
+        if (c->head.generation != segment->generation ||
+            segment->first > chapter_last(c, REACH_OPEN)) {
             continue;
         }
         if (erasing == NULL) {
             erasing = erasing_create(forgotten, shelf, &c->head);
-            err = search_segment(erasing, segment.first);
+            err = search_segment(erasing, segment->first);
         }
         if (erasing->found) {
             chapter_remove_index(c);
         }
     }
     if (erasing == NULL) {
-        return 0; /* it is about to be removed */
+        segment->erased = UINT64_MAX; /* it is about to be removed */
+        return 0;
     }
     if (err == 0 && erasing->found) {
-        err = rewrite_segment(erasing, segment.first);
+        err = rewrite_segment(erasing, segment->first);
     }
-    return erasing_destroy(erasing, err == ERR_CORRUPT ? 0 : err);
+    if (err == 0 || err == ERR_CORRUPT) {
+        zxid_t last = erasing->reader.walk.last;
+
+        segment->erased = last > segment->first ? last : segment->first;
+        err = 0;
+    }
+    return erasing_destroy(erasing, err);
 }
 
 static bool may_have_values(const struct forgotten *forgotten,
@@ -469,7 +491,7 @@ static bool may_have_values(const struct forgotten *forgotten,
     return false;
 }
 
-static int erase_next(struct forgotten *forgotten, struct shelf *shelf)
+static int erase_next(const struct forgotten *forgotten, struct shelf *shelf)
 {
     for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
         if (!c->erased) {
@@ -477,19 +499,12 @@ static int erase_next(struct forgotten *forgotten, struct shelf *shelf)
         }
     }
     for (size_t i = 0; i < shelf->segments.count; i++) {
-        struct known_segment segment = shelf->segments.items[i];
+        struct known_segment *segment = &shelf->segments.items[i];
 
-        if (segment.kept &&
-            (segment.generation != forgotten->generation
-                 ? segment.generation > forgotten->generation
-                 : segment.first > forgotten->first) &&
-            may_have_values(forgotten, &segment)) {
-            if (erase_segment(forgotten, shelf, segment) != 0) {
-                return ERR_IO;
-            }
-            forgotten->generation = segment.generation;
-            forgotten->first = segment.first;
-            return ERR_BUSY;
+        if (segment->kept && segment->erased == 0 &&
+            may_have_values(forgotten, segment)) {
+            return erase_segment(forgotten, shelf, segment) != 0 ? ERR_IO
+                                                                 : ERR_BUSY;
         }
     }
     return 0;

@@ -17,9 +17,7 @@ struct forget_order {
 struct forgotten {
     struct forget_order *orders;
     size_t count, capacity;
-    /* Kept segments up to this one have none of the values. */
-    uint32_t generation;
-    zxid_t first;
+    bool unsaved;     /* the file lacks an order */
     int64_t retry_ms; /* after a failure */
     bool sync;
 };

@@ -121,7 +121,7 @@ static void refuse(struct asking *asking, enum zk_history_outcome outcome,
                                      .reason = slice_from_text(reason)};
 }
 
-/* All at once: an administrator waits for it, and it is rare. */
+/* One file with each try. */
 static void forget(struct history *history, struct asking *asking)
 {
     struct forgotten *forgotten = &history->sources.forgotten;
@@ -143,9 +143,11 @@ static void forget(struct history *history, struct asking *asking)
         asking->code = err == ERR_TOO_BIG ? ZK_QUOTA_EXCEEDED : ZK_SYSTEM_ERROR;
         return;
     }
-    err = segments_list(&shelf->segments) != 0 ? ERR_IO : ERR_BUSY;
-    while (err == ERR_BUSY) {
-        err = forgotten_erase(forgotten, shelf);
+    err = segments_list(&shelf->segments);
+    err = err != 0 ? err : forgotten_erase(forgotten, shelf);
+    if (err == ERR_BUSY) {
+        asking->err = err;
+        return;
     }
     if (err != 0 || forgotten_in_store(forgotten, shelf)) {
         response->notes |= ZK_HISTORY_STILL_ON_DISK;
@@ -171,13 +173,14 @@ static void ask(struct history *history, struct asking *asking)
     const struct zk_history_request *request = &asking->request;
     const struct shelf *shelf = &history->sources.shelf;
 
-    if (request->question == ZK_HISTORY_FORGET) {
-        forget(history, asking);
-    } else if (shelf_live(shelf) == NULL && shelf_trouble(shelf) != NULL) {
+    if (request->question != ZK_HISTORY_FORGET && shelf_live(shelf) == NULL &&
+        shelf_trouble(shelf) != NULL) {
         refuse(asking, ZK_HISTORY_OFF, shelf_trouble(shelf));
     } else if (!slice_is_absent(request->cluster) &&
                !slice_equal(request->cluster, asking->response.cluster)) {
         asking_unknown(asking, "that zxid is of another ensemble");
+    } else if (request->question == ZK_HISTORY_FORGET) {
+        forget(history, asking);
     } else if (request->question == ZK_HISTORY_CHAPTERS) {
         asking->response.zxid = asking->question->now;
         asking->err = shelf_live(shelf) == NULL ? ERR_BUSY : 0;

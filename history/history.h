@@ -47,8 +47,8 @@ void history_advance(struct history *history, struct history_now now);
  * True: more is due. */
 bool history_work(struct history *history);
 
-/* Appends the whole reply to packet. False: it did not, as an index was behind,
- * which it has brought a bit further; call again. */
+/* Appends the whole reply to packet. False: it did not, but has done a step
+ * towards it, as of an index that is behind; call again. */
 bool history_answer(struct history *history,
                     const struct history_question *question,
                     struct buf *packet);

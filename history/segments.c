@@ -44,11 +44,10 @@ static bool list_dir(struct segments *segments, bool kept)
 }
 
 /* The live ones first: one that is purged meanwhile is in either list. */
-int segments_list(struct segments *segments)
+static int list_both(struct segments *segments)
 {
     size_t count = 1;
 
-    segments->count = 0;
     if (!list_dir(segments, false) || !list_dir(segments, true)) {
         segments->count = 0;
         return ERR_IO;
@@ -67,6 +66,25 @@ int segments_list(struct segments *segments)
     }
     segments->count = count;
     return 0;
+}
+
+int segments_list(struct segments *segments)
+{
+    struct known_segment *old = segments->items;
+    size_t old_count = segments->count;
+    int err;
+
+    segments->items = NULL;
+    segments->count = segments->capacity = 0;
+    err = list_both(segments);
+    for (size_t i = 0; i < segments->count && old_count > 0; i++) {
+        const struct known_segment *same =
+            bsearch(&segments->items[i], old, old_count, sizeof(*old), compare);
+
+        segments->items[i].erased = same != NULL ? same->erased : 0;
+    }
+    mem_free(old);
+    return err;
 }
 
 void segments_finish(struct segments *segments)

@@ -12,6 +12,7 @@ struct known_segment {
     uint32_t generation;
     zxid_t first; /* as in its name */
     bool kept;
+    zxid_t erased; /* its last zxid, once it has no forgotten value; else 0 */
 };
 
 struct segments {
@@ -20,7 +21,7 @@ struct segments {
     size_t count, capacity;
 };
 
-/* ERR_IO: the list is empty. */
+/* ERR_IO: the list is empty. Those that stay kept also stay erased. */
 int segments_list(struct segments *segments);
 void segments_finish(struct segments *segments);
 /* How many of the chapter's log may have records after zxid. */

@@ -72,9 +72,18 @@ void shelf_finish(struct shelf *shelf)
     mem_free(shelf->volume);
 }
 
-/* Its segments go with the next measure(). */
+/* Its segments go with the next measure(). An older chapter of the same log
+ * takes its place, and so its end. */
 static void drop(struct shelf *shelf, struct chapter *chapter)
 {
+    struct chapter *older = chapter->older;
+    zxid_t base = chapter->head.base;
+    zxid_t reach = chapter->reach > base ? chapter->reach : base;
+
+    if (older != NULL && older->head.generation == chapter->head.generation &&
+        older->reach > reach) {
+        older->reach = reach;
+    }
     chapter_close_index(chapter);
     remove_tree(chapter->dir);
     take_out(shelf, chapter);
@@ -294,6 +303,20 @@ static void drop_outdated(struct shelf *shelf)
     }
 }
 
+/* People who need space remove history/ while the server runs. */
+static void drop_removed(struct shelf *shelf)
+{
+    char path[VOLUME_PATH_SIZE];
+
+    for (struct chapter *c = shelf->oldest, *newer; c != NULL; c = newer) {
+        newer = c->newer;
+        volume_path(path, c->dir, "head");
+        if (access(path, F_OK) != 0 && errno == ENOENT) {
+            drop(shelf, c);
+        }
+    }
+}
+
 /* The checkpoint needs as much again for a merge. A paused history waits for a
  * quarter more. */
 static bool has_space(const struct shelf *shelf, uint64_t tree_bytes)
@@ -387,6 +410,7 @@ void shelf_keep(struct shelf *shelf)
         }
         return;
     }
+    drop_removed(shelf);
     if (shelf->changed || now_ms - shelf->measured_ms >= MEASURE_MS) {
         measure(shelf);
     }

@@ -13,7 +13,9 @@ bool history_request_valid(const struct zk_history_request *request)
            !slice_is_absent(request->path) && path_is_valid(request->path) &&
            request->depth >= ZK_HISTORY_ALL_DEPTHS &&
            (any_depth || request->depth <= 0) && request->limit >= 0 &&
-           request->since_time >= 0;
+           request->since_time >= 0 &&
+           (request->question != ZK_HISTORY_FORGET ||
+            request->zxid != ZK_HISTORY_START);
 }
 
 struct history_question

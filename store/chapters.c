@@ -36,7 +36,12 @@ static void encode(const struct chapter_head *head, uint8_t *to)
     bytes_store32(to + HEAD_CRC_AT, crc32c(0, slice_make(to, HEAD_CRC_AT)));
 }
 
-/* ERR_CORRUPT: it is missing or damaged. ERR_IO. */
+bool chapters_may_try_again(int error)
+{
+    return error == EMFILE || error == ENFILE || error == ENOMEM;
+}
+
+/* ERR_CORRUPT: it is missing, damaged or closed to us. ERR_IO. */
 static int read_head(const char *dir, struct chapter_head *head)
 {
     char path[VOLUME_PATH_SIZE];
@@ -47,7 +52,7 @@ static int read_head(const char *dir, struct chapter_head *head)
     volume_path(path, dir, "head");
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT || errno == ENOTDIR ? ERR_CORRUPT : ERR_IO;
+        return chapters_may_try_again(errno) ? ERR_IO : ERR_CORRUPT;
     }
     len = read(fd, from, sizeof(from));
     (void)close(fd); /* only read */
@@ -153,26 +158,43 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
     return failed;
 }
 
-/* An earlier copy of the data may have been put back beside a later history,
- * whose zxids may then be used again. */
-static bool is_ahead(const struct chapters *chapters,
-                     const struct chapter_head *last, const struct log *log)
+/* The zxid in the name of the last kept segment of this log; 0: none is. */
+static zxid_t last_kept(const struct chapters *chapters, const struct log *log)
 {
-    bool ahead =
-        last->generation > log->generation ||
-        (last->generation == log->generation && last->base > log->last);
     DIR *listing = opendir(chapters->log_dir);
     const char *name;
+    zxid_t last = 0;
 
     while ((name = file_next(&listing)) != NULL) {
         uint32_t generation;
         zxid_t first;
 
-        ahead |= log_parse_name(name, &generation, &first) &&
-                 generation == log->generation && log->count > 0 &&
-                 first > log->segments[0].first;
+        if (log_parse_name(name, &generation, &first) &&
+            generation == log->generation && first > last) {
+            last = first;
+        }
     }
-    return ahead;
+    return last;
+}
+
+/* An earlier copy of the data may have been put back beside a later history,
+ * whose zxids may then be used again. */
+static bool is_ahead(const struct chapters *chapters,
+                     const struct chapter_head *last, const struct log *log)
+{
+    return last->generation > log->generation ||
+           (last->generation == log->generation && last->base > log->last) ||
+           (log->count > 0 &&
+            last_kept(chapters, log) > log->segments[0].first);
+}
+
+/* An older release removes segments without keeping them. If some are kept, the
+ * history reads them at once and finds the gap by itself. */
+static bool leads_to_log(const struct chapters *chapters,
+                         const struct chapter_head *last, const struct log *log)
+{
+    return last->generation == log->generation &&
+           (last->base >= log->floor || last_kept(chapters, log) != 0);
 }
 
 void chapters_open(struct chapters *chapters, const struct state *state,
@@ -202,7 +224,7 @@ void chapters_open(struct chapters *chapters, const struct state *state,
     atomic_store(&chapters->on, true);
     atomic_store(&chapters->generation, state->generation);
     atomic_store(&chapters->wanted,
-                 last == NULL || last->generation != state->generation);
+                 last == NULL || !leads_to_log(chapters, last, log));
     mem_free(heads);
 }
 
@@ -244,11 +266,20 @@ void chapters_begin(struct chapters *chapters, const struct state *state,
     atomic_store(&chapters->wanted, 0);
 }
 
+/* Without a chapter behind a lost segment, all would be unknown until the
+ * history reads up to there. */
 void chapters_keep_segment(struct chapters *chapters, const char *path)
 {
-    if (atomic_load(&chapters->on) && make_dir(chapters->log_dir) &&
+    if (!atomic_load(&chapters->on)) {
+        return;
+    }
+    if (make_dir(chapters->log_dir) &&
         file_free_bytes(chapters->log_dir) >= chapters->free_bytes_min &&
         link_into(chapters->log_dir, path)) {
         atomic_fetch_add(&chapters->additions, 1);
+    } else {
+        uint64_t none = 0;
+
+        (void)atomic_compare_exchange_strong(&chapters->wanted, &none, 1);
     }
 }

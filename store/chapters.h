@@ -31,7 +31,7 @@ struct chapter_head {
 };
 
 struct chapters {
-    /* The history writes these two. */
+    /* The history writes these two; the disk thread also the second. */
     atomic_bool on;
     atomic_uint_fast64_t wanted; /* 1 + least base of a new chapter; 0: none */
     /* The disk thread writes these. */
@@ -65,5 +65,7 @@ void chapters_keep_segment(struct chapters *chapters, const char *path);
  * those without a valid head. ERR_IO: some may be missing. */
 int chapters_list(const char *dir, struct chapter_head **heads, size_t *count);
 void chapter_path(const char *dir, uint64_t number, char *path);
+/* True if this errno of open() says nothing of the file. */
+bool chapters_may_try_again(int error);
 
 #endif

@@ -32,7 +32,7 @@ static void advance(void)
     history_advance(past.history, past.now);
 }
 
-void past_init(void)
+static void open_store(void)
 {
     struct store_options options = {.data_dir = past.dir,
                                     .log_dir = past.dir,
@@ -40,6 +40,12 @@ void past_init(void)
                                     .history = true};
     char error[512];
 
+    cr_assert_eq(store_open(&options, &past.store, error, sizeof(error)), 0);
+    past.options.store = store_chapters(past.store);
+}
+
+void past_init(void)
+{
     past = (struct past){.dir = "/tmp/corral-history.XX"
                                 "XX"
                                 "XX",
@@ -49,13 +55,11 @@ void past_init(void)
                          .conn_id = 1};
     log_set_sink(keep_line, &past.log);
     cr_assert_not_null(mkdtemp(past.dir));
-    cr_assert_eq(store_open(&options, &past.store, error, sizeof(error)), 0);
     past.tree = tree_create(1);
     past.arena = arena_create(4096);
-    past.options = (struct history_options){.data_dir = past.dir,
-                                            .log_dir = past.dir,
-                                            .store = store_chapters(past.store),
-                                            .bytes_max = 1 << 30};
+    past.options = (struct history_options){
+        .data_dir = past.dir, .log_dir = past.dir, .bytes_max = 1 << 30};
+    open_store();
     past_reopen(NULL);
 }
 
@@ -80,6 +84,12 @@ void past_reopen(void (*damage)(void))
     }
     past.history = history_open(&past.options);
     advance();
+}
+
+void restart_store(void)
+{
+    store_close(past.store);
+    open_store();
 }
 
 static void run(enum store_op_type type, struct buf *payload)
@@ -309,7 +319,6 @@ static void ask_page(struct zk_history_request request)
                                         .now = past.now.zxid,
                                         .administers = past.administers};
     struct buf frame = {0};
-    int tries = 0;
 
     if (past.user != NULL) {
         (void)snprintf(id, sizeof(id), "%s:hash", past.user);
@@ -322,9 +331,10 @@ static void ask_page(struct zk_history_request request)
         &frame);
     question.frame = slice_after(buf_bytes(&frame), 4);
     buf_clear(&past.packet);
+    past.tries = 0;
     for (advance(); !history_answer(past.history, &question, &past.packet);
          advance()) {
-        cr_assert_lt(tries++, 1000, "%s", buf_text(&past.log));
+        cr_assert_lt(past.tries++, 1000, "%s", buf_text(&past.log));
         checkpoint();
         cr_assert_eq(store_idle(past.store), 0);
     }

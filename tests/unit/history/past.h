@@ -32,6 +32,7 @@ struct past {
     struct buf packet, text;
     struct arena *arena;
     struct client_reply reply;
+    int tries; /* before the one that gave it */
 };
 
 extern struct past past;
@@ -40,6 +41,7 @@ void past_init(void);
 void past_finish(void);
 /* Closes and opens the history; meanwhile runs damage, unless NULL. */
 void past_reopen(void (*damage)(void));
+void restart_store(void); /* for past_reopen() */
 
 zxid_t change(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Sets the node until this many segments are finished and purged. */

@@ -79,6 +79,7 @@ Test(history_answers, pages_of_any_size_give_the_same_answer)
     change("create /a; create /a/b 1; create /a-b; create /a/b/c 2");
     begin_chapter();
     change("create /a/d 3; delete /a/b/c; create /a/b/e 4");
+    settle();
     take_copy("set /a 5");
     change("set /a/d 6; set /a/b 7");
     for (int limit = 0; limit < 4; limit++) {

@@ -1,5 +1,8 @@
 /* Chapters and their limits, damaged files, forgetting. */
+#include <linux/capability.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "history/index.h"
@@ -58,6 +61,17 @@ Test(history_files, the_end_of_a_replaced_log_is_known_if_it_was_applied)
     cr_expect_eq(past.reply.history.chapters[0].last, 2);
     cr_expect_eq(past.reply.history.chapters[1].cause, ZK_HISTORY_REPLACED);
     expect_text(state_of("/a", ZK_HISTORY_START), "/a=4");
+}
+
+Test(history_files, a_replaced_log_also_ends_behind_an_empty_chapter)
+{
+    change("create /a 1");
+    begin_chapter();
+    settle();
+    change("set /a uncommitted");
+    take_copy("set /a 3");
+    expect_text(state_of("/a", 2), "unknown");
+    expect_text(log_of("/a"), "gap /a@3, created /a=1@1");
 }
 
 Test(history_files, old_chapters_give_way_to_history_bytes)
@@ -224,6 +238,92 @@ Test(history_files, the_chapter_before_a_damaged_base_takes_its_place)
     expect_text(files("history/*"), "history/1");
 }
 
+static void lose_segments(void)
+{
+    change("create /a 1; create /b");
+    fill_segments("/b", 1);
+    expect_text(files("history/log.*"), "");
+}
+
+Test(history_files, a_chapter_begins_when_a_segment_cannot_be_kept)
+{
+    struct chapters *store = store_chapters(past.store);
+    uint64_t least = store->free_bytes_min;
+
+    store->free_bytes_min = UINT64_MAX;
+    lose_segments();
+    store->free_bytes_min = least;
+    change("set /a 2");
+    cr_expect_eq(strncmp(log_of("/a"), "set /a=2@18, gap", 16), 0, "%s",
+                 buf_text(&past.text));
+}
+
+Test(history_files, a_chapter_begins_after_a_release_that_kept_no_segments)
+{
+    atomic_store(&store_chapters(past.store)->on, false);
+    lose_segments();
+    past_reopen(restart_store);
+    change("set /a 2");
+    cr_expect_eq(strncmp(log_of("/a"), "set /a=2@18, gap", 16), 0, "%s",
+                 buf_text(&past.text));
+}
+
+Test(history_files, it_begins_again_when_somebody_removes_its_directory)
+{
+    change("create /a 1");
+    expect_text(log_of("/a"), "created /a=1@1");
+    remove_file("history");
+    settle();
+    change("set /a 2");
+    past.now.monotonic_ms += 60000; /* its index is closed */
+    expect_text(log_of("/a"), "set /a=2@2, gap /a@1");
+}
+
+/* From here on it counts for root, too. */
+static void set_mode(const char *name, mode_t mode)
+{
+    struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, 0};
+    struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {0};
+    char path[256];
+
+    (void)snprintf(path, sizeof(path), "%s/%s", past.dir, name);
+    cr_assert_eq(chmod(path, mode), 0);
+    cr_assert_eq(syscall(SYS_capset, &header, none), 0);
+}
+
+static void close_index(void)
+{
+    set_mode("history/1/index", 0500);
+}
+
+Test(history_files, an_index_that_cannot_be_removed_is_not_tried_without_end)
+{
+    three_batches();
+    past_reopen(close_index);
+    expect_text(log_of("/1"), "off");
+    set_mode("history/1/index", 0700);
+    settle();
+    expect_text(log_of("/1"), "created /1=x@1");
+}
+
+static void close_chapter(void)
+{
+    set_mode("history/1", 0);
+    restart_store();
+}
+
+Test(history_files, a_chapter_that_cannot_be_read_does_not_stop_the_next)
+{
+    change("create /a 1");
+    past_reopen(close_chapter);
+    settle();
+    settle();
+    settle();
+    change("set /a 2");
+    cr_expect_eq(strncmp(log_of("/a"), "set /a=2@2", 10), 0);
+    set_mode("history/1", 0700);
+}
+
 static const char *forget(const char *path, zxid_t zxid)
 {
     return ask(about(ZK_HISTORY_FORGET, path, zxid));
@@ -263,4 +363,32 @@ Test(history_files, a_value_in_the_live_log_is_hidden_now_and_erased_later)
     settle();
     cr_expect_not(files_contain(".", "hunter"));
     expect_text(state_of("/key", 2), "/key=good");
+}
+
+Test(history_files, nothing_is_forgotten_for_a_moment_that_was_not_meant)
+{
+    struct zk_history_request request = about(ZK_HISTORY_FORGET, "/a", 1);
+
+    change("create /a 1");
+    request.cluster = SLICE_LITERAL("another ensemble");
+    expect_text(ask(request), "unknown");
+    expect_text(state_of("/a", 1), "/a=1");
+    request.zxid = ZK_HISTORY_START;
+    cr_expect_not(history_request_valid(&request));
+}
+
+Test(history_files, forgetting_takes_steps_and_repeats_none)
+{
+    change("create /key hunter2; create /b");
+    fill_segments("/b", 6);
+    settle();
+    expect_text(forget("/key", ZK_HISTORY_NOW), "");
+    cr_expect_geq(past.tries, 6);
+    cr_expect_not(files_contain("history", "hunter"));
+    change("set /key hunter3");
+    fill_segments("/b", 0);
+    settle();
+    expect_text(forget("/key", ZK_HISTORY_NOW), "");
+    cr_expect_lt(past.tries, 6);
+    cr_expect_not(files_contain("history", "hunter"));
 }
