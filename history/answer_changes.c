@@ -122,7 +122,7 @@ static bool tell_fence(struct asking *asking, struct sight sight,
 
 /* Tells the chapter's changes behind *told. False: the page ends there. */
 static bool tell_chapter(struct asking *asking, struct chapter *chapter,
-                         struct position *told, size_t *steps)
+                         struct position *told)
 {
     zxid_t last = chapter_last(chapter, asking->sources->shelf.now.zxid);
     struct found_change found;
@@ -135,7 +135,7 @@ static bool tell_chapter(struct asking *asking, struct chapter *chapter,
         if (found.position.zxid > told->zxid) {
             *told = position_after(told->zxid);
         }
-        if ((++*steps > STEPS_MAX && told->part == UINT32_MAX) ||
+        if ((++asking->steps > STEPS_MAX && told->part == UINT32_MAX) ||
             asking->err != 0 || !tell_fence(asking, sight, &found.change) ||
             (asking_covers(asking, found.path) &&
              !tell_change(asking, sight, found.change))) {
@@ -168,7 +168,6 @@ void answer_changes(struct asking *asking, zxid_t quiet)
     struct zk_history_response *response = &asking->response;
     struct chapter *chapter;
     struct position told;
-    size_t steps = 0;
     bool all;
 
     if (!moment_resolve(asking)) {
@@ -183,7 +182,7 @@ void answer_changes(struct asking *asking, zxid_t quiet)
         return;
     }
     for (;;) {
-        all = tell_chapter(asking, chapter, &told, &steps);
+        all = tell_chapter(asking, chapter, &told);
         if (!all || chapter->newer == NULL) {
             break;
         }

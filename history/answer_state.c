@@ -1,7 +1,11 @@
 /* Answers ZK_HISTORY_STATE: a node and what was below it. The walk has no state
  * but the last path told, with which the next page begins. */
+#include "base/err.h"
 #include "history/asking.h"
 #include "proto/path.h"
+
+/* Names of other moments that one page passes. */
+#define STEPS_MAX 5000
 
 struct walk {
     struct asking *asking;
@@ -10,6 +14,7 @@ struct walk {
     int32_t depth; /* below the request's path */
     struct past_node node;
     bool readable;
+    bool interrupted; /* among such names */
 };
 
 /* Looks at the node at walk->path. False: it was not there. */
@@ -30,8 +35,12 @@ static bool look(struct walk *walk)
 /* To the child behind walk->name. */
 static bool go_down(struct walk *walk)
 {
-    if (!index_next_child(walk->sight.chapter->index, buf_bytes(&walk->path),
-                          walk->sight.position.zxid, &walk->name)) {
+    int err = index_next_child(
+        walk->sight.chapter->index, buf_bytes(&walk->path),
+        walk->sight.position.zxid, &walk->name, &walk->asking->steps);
+
+    if (err != 0) {
+        walk->interrupted = err == ERR_BUSY;
         return false;
     }
     buf_append_text(&walk->path, walk->path.len > 1 ? "/" : "");
@@ -56,7 +65,7 @@ static bool step(struct walk *walk)
         walk->depth != walk->asking->request.depth && go_down(walk)) {
         return look(walk);
     }
-    while (walk->depth > 0) {
+    while (walk->depth > 0 && !walk->interrupted) {
         go_up(walk);
         if (go_down(walk)) {
             return look(walk);
@@ -100,14 +109,18 @@ static void tell_nodes(struct walk *walk)
         const struct past_node *node = walk->readable ? &walk->node : NULL;
         struct zk_history_entry *entry;
 
-        if (!page_has_room(asking, walk->sight.path, node)) {
-            response->next =
-                response->entries[response->entries_count - 1].path;
-            return;
+        if (!page_has_room(asking, walk->sight.path, node) ||
+            (asking->steps > STEPS_MAX && response->entries_count > 0)) {
+            break;
         }
         entry = page_add(asking, ZK_HISTORY_NODE, walk->sight, node);
         entry->zxid = entry->stat.mzxid;
         entry->time = entry->stat.mtime;
+    }
+    if ((more || walk->interrupted) && response->entries_count > 0) {
+        response->next = response->entries[response->entries_count - 1].path;
+    } else if (walk->interrupted) {
+        asking->err = ERR_BUSY;
     }
 }
 

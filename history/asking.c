@@ -77,7 +77,7 @@ void asking_check(struct asking *asking)
             asking->err = err;
             fence_trees_finish(&sources->fences);
         } else if (c->index != NULL) {
-            index_trim(c->index);
+            chapter_trim_index(c);
         }
     }
 }

@@ -57,6 +57,7 @@ struct asking {
     struct arena *arena;
     struct zk_history_entry *entries;
     size_t entries_capacity, bytes;
+    size_t steps; /* changes or names that it has looked at */
     struct value_window window;
     struct open_parent parent;
 };

@@ -65,6 +65,12 @@ bool chapter_is_indexed(const struct chapter *chapter, zxid_t now)
     return chapter->has_base && chapter->indexed >= chapter_last(chapter, now);
 }
 
+void chapter_trim_index(struct chapter *chapter)
+{
+    index_trim(chapter->index, index_progress(chapter->index)->zxid <
+                                   chapter_last(chapter, REACH_OPEN));
+}
+
 static void warn(const struct chapter *chapter, const char *event,
                  const char *reason)
 {
@@ -242,7 +248,7 @@ int chapter_index(struct chapter *chapter, zxid_t now,
         err = read_log(chapter, chapter_last(chapter, now), indexing);
     }
     if (chapter->index != NULL) {
-        index_trim(chapter->index);
+        chapter_trim_index(chapter);
         chapter->has_base = index_progress(chapter->index)->has_base != 0;
         chapter->indexed = index_progress(chapter->index)->zxid;
     }

@@ -53,6 +53,7 @@ int chapter_index(struct chapter *chapter, zxid_t now,
                   struct indexing *indexing);
 /* Drops an index that has failed. Returns as chapter_index(). */
 int chapter_check_index(struct chapter *chapter, struct indexing *indexing);
+void chapter_trim_index(struct chapter *chapter); /* it is open */
 void chapter_close_index(struct chapter *chapter);
 void chapter_remove_index(struct chapter *chapter);
 

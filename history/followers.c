@@ -7,6 +7,9 @@
 #include "proto/path.h"
 
 #define BYTES_MAX ((size_t)16 << 20) /* some ten thousand followers */
+/* Changes that one call looks at; what it costs to begin reading a feed. */
+#define STEPS_MAX 100000
+#define STEPS_OF_A_FEED 50
 #define ARENA_SIZE 512
 #define KEY_PREFIX ((size_t)9)
 
@@ -24,12 +27,13 @@ struct follower {
     struct history_question question; /* asks for one entry after from */
     zxid_t from, quiet;
     int64_t expires_ms;
+    uint64_t round; /* of its last turn */
     bool rung;
 };
 
 void followers_init(struct followers *followers, uint64_t hash_seed)
 {
-    *followers = (struct followers){0};
+    *followers = (struct followers){.round = 1};
     map_init(&followers->by_key, hash_seed);
     map_init(&followers->paths, hash_seed);
 }
@@ -185,7 +189,7 @@ bool followers_add(struct followers *followers, const struct asking *asking)
 /* In doubt it has: its question will tell. */
 static bool has_news(const struct followers *followers,
                      struct follower *follower, struct sources *sources,
-                     const struct chapter *live)
+                     const struct chapter *live, size_t *steps)
 {
     struct asking asking;
     bool news;
@@ -206,6 +210,7 @@ static bool has_news(const struct followers *followers,
     news = asking.err != 0 || asking.response.entries_count > 0 ||
            asking.response.outcome != ZK_HISTORY_ANSWERED;
     follower->quiet = news ? follower->quiet : asking.response.zxid;
+    *steps += STEPS_OF_A_FEED + asking.steps;
     asking_finish(&asking);
     return news;
 }
@@ -216,6 +221,7 @@ bool followers_ring(struct followers *followers, struct sources *sources,
     struct shelf *shelf = &sources->shelf;
     struct map_link *link = map_first(&followers->by_key);
     struct chapter *live = shelf_live(shelf);
+    size_t steps = 0;
     bool waits = false;
 
     while (link != NULL) {
@@ -226,9 +232,12 @@ bool followers_ring(struct followers *followers, struct sources *sources,
             drop(followers, follower);
             continue;
         }
-        if (follower->rung) {
+        if (follower->rung || follower->round == followers->round ||
+            steps > STEPS_MAX) {
+            waits = waits || !follower->rung;
             continue;
         }
+        follower->round = followers->round;
         if (live != NULL && !chapter_is_indexed(live, shelf->now.zxid)) {
             shelf->changed = true;
         }
@@ -237,13 +246,14 @@ bool followers_ring(struct followers *followers, struct sources *sources,
 
             live = err == 0 ? shelf_live(shelf) : NULL;
         }
-        follower->rung =
-            live == NULL || has_news(followers, follower, sources, live);
+        follower->rung = live == NULL ||
+                         has_news(followers, follower, sources, live, &steps);
         if (follower->rung) {
             ring(arg, follower->question.conn_id,
                  follower->path->link.key.bytes);
         }
         waits = waits || !follower->rung;
     }
+    followers->round += steps <= STEPS_MAX;
     return waits;
 }

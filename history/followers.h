@@ -14,6 +14,7 @@ struct followers {
     size_t bytes;
     zxid_t all_changed; /* the last change that may concern any path */
     struct buf key;
+    uint64_t round; /* each has one turn in it; it may take several calls */
 };
 
 void followers_init(struct followers *followers, uint64_t hash_seed);

@@ -58,7 +58,7 @@ void history_refuse(const struct history_question *question,
                     struct buf *packet);
 
 /* Calls ring for each client that waits for changes (ZK_HISTORY_WATCH) and has
- * some now. Returns whether any client still waits. */
+ * some now; many may take several calls. Returns whether any still waits. */
 typedef void history_ring_fn(void *arg, uint64_t conn_id, struct slice path);
 bool history_ring(struct history *history, history_ring_fn *ring, void *arg);
 

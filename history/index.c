@@ -10,11 +10,12 @@
 #include "base/mem.h"
 #include "history/index_internal.h"
 
-#define INDEX_FORMAT 2
+#define INDEX_FORMAT 3
 #define FILTER_BITS 10 /* for each key */
 #define BLOCK_CACHE_BYTES ((size_t)2 << 20)
 #define WRITE_BUFFER_BYTES ((size_t)8 << 20)
 #define CACHE_BYTES ((size_t)24 << 20) /* about 120,000 nodes */
+#define READER_CACHE_BYTES ((size_t)1 << 20)
 #define ARENA_SIZE ((size_t)16 << 10)
 /* LevelDB's least. Tables are mapped into memory, and need no descriptor. */
 #define OPEN_FILES 74
@@ -62,6 +63,13 @@ void index_put(struct index *index, struct slice value)
     leveldb_writebatch_put(
         index->batch, (const char *)index->key.data, index->key.len,
         value.len == 0 ? "" : (const char *)value.ptr, value.len);
+    index->dirty = true;
+}
+
+void index_delete(struct index *index)
+{
+    leveldb_writebatch_delete(index->batch, (const char *)index->key.data,
+                              index->key.len);
     index->dirty = true;
 }
 
@@ -172,8 +180,7 @@ static void write_batch(struct index *index)
     }
     key_begin(index, KEY_BATCH);
     key_add_number(index, index->batches++);
-    leveldb_writebatch_delete(index->batch, (const char *)index->key.data,
-                              index->key.len);
+    index_delete(index);
     key_begin(index, KEY_BATCH);
     key_add_number(index, index->batches);
     index_put(index, slice_make(&index->progress, sizeof(index->progress)));
@@ -209,10 +216,10 @@ static void caches_finish(struct index *index)
     arena_destroy(index->arena);
 }
 
-void index_trim(struct index *index)
+void index_trim(struct index *index, bool grows)
 {
     index_flush(index);
-    if (arena_used(index->arena) > CACHE_BYTES) {
+    if (arena_used(index->arena) > (grows ? CACHE_BYTES : READER_CACHE_BYTES)) {
         caches_finish(index);
         caches_init(index);
     }
@@ -288,6 +295,10 @@ void index_close(struct index *index)
     leveldb_filterpolicy_destroy(index->filter);
     leveldb_cache_destroy(index->blocks);
     caches_finish(index);
+    for (size_t i = 0; i < SEARCHES; i++) {
+        buf_finish(&index->searches[i].key);
+        buf_finish(&index->searches[i].name);
+    }
     buf_finish(&index->key);
     buf_finish(&index->value);
     mem_free(index);

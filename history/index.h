@@ -111,8 +111,9 @@ void index_doubt(struct index *index, const char *why);
 struct progress *index_progress(struct index *index);
 /* Writes what was added, and the progress, as one batch. */
 void index_flush(struct index *index);
-/* Flushes, and bounds the memory of caches: ends all ACLs' lifetime. */
-void index_trim(struct index *index);
+/* Flushes, and bounds the memory of caches: ends all ACLs' lifetime. grows:
+ * more is to be added. */
+void index_trim(struct index *index, bool grows);
 
 /* ---- index_nodes.c. Only index_latest() sees what is not flushed. */
 
@@ -142,9 +143,11 @@ bool index_last_acl(struct index *index, struct slice path, zxid_t czxid,
 bool index_change_before(struct index *index, struct slice path,
                          struct position position, struct found_change *found);
 /* Replaces name, which is empty at first, by that of the next child that the
- * node had after zxid. False: there is none. */
-bool index_next_child(struct index *index, struct slice path, zxid_t zxid,
-                      struct buf *name);
+ * node had after zxid. Adds the names that it has passed to *steps.
+ * ERR_NOT_FOUND: there is none. ERR_BUSY: it has passed many; the same call
+ * goes on from there. */
+int index_next_child(struct index *index, struct slice path, zxid_t zxid,
+                     struct buf *name, size_t *steps);
 
 /* ---- index_log.c */
 
@@ -159,8 +162,10 @@ bool index_walk_back(struct index *index, struct found_change *found);
 
 void index_add_ephemeral(struct index *index, uint64_t session_id,
                          struct slice path);
-/* Replaces path, which is empty at first, by the next one at which the session
- * has ever created an ephemeral node. */
+void index_remove_ephemeral(struct index *index, uint64_t session_id,
+                            struct slice path);
+/* Replaces path, which is empty at first, by that of the session's next
+ * ephemeral node. */
 bool index_next_ephemeral(struct index *index, uint64_t session_id,
                           struct buf *path);
 

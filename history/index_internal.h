@@ -38,6 +38,13 @@ struct cached_node {
     } latest;
 };
 
+/* How far a search for a child has come. */
+#define SEARCHES 16
+struct child_search {
+    struct buf key;  /* zxid, parent, and the name that it began behind */
+    struct buf name; /* no child up to this one was there */
+};
+
 struct index {
     leveldb_t *db;
     leveldb_options_t *options;
@@ -60,6 +67,8 @@ struct index {
     struct map nodes, acls_by_number, acls_by_bytes;
     struct cached_node *changed;
     uint64_t hash_seed;
+    struct child_search searches[SEARCHES];
+    size_t searches_begun;
 };
 
 static inline void key_begin(struct index *index, enum key_kind kind)
@@ -95,6 +104,7 @@ struct pair {
 
 /* All of these take index->key. */
 void index_put(struct index *index, struct slice value);
+void index_delete(struct index *index);
 /* Finds the first key from there on, if its first prefix_len bytes are the
  * same. The pair is valid until the next call. */
 bool index_seek(struct index *index, size_t prefix_len, struct pair *pair);

@@ -4,6 +4,9 @@
 
 /* Times as keys: negative ones come first. */
 #define TIME_BIAS (UINT64_C(1) << 63)
+/* Behind a session's ephemeral nodes. Without it a seek would step over the
+ * deleted keys of all later sessions. */
+#define END_OF_PATHS SLICE_LITERAL("~")
 
 static bool walk_has(struct index *index, struct found_change *found)
 {
@@ -74,15 +77,30 @@ bool index_walk_back_from(struct index *index, struct position position,
     return walk_has(index, found);
 }
 
-/* These keys stay when the node is deleted: a seek would have to step over
- * every deleted key of later sessions. */
-void index_add_ephemeral(struct index *index, uint64_t session_id,
-                         struct slice path)
+/* Returns the length without the path. */
+static size_t ephemeral_key(struct index *index, uint64_t session_id,
+                            struct slice path)
 {
     key_begin(index, KEY_EPHEMERAL);
     key_add_number(index, session_id);
     buf_append(&index->key, path);
+    return index->key.len - path.len;
+}
+
+void index_add_ephemeral(struct index *index, uint64_t session_id,
+                         struct slice path)
+{
+    (void)ephemeral_key(index, session_id, path);
     index_put(index, (struct slice){0});
+    (void)ephemeral_key(index, session_id, END_OF_PATHS);
+    index_put(index, (struct slice){0});
+}
+
+void index_remove_ephemeral(struct index *index, uint64_t session_id,
+                            struct slice path)
+{
+    (void)ephemeral_key(index, session_id, path);
+    index_delete(index);
 }
 
 bool index_next_ephemeral(struct index *index, uint64_t session_id,
@@ -91,17 +109,18 @@ bool index_next_ephemeral(struct index *index, uint64_t session_id,
     struct pair pair;
     size_t path_at;
 
-    key_begin(index, KEY_EPHEMERAL);
-    key_add_number(index, session_id);
-    path_at = index->key.len;
-    buf_append(&index->key, buf_bytes(path));
+    (void)ephemeral_key(index, session_id, END_OF_PATHS);
+    if (path->len == 0 && !index_find(index)) {
+        return false;
+    }
+    path_at = ephemeral_key(index, session_id, buf_bytes(path));
     *buf_extend(&index->key, 1) = '\0';
     if (!index_seek(index, path_at, &pair)) {
         return false;
     }
     buf_clear(path);
     buf_append(path, slice_after(pair.key, path_at));
-    return true;
+    return !slice_equal(buf_bytes(path), END_OF_PATHS);
 }
 
 void index_add_who(struct index *index, uint64_t session_id, zxid_t zxid,

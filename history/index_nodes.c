@@ -5,6 +5,8 @@
 #include "proto/path.h"
 #include "proto/pb.h"
 
+/* Names that one search for a child passes: some tens of milliseconds. */
+#define NAMES_MAX 5000
 #define ACL_OPEN 0 /* its number; it is not stored */
 
 struct cached_acl {
@@ -299,35 +301,80 @@ bool index_change_before(struct index *index, struct slice path,
            found->change.kind != ZK_HISTORY_NODE;
 }
 
-bool index_next_child(struct index *index, struct slice path, zxid_t zxid,
-                      struct buf *name)
+/* To the next name that a child has ever had. */
+static bool next_name(struct index *index, struct slice path, zxid_t zxid,
+                      struct buf *name, bool *existed)
 {
     size_t name_at = 1 + path.len + 1;
     struct pair pair;
 
-    for (;;) {
-        key_begin(index, KEY_NODE);
-        key_add_name(index, path);
-        buf_append(&index->key, buf_bytes(name));
-        *buf_extend(&index->key, 1) = 1; /* behind the name's NUL */
-        if (!index_seek(index, name_at, &pair)) {
-            return false;
-        }
-        buf_clear(name);
-        buf_append(name,
-                   slice_make(pair.key.ptr + name_at,
-                              pair.key.len - name_at - 1 - POSITION_SIZE));
-        if (inverse(key_position(pair.key)).zxid > zxid) {
-            index->key.len = name_at;
-            key_add_name(index, buf_bytes(name));
-            key_add_position(index, inverse(position_after(zxid)));
-            if (!index_seek(index, index->key.len - POSITION_SIZE, &pair)) {
-                continue;
-            }
-        }
-        if (pair.value.len == 1 &&
-            state_after(pair.value.ptr[0]) == NODE_EXISTS) {
-            return true;
+    key_begin(index, KEY_NODE);
+    key_add_name(index, path);
+    buf_append(&index->key, buf_bytes(name));
+    *buf_extend(&index->key, 1) = 1; /* behind the name's NUL */
+    if (!index_seek(index, name_at, &pair)) {
+        return false;
+    }
+    buf_clear(name);
+    buf_append(name, slice_make(pair.key.ptr + name_at,
+                                pair.key.len - name_at - 1 - POSITION_SIZE));
+    index->key.len = name_at;
+    key_add_name(index, buf_bytes(name));
+    key_add_position(index, inverse(position_after(zxid)));
+    *existed = (inverse(key_position(pair.key)).zxid <= zxid ||
+                index_seek(index, index->key.len - POSITION_SIZE, &pair)) &&
+               pair.value.len == 1 &&
+               state_after(pair.value.ptr[0]) == NODE_EXISTS;
+    return true;
+}
+
+/* By the key in index->value. NULL: none was interrupted. */
+static struct child_search *find_search(struct index *index)
+{
+    for (size_t i = 0; i < SEARCHES; i++) {
+        if (slice_equal(buf_bytes(&index->searches[i].key),
+                        buf_bytes(&index->value))) {
+            return &index->searches[i];
         }
     }
+    return NULL;
+}
+
+static void set_bytes(struct buf *to, const struct buf *from)
+{
+    buf_clear(to);
+    buf_append(to, buf_bytes(from));
+}
+
+/* A queue or a lock has had millions of children. The place among them stays
+ * here: a client must not get such a name as the end of its page. */
+int index_next_child(struct index *index, struct slice path, zxid_t zxid,
+                     struct buf *name, size_t *steps)
+{
+    struct child_search *search;
+    bool existed;
+
+    buf_clear(&index->value);
+    bytes_store64(buf_extend(&index->value, 8), zxid);
+    buf_append(&index->value, path);
+    *buf_extend(&index->value, 1) = '\0';
+    buf_append(&index->value, buf_bytes(name));
+    search = find_search(index);
+    if (search != NULL) {
+        set_bytes(name, &search->name);
+    }
+    for (size_t passed = 0; passed < NAMES_MAX; passed++, ++*steps) {
+        if (!next_name(index, path, zxid, name, &existed)) {
+            return ERR_NOT_FOUND;
+        }
+        if (existed) {
+            return 0;
+        }
+    }
+    if (search == NULL) {
+        search = &index->searches[index->searches_begun++ % SEARCHES];
+        set_bytes(&search->key, &index->value);
+    }
+    set_bytes(&search->name, name);
+    return ERR_BUSY;
 }

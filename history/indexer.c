@@ -280,6 +280,9 @@ static bool remove_node(struct adding *adding, struct slice path,
                                               .count = UINT64_MAX})) {
         return false;
     }
+    if (zk_owner_kind(change->node.owner) == ZK_NODE_EPHEMERAL) {
+        index_remove_ephemeral(adding->index, change->node.owner, path);
+    }
     finish_change(adding, path, change);
     return true;
 }
@@ -338,11 +341,9 @@ static bool remove_ephemerals(struct adding *adding)
     while (fits && index_next_ephemeral(adding->index, session_id, &path)) {
         struct past_change change = {.kind = ZK_HISTORY_EXPIRED};
 
-        if (index_latest(adding->index, buf_bytes(&path), &change.node) ==
-                NODE_EXISTS &&
-            change.node.owner == session_id) {
-            fits = remove_node(adding, buf_bytes(&path), &change);
-        }
+        fits = index_latest(adding->index, buf_bytes(&path), &change.node) ==
+                   NODE_EXISTS &&
+               remove_node(adding, buf_bytes(&path), &change);
     }
     buf_finish(&path);
     return fits;

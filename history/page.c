@@ -1,9 +1,11 @@
 /* Fills a page of an answer with entries, and reads their values. */
+#include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/err.h"
 #include "base/mem.h"
 #include "history/asking.h"
 #include "proto/txn.h"
@@ -37,6 +39,9 @@ static void open_file(struct asking *asking, const struct chapter *chapter,
         run_path(chapter->dir, (enum run_kind)place->run_kind, place->file,
                  path);
         window->fd = open(path, O_RDONLY | O_CLOEXEC);
+    }
+    if (window->fd < 0 && chapters_may_try_again(errno)) {
+        asking->err = ERR_BUSY;
     }
     window->chapter = chapter->head.number;
     buf_clear(&window->bytes);
@@ -226,7 +231,9 @@ bool page_position(struct asking *asking, struct position *position)
 {
     struct slice next = asking->request.next;
 
-    if (next.len == NEXT_SIZE) {
+    /* No change has the zxid 0. */
+    if (next.len == NEXT_SIZE && (bytes_load64(next.ptr) != 0 ||
+                                  bytes_load32(next.ptr + 8) == UINT32_MAX)) {
         *position = (struct position){bytes_load64(next.ptr),
                                       bytes_load32(next.ptr + 8)};
     } else if (!slice_is_absent(next)) {

@@ -1,5 +1,6 @@
 /* Decides what a client may read of the past. The present, too, comes from the
  * index, so that the loop's tree is never needed. */
+#include "base/err.h"
 #include "base/mem.h"
 #include "history/asking.h"
 #include "proto/path.h"
@@ -40,12 +41,15 @@ static struct tree *load_fences(struct index *index, zxid_t zxid,
     struct tree *tree = tree_create(hash_seed);
     struct buf name = {0}, path = {0};
     bool exist = load_node(tree, index, FENCES, zxid);
+    size_t steps = 0;
+    int err;
 
-    while (exist && index_next_child(index, FENCES, zxid, &name)) {
+    while (exist && (err = index_next_child(index, FENCES, zxid, &name,
+                                            &steps)) != ERR_NOT_FOUND) {
         buf_clear(&path);
         buf_append_text(&path, FENCES_PATH "/");
         buf_append(&path, buf_bytes(&name));
-        if (!load_node(tree, index, buf_bytes(&path), zxid)) {
+        if (err == 0 && !load_node(tree, index, buf_bytes(&path), zxid)) {
             index_doubt(index, "a fence is missing");
         }
     }

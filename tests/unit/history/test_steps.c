@@ -1,0 +1,123 @@
+/* No call of the history takes time or memory without a bound, as all clients
+ * share its thread. */
+#include <malloc.h>
+#include <sys/resource.h>
+
+#include "past.h"
+
+TestSuite(history_steps, .init = past_init, .fini = past_finish);
+
+/* Creates and deletes children, a thousand in each transaction. */
+static void come_and_go(const char *verb, const char *prefix, int thousands)
+{
+    struct buf text = {0};
+
+    for (int i = 0; i < thousands * 1000; i++) {
+        buf_printf(&text, "%s%s %s%d; delete %s%d", text.len > 0 ? "; " : "",
+                   verb, prefix, i, prefix, i);
+        if (i % 1000 == 999) {
+            change("%s", buf_text(&text));
+            buf_clear(&text);
+        }
+    }
+    buf_finish(&text);
+}
+
+Test(history_steps, the_deleted_children_of_a_queue_are_passed_in_steps)
+{
+    change("create /q; create /q/a; create /q/z; create /r");
+    come_and_go("create", "/q/item", 11);
+    expect_text(state_of("/q", ZK_HISTORY_NOW), "/q, /q/a, /q/z");
+    cr_expect_gt(past.tries, 0);
+    change("create /q/item10500; create /q/item9999");
+    expect_text(ask(about(ZK_HISTORY_STATE, "/q", 1)), "/q, /q/a");
+    cr_expect(slice_equal_text(past.reply.history.next, "/q/a"));
+    expect_text(state_of("/q", ZK_HISTORY_NOW),
+                "/q, /q/a, /q/item10500, /q/item9999, /q/z");
+}
+
+static size_t memory(void)
+{
+    struct mallinfo2 info = mallinfo2();
+
+    return info.uordblks + info.hblkhd;
+}
+
+Test(history_steps, the_end_of_a_session_reads_only_its_living_nodes)
+{
+    size_t before;
+
+    change("create /locks; ephemeral /locks/held");
+    come_and_go("ephemeral", "/locks/lock", 10);
+    (void)log_of("/locks/held");
+    past_reopen(NULL);
+    (void)log_of("/locks/held");
+    before = memory();
+    change("close");
+    expect_text(log_of("/locks/held"),
+                "expired /locks/held@12, created /locks/held@1");
+    cr_expect_lt(memory(), before + 1500000);
+}
+
+static void count_ring(void *arg, uint64_t conn_id, struct slice path)
+{
+    (void)conn_id;
+    (void)path;
+    ++*(int *)arg;
+}
+
+Test(history_steps, followers_that_may_not_read_much_take_turns)
+{
+    enum { FOLLOWERS = 40 };
+    struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/a", 1);
+    int rung = 0;
+
+    change("create /a; create /b");
+    request.options = ZK_HISTORY_WATCH;
+    for (past.conn_id = 1; past.conn_id <= FOLLOWERS; past.conn_id++) {
+        expect_text(ask(request), "");
+    }
+    come_and_go("create", "/b/", 2);
+    change("create /a/news");
+    expect_text(log_of("/a/news"), "created /a/news@4");
+    cr_expect(history_ring(past.history, count_ring, &rung));
+    cr_expect_lt(rung, FOLLOWERS);
+    for (int i = 0; i < FOLLOWERS; i++) {
+        (void)history_ring(past.history, count_ring, &rung);
+    }
+    cr_expect_eq(rung, FOLLOWERS);
+}
+
+Test(history_steps, a_value_is_not_lost_for_want_of_a_descriptor)
+{
+    struct zk_history_request request = about(ZK_HISTORY_STATE, "/a", 1);
+    struct history_question question = {.now = change("create /a 1")};
+    struct buf frame = {0};
+    struct rlimit limit;
+    bool answered;
+
+    expect_text(state_of("/a", 1), "/a=1");
+    request.options = ZK_HISTORY_VALUES;
+    client_request_encode(
+        &(struct client_request){.op = ZK_OP_HISTORY, .history = request},
+        &frame);
+    question.frame = slice_after(buf_bytes(&frame), 4);
+    cr_assert_eq(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    /* Criterion's checks need descriptors. */
+    (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){3, limit.rlim_max});
+    answered = history_answer(past.history, &question, &past.packet);
+    (void)setrlimit(RLIMIT_NOFILE, &limit);
+    cr_expect_not(answered);
+    buf_finish(&frame);
+}
+
+Test(history_steps, no_page_of_changes_begins_in_the_base)
+{
+    struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/", 1);
+    uint8_t next[12] = {0};
+
+    change("create /a 1");
+    begin_chapter();
+    request.next = slice_make(next, sizeof(next));
+    expect_text(ask(request), "error -8");
+}
