@@ -264,6 +264,21 @@ bool history_ring(struct history *history, history_ring_fn *ring, void *arg)
     return followers_ring(&history->followers, &history->sources, ring, arg);
 }
 
+/* Zeros fail a checksum, but a table's filter is checked only once. */
+bool history_bears_bus_error(const char *file)
+{
+    const char *name = strrchr(file, '/');
+    size_t len = strlen("/index");
+
+    if (name == NULL || (size_t)(name - file) < len ||
+        memcmp(name - len, "/index", len) != 0 ||
+        strstr(name, ".ldb") == NULL) {
+        return false;
+    }
+    index_doubt_all();
+    return true;
+}
+
 void history_status(const struct history *history,
                     struct history_status *status)
 {

@@ -62,6 +62,11 @@ void history_refuse(const struct history_question *question,
 typedef void history_ring_fn(void *arg, uint64_t conn_id, struct slice path);
 bool history_ring(struct history *history, history_ring_fn *ring, void *arg);
 
+/* LevelDB maps its tables into memory. If this file is one of an index, all
+ * indexes are built again, and the page that the disk did not give may be
+ * replaced by zeros. For a handler of SIGBUS. */
+bool history_bears_bus_error(const char *file);
+
 void history_status(const struct history *history,
                     struct history_status *status);
 

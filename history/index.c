@@ -4,6 +4,7 @@
  * goes on with what follows. So each batch removes the key of the batch before
  * it and adds its own: if one is lost, two such keys are left. The first batch
  * has the head. */
+#include <stdatomic.h>
 #include <stdio.h>
 
 #include "base/err.h"
@@ -19,6 +20,8 @@
 #define ARENA_SIZE ((size_t)16 << 10)
 /* LevelDB's least. Tables are mapped into memory, and need no descriptor. */
 #define OPEN_FILES 74
+
+static atomic_uint disk_faults;
 
 static void fail(struct index *index, int err, const char *why)
 {
@@ -43,8 +46,16 @@ void index_doubt(struct index *index, const char *why)
     fail(index, ERR_CORRUPT, why);
 }
 
-int index_error(const struct index *index)
+void index_doubt_all(void)
 {
+    atomic_fetch_add(&disk_faults, 1);
+}
+
+int index_error(struct index *index)
+{
+    if (index->disk_faults != atomic_load(&disk_faults)) {
+        index_doubt(index, "the disk did not give a page of an index");
+    }
     return index->err;
 }
 
@@ -184,7 +195,7 @@ static void write_batch(struct index *index)
     key_begin(index, KEY_BATCH);
     key_add_number(index, index->batches);
     index_put(index, slice_make(&index->progress, sizeof(index->progress)));
-    if (index->err == 0) {
+    if (index_error(index) == 0) {
         leveldb_write(index->db, index->writing, index->batch, &error);
         check(index, error);
     }
@@ -259,6 +270,7 @@ struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed)
     char *error = NULL;
 
     index->hash_seed = hash_seed;
+    index->disk_faults = atomic_load(&disk_faults);
     caches_init(index);
     index->blocks = leveldb_cache_create_lru(BLOCK_CACHE_BYTES);
     index->filter = leveldb_filterpolicy_create_bloom(FILTER_BITS);

@@ -105,9 +105,10 @@ struct index *index_open(const char *dir, uint64_t identity,
                          uint64_t hash_seed);
 void index_close(struct index *index); /* drops what was not written */
 /* 0; ERR_CORRUPT: build it again; ERR_IO: the same, but not at once. */
-int index_error(const struct index *index);
+int index_error(struct index *index);
 const char *index_failure(const struct index *index);
 void index_doubt(struct index *index, const char *why);
+void index_doubt_all(void); /* that are open; for a signal handler */
 struct progress *index_progress(struct index *index);
 /* Writes what was added, and the progress, as one batch. */
 void index_flush(struct index *index);

@@ -60,6 +60,7 @@ struct index {
     struct progress progress;
     struct buf key, value; /* under construction */
     int err;
+    unsigned disk_faults; /* of all indexes, when it was opened */
     char failure[256];
 
     /* Caches. They have all nodes and ACLs of the batch. */

@@ -1,15 +1,19 @@
-/* Ends the process with a clear line when a mapped file cannot be read. */
+/* Ends the process with a clear line when a mapped file cannot be read, unless
+ * it is one of the history's. */
 #include "server/bus_error.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/check.h"
+#include "history/history.h"
 #include "server/log_writer.h"
 
 /* All of this runs in a signal handler: no allocation, no stdio. */
@@ -48,15 +52,13 @@ static void put_char(struct mapping *at, char c)
     }
 }
 
-/* Finds the file mapped at this address. */
-static bool find_file(uint64_t address, struct mapping *found)
+static bool search_maps(int fd, uint64_t address, struct mapping *found)
 {
-    int fd = open("/proc/self/maps", O_RDONLY | O_CLOEXEC);
     char text[1024];
     ssize_t len;
 
     memset(found, 0, sizeof(*found));
-    while (fd >= 0 && (len = read(fd, text, sizeof(text))) > 0) {
+    while ((len = read(fd, text, sizeof(text))) > 0) {
         for (ssize_t i = 0; i < len; i++) {
             if (text[i] != '\n') {
                 put_char(found, text[i]);
@@ -70,6 +72,26 @@ static bool find_file(uint64_t address, struct mapping *found)
     return false;
 }
 
+/* Finds the file mapped at this address. */
+static bool find_file(uint64_t address, struct mapping *found)
+{
+    int fd = open("/proc/self/maps", O_RDONLY | O_CLOEXEC);
+    bool is_file = fd >= 0 && search_maps(fd, address, found);
+
+    if (fd >= 0) {
+        (void)close(fd); /* only read */
+    }
+    return is_file;
+}
+
+static bool put_zeros(char *address)
+{
+    size_t page = (size_t)getpagesize();
+
+    return mmap(address - (uintptr_t)address % page, page, PROT_READ,
+                MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) != MAP_FAILED;
+}
+
 static void append(char *text, size_t *len, const char *more)
 {
     for (size_t i = 0; more[i] != '\0'; i++) {
@@ -79,8 +101,9 @@ static void append(char *text, size_t *len, const char *more)
 
 static void on_bus_error(int number, siginfo_t *info, void *context)
 {
-    static struct mapping mapping;
     static char text[PATH_SIZE + 256];
+    struct mapping mapping;
+    int error = errno;
     size_t len = 0;
 
     (void)context;
@@ -88,6 +111,10 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
         !find_file((uint64_t)(uintptr_t)info->si_addr, &mapping)) {
         (void)signal(number, SIG_DFL); /* sent by another process, or a bug */
         (void)raise(number);
+        return;
+    }
+    if (history_bears_bus_error(mapping.path) && put_zeros(info->si_addr)) {
+        errno = error;
         return;
     }
     append(text, &len, "level=error event=disk_failed reason=\"read ");

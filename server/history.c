@@ -23,8 +23,10 @@ enum {
     IDLE_MS = 1000,
     RING_MS = 20,
     /* A question holds up the later requests of its connection, pings among
-     * them. After this time it is answered with ZK_HISTORY_BUSY. */
+     * them. After this time it is answered with ZK_HISTORY_BUSY: by the loop,
+     * if the history's thread waits for a disk or for a core. */
     QUESTION_MS = 700,
+    OVERDUE_MS = 250,  /* the loop looks so often */
     STORE_WAIT_MS = 5, /* between tries while the store begins a chapter */
     NICENESS = 10,
     ARENA_SIZE = 512,
@@ -47,7 +49,8 @@ struct history_thread {
     struct history *history; /* the thread's; NULL: it is off */
     pthread_t thread;
     struct mailbox questions, answers;
-    struct event answered;
+    struct event answered, overdue;
+    size_t unanswered;
     atomic_uint_fast64_t zxid;
     pthread_mutex_t mutex;
     struct history_status status; /* under the mutex */
@@ -73,6 +76,19 @@ static void message_destroy(struct message *message)
     arena_destroy(message->arena);
     buf_finish(&message->bytes);
     mem_free(message);
+}
+
+static bool refuse_if_overdue(struct history_thread *thread,
+                              struct message *message, int64_t now_ms)
+{
+    if (now_ms - message->asked_ms < QUESTION_MS) {
+        return false;
+    }
+    history_refuse(&message->question, ZK_HISTORY_BUSY,
+                   "the history is being indexed, or has many questions",
+                   &message->bytes);
+    mailbox_put(&thread->answers, &message->link);
+    return true;
 }
 
 /* ---- the history's thread */
@@ -108,12 +124,10 @@ static void publish(struct history_thread *thread)
 static void answer(struct history_thread *thread, struct message *message,
                    int64_t now_ms)
 {
-    if (now_ms - message->asked_ms >= QUESTION_MS) {
-        history_refuse(&message->question, ZK_HISTORY_BUSY,
-                       "the history is being indexed, or has many questions",
-                       &message->bytes);
-    } else if (!history_answer(thread->history, &message->question,
-                               &message->bytes)) {
+    if (refuse_if_overdue(thread, message, now_ms)) {
+        return;
+    }
+    if (!history_answer(thread->history, &message->question, &message->bytes)) {
         mailbox_put(&thread->questions, &message->link);
         publish(thread);
         if (thread->status.state != HISTORY_ON) {
@@ -128,7 +142,7 @@ static void *run(void *arg)
 {
     struct history_thread *thread = arg;
     struct pollfd questions = {.fd = thread->questions.fd, .events = POLLIN};
-    int64_t rung_ms = 0;
+    int64_t rung_ms = 0, worked_ms = 0;
     bool followed = false;
 
     /* LevelDB's thread inherits it. Without it the history only competes. */
@@ -150,7 +164,13 @@ static void *run(void *arg)
         if (message != NULL) {
             answer(thread, message, now_ms);
             followed = true;
-        } else if (!history_work(thread->history)) {
+        }
+        /* Questions go first, but forgotten values must be erased some day. */
+        if (message != NULL && now_ms - worked_ms < IDLE_MS) {
+            continue;
+        }
+        worked_ms = now_ms;
+        if (!history_work(thread->history) && message == NULL) {
             (void)poll(&questions, 1, /* whatever ends it, we look again */
                        followed ? (int)(rung_ms + RING_MS - now_ms) : IDLE_MS);
         }
@@ -178,9 +198,43 @@ static void on_answers(evutil_socket_t fd, short what, void *arg)
         loop_input(thread->loop, &input);
         message_destroy(message);
         if (is_page) {
+            thread->unanswered--;
             break; /* other clients' requests come between two pages */
         }
     }
+}
+
+static void look_for_overdue(struct history_thread *thread)
+{
+    static const struct timeval soon = {.tv_usec = OVERDUE_MS * 1000L};
+
+    if (thread->unanswered > 0 && !evtimer_pending(&thread->overdue, NULL)) {
+        CHECK(evtimer_add(&thread->overdue, &soon) == 0);
+    }
+}
+
+static void on_overdue(evutil_socket_t fd, short what, void *arg)
+{
+    struct history_thread *thread = arg;
+    int64_t now_ms = clock_monotonic_ms();
+    struct message *message;
+    struct list waiting;
+
+    (void)fd;
+    (void)what;
+    list_init(&waiting);
+    while ((message = message_take(&thread->questions)) != NULL) {
+        if (!refuse_if_overdue(thread, message, now_ms)) {
+            list_push_back(&waiting, &message->link);
+        }
+    }
+    while (!list_empty(&waiting)) {
+        struct list *link = waiting.next;
+
+        list_remove(link);
+        mailbox_put(&thread->questions, link);
+    }
+    look_for_overdue(thread);
 }
 
 struct history_thread *history_thread_start(struct event_base *base,
@@ -215,6 +269,7 @@ struct history_thread *history_thread_start(struct event_base *base,
     thread->history = history_open(&options);
     history_status(thread->history, &thread->status);
     mailbox_init(&thread->questions);
+    CHECK(evtimer_assign(&thread->overdue, base, on_overdue, thread) == 0);
     thread_start(&thread->thread, run, thread);
     return thread;
 }
@@ -238,6 +293,7 @@ void history_thread_stop(struct history_thread *thread)
         mailbox_put(&thread->questions, &message_create(MESSAGE_STOP)->link);
         CHECK(pthread_join(thread->thread, NULL) == 0);
         history_close(thread->history);
+        (void)event_del(&thread->overdue);
         empty(&thread->questions);
     }
     (void)event_del(&thread->answered);
@@ -259,8 +315,10 @@ void history_thread_ask(struct history_thread *thread,
     message->arena = arena_create(ARENA_SIZE);
     message->question = history_question_copy(question, message->arena);
     message->asked_ms = clock_monotonic_ms();
+    thread->unanswered++;
     if (thread->history != NULL) {
         mailbox_put(&thread->questions, &message->link);
+        look_for_overdue(thread);
         return;
     }
     history_refuse(question, ZK_HISTORY_OFF, thread->status.reason,
