@@ -328,16 +328,16 @@ static bool next_name(struct index *index, struct slice path, zxid_t zxid,
     return true;
 }
 
-/* By the key in index->value. NULL: none was interrupted. */
-static struct child_search *find_search(struct index *index)
+/* By the key in index->value. SEARCHES: none was interrupted. */
+static size_t find_search(const struct index *index)
 {
-    for (size_t i = 0; i < SEARCHES; i++) {
-        if (slice_equal(buf_bytes(&index->searches[i].key),
-                        buf_bytes(&index->value))) {
-            return &index->searches[i];
-        }
+    size_t at = 0;
+
+    while (at < SEARCHES && !slice_equal(buf_bytes(&index->searches[at].key),
+                                         buf_bytes(&index->value))) {
+        at++;
     }
-    return NULL;
+    return at;
 }
 
 static void set_bytes(struct buf *to, const struct buf *from)
@@ -351,7 +351,7 @@ static void set_bytes(struct buf *to, const struct buf *from)
 int index_next_child(struct index *index, struct slice path, zxid_t zxid,
                      struct buf *name, size_t *steps)
 {
-    struct child_search *search;
+    size_t at;
     bool existed;
 
     buf_clear(&index->value);
@@ -359,9 +359,9 @@ int index_next_child(struct index *index, struct slice path, zxid_t zxid,
     buf_append(&index->value, path);
     *buf_extend(&index->value, 1) = '\0';
     buf_append(&index->value, buf_bytes(name));
-    search = find_search(index);
-    if (search != NULL) {
-        set_bytes(name, &search->name);
+    at = find_search(index);
+    if (at < SEARCHES) {
+        set_bytes(name, &index->searches[at].name);
     }
     for (size_t passed = 0; passed < NAMES_MAX; passed++, ++*steps) {
         if (!next_name(index, path, zxid, name, &existed)) {
@@ -371,10 +371,10 @@ int index_next_child(struct index *index, struct slice path, zxid_t zxid,
             return 0;
         }
     }
-    if (search == NULL) {
-        search = &index->searches[index->searches_begun++ % SEARCHES];
-        set_bytes(&search->key, &index->value);
+    if (at == SEARCHES) {
+        at = index->searches_begun++ % SEARCHES;
+        set_bytes(&index->searches[at].key, &index->value);
     }
-    set_bytes(&search->name, name);
+    set_bytes(&index->searches[at].name, name);
     return ERR_BUSY;
 }

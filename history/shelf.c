@@ -103,6 +103,7 @@ static void add(struct shelf *shelf, const struct chapter_head *head)
     shelf->newest = chapter;
     shelf->count++;
     shelf->last_number = head->number;
+    shelf->last_base = head->base;
     if (shelf->count > HISTORY_CHAPTERS_MAX) {
         drop(shelf, shelf->oldest);
     }
@@ -379,8 +380,20 @@ static bool is_long(const struct shelf *shelf, const struct chapter *live)
                                          shelf->age_ms_max / AGE_SHARE);
 }
 
-/* Behind damage a chapter must begin at the present: an earlier one could run
- * into the same damage. */
+/* Behind a gap the checkpoint will do, so that the log after it is not lost. If
+ * that runs into the same damage, the next chapter begins later. */
+static zxid_t least_base(const struct shelf *shelf)
+{
+    zxid_t known;
+
+    if (shelf->newest == NULL) {
+        return shelf->now.zxid;
+    }
+    known = chapter_last(shelf->newest, shelf->now.zxid);
+    known = known > shelf->last_base ? known : shelf->last_base;
+    return known < shelf->now.zxid ? known + 1 : shelf->now.zxid;
+}
+
 static void ask_for_chapter(struct shelf *shelf)
 {
     const struct chapter *live = shelf_live(shelf);
@@ -396,7 +409,7 @@ static void ask_for_chapter(struct shelf *shelf)
     }
     shelf->asked_ms = shelf->now.monotonic_ms;
     (void)atomic_compare_exchange_strong(&shelf->store->wanted, &none,
-                                         1 + shelf->now.zxid);
+                                         1 + least_base(shelf));
 }
 
 void shelf_keep(struct shelf *shelf)

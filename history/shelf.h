@@ -13,6 +13,7 @@ struct shelf {
     struct chapter *oldest, *newest; /* or NULL */
     size_t count;
     uint64_t last_number; /* of any chapter that was seen */
+    zxid_t last_base;     /* of that one */
     uint64_t additions;   /* the store's, as last seen */
     uint32_t generation;  /* likewise */
     struct history_now now;

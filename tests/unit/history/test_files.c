@@ -221,7 +221,7 @@ Test(history_files, a_missing_segment_is_a_gap)
     fill_segments("/b", 3);
     remove_file("history/log.1.6");
     change("set /a 2");
-    expect_text(log_of("/a"), "gap /a@26, created /a=1@1");
+    expect_text(log_of("/a"), "set /a=2@26, gap /a@19, created /a=1@1");
     expect_text(state_of("/a", 5), "/a=1");
     expect_text(state_of("/a", 6), "unknown");
     expect_text(state_of("/a", ZK_HISTORY_NOW), "/a=2");
