@@ -62,6 +62,13 @@ struct asking {
     struct open_parent parent;
 };
 
+/* ---- fence_trees.c */
+
+/* NULL: there were none. Valid until the next call. */
+const struct tree *fences_at(struct sources *sources,
+                             const struct chapter *chapter, zxid_t zxid);
+void fence_trees_finish(struct fence_trees *trees);
+
 /* ---- asking.c */
 
 void asking_init(struct asking *asking, struct sources *sources,
@@ -107,7 +114,6 @@ bool rights_node(struct asking *asking, struct sight sight,
                  const struct past_node *node, enum zk_perm perm);
 /* READ on all nodes above it from the request's path on, then and now. */
 bool rights_parents(struct asking *asking, struct sight sight);
-void fence_trees_finish(struct fence_trees *trees);
 
 /* ---- page.c */
 

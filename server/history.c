@@ -13,8 +13,8 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "history/history.h"
+#include "replica/replica.h"
 #include "server/config/config.h"
-#include "server/loop_input.h"
 #include "store/store.h"
 #include "threads/mailbox.h"
 #include "threads/thread.h"
@@ -45,6 +45,7 @@ struct message {
 };
 
 struct history_thread {
+    history_input_fn *input;
     struct loop *loop;
     struct history *history; /* the thread's; NULL: it is off */
     pthread_t thread;
@@ -195,7 +196,7 @@ static void on_answers(evutil_socket_t fd, short what, void *arg)
                                       .frame = buf_bytes(&message->bytes)};
         bool is_page = message->type == MESSAGE_QUESTION;
 
-        loop_input(thread->loop, &input);
+        thread->input(thread->loop, &input);
         message_destroy(message);
         if (is_page) {
             thread->unanswered--;
@@ -240,6 +241,7 @@ static void on_overdue(evutil_socket_t fd, short what, void *arg)
 struct history_thread *history_thread_start(struct event_base *base,
                                             const struct config *config,
                                             struct store *store,
+                                            history_input_fn *input,
                                             struct loop *loop)
 {
     struct history_thread *thread = MEM_NEW(struct history_thread);
@@ -253,6 +255,7 @@ struct history_thread *history_thread_start(struct event_base *base,
                                       .has_archive =
                                           config->archive_dir != NULL};
 
+    thread->input = input;
     thread->loop = loop;
     thread->status.reason = "historyBytes is 0 on this server";
     mailbox_init(&thread->answers);

@@ -9,13 +9,18 @@ struct config;
 struct event_base;
 struct history_thread;
 struct loop;
+struct replica_input;
 struct store;
+
+/* Gets answers and events. */
+typedef void history_input_fn(struct loop *loop, struct replica_input *input);
 
 /* With historyBytes=0 it removes the history's files, starts no thread, and
  * refuses all questions. The store must stay open until the stop. */
 struct history_thread *history_thread_start(struct event_base *base,
                                             const struct config *config,
                                             struct store *store,
+                                            history_input_fn *input,
                                             struct loop *loop);
 void history_thread_stop(struct history_thread *thread); /* NULL is fine */
 /* With replica_applied(), before the disk gets the operations of a step. */

@@ -313,7 +313,8 @@ int loop_create(struct config *config, struct restart_state *left,
     err = boot_open(config, left, &store, &made->replica);
     if (err == 0) {
         made->disk = disk_start(made->base, store, on_disk_done, made);
-        made->history = history_thread_start(made->base, config, store, made);
+        made->history =
+            history_thread_start(made->base, config, store, loop_input, made);
         disk_warn_above(made->disk, config->sync_warning_ms);
         if (config->follows_sources) {
             made->migrate = migrate_open(made->base, config, made);

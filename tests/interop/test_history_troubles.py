@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""The history with a disk that fails or hangs, with wrong questions, and with a
-crowd: the server goes on serving."""
+"""The history with a disk that fails or hangs, with wrong questions, and with
+a crowd: the server goes on serving."""
 
 import glob
 import os
