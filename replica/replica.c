@@ -333,6 +333,11 @@ static void store_result(struct replica *r, const struct store_result *result)
         case STORE_SNAP_END:
         case STORE_READ_LOG:
         case STORE_READ_SNAP:
+            /* A learner's history begins anew with the copy. */
+            if (result->type == STORE_READ_SNAP && result->last &&
+                r->role.leading) {
+                session_who_forget_all(r->sessions);
+            }
             replica_zab(r, &(struct zab_input){.type = ZAB_IN_RESULT,
                                                .result = result});
             break;

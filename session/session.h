@@ -83,6 +83,7 @@ uint64_t session_attachment(const struct session *session);
  * their number shows a change; a new owner begins anew. */
 bool session_who_due(struct session *session, zxid_t zxid, size_t ids_count);
 void session_who_forget(struct session *session);
+void session_who_forget_all(struct session_table *table);
 
 /* Expiry, on a leader. A session without a deadline never expires, so a new
  * leader calls session_touch_all(). A touch moves the deadline to now +

@@ -214,6 +214,15 @@ void session_who_forget(struct session *session)
     session->who_said = 0;
 }
 
+void session_who_forget_all(struct session_table *table)
+{
+    struct session *session = NULL;
+
+    while ((session = session_next(table, session)) != NULL) {
+        session_who_forget(session);
+    }
+}
+
 uint64_t session_owner(const struct session *session)
 {
     return session->owner;

@@ -15,6 +15,7 @@ from corral_server import wait_for  # noqa: E402
 from corral_web import Api  # noqa: E402
 from ensemble import Ensemble, Member  # noqa: E402
 from fenced import SUPER, SUPER_CONFIG  # noqa: E402
+from history_wire import LOG, Wire  # noqa: E402
 
 CONFIG = SUPER_CONFIG + '4lw.commands.whitelist=*\n'
 
@@ -87,6 +88,26 @@ def test_paused_and_off_are_notes_of_healthy_servers() -> None:
         equal([(one['problem'], one['warning'], one['history']['state'])
                for one in state['servers']],
               [(None, None, 'paused'), (None, None, 'off')])
+
+
+def test_a_new_member_knows_who_has_an_old_session() -> None:
+    with Ensemble(3, config=CONFIG) as ensemble:
+        ensemble.start().wait_serving()
+        leader = ensemble.leader()
+        new = next(one for one in ensemble.servers if one is not leader)
+        new.kill()
+        bob = Wire(leader.address, 'bob:secret')
+        bob.must('create', path='/a')
+        for _ in range(80):  # so many that a copy is shorter
+            bob.each([('setData', {'path': '/a', 'data': b''})] * 500)
+        new.start()
+        ensemble.wait_serving()
+        wait_for(lambda: 'event=copy_taken' in new.log_text(), 'the copy')
+        bob.must('setData', path='/a', data=b'new')
+        root = Wire(new.address, SUPER)
+        root.must('sync', path='/')
+        last = root.page(LOG, '/a', limit=1)['entries'][0]
+        equal(last['who'], b'127.0.0.1 digest:bob')
 
 
 if __name__ == '__main__':
