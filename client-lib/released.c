@@ -2,6 +2,7 @@
  * They know the fields of the release that introduced them, so nothing is added
  * here when options grow. */
 #define CORRAL_NO_INLINE
+#include <corral/follow.h>
 #include <corral/recipes.h>
 #include <corral/revert.h>
 
@@ -106,4 +107,13 @@ int corral_plan_make_wait(struct corral *client, const char *path,
                           struct corral_plan **plan)
 {
     return corral_plan_make_wait_sized(client, path, options, plan, PLAN_SIZE);
+}
+
+int corral_follow(struct corral *client, const char *path,
+                  const struct corral_follow_options *options,
+                  struct corral_follower **follower)
+{
+    return corral_follow_sized(
+        client, path, options, follower,
+        SIZED_UNTIL(struct corral_follow_options, wait_ms));
 }
