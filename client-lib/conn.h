@@ -8,6 +8,7 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "base/prng.h"
+#include "client-lib/history.h"
 #include "client-lib/hosts.h"
 #include "client-lib/sent.h"
 
@@ -85,6 +86,7 @@ struct link {
     int64_t answered_ms; /* when the request answered last was sent */
     bool read_only;      /* the server is read-only */
     bool has_history;    /* it has answered ZK_HISTORY_PROBE */
+    char cluster[CLUSTER_TEXT_SIZE]; /* from its history; "": not known */
     struct probe probe;
     bool blocked;      /* the socket's buffer is full */
     struct buf urgent; /* sent before the outbox: handshake, pings */

@@ -17,13 +17,6 @@ const char *feed_parse_beginning(const char *text, int64_t now_ms,
 /* "change", "mark", "current", "stale", "too-old" or "failed". */
 const char *feed_event_name(const struct corral_feed_event *event);
 
-static inline bool feed_entry_removes(const struct corral_entry *entry)
-{
-    return entry->kind == CORRAL_ENTRY_DELETED ||
-           entry->kind == CORRAL_ENTRY_EXPIRED ||
-           entry->kind == CORRAL_ENTRY_GONE;
-}
-
 /* Copies what it needs. The id in options is valid, or NULL. */
 struct feed *feed_create(const char *path,
                          const struct corral_follow_options *options);

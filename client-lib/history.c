@@ -3,6 +3,8 @@
  * follows a probe: see ZK_HISTORY_PROBE. */
 #include "client-lib/history.h"
 
+#include <stdio.h>
+
 #include "base/clock.h"
 #include "base/hash.h"
 #include "client-lib/client.h"
@@ -78,8 +80,15 @@ static void on_page(void *arg, const struct corral_result *result)
                 clock_boot_ms() - question->sent_ms < question->wait_ms)) {
         submit(question, &question->request, on_page);
     } else {
-        answer(question,
-               history_page_create(response, question->client->chroot_len));
+        struct corral *client = question->client;
+        struct corral_page *page =
+            history_page_create(response, client->chroot_len);
+
+        if (page->code != CORRAL_HISTORY_OFF) {
+            (void)snprintf(client->conn.link.cluster, CLUSTER_TEXT_SIZE, "%s",
+                           page->cluster);
+        }
+        answer(question, page);
     }
 }
 
@@ -122,6 +131,11 @@ static void begin(void *arg)
 void client_history_add_bell(struct corral *client, struct history_bell *bell)
 {
     list_push_back(&client->conn.session.bells, &bell->link);
+}
+
+const char *client_history_cluster(const struct corral *client)
+{
+    return client->conn.link.cluster;
 }
 
 uint64_t client_history_viewpoint(const struct corral *client)

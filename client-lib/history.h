@@ -6,6 +6,8 @@
 
 #include "base/list.h"
 
+#define CLUSTER_TEXT_SIZE 65
+
 /* As corral_history(), with any flags of enum zk_history_option. */
 int client_history_ask(struct corral *client, const char *path,
                        const struct corral_history_options *options,
@@ -26,6 +28,9 @@ struct history_bell {
 };
 void client_history_add_bell(struct corral *client, struct history_bell *bell);
 
+/* The cluster of the last page on this connection, or "". The client's thread.
+ */
+const char *client_history_cluster(const struct corral *client);
 /* Changes when the client gets other credentials, and differs for another
  * chroot. The client's thread. */
 uint64_t client_history_viewpoint(const struct corral *client);

@@ -349,9 +349,9 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
 /* ---- cache -----------------------------------------------------------------
  */
 
-/* A copy of a subtree in memory. It follows the feed (follow.h), so after a
- * reconnect it reads only what has changed. On a server without a feed it uses
- * a persistent recursive watch, and reads everything after each reconnect. */
+/* A copy of a subtree in memory, kept current by a persistent recursive watch.
+ * Servers do not report what such a watch missed, so after a reconnect it asks
+ * the history (history.h) which nodes to read again, or reads them all. */
 struct corral_cache; /* opaque */
 enum corral_cache_change {
     CORRAL_CACHE_ADDED,

@@ -3,10 +3,12 @@
 
 #include "base/mem.h"
 
+enum { MARK_MS = 15000 };
+
 void cache_die(struct corral_cache *cache, int code)
 {
     cache->dead = true;
-    cache_feed_stop(cache);
+    recipe_timer_stop(&cache->mark);
     cache_read_none(cache);
     recipe_ref(&cache->recipe);
     cache_set_stale(cache);
@@ -20,7 +22,7 @@ void cache_broken(struct corral_cache *cache)
     recipe_ref(&cache->recipe);
     cache_set_stale(cache);
     if (!cache->recipe.ended && !cache->dead) {
-        /* If the client reconnects before, state() reads everything at once. */
+        /* If the client reconnects before, state() catches up at once. */
         recipe_timer_set(&cache->pause, 1 + recipe_pause_ms(cache->tries++));
     }
     recipe_unref(&cache->recipe);
@@ -30,7 +32,7 @@ static void on_event(void *arg, const struct corral_event *event)
 {
     struct corral_cache *cache = arg;
 
-    if (cache->recipe.ended || cache->dead || cache->follower != NULL) {
+    if (cache->recipe.ended || cache->dead) {
         return;
     }
     recipe_ref(&cache->recipe);
@@ -46,21 +48,18 @@ static void on_release(void *arg)
 
     if (cache->watched) {
         cache->watched = false;
-        if (!cache->recipe.ended && !cache->dead && cache->follower == NULL) {
+        if (!cache->recipe.ended && !cache->dead) {
             cache_broken(cache);
         }
     }
     recipe_unref(&cache->recipe);
 }
 
-void cache_drop_watch(struct corral_cache *cache)
+static void remove_watch(struct corral_cache *cache)
 {
     struct corral_watch watch = {
         .fn = on_event, .arg = cache, .release = on_release};
 
-    if (!cache->watched) {
-        return;
-    }
     cache->watched = false;
     /* If the client refuses, the watch is released with the client. */
     (void)corral_remove_watches(cache->recipe.client, cache->path,
@@ -75,12 +74,14 @@ static void on_watch(void *arg, const struct corral_result *result)
     cache->watch_asked = false;
     cache->watched = result->code == CORRAL_OK;
     if (cache->recipe.ended) {
-        cache_drop_watch(cache);
+        if (cache->watched) {
+            remove_watch(cache);
+        }
     } else if (cache->dead) {
         /* The watch ended with the session. */
     } else if (cache->watched) {
         cache->tries = 0;
-        cache_read_all(cache);
+        cache_catch_up(cache);
     } else if (recipe_may_retry(result->code)) {
         cache_broken(cache);
     } else {
@@ -112,10 +113,10 @@ static void set_watch(struct corral_cache *cache)
     }
 }
 
-void cache_use_watch(struct corral_cache *cache)
+static void go_on(struct corral_cache *cache)
 {
     if (cache->watched) {
-        cache_read_all(cache);
+        cache_catch_up(cache);
     } else {
         set_watch(cache);
     }
@@ -129,7 +130,8 @@ static void start(void *arg)
     cache->started = true;
     if (code != CORRAL_OK) {
         cache_die(cache, code);
-    } else if (!cache_feed_start(cache)) {
+    } else {
+        recipe_timer_set(&cache->mark, MARK_MS);
         set_watch(cache);
     }
 }
@@ -138,8 +140,19 @@ static void pause_due(void *arg)
 {
     struct corral_cache *cache = arg;
 
-    if (!cache->recipe.ended && !cache->dead && cache->follower == NULL) {
-        cache_use_watch(cache);
+    if (!cache->recipe.ended && !cache->dead) {
+        go_on(cache);
+    }
+}
+
+/* Keeps the place of a quiet subtree from getting too old. */
+static void mark_due(void *arg)
+{
+    struct corral_cache *cache = arg;
+
+    recipe_timer_set(&cache->mark, MARK_MS);
+    if (cache->known && cache->place.cluster[0] != '\0') {
+        cache_read_mark(cache);
     }
 }
 
@@ -156,16 +169,9 @@ static void state(void *recipe, enum corral_state state)
     } else if (state == CORRAL_STATE_CONNECTED ||
                state == CORRAL_STATE_READ_ONLY) {
         recipe_timer_stop(&cache->pause);
-        /* This server may have a feed. But a watch that is on its way is set
-         * first: a server may close each connection that asks for a feed. */
-        if ((cache->follower == NULL && !cache->watched) ||
-            !cache_feed_start(cache)) {
-            cache_use_watch(cache);
-        }
+        go_on(cache);
     } else { /* CONNECTING, LOST */
-        if (cache->follower == NULL) {
-            cache_read_none(cache);
-        }
+        cache_read_none(cache);
         cache_set_stale(cache);
     }
 }
@@ -175,10 +181,12 @@ static void end(void *recipe)
     struct corral_cache *cache = recipe;
 
     recipe_timer_stop(&cache->pause);
+    recipe_timer_stop(&cache->mark);
     cache_read_none(cache);
     settled_set(&cache->settled, CORRAL_CLOSING);
-    cache_feed_stop(cache);
-    cache_drop_watch(cache);
+    if (cache->watched) {
+        remove_watch(cache);
+    }
 }
 
 static void cache_free(void *recipe)
@@ -210,7 +218,6 @@ static int create(struct corral *client, const char *path,
     made->path = mem_copy_text(path);
     made->fn = fn;
     made->arg = arg;
-    made->may_reread = true;
     settled_init(&made->settled, &made->recipe);
     map_init(&made->nodes, recipe_random());
     map_init(&made->queued, recipe_random());
@@ -225,6 +232,7 @@ static int create(struct corral *client, const char *path,
     }
     recipe_init(&made->recipe, client, &type);
     recipe_timer_init(&made->pause, &made->recipe, pause_due);
+    recipe_timer_init(&made->mark, &made->recipe, mark_due);
     recipe_call(&made->recipe, start, made);
     *cache = made;
     return CORRAL_OK;

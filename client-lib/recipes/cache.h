@@ -1,22 +1,22 @@
 /* A cache's inside. cache.c has its life, the user's calls and the watch;
- * cache_nodes.c the nodes. cache_feed.c follows the feed. Where that fails,
- * cache_read.c reads the subtree until the next connection, as follows.
+ * cache_nodes.c the nodes; cache_read.c reads them; cache_feed.c finds out
+ * which ones after a break.
  *
  * A persistent recursive watch reports which paths have changed, but not their
  * data, so each is read again. A connection delivers answers and events in the
  * order of the changes, so the last one is current. A node with an unknown
  * parent can be ignored: the parent's listing will include it. The whole
- * subtree is read when the watch is set and after each reconnect, in a walk
- * from the root with at most READS_MAX requests at a time.
+ * subtree is read when the watch is set, and after a reconnect if the history
+ * cannot tell what has changed: in a walk from the root, with at most READS_MAX
+ * requests at a time.
  *
  * Threads: all runs on the client's, which alone changes the tree, under the
  * recipe's lock; others read it under that lock. */
 #ifndef CORRAL_RECIPES_CACHE_H
 #define CORRAL_RECIPES_CACHE_H
 
-#include <corral/follow.h>
-
 #include "base/map.h"
+#include "client-lib/history.h"
 #include "client-lib/recipes/settled.h"
 
 struct cache_node {
@@ -27,14 +27,15 @@ struct cache_node {
     void *data;         /* NULL: none at all */
     size_t len;
     struct corral_stat stat;
-    uint64_t seen; /* number of the last walk that found it */
+    uint64_t seen; /* number of the last full walk that found it */
     bool listed;   /* in the listing at hand */
 };
 
-/* Where in the feed the nodes are. */
+/* Where in the history the nodes are. */
 struct cache_place {
-    char id[CORRAL_FEED_ID_SIZE]; /* "": nowhere */
-    uint64_t viewpoint;           /* client_history_viewpoint() of the id */
+    char cluster[CLUSTER_TEXT_SIZE]; /* "": not known */
+    int64_t zxid;       /* they reflect all changes up to it; 0: not known */
+    uint64_t viewpoint; /* client_history_viewpoint() of the reads */
 };
 
 struct corral_cache {
@@ -43,7 +44,7 @@ struct corral_cache {
     corral_cache_fn *fn;
     void *arg;
     struct settled settled; /* OK: known */
-    struct recipe_timer pause;
+    struct recipe_timer pause, mark;
     bool started, dead;
     bool watch_asked, watched;
     int tries;
@@ -54,13 +55,9 @@ struct corral_cache {
     bool ever_known;
     struct cache_place place;
 
-    /* The feed. */
-    struct corral_follower *follower; /* NULL: the watch is used */
-    bool reads_state;
-    bool may_reread; /* false: the last state has led nowhere */
-
     /* Reads. Answers to requests of an earlier walk are ignored. */
     uint64_t walk;
+    uint64_t full_walks; /* those from the root */
     struct list jobs;
     struct map queued; /* jobs that read a node and have not been sent */
     size_t under_way;  /* requests without an answer */
@@ -91,8 +88,6 @@ void cache_report_stored(struct corral_cache *cache,
                          const struct cache_node *node,
                          enum cache_stored stored);
 
-/* Removes the nodes that the current walk has not seen. */
-void cache_remove_unseen(struct corral_cache *cache);
 /* to is empty, and not in use yet. */
 void cache_copy_nodes(struct corral_cache *to, const struct corral_cache *from);
 void cache_free_nodes(struct corral_cache *cache);
@@ -101,6 +96,12 @@ void cache_free_nodes(struct corral_cache *cache);
 
 /* Begins a walk, which replaces all queued reads. */
 void cache_read_all(struct corral_cache *cache);
+/* A walk of single nodes instead, after cache_read_none(): name each, then
+ * begin. */
+void cache_read_want(struct corral_cache *cache, const char *path);
+void cache_read_wanted(struct corral_cache *cache);
+/* Asks something small, whose answer moves the place. */
+void cache_read_mark(struct corral_cache *cache);
 /* Stops reading: answers that are still to come are ignored. */
 void cache_read_none(struct corral_cache *cache);
 /* An event of the watch. */
@@ -109,16 +110,12 @@ void cache_read_event(struct corral_cache *cache,
 
 /* ---- cache_feed.c -------------------------------------------------------- */
 
-/* Follows the feed, unless it does already. False: the client cannot. */
-bool cache_feed_start(struct corral_cache *cache);
-void cache_feed_stop(struct corral_cache *cache);
+/* Makes the cache known again. Its watch is set. */
+void cache_catch_up(struct corral_cache *cache);
 
 /* ---- cache.c ------------------------------------------------------------- */
 
-/* Sets the watch if it is not set, and reads everything. */
-void cache_use_watch(struct corral_cache *cache);
-void cache_drop_watch(struct corral_cache *cache);
-/* A request got no answer: everything is read again after a pause. */
+/* A request got no answer: it catches up after a pause. */
 void cache_broken(struct corral_cache *cache);
 /* Ends the cache: code says why it cannot be read. */
 void cache_die(struct corral_cache *cache, int code);

@@ -1,131 +1,165 @@
-/* Keeps a cache current by the feed. The cache's place is the id of the last
- * event, so after a break it gets only what has changed. Without a place it
- * reads the state, and compares that with what it has. */
+/* After a break, asks the server's history which nodes have changed since the
+ * cache's place, so that only those are read again. Whatever goes wrong leads
+ * to a walk. A connected cache asks for no changes: the watch is quicker, and
+ * needs no index. */
 #include <stdio.h>
 
-#include "client-lib/feed.h"
+#include "base/mem.h"
 #include "client-lib/history.h"
 #include "client-lib/recipes/cache.h"
 
-/* A walk is quicker than an index that is being built. */
-enum { INDEX_WAIT_MS = 2000 };
+enum {
+    /* The client's other requests wait with a question. */
+    INDEX_WAIT_MS = 1000,
+    /* A walk is cheaper than more changes than these, and two for each node. */
+    CHANGES_MIN = 2000,
+    CHANGES_OF_PAGE = 100 /* for what the server has looked through */
+};
 
-static void set_place(struct corral_cache *cache, const char *id)
+struct catch_up {
+    struct corral_cache *cache;
+    uint64_t walk;
+    struct cache_place from;
+    size_t changes;
+};
+
+/* ---- everything ---------------------------------------------------------- */
+
+static void take_cluster(struct corral_cache *cache)
 {
     recipe_lock(&cache->recipe);
-    (void)snprintf(cache->place.id, sizeof(cache->place.id), "%s", id);
+    (void)snprintf(cache->place.cluster, CLUSTER_TEXT_SIZE, "%s",
+                   client_history_cluster(cache->recipe.client));
     recipe_unlock(&cache->recipe);
 }
 
-/* False: the history has lost the node's data. */
-static bool apply(struct corral_cache *cache, const struct corral_entry *entry)
-{
-    struct cache_node *node;
-    enum cache_stored stored;
-
-    set_place(cache, "");
-    if (feed_entry_removes(entry)) {
-        (void)cache_remove(cache, cache_find(cache, entry->path));
-        return true;
-    }
-    if ((entry->flags & (CORRAL_ENTRY_FORGOTTEN | CORRAL_ENTRY_DATA_LOST)) !=
-        0) {
-        return false;
-    }
-    node = cache_store(cache, entry->path,
-                       slice_make(entry->data, entry->data_len), &entry->stat,
-                       &stored);
-    if (node != NULL) {
-        node->seen = cache->walk;
-        cache_report_stored(cache, node, stored);
-    }
-    return true;
-}
-
-/* Ends the feed, and goes on in another way. */
-static void leave(struct corral_cache *cache, int code)
-{
-    bool had_state = !cache->reads_state;
-
-    if (recipe_session_ended(code)) {
-        cache_die(cache, code); /* the place stays for a later cache */
-        return;
-    }
-    cache_feed_stop(cache);
-    set_place(cache, "");
-    cache_set_stale(cache);
-    if (cache->recipe.ended) {
-        return;
-    }
-    if (code == CORRAL_HISTORY_UNKNOWN && had_state && cache->may_reread) {
-        cache->may_reread = false;
-        if (cache_feed_start(cache)) {
-            return;
-        }
-    }
-    cache_use_watch(cache);
-}
-
-static void take_id(struct corral_cache *cache, const char *id)
-{
-    if (cache->reads_state) {
-        cache->reads_state = false;
-        cache_remove_unseen(cache);
-    }
-    if (!cache->recipe.ended) {
-        set_place(cache, id);
-        cache_drop_watch(cache);
-    }
-}
-
-static bool on_event(void *arg, const struct corral_feed_event *event)
+static void on_chapters(void *arg, const struct corral_page *page)
 {
     struct corral_cache *cache = arg;
 
-    recipe_ref(&cache->recipe);
-    if (event->type == CORRAL_FEED_END) {
-        leave(cache, event->code);
-    } else if (event->type == CORRAL_FEED_STALE) {
-        cache_set_stale(cache);
-    } else if (event->entry != NULL && !apply(cache, event->entry)) {
-        leave(cache, CORRAL_DATA_INCONSISTENCY);
-    } else if (event->id != NULL) {
-        take_id(cache, event->id);
-    }
-    if (event->type == CORRAL_FEED_CURRENT && !cache->recipe.ended) {
-        cache->may_reread = true;
-        cache_set_known(cache);
+    if (page->cluster[0] != '\0') {
+        take_cluster(cache);
     }
     recipe_unref(&cache->recipe);
-    return true;
 }
 
-void cache_feed_stop(struct corral_cache *cache)
+/* The chapters are asked for the cluster's id, once for a connection; they need
+ * no index. */
+static void read_all(struct corral_cache *cache)
 {
-    corral_follow_stop(cache->follower);
-    cache->follower = NULL;
+    static const struct corral_history_options chapters = {
+        .question = CORRAL_HISTORY_CHAPTERS, .wait_ms = 1};
+    struct corral *client = cache->recipe.client;
+
+    recipe_lock(&cache->recipe);
+    cache->place =
+        (struct cache_place){.viewpoint = client_history_viewpoint(client)};
+    recipe_unlock(&cache->recipe);
+    take_cluster(cache);
+    if (cache->place.cluster[0] == '\0' &&
+        client_history_check_size(client) == CORRAL_OK &&
+        corral_history(client, "/", &chapters, on_chapters, cache) ==
+            CORRAL_OK) {
+        recipe_ref(&cache->recipe);
+    }
+    cache_read_all(cache);
 }
 
-bool cache_feed_start(struct corral_cache *cache)
+/* ---- what has changed ---------------------------------------------------- */
+
+static void on_changes(void *arg, const struct corral_page *page);
+
+/* False: the client refuses. */
+static bool ask(struct catch_up *catch_up, const char *next)
+{
+    struct corral_cache *cache = catch_up->cache;
+    struct corral_history_options options = {.question = CORRAL_HISTORY_CHANGES,
+                                             .moment = CORRAL_AT_ZXID,
+                                             .at = catch_up->from.zxid,
+                                             .depth = CORRAL_ALL_DEPTHS,
+                                             .cluster = catch_up->from.cluster,
+                                             .next = next,
+                                             .wait_ms = INDEX_WAIT_MS};
+
+    return corral_history(cache->recipe.client, cache->path, &options,
+                          on_changes, catch_up) == CORRAL_OK;
+}
+
+static bool is_current(const struct catch_up *catch_up)
+{
+    return !catch_up->cache->recipe.ended &&
+           catch_up->walk == catch_up->cache->walk;
+}
+
+/* Changes below a node that was closed are not told: it is read as a new one.
+ */
+static void take_changes(struct catch_up *catch_up,
+                         const struct corral_page *page)
+{
+    struct corral_cache *cache = catch_up->cache;
+
+    for (size_t i = 0; i < page->entries_count; i++) {
+        const struct corral_entry *entry = &page->entries[i];
+
+        if ((entry->kind == CORRAL_ENTRY_GONE ||
+             entry->kind == CORRAL_ENTRY_APPEARED) &&
+            !cache_remove(cache, cache_find(cache, entry->path))) {
+            return;
+        }
+        cache_read_want(cache, entry->path);
+    }
+    if (page->next == NULL) {
+        cache_read_wanted(cache);
+    }
+}
+
+static void on_changes(void *arg, const struct corral_page *page)
+{
+    struct catch_up *catch_up = arg;
+    struct corral_cache *cache = catch_up->cache;
+
+    catch_up->changes += CHANGES_OF_PAGE + page->entries_count;
+    if (!is_current(catch_up)) {
+        /* A later connection has taken over. */
+    } else if (recipe_session_ended(page->code)) {
+        cache_die(cache, page->code);
+    } else if (page->code == CORRAL_CONNECTION_LOSS) {
+        cache_broken(cache);
+    } else if (page->code != CORRAL_OK ||
+               catch_up->changes > CHANGES_MIN + 2 * map_count(&cache->nodes)) {
+        read_all(cache);
+    } else {
+        take_changes(catch_up, page);
+        if (is_current(catch_up) && page->next != NULL) {
+            if (ask(catch_up, page->next)) {
+                return;
+            }
+            read_all(cache);
+        }
+    }
+    mem_free(catch_up);
+    recipe_unref(&cache->recipe);
+}
+
+void cache_catch_up(struct corral_cache *cache)
 {
     struct corral *client = cache->recipe.client;
-    struct corral_follow_options options = {
-        .fn = on_event, .arg = cache, .wait_ms = INDEX_WAIT_MS};
-    uint64_t viewpoint = client_history_viewpoint(client);
+    struct catch_up *catch_up;
 
-    if (viewpoint != cache->place.viewpoint) {
-        cache_feed_stop(cache);
-        recipe_lock(&cache->recipe);
-        cache->place = (struct cache_place){.viewpoint = viewpoint};
-        recipe_unlock(&cache->recipe);
-    }
-    if (cache->follower != NULL) {
-        return true;
+    if (cache->place.zxid == 0 || cache->place.cluster[0] == '\0' ||
+        cache->place.viewpoint != client_history_viewpoint(client) ||
+        client_history_check_size(client) != CORRAL_OK) {
+        read_all(cache);
+        return;
     }
     cache_read_none(cache);
-    cache->reads_state = cache->place.id[0] == '\0';
-    options.with_state = cache->reads_state;
-    options.id = cache->reads_state ? NULL : cache->place.id;
-    return corral_follow(client, cache->path, &options, &cache->follower) ==
-           CORRAL_OK;
+    catch_up = MEM_NEW(struct catch_up);
+    *catch_up = (struct catch_up){
+        .cache = cache, .walk = cache->walk, .from = cache->place};
+    if (ask(catch_up, NULL)) {
+        recipe_ref(&cache->recipe);
+    } else {
+        mem_free(catch_up);
+        read_all(cache);
+    }
 }

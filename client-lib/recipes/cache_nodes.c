@@ -175,10 +175,12 @@ static struct cache_node *first_of(const struct list *nodes)
                : LIST_ENTRY(nodes->next, struct cache_node, sibling);
 }
 
-/* The next one that is not below node. */
-static struct cache_node *next_beside(const struct corral_cache *cache,
-                                      const struct cache_node *node)
+static struct cache_node *next_of(const struct corral_cache *cache,
+                                  const struct cache_node *node)
 {
+    if (!list_empty(&node->children)) {
+        return first_of(&node->children);
+    }
     while (node->place != &cache->root) {
         if (node->sibling.next != node->place) {
             return first_of(&node->sibling);
@@ -186,29 +188,6 @@ static struct cache_node *next_beside(const struct corral_cache *cache,
         node = LIST_ENTRY(node->place, struct cache_node, children);
     }
     return NULL;
-}
-
-static struct cache_node *next_of(const struct corral_cache *cache,
-                                  const struct cache_node *node)
-{
-    return list_empty(&node->children) ? next_beside(cache, node)
-                                       : first_of(&node->children);
-}
-
-void cache_remove_unseen(struct corral_cache *cache)
-{
-    struct cache_node *node = first_of(&cache->root);
-
-    while (node != NULL) {
-        bool seen = node->seen == cache->walk;
-        struct cache_node *next =
-            seen ? next_of(cache, node) : next_beside(cache, node);
-
-        if (!seen && !cache_remove(cache, node)) {
-            return;
-        }
-        node = next;
-    }
 }
 
 void cache_copy_nodes(struct corral_cache *to, const struct corral_cache *from)

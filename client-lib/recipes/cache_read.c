@@ -4,13 +4,19 @@
 
 enum { READS_MAX = 64 };
 
+enum job_kind {
+    JOB_NODE,
+    JOB_LIST, /* its children */
+    JOB_MARK  /* only for the zxid of its answer */
+};
+
 /* One request, before and while it is under way. */
 struct job {
     struct list link;    /* in jobs, while it waits */
     struct map_link key; /* in queued, likewise, if it reads a node */
     struct corral_cache *cache;
     char *path;
-    bool lists; /* the children, instead of the node */
+    enum job_kind kind;
     bool walks; /* belongs to the walk */
     uint64_t walk;
 };
@@ -32,26 +38,26 @@ void cache_read_none(struct corral_cache *cache)
         struct job *job = LIST_ENTRY(at, struct job, link);
 
         list_remove(at);
-        if (!job->lists) {
+        if (job->kind == JOB_NODE) {
             map_remove(&cache->queued, &job->key);
         }
         job_free(job);
     }
 }
 
-static void add_job(struct corral_cache *cache, const char *path, bool lists,
-                    bool walks)
+static void add_job(struct corral_cache *cache, const char *path,
+                    enum job_kind kind, bool walks)
 {
     struct job *job = MEM_NEW(struct job);
 
     job->cache = cache;
     job->path = mem_copy_text(path);
-    job->lists = lists;
+    job->kind = kind;
     job->walks = walks;
     job->walk = cache->walk;
     cache->walk_left += walks;
     list_push_back(&cache->jobs, &job->link);
-    if (!lists) {
+    if (kind == JOB_NODE) {
         map_add_bytes(&cache->queued, &job->key, slice_from_text(job->path));
     }
 }
@@ -63,7 +69,7 @@ static void want(struct corral_cache *cache, const char *path, bool walks)
         map_find_bytes(&cache->queued, slice_from_text(path));
 
     if (link == NULL) {
-        add_job(cache, path, false, walks);
+        add_job(cache, path, JOB_NODE, walks);
         return;
     }
     struct job *job = MAP_ENTRY(link, struct job, key);
@@ -94,10 +100,10 @@ static void take_node(struct corral_cache *cache, const struct job *job,
     if (node == NULL) {
         return;
     }
-    if (node->seen != cache->walk) {
-        node->seen = cache->walk;
+    if (stored == STORED_NEW || node->seen != cache->full_walks) {
+        node->seen = cache->full_walks;
         if (result->stat->children_count > 0 || !list_empty(&node->children)) {
-            add_job(cache, job->path, true, job->walks || !cache->known);
+            add_job(cache, job->path, JOB_LIST, job->walks || !cache->known);
         }
     }
     cache_report_stored(cache, node, stored);
@@ -133,6 +139,23 @@ static void take_list(struct corral_cache *cache, const struct job *job,
     }
 }
 
+/* The events up to an answer's zxid came before it. If none of them waits for
+ * its read, the nodes reflect that zxid. */
+static void count_answer(struct corral_cache *cache, const struct job *job,
+                         int64_t zxid)
+{
+    cache->walk_left -= job->walks;
+    if (!cache->walking || cache->walk_left > 0) {
+        return;
+    }
+    if (cache->under_way == 0 && list_empty(&cache->jobs) && zxid > 0) {
+        recipe_lock(&cache->recipe);
+        cache->place.zxid = zxid;
+        recipe_unlock(&cache->recipe);
+    }
+    cache_set_known(cache);
+}
+
 static void pump(struct corral_cache *cache);
 
 static void on_answer(void *arg, const struct corral_result *result)
@@ -147,16 +170,13 @@ static void on_answer(void *arg, const struct corral_result *result)
         } else if (recipe_session_ended(result->code)) {
             cache_die(cache, result->code);
         } else {
-            if (job->lists) {
+            if (job->kind == JOB_LIST) {
                 take_list(cache, job, result);
-            } else {
+            } else if (job->kind == JOB_NODE) {
                 take_node(cache, job, result);
             }
             if (!cache->recipe.ended && job->walk == cache->walk) {
-                cache->walk_left -= job->walks;
-                if (cache->walking && cache->walk_left == 0) {
-                    cache_set_known(cache);
-                }
+                count_answer(cache, job, result->zxid);
             }
         }
     }
@@ -174,17 +194,18 @@ static bool send_read(struct job *job)
 
     cache->under_way++;
     recipe_ref(&cache->recipe);
-    code = job->lists ? corral_children(cache->recipe.client, job->path, NULL,
-                                        on_answer, job)
-                      : corral_get(cache->recipe.client, job->path, NULL,
-                                   on_answer, job);
+    code = recipe_ask(cache->recipe.client,
+                      job->kind == JOB_NODE   ? RECIPE_GET
+                      : job->kind == JOB_LIST ? RECIPE_CHILDREN
+                                              : RECIPE_EXISTS,
+                      job->path, NULL, on_answer, job);
     if (code != CORRAL_OK) {
         /* The client is full, or at its end. */
         cache->under_way--;
         if (code == CORRAL_BUSY && cache->under_way > 0) {
             /* The next answer makes room. */
             list_push_front(&cache->jobs, &job->link);
-            if (!job->lists) {
+            if (job->kind == JOB_NODE) {
                 map_add_bytes(&cache->queued, &job->key,
                               slice_from_text(job->path));
             }
@@ -208,7 +229,7 @@ static void pump(struct corral_cache *cache)
         struct job *job = LIST_ENTRY(cache->jobs.next, struct job, link);
 
         list_remove(&job->link);
-        if (!job->lists) {
+        if (job->kind == JOB_NODE) {
             map_remove(&cache->queued, &job->key);
         }
         if (!send_read(job)) {
@@ -223,7 +244,26 @@ void cache_read_all(struct corral_cache *cache)
 {
     cache_read_none(cache);
     cache->walking = true;
+    cache->full_walks++;
     want(cache, cache->path, true);
+    pump(cache);
+}
+
+void cache_read_want(struct corral_cache *cache, const char *path)
+{
+    want(cache, path, true);
+}
+
+void cache_read_wanted(struct corral_cache *cache)
+{
+    cache->walking = true;
+    add_job(cache, cache->path, JOB_MARK, true);
+    pump(cache);
+}
+
+void cache_read_mark(struct corral_cache *cache)
+{
+    add_job(cache, cache->path, JOB_MARK, false);
     pump(cache);
 }
 

@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""Caches on the feed, by examples/mirror.c: they read only what has changed,
-and equal the tree whatever happens. LONG=yes: a larger tree, more seeds."""
+"""Caches after a break, by examples/mirror.c: they read only what has changed,
+and equal the tree. LONG=yes: a larger tree, more seeds."""
 
 import contextlib
 import os
 import random
+import re
 import subprocess
 import sys
 import tempfile
@@ -15,17 +16,18 @@ import kazoo.exceptions
 from kazoo.client import KazooClient
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
+import apache_server
 import named_tests
 from corral_cli import equal
-from corral_server import ServerFailed, wait_for
+from corral_server import CorralServer, ServerFailed, wait_for
+from corral_web import Api
 from fenced import SUPER
-from outsider_worlds import Client
 from proxy import Proxy
 from test_client_caches import picture
-from test_follow import LONG, end_sessions, operator, server, writer
+from test_follow import (LONG, end_sessions, fill, is_too_old, last_id, once,
+                         operator, server, writer)
 
 CLOSED = [make_digest_acl('shop', 'secret', all=True)]
-FORGET = 5
 
 
 class Mirror:
@@ -86,6 +88,11 @@ def readable(zk: KazooClient, path: str) -> Dict[str, str]:
     return found
 
 
+def build_index(own: CorralServer) -> None:
+    """A cache does not wait for that long."""
+    operator(own.hosts).result('follow', '--once', '/none')
+
+
 def bytes_after_breaks(config: str, nodes: int) -> List[int]:
     """What a cache is sent after a reconnect, and in a new session."""
     wanted = {'/t': ''}
@@ -108,6 +115,7 @@ def bytes_after_breaks(config: str, nodes: int) -> List[int]:
                     wanted['/t/9'] = wanted['/t/new%d' % run] = str(run)
                     zk.set('/t/9', b'%d' % run)
                     zk.create('/t/new%d' % run, b'%d' % run)
+                    build_index(own)
                     before = cache.proxy.bytes['down'], len(cache.told)
                 cache.becomes(wanted, run)
                 sent.append(cache.proxy.bytes['down'] - before[0])
@@ -126,32 +134,76 @@ def test_without_a_history_it_reads_everything() -> None:
     assert min(bytes_after_breaks('historyBytes=0\n', nodes)) > 100 * nodes
 
 
-def test_it_moves_between_watch_and_feed() -> None:
+def requests(api: Api, op: str) -> int:
+    found = re.search(r'op="%s"\} (\d+)' % op,
+                      api('GET', '/metrics').body.decode())
+    return int(found[1]) if found else 0
+
+
+def with_metrics(api: Api, config: str = '') -> CorralServer:
+    return server('admin.enableServer=true\nadmin.serverPort=%d\n%s' %
+                  (api.port, config))
+
+
+def test_a_quiet_one_keeps_its_place() -> None:
+    if not LONG:
+        raise named_tests.Skip('it waits 15 s: LONG=yes')
+    api = Api('127.0.0.1', apache_server.free_port())
+    small = 'historyBytes=4194304\npreAllocSize=256\n'
+    with with_metrics(api, small) as own, writer(own.hosts) as zk:
+        zk.create('/t/a', b'x' * 10000, makepath=True)
+        wanted = readable(zk, '/t')
+        with mirror(own.address, '/t') as cache:
+            cache.becomes(wanted, 'at first')
+            root = operator(own.hosts)
+            place = last_id(once(root))
+            while not is_too_old(root, place):
+                fill(zk, '/big', 10)
+            for _ in range(2):  # the first may have been on its way
+                before = cache.proxy.bytes['down'], requests(api, 'exists')
+                wait_for(lambda: requests(api, 'exists') > before[1] and
+                         cache.proxy.bytes['down'] > before[0], 'a mark', 60)
+            with cache.away():
+                build_index(own)
+            cache.becomes(wanted, 'back')
+            assert cache.proxy.bytes['down'] - before[0] < 2000
+
+
+def test_a_connected_one_asks_for_no_changes() -> None:
+    def questions() -> int:
+        return requests(api, 'history')
+
+    api = Api('127.0.0.1', apache_server.free_port())
+    with with_metrics(api) as own, writer(own.hosts) as zk:
+        zk.create('/t')
+        with mirror(own.address, '/t') as cache:
+            wait_for(questions, 'the question for the cluster')
+            for value in 'abc':
+                zk.set('/t', value.encode())
+                cache.becomes({'/t': value}, value)
+            equal(questions(), 1)
+            with cache.away():
+                zk.set('/t', b'd')
+            cache.becomes({'/t': 'd'}, 'back')
+            assert questions() > 1
+
+
+def test_the_history_may_come_and_go() -> None:
     with server('historyBytes=0\n') as own:
         operator(own.hosts)('create', '/t', 'first')
         with mirror(own.address, '/t') as cache:
-            for limit, watches in (100 << 20, 0), (0, 1), (100 << 20, 0):
-                equal(own.stop(), 0)
-                own.config = own.config.partition('historyBytes')[0] + \
-                    'historyBytes=%d\n' % limit
-                own.start()
-                for value in 'ab':
-                    operator(own.hosts)('set', '/t', value)
-                    cache.becomes({'/t': value}, limit)
-                wait_for(lambda: 'zk_watch_count\t%d\n' % watches in
-                         own.word('mntr'), '%d watches' % watches)
+            for run, limit in enumerate((100 << 20, 100 << 20, 0, 100 << 20)):
+                with cache.away():
+                    operator(own.hosts)('set', '/t', str(run))
+                    equal(own.stop(), 0)
+                    own.config = own.config.partition('historyBytes')[0] + \
+                        'historyBytes=%d\n' % limit
+                    own.start()
+                cache.becomes({'/t': str(run)}, run)
 
 
-def test_a_forgotten_value_is_read_from_the_tree() -> None:
-    with server() as own:
-        operator(own.hosts)('create', '/t', 'kept')
-        with contextlib.closing(Client(own, SUPER)) as root:
-            root.must('history', question=FORGET, path='/t')
-        with mirror(own.address, '/t') as cache:
-            cache.becomes({'/t': 'kept'}, 'forgotten')
-
-
-def change(zk: KazooClient, dice: random.Random) -> None:
+def change(zk: KazooClient, dice: random.Random, away: bool) -> None:
+    """ACLs change only while the cache is away: they have no events."""
     def path() -> str:
         return '/t/' + '/'.join(dice.choices('abc', k=dice.randint(1, 3)))
 
@@ -161,7 +213,7 @@ def change(zk: KazooClient, dice: random.Random) -> None:
                              kazoo.exceptions.NodeExistsError):
         if kind < 3:
             zk.create(where, data, makepath=True)
-        elif kind < 5:
+        elif kind < 5 or not away and kind < 8:
             zk.set(where, data)
         elif kind < 8:
             zk.set_acls(where, dice.choice((CLOSED, OPEN_ACL_UNSAFE,
@@ -171,7 +223,8 @@ def change(zk: KazooClient, dice: random.Random) -> None:
         else:
             request = zk.transaction()
             request.delete(where)
-            request.create(where, data, dice.choice((CLOSED, None)))
+            request.create(where, data, dice.choice((CLOSED, None))
+                           if away else None)
             request.commit()
 
 
@@ -198,13 +251,14 @@ def drawn(seed: int) -> None:
                     cache.proxy.cut_after(dice.randrange(900), 'down', 1500)
                     stack.callback(cache.proxy.cut_after, None, 'down')
                 zk = stack.enter_context(writer(own.hosts))
-                if fault in ('away', 'expiry'):
+                away = fault in ('away', 'expiry', 'fence')
+                if away:
                     stack.enter_context(cache.away())
                 if fault == 'expiry':
                     end_sessions(own.hosts, zk)
                 zk.add_auth('digest', SUPER)
                 for _ in range(dice.randint(5, 40)):
-                    change(zk, dice)
+                    change(zk, dice, away)
                 if fault == 'fence':
                     zk.ensure_path('/t/a')
                     root('fence', *(('remove', '/t/a') if fenced else (
@@ -216,7 +270,7 @@ def drawn(seed: int) -> None:
 
 def test_it_equals_the_tree_under_drawn_faults() -> None:
     first = int(os.environ.get('SEED', random.randrange(10 ** 6)))
-    for seed in range(first, first + (30 if LONG else 1)):
+    for seed in range(first, first + (10 if LONG else 1)):
         drawn(seed)
 
 

@@ -34,7 +34,9 @@ struct following {
 
 static void put_entry(const struct cli *cli, const struct corral_entry *entry)
 {
-    bool removes = feed_entry_removes(entry);
+    bool removes = entry->kind == CORRAL_ENTRY_DELETED ||
+                   entry->kind == CORRAL_ENTRY_EXPIRED ||
+                   entry->kind == CORRAL_ENTRY_GONE;
     bool adds = entry->kind == CORRAL_ENTRY_CREATED ||
                 entry->kind == CORRAL_ENTRY_APPEARED;
 
