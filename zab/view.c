@@ -101,8 +101,11 @@ static uint64_t voters_that(const struct zab *zab, enum about about)
 
 bool zab_misses_voters(const struct zab *zab)
 {
+    /* Without its data a voter does not know those that were added. */
+    bool may_be_more = zab->peers[zab->self].voter && zab_recovering(zab);
+
     return zab->role == ZAB_LOOKING && zab->leader_id == 0 &&
-           voters_that(zab, NO_LINK) != 0;
+           (voters_that(zab, NO_LINK) != 0 || may_be_more);
 }
 
 static void put_ids(const struct zab *zab, const char *what, uint64_t members,

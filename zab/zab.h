@@ -210,7 +210,8 @@ bool zab_tree_is_sure(const struct zab *zab);
 const char *zab_phase_name(const struct zab *zab);
 /* Why this server has no role yet, for people; "": it has a role. */
 void zab_waiting(const struct zab *zab, char *text, size_t size);
-/* Does this server know no leader, and have no link to some voter? */
+/* Does this server know no leader, and have no link to some voter, or no data
+ * that say who the voters are? */
 bool zab_misses_voters(const struct zab *zab);
 /* May replica/ exchange messages with this peer? On the leader: the learner is
  * synced. On a learner: the peer is our leader, and we serve. */

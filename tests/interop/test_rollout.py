@@ -63,6 +63,8 @@ def service(volume_mb: int = 0) -> Iterator[Service]:
             raise
         finally:
             end_all(made.pods)
+            for pod in made.pods:
+                NAMES.set(pod.number, False)
             for pod in made.pods if volume_mb else []:
                 subprocess.run(['umount', pod.volume], check=True)
             made.proxy.close()
@@ -105,6 +107,22 @@ def test_hook_ends_when_the_quorum_goes_meanwhile() -> None:
                  'the hook to add an observer', 60)
         end_all(others)
         assert hook.wait(DEADLINE_S) == 0
+
+
+def test_emptied_pod_that_knows_too_few_voters() -> None:
+    """Three have become five, REPLICAS still says 3, and all start again in
+    order. The third has a link to each voter that it knows of, but a quorum
+    needs the pods after it."""
+    with service() as pods:
+        pods.pods += [Pod(n, os.path.dirname(pods.pods[0].volume), NAMES)
+                      for n in (3, 4)]
+        pods.replicas = 5
+        pods.settle(RNG)
+        for pod in pods.pods:
+            pods.lose(pod.number, 0)
+        pods.pods[2].lose_volume()
+        pods.ordered = True
+        pods.settle(RNG)
 
 
 class QuotaExceeded(exceptions.KazooException):  # type: ignore
