@@ -35,6 +35,7 @@ class Mirror:
 
     def __init__(self, proxy: Proxy, path: str) -> None:
         self.proxy = proxy
+        self.known = False
         self.told: List[List[str]] = []
         self.process = subprocess.Popen(
             [os.environ['CLIENT_BIN'] + '/../examples/mirror', proxy.hosts,
@@ -45,14 +46,13 @@ class Mirror:
     def read(self) -> None:
         for line in self.process.stdout or []:
             self.told.append(line.split())
-
-    def count(self, word: str) -> int:
-        return sum(line[0] == word for line in self.told)
+            if line.startswith(('known', 'stale')):
+                self.known = line.startswith('known')
 
     def becomes(self, wanted: Dict[str, str], what: object) -> None:
         try:
-            wait_for(lambda: self.count('known') > self.count('stale') and
-                     picture(self.told[:]) == wanted, 'the tree', 40)
+            wait_for(lambda: self.known and picture(self.told[:]) == wanted,
+                     'the tree', 40 + len(wanted) / 1000)
         except ServerFailed:
             raise AssertionError('%s: they differ in %s; last: %s' % (
                 what, sorted(picture(self.told).items() ^ wanted.items())[:9],
@@ -61,7 +61,7 @@ class Mirror:
     @contextlib.contextmanager
     def away(self) -> Iterator[None]:
         self.proxy.refuse()
-        wait_for(lambda: self.count('known') <= self.count('stale'), 'stale')
+        wait_for(lambda: not self.known, 'stale')
         yield
         self.proxy.allow()
 
