@@ -170,7 +170,9 @@ def main():
         if not verify(directory, '', 0):
             raise Failed('a cleanly stopped server left damage')
         number = 0
-        for where, _, files in os.walk(directory):
+        for where, below, files in os.walk(directory):
+            if 'history' in below:  # no start needs it: history_faults.py
+                below.remove('history')
             for name in sorted(files):
                 path = os.path.join(where, name)
                 if is_note(name):
