@@ -94,6 +94,13 @@ static void end_part_failed(struct plan *plan, const struct corral_op *op,
             plan->steps[i].code = code;
         }
     }
+    if (code == CORRAL_NO_NODE && op->type == CORRAL_OP_CREATE &&
+        strcmp(op->path, "/") == 0) {
+        plan_end(plan, code,
+                 "the parent of the chroot is missing: connect without the "
+                 "chroot, and name the whole path");
+        return;
+    }
     switch (code) {
         case CORRAL_BAD_VERSION:
         case CORRAL_NO_NODE:

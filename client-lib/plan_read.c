@@ -195,9 +195,9 @@ static void take_transaction(struct reading *job,
         ask(job, job->path, page->next);
     } else if (plan->out.cause == NULL) {
         plan_end(plan, CORRAL_NO_NODE,
-                 "no transaction 0x%" PRIx64 " has changed a node at or below "
-                 "%.512s that you may read",
-                 zxid, job->path);
+                 "no transaction 0x%" PRIx64 " has changed a node that you may "
+                 "read, at or below this path",
+                 zxid);
     } else {
         begin_completing(job);
     }
@@ -206,13 +206,6 @@ static void take_transaction(struct reading *job,
 static void begin_undo(struct reading *job)
 {
     job->plan->out.zxid = job->options.at - 1;
-    if (job->options.at > job->plan->out.base) {
-        plan_end(job->plan, CORRAL_NO_NODE,
-                 "there is no transaction 0x%" PRIx64
-                 ": the last is 0x%" PRIx64,
-                 (uint64_t)job->options.at, (uint64_t)job->plan->out.base);
-        return;
-    }
     job->question =
         (struct corral_history_options){.question = CORRAL_HISTORY_LOG,
                                         .moment = CORRAL_AT_ZXID,
@@ -250,6 +243,15 @@ static void on_compared(void *arg, struct corral_diff *diff)
                         (item->differs & (CORRAL_DIFFERS_DELETED |
                                           CORRAL_DIFFERS_UNREADABLE)) != 0;
 
+        /* A slip in the moment must not delete all that was to be saved. */
+        if (job->options.kind == CORRAL_PLAN_REVERT && item->from == NULL &&
+            strcmp(item->path, job->path) == 0) {
+            plan_end(plan, CORRAL_NO_NODE,
+                     "the node was not there at 0x%" PRIx64
+                     ": name a later moment, or delete it yourself",
+                     (uint64_t)diff->from_zxid);
+            return;
+        }
         if ((may_lack || job->options.kind == CORRAL_PLAN_REVERT) &&
             path_is_valid(path)) {
             struct plan_row *row = plan_add_row(plan, path);
@@ -356,7 +358,20 @@ static void take_base(struct reading *job, const struct corral_page *page)
 
     plan->out.base = page->zxid;
     job->cluster = entries_copy_text(plan->arena, page->cluster);
-    if (job->options.kind == CORRAL_PLAN_UNDO) {
+    if (job->options.base > page->zxid) {
+        plan_end(plan, CORRAL_BAD_ARGUMENTS,
+                 "no plan has the base 0x%" PRIx64
+                 ": the last transaction is 0x%" PRIx64,
+                 (uint64_t)job->options.base, (uint64_t)page->zxid);
+    } else if (job->options.moment == CORRAL_AT_ZXID &&
+               job->options.at > page->zxid) {
+        plan_end(plan,
+                 job->options.kind == CORRAL_PLAN_UNDO ? CORRAL_NO_NODE
+                                                       : CORRAL_BAD_ARGUMENTS,
+                 "there is no transaction 0x%" PRIx64
+                 ": the last is 0x%" PRIx64,
+                 (uint64_t)job->options.at, (uint64_t)page->zxid);
+    } else if (job->options.kind == CORRAL_PLAN_UNDO) {
         begin_undo(job);
     } else if (job->options.kind == CORRAL_PLAN_UNDELETE &&
                job->options.moment == CORRAL_AT_NOW) {

@@ -76,7 +76,7 @@ enum corral_plan_kind {
     /* Takes back what the transaction `at`, a CORRAL_AT_ZXID, did at and below
      * the path. Nodes that have changed since stay. */
     CORRAL_PLAN_UNDO = 1,
-    /* Makes the path as it was at the moment. */
+    /* Makes the path as it was at the moment. NO_NODE: it was not there. */
     CORRAL_PLAN_REVERT,
     /* Creates the nodes that were there at the moment and are missing, and
      * changes no others. With CORRAL_AT_NOW the moment is that before the path

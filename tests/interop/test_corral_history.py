@@ -228,6 +228,12 @@ def test_wrong_words_are_explained() -> None:
                 ('log --forget', 'needs a path'),
                 ('log --forget / --since 1h', '--since not'),
                 ('undo 17', 'not a zxid'), ('undo 0x0', 'zxid'),
+                ('revert /a --at 1h --at 2h', 'given twice'),
+                ('log --since 1h --since 2h', 'given twice'),
+                ('follow --once --from 1h --from 2h', 'given twice'),
+                ('revert / --at 0x900000000', 'the last is'),
+                ('revert / --deleted --at 0x900000000', 'the last is'),
+                ('revert / --at 2100-01-01', 'in the future'),
                 ('revert /a', '--deleted')):
             assert wanted in said(cli, *line.split(), status=2), line
         assert 'the last is' in said(cli, 'undo', '0x900000000', status=3)
@@ -274,6 +280,48 @@ def test_the_commands_of_the_docs_bring_a_subtree_back() -> None:
               {hex(zk.exists('/app').czxid)})
         equal((made['/app/box']['kind'], made['/app/ttl']['ttl_ms']),
               ('container', 3600000))
+
+
+def test_a_revert_to_before_its_path_deletes_nothing() -> None:
+    with world() as (_, zk, cli, _):
+        zk.create('/app/a', makepath=True)
+        for slip in (last(zk).replace('00', '0', 1), '1d'):
+            assert 'was not there at 0x' in said(
+                cli, 'revert', '-R', '/app', '--at', slip, '--yes', status=3)
+        assert zk.exists('/app/a')
+
+
+def test_a_long_plan_ends_with_what_stays() -> None:
+    with world() as (server, zk, cli, operator):
+        zk.create('/p/app', makepath=True)
+        zk.create('/p/app/a', acl=[BOB_ALL])
+        zk.create('/p/app/b', ephemeral=True)
+        create_many(zk, '/p/app/many', 30, b'x')
+        zk.delete('/p/app/b')
+        zk.delete('/p', recursive=True)
+        code, out, err = cli.result('revert', '--deleted', '/p')
+        equal((code, out.decode().splitlines()[-2:]), (2, [
+            '1 to leave: it was ephemeral, and belonged to its session',
+            '1 to leave: you may not read it']))
+        assert b'operator.auth' in err and b'nothing was changed' in err, err
+        zk.create('/q')
+        zk.create('/q/hidden', acl=[BOB_ALL])
+        zk.delete('/q', recursive=True)
+        assert 'operator.auth' in said(cli, 'revert', '--deleted', '/q',
+                                       '--dry-run', status=0)
+        assert 'without the chroot' in said(
+            Cli(server.hosts + '/p/app'), *operator, 'revert', '--deleted',
+            '/', status=3)
+
+
+def test_forget_warns_of_a_path_without_changes() -> None:
+    with world() as (_, zk, cli, operator):
+        zk.create('/app/password', b'secret', makepath=True)
+        zk.delete('/app/password')
+        for words, warns in ((['/app/pasword'], True), (['-R', '/ap'], True),
+                             (['/app/password'], False), (['-R', '/'], False)):
+            equal('misspelt' in said(cli, *operator, 'log', '--forget', *words,
+                                     status=0), warns)
 
 
 def test_undo_leaves_what_has_changed_since() -> None:
@@ -397,7 +445,7 @@ def test_too_many_operations_are_refused() -> None:
     with world() as (_, zk, cli, _):
         zxid = last(zk)
         create_many(zk, '/many', 5000, b'')
-        error = said(cli, 'revert', '/many', '-R', '--at', zxid, '-y',
+        error = said(cli, 'revert', '/', '-R', '--at', zxid, '-y',
                      status=1)
         assert '10002 operations' in error and 'deleteall' in error, error
         assert 'import' not in error, error
@@ -550,6 +598,10 @@ def test_unknown_says_how_far_the_history_reaches() -> None:
         zxid = hex(created['stat']['czxid'])
         cli(*operator, 'restore', '--yes', backup)
         assert 'does not know the changes up to here' in cli('log')
+        assert 'operator.auth' in said(cli, 'get', '/a', '--at', zxid,
+                                       status=6)
+        assert '--at ZXID' in said(cli, *operator, 'revert', '--deleted', '/a',
+                                   status=UNKNOWN)
         cli(*operator, 'revert', '/a', '--at', zxid, '--yes')
         equal(cli('get', '/a'), 'lost by the restore')
 

@@ -237,6 +237,7 @@ def test_a_plan_is_carried_out_only_as_it_was_seen() -> None:
     url = planned()
     for wrong, word in (('revert/plan?at=' + zxid, 'base'),
                         ('revert/plan?base=0x0&at=' + zxid, 'base'),
+                        ('revert/plan?base=0x900000000&at=' + zxid, 'base'),
                         (url.replace('at=' + zxid, 'at=1s'), 'zxid')):
         assert word in call('POST', wrong, status=400).json['message']
     applied = call('POST', url).json['applied']

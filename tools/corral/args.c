@@ -24,6 +24,13 @@ static bool is_list(const struct cli_option *option)
            option->id == CLI_OPTION_USERS;
 }
 
+/* The second of two may have been meant as the end of a span. */
+static bool is_moment(const struct cli_option *option)
+{
+    return option->value != NULL && (strcmp(option->value, "TIME|ZXID") == 0 ||
+                                     strcmp(option->value, "PLACE") == 0);
+}
+
 static int usage_error(struct parser *parser, const char *text,
                        const char *about)
 {
@@ -64,6 +71,10 @@ static int take(struct parser *parser, const struct cli_option *option,
     given = &parser->args->values[option - parser->command->options];
     if (*given != NULL && is_list(option)) {
         return usage_error(parser, "given twice, make it one list with commas",
+                           option->name);
+    }
+    if (*given != NULL && is_moment(option)) {
+        return usage_error(parser, "given twice, name one moment",
                            option->name);
     }
     *given = value == NULL ? "" : value;

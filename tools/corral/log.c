@@ -15,6 +15,7 @@
 #include "tools/corral/text.h"
 
 #define LINES_AT_TERMINAL 50
+#define LOOK_MS 5000 /* for a question that only leads to a warning */
 
 enum {
     OPTION_SINCE = CLI_OPTION_LAST,
@@ -65,6 +66,37 @@ static void put_forgotten(const struct cli *cli, const struct reports *reports)
     }
 }
 
+/* Servers forget any path, so a misspelt one would leave the secret. */
+static void warn_if_unknown(struct cli *cli, const char *path, bool recursive)
+{
+    struct corral_history_options options = {
+        .question = CORRAL_HISTORY_LOG,
+        .depth = recursive ? CORRAL_ALL_DEPTHS : 0,
+        .limit = 1,
+        .wait_ms = LOOK_MS};
+    struct corral_page *kept = NULL, page;
+    bool changed;
+    int status;
+    struct corral *client = cli_client(cli, &status);
+
+    if (client == NULL ||
+        corral_exists_wait(client, path, NULL, NULL) != CORRAL_NO_NODE) {
+        return;
+    }
+    do {
+        page = cli_page_ask(client, path, &options, &kept);
+        changed =
+            page.entries_count > 0 && page.entries[0].kind != CORRAL_ENTRY_GAP;
+        options.next = page.next;
+    } while (!changed && page.next != NULL);
+    if (!changed && page.code == CORRAL_OK) {
+        (void)fflush(stdout);
+        cli_notice(cli, "warning: there is no such node, and no change of it "
+                        "that you may read: is the path misspelt?");
+    }
+    corral_page_free(kept);
+}
+
 static int run_forget(struct cli *cli, const struct cli_args *args)
 {
     struct forget_request request = {.recursive = cli_has(args, 'R')};
@@ -104,6 +136,9 @@ static int run_forget(struct cli *cli, const struct cli_args *args)
         cli_put_json(&json);
     } else if (any) {
         put_forgotten(cli, &reports);
+    }
+    if (any) {
+        warn_if_unknown(cli, path, request.recursive);
     }
     status = cli_reports_status(cli, "log --forget", &reports);
     reports_finish(&reports);
@@ -166,8 +201,9 @@ static struct corral_page read_page(struct corral *client, void *arg)
         cli_page_ask(client, log->history.path, &log->options, &log->page);
 
     if (page.code == CORRAL_NO_AUTH && log->options.user != NULL) {
-        page.reason = "not authorised (--user is for administrators: on a "
-                      "server's machine, --auth-file DATADIR/operator.auth)";
+        page.reason =
+            "not authorised (--user is for administrators: " CLI_AS_OPERATOR
+            ")";
     }
     return page;
 }
@@ -290,8 +326,7 @@ static void put_log_notices(const struct listing *log,
     }
     if (log->hides_who) {
         cli_notice(cli,
-                   "administrators see who made the changes: on a server's "
-                   "machine, --auth-file DATADIR/operator.auth");
+                   "administrators see who made the changes: " CLI_AS_OPERATOR);
     }
     if (log->lines > 0 && cli_has(args, OPTION_DELETED)) {
         cli_notice(cli, "'corral revert --deleted PATH' brings back a node and "

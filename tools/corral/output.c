@@ -306,7 +306,9 @@ int cli_confirm(const struct cli *cli, const char *what)
     char answer[16] = "";
 
     if (cli->shell || isatty(STDIN_FILENO) != 1) {
-        return cli_error(cli, CLI_USAGE, "%s: --yes says that you want it",
+        return cli_error(cli, CLI_USAGE,
+                         "%s: nothing was changed, as nobody can be asked "
+                         "here: --yes says that you want it",
                          what);
     }
     (void)fflush(stdout);

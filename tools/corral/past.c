@@ -174,13 +174,20 @@ static struct corral_page ask_others(struct cli *cli,
 int cli_history_fail(const struct cli *cli, const struct cli_history *history,
                      const struct corral_page *page)
 {
+    const char *reason = page->reason;
     char *text;
     int status;
 
-    if (page->code == CORRAL_OK || page->reason[0] == '\0') {
+    if (page->code == CORRAL_NO_AUTH && reason[0] == '\0') {
+        reason =
+            "not authorised (the ACLs and fences of then and of now count, "
+            "and only the superuser sees a node that went in a "
+            "gap: " CLI_AS_OPERATOR ")";
+    }
+    if (page->code == CORRAL_OK || reason[0] == '\0') {
         return cli_fail(cli, page->code, history->what, history->path);
     }
-    text = text_printf("%s: %s", history->what, page->reason);
+    text = text_printf("%s: %s", history->what, reason);
     status = cli_fail_as(cli, page->code, text, history->path);
     mem_free(text);
     return status;

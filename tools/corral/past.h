@@ -9,6 +9,10 @@
 #include "http/gateway/server_client.h"
 #include "tools/corral/cli.h"
 
+/* How to become the superuser, for the end of a message. */
+#define CLI_AS_OPERATOR \
+    "on a server's machine, --auth-file DATADIR/operator.auth"
+
 /* Reads an option; the present without it. CLI_USAGE: the error was reported.
  */
 int cli_moment_option(struct cli *cli, const struct cli_args *args, int id,

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/entries.h"
 #include "http/gateway/plan_json.h"
@@ -12,6 +13,7 @@
 #include "tools/corral/text.h"
 
 enum { OPTION_DRY_RUN = CLI_OPTION_LAST, OPTION_DELETED };
+enum { STEPS_ON_A_SCREEN = 20 };
 
 #define PLAN_OPTIONS                                       \
     {'y', "yes", NULL}, {OPTION_DRY_RUN, "dry-run", NULL}, \
@@ -112,6 +114,35 @@ static size_t count_steps(const struct corral_plan *plan,
     return count;
 }
 
+static size_t count_staying(const struct corral_plan *plan, enum corral_why why)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < plan->steps_count; i++) {
+        count += plan->steps[i].action == CORRAL_STEP_STAYS &&
+                 plan->steps[i].why == why;
+    }
+    return count;
+}
+
+/* For a plan whose first lines have left the screen. */
+static void put_staying(const struct corral_plan *plan)
+{
+    static const enum corral_why whys[] = {
+#define X(name, word, text) name,
+        CORRAL_WHY_MAP(X)
+#undef X
+    };
+
+    for (size_t i = 0; i < sizeof(whys) / sizeof(*whys); i++) {
+        size_t count = count_staying(plan, whys[i]);
+
+        if (count > 0) {
+            (void)printf("%zu to leave: %s\n", count, corral_why_text(whys[i]));
+        }
+    }
+}
+
 static void put_plan(const struct planning *job)
 {
     const struct corral_plan *plan = job->plan;
@@ -141,6 +172,9 @@ static void put_plan(const struct planning *job)
                      count_steps(plan, CORRAL_STEP_SET),
                      count_steps(plan, CORRAL_STEP_DELETE),
                      count_steps(plan, CORRAL_STEP_STAYS));
+    }
+    if (plan->steps_count > STEPS_ON_A_SCREEN) {
+        put_staying(plan);
     }
     if (acls > 0) {
         (void)printf(
@@ -217,6 +251,15 @@ static void suggest(const struct planning *job)
     const struct corral_plan *plan = job->plan;
 
     suggest_deleted(job);
+    /* The search for a deletion passes over nodes that are hidden. */
+    if ((job->options.kind == CORRAL_PLAN_UNDELETE && plan->cause != NULL &&
+         plan->cause->session == 0 &&
+         (plan->cause->flags & CORRAL_ENTRY_BY_SERVER) == 0) ||
+        count_staying(plan, CORRAL_WHY_UNREADABLE) > 0 ||
+        count_staying(plan, CORRAL_WHY_ACL_MASKED) > 0) {
+        cli_notice(job->cli, "what is hidden from you does not come back; the "
+                             "superuser sees all: " CLI_AS_OPERATOR);
+    }
     for (size_t i = 0; i < plan->steps_count && plan->code == CORRAL_OK; i++) {
         if (plan->steps[i].why == CORRAL_WHY_COUNTER) {
             suggest_copy(job);
@@ -263,6 +306,12 @@ static int end_without_changes(const struct planning *job)
     const struct corral_plan *plan = job->plan;
     int code = CORRAL_INVALID_STATE;
 
+    if (plan->steps_count == 0 && job->options.moment == CORRAL_AT_TIME &&
+        job->options.at > clock_wall_ms()) {
+        return cli_error(job->cli, CLI_USAGE,
+                         "revert: nothing was changed: --at is in the future "
+                         "(a time without a zone is local)");
+    }
     if (plan->steps_count == 0) {
         cli_notice(
             job->cli, "nothing to do: it is as it was at 0x%" PRIx64 "%s",
@@ -341,6 +390,10 @@ static int run_plan(struct cli *cli, const struct cli_args *args,
 
     if (status == CLI_OK) {
         status = show_and_apply(&job);
+    } else if (status == CLI_UNKNOWN && options->moment == CORRAL_AT_NOW &&
+               !cli->json) {
+        cli_notice(cli, "if the node went in a gap, as by a restore, add --at "
+                        "ZXID with the last zxid before the gap");
     }
     corral_plan_free(job.plan);
     cli_history_finish(&job.history);
