@@ -237,6 +237,8 @@ def test_wrong_words_are_explained() -> None:
                 ('revert /a', '--deleted')):
             assert wanted in said(cli, *line.split(), status=2), line
         assert 'the last is' in said(cli, 'undo', '0x900000000', status=3)
+        assert 'follow: too old or unknown' in said(
+            cli, 'follow', '--once', '--from', '0x900000000', status=UNKNOWN)
         assert 'no deletion' in said(cli, 'revert', '--deleted', '/', status=3)
         equal(cli('_complete', 'revert', '--d'), '--deleted\n--dry-run\n')
 

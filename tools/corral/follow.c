@@ -148,8 +148,9 @@ static int fail(struct following *following,
     }
     (void)fflush(stdout);
     following->id[0] = '\0';
-    (void)snprintf(text, sizeof(text), "%s%.*s%s",
-                   end->code == CORRAL_HISTORY_UNKNOWN ? "too old: " : "",
+    (void)snprintf(text, sizeof(text), "follow: %s%.*s%s",
+                   end->code == CORRAL_HISTORY_UNKNOWN ? "too old or unknown: "
+                                                       : "",
                    REASON_SIZE, why,
                    end->code == CORRAL_HISTORY_UNKNOWN
                        ? "; read everything again, with --state and no --from"
