@@ -608,7 +608,9 @@ def catches(pid, number):
 def damage(directory, rng):
     """Flips bytes in one file, or takes its end; gives what was done."""
     files = []
-    for where, _, names in os.walk(directory):
+    for where, below, names in os.walk(directory):
+        if 'history' in below:  # history_faults.py damages that
+            below.remove('history')
         files += [os.path.join(where, name) for name in names
                   if name not in ('myid', 'lock', 'LOCK', 'reserve', 'LOG')]
     files = sorted(f for f in files if os.path.getsize(f) > 0)

@@ -153,7 +153,7 @@ def files(member):
     """One of each kind: path, and an offset in the middle of it."""
     found = {}
     for where, _, names in os.walk(member.data_dir):
-        if 'damaged.' in where:
+        if 'damaged.' in where or '/history' in where:
             continue
         for name in sorted(names):
             kind = 'log' if re.match(r'log\.\d', name) else \
