@@ -221,6 +221,7 @@ def feed(args: Any, verdict: rig.Verdict) -> None:
     for name, figures in list(zip(kinds.values(), medians))[1:]:
         ratio = max(figures[i] / medians[0][i] for i in (0, 1))
         verdict.bar('%s: %.2f times the p99' % (name, ratio), ratio <= 2)
+        verdict.bar('%s: they keep up' % name, figures[2] >= 0.95)
 
 
 PARTS = {'instructions': count_instructions, 'latency': latency,
