@@ -36,6 +36,7 @@ BY_TESTS = {
     54: ('unit-server-peer', 'net_peer_hello/*'),
     63: ('unit-replica', 'replica_lazy/*'),
     81: ('unit-replica', 'replica_who/*'),
+    86: ('unit-history', 'history_rights/*'),
     **dict.fromkeys((71, 76, 77, 78, 92, 93),
                     ('unit-history', 'history_files/*')),
 }

@@ -178,6 +178,34 @@ Test(history_files, an_index_with_a_bad_block_is_built_again)
     expect_rebuilt();
 }
 
+/* The changes are the last and largest part of a table. */
+static void flip_changes(void)
+{
+    char path[256];
+    struct stat st;
+
+    (void)snprintf(path, sizeof(path), "%s/%s", past.dir,
+                   files("history/1/index/*.ldb"));
+    cr_assert_eq(stat(path, &st), 0);
+    flip_byte("history/1/index/*.ldb", st.st_size * 2 / 3);
+}
+
+/* An iterator goes on behind a bad block. */
+Test(history_files, a_walk_that_meets_a_bad_block_leaves_nothing_out)
+{
+    change("create /a x");
+    for (int i = 0; i < 500; i++) {
+        change("set /a %d", i);
+    }
+    (void)log_of("/");
+    past_reopen(NULL);
+    (void)log_of("/");
+    past_reopen(flip_changes);
+    (void)ask(about(ZK_HISTORY_CHANGES, "/", 0));
+    cr_expect_eq(past.reply.history.entries_count, 501);
+    cr_expect_eq(status().rebuilds, 1);
+}
+
 /* What is left if the second batch is lost: the first one's key. */
 static void lose_batch(void)
 {
