@@ -236,6 +236,12 @@ static void on_compared(void *arg, struct corral_diff *diff)
                  : diff->reason);
         return;
     }
+    if ((diff->notes & CORRAL_PAGE_NO_SUCH_ZXID) != 0) {
+        plan_end(plan, CORRAL_NO_NODE,
+                 "there was no transaction 0x%" PRIx64 ": is a digit missing?",
+                 (uint64_t)diff->from_zxid);
+        return;
+    }
     for (size_t i = 0; i < diff->count; i++) {
         const struct corral_difference *item = &diff->items[i];
         struct slice path = slice_from_text(item->path);

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "history/index_internal.h"
 
-#define INDEX_FORMAT 3
+#define INDEX_FORMAT 4
 #define FILTER_BITS 10 /* for each key */
 #define BLOCK_CACHE_BYTES ((size_t)2 << 20)
 #define WRITE_BUFFER_BYTES ((size_t)8 << 20)

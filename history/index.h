@@ -183,6 +183,8 @@ zxid_t index_fences_change(struct index *index, zxid_t zxid);
 
 /* For each transaction, before the progress has its zxid. */
 void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms);
+/* True if the zxids jump over this one and the next, as between two epochs. */
+bool index_skips(struct index *index, zxid_t zxid);
 /* Finds the first transaction that is later than the time, and gives the zxid
  * before it. False: there is none. */
 bool index_zxid_at(struct index *index, int64_t time_ms, zxid_t *zxid);

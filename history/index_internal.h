@@ -24,6 +24,7 @@ enum key_kind {
     KEY_CHILDREN = 'p',
     KEY_CHANGE = 't',
     KEY_WHO = 'w',
+    KEY_JUMP = 'z',
 };
 
 /* A node after all that is indexed. */

@@ -185,8 +185,27 @@ void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms)
         key_add_number(index, zxid);
         index_put(index, slice_make(&time_ms, sizeof(time_ms)));
     }
+    if (zxid != progress->zxid + 1) {
+        key_begin(index, KEY_JUMP);
+        key_add_number(index, zxid);
+        index_put(index, slice_make(&progress->zxid, sizeof(zxid_t)));
+    }
     progress->time_ms = time_ms;
     index->dirty = true; /* the progress has changed */
+}
+
+bool index_skips(struct index *index, zxid_t zxid)
+{
+    struct pair pair;
+    zxid_t before;
+
+    key_begin(index, KEY_JUMP);
+    key_add_number(index, zxid + 2);
+    if (!index_seek(index, 1, &pair) || pair.value.len != sizeof(before)) {
+        return false;
+    }
+    memcpy(&before, pair.value.ptr, sizeof(before));
+    return before < zxid;
 }
 
 bool index_zxid_at(struct index *index, int64_t time_ms, zxid_t *zxid)

@@ -65,6 +65,25 @@ static bool find_time(struct asking *asking, zxid_t *zxid)
     return asking->err == 0;
 }
 
+static struct chapter *chapter_with(const struct asking *asking, zxid_t zxid)
+{
+    struct chapter *chapter = asking->live;
+
+    while (chapter != NULL && chapter->head.base > zxid) {
+        chapter = chapter->older;
+    }
+    return chapter;
+}
+
+/* Such a zxid has a state, but somebody has probably mistyped it. */
+static bool never_was(struct asking *asking, zxid_t zxid)
+{
+    struct chapter *chapter = chapter_with(asking, zxid);
+
+    return chapter != NULL && asking_index(asking, chapter) != NULL &&
+           index_skips(chapter->index, zxid);
+}
+
 bool moment_resolve(struct asking *asking)
 {
     const struct zk_history_request *request = &asking->request;
@@ -82,16 +101,17 @@ bool moment_resolve(struct asking *asking)
                                     request->zxid != ZK_HISTORY_NOW)
                 ? request->zxid
                 : now;
-    return true;
+    if (request->question != ZK_HISTORY_CHANGES && *zxid < now &&
+        never_was(asking, *zxid)) {
+        asking->response.notes |= ZK_HISTORY_NO_SUCH_ZXID;
+    }
+    return asking->err == 0;
 }
 
 struct chapter *moment_chapter(struct asking *asking, zxid_t zxid)
 {
-    struct chapter *chapter = asking->live;
+    struct chapter *chapter = chapter_with(asking, zxid);
 
-    while (chapter != NULL && chapter->head.base > zxid) {
-        chapter = chapter->older;
-    }
     if (chapter == NULL) {
         asking_unknown(asking, TOO_OLD);
         return NULL;

@@ -63,10 +63,12 @@ enum zk_history_note {
     ZK_HISTORY_CLOCK_WENT_BACK = 1,
     /* Without it the client has to ask again by itself. */
     ZK_HISTORY_WATCHING = 2,
-    /* FORGET: the values are hidden, but files still have them. The server
-     * rewrites each as soon as its log and checkpoint no longer use it. */
+    /* FORGET: the values are hidden, but files still have them, mostly the
+     * server's own log or checkpoint. */
     ZK_HISTORY_STILL_ON_DISK = 4,
     ZK_HISTORY_HAS_ARCHIVE = 8, /* FORGET: archiveDir, which it leaves alone */
+    /* No transaction had the moment's zxid, or the one behind it. */
+    ZK_HISTORY_NO_SUCH_ZXID = 16,
 };
 
 /* An entry has the node after the change; of DELETED and EXPIRED, before it. */

@@ -145,10 +145,12 @@ enum corral_page_note {
     /* The leader's clock passed this time more than once. The answer is for the
      * first time. */
     CORRAL_PAGE_CLOCK_WENT_BACK = 1,
-    /* FORGET: the values are hidden, but files still have them. The server
-     * rewrites each as soon as its log and checkpoint no longer use it. */
+    /* FORGET: the values are hidden, but files still have them, mostly the
+     * server's own log or checkpoint. */
     CORRAL_PAGE_STILL_ON_DISK = 4,
-    CORRAL_PAGE_HAS_ARCHIVE = 8 /* FORGET: archiveDir, which it leaves alone */
+    CORRAL_PAGE_HAS_ARCHIVE = 8, /* FORGET: it leaves archiveDir alone */
+    /* No transaction had the zxid, or the one behind it: a slip, probably. */
+    CORRAL_PAGE_NO_SUCH_ZXID = 16
 };
 
 /* code is that of a get, or:

@@ -287,9 +287,12 @@ def test_the_commands_of_the_docs_bring_a_subtree_back() -> None:
 def test_a_revert_to_before_its_path_deletes_nothing() -> None:
     with world() as (_, zk, cli, _):
         zk.create('/app/a', makepath=True)
-        for slip in (last(zk).replace('00', '0', 1), '1d'):
-            assert 'was not there at 0x' in said(
-                cli, 'revert', '-R', '/app', '--at', slip, '--yes', status=3)
+        assert 'was not there at 0x' in said(
+            cli, 'revert', '-R', '/app', '--at', '1d', '--yes', status=3)
+        for path in ('/app', '/'):
+            assert 'there was no transaction' in said(
+                cli, 'revert', '-R', path, '--at',
+                last(zk).replace('00', '0', 1), '--yes', status=3)
         assert zk.exists('/app/a')
 
 

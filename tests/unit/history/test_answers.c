@@ -128,6 +128,18 @@ Test(history_answers, a_follower_that_is_ahead_keeps_its_place)
     cr_expect_eq(past.reply.history.zxid, 1);
 }
 
+Test(history_answers, a_zxid_between_two_epochs_has_a_note)
+{
+    change("create /a 1");
+    past.now.zxid = 9;
+    change("set /a 2");
+    for (zxid_t zxid = 1; zxid <= 9; zxid++) {
+        expect_text(state_of("/a", zxid), "/a=1");
+        cr_expect_eq(past.reply.history.notes,
+                     zxid == 1 || zxid == 9 ? 0 : ZK_HISTORY_NO_SUCH_ZXID);
+    }
+}
+
 Test(history_answers, a_zxid_of_another_ensemble_is_unknown)
 {
     struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/", 0);
