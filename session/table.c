@@ -219,7 +219,7 @@ void session_who_forget_all(struct session_table *table)
     struct session *session = NULL;
 
     while ((session = session_next(table, session)) != NULL) {
-        session_who_forget(session);
+        session->who_said = 0;
     }
 }
 

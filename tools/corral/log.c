@@ -49,8 +49,8 @@ static void put_forgotten(const struct cli *cli, const struct reports *reports)
         (void)printf(": %s%s%s\n",
                      report->code == CORRAL_OK ? "forgotten" : "NOT forgotten",
                      (report->notes & CORRAL_PAGE_STILL_ON_DISK) != 0
-                         ? "; files that its log or checkpoint still use are "
-                           "rewritten later"
+                         ? "; its own log or checkpoint has them until it is "
+                           "replaced"
                          : "",
                      (report->notes & CORRAL_PAGE_HAS_ARCHIVE) != 0
                          ? "; its archiveDir keeps the values"
