@@ -118,13 +118,30 @@ static bool seeker_has(struct index *index, size_t prefix_len,
                              slice_make(index->key.data, prefix_len));
 }
 
+static bool is_behind_seeker(struct index *index, size_t prefix_len)
+{
+    struct pair pair;
+
+    return seeker_has(index, prefix_len, &pair) &&
+           slice_compare(pair.key, buf_bytes(&index->key)) < 0;
+}
+
+/* A seek reads a block of each level. A node's log wants the very next key. */
 bool index_seek(struct index *index, size_t prefix_len, struct pair *pair)
 {
+    bool is_next = false;
+
     if (index_iterator(index, &index->seeker) == NULL) {
         return false;
     }
-    leveldb_iter_seek(index->seeker, (const char *)index->key.data,
-                      index->key.len);
+    if (is_behind_seeker(index, prefix_len)) {
+        leveldb_iter_next(index->seeker);
+        is_next = !is_behind_seeker(index, prefix_len);
+    }
+    if (!is_next) {
+        leveldb_iter_seek(index->seeker, (const char *)index->key.data,
+                          index->key.len);
+    }
     return seeker_has(index, prefix_len, pair);
 }
 
@@ -311,6 +328,7 @@ void index_close(struct index *index)
         buf_finish(&index->searches[i].key);
         buf_finish(&index->searches[i].name);
     }
+    tail_finish(&index->tail);
     buf_finish(&index->key);
     buf_finish(&index->value);
     mem_free(index);

@@ -46,6 +46,23 @@ struct child_search {
     struct buf name; /* no child up to this one was there */
 };
 
+/* ---- index_tail.c: all changes behind a position, in memory */
+struct tail {
+    bool on;
+    struct position after;
+    struct tail_change *changes;
+    size_t count, capacity;
+    struct buf paths;
+    bool has_walk; /* the last walk forward began in it */
+    size_t next;
+};
+void tail_finish(struct tail *tail);
+void tail_add(struct tail *tail, struct slice path, struct position position,
+              const struct past_change *change);
+/* Begins a walk behind the position, if the tail has all of that. */
+void tail_seek(struct tail *tail, struct position position, zxid_t indexed);
+bool tail_next(struct tail *tail, struct found_change *found);
+
 struct index {
     leveldb_t *db;
     leveldb_options_t *options;
@@ -71,6 +88,7 @@ struct index {
     uint64_t hash_seed;
     struct child_search searches[SEARCHES];
     size_t searches_begun;
+    struct tail tail;
 };
 
 static inline void key_begin(struct index *index, enum key_kind kind)

@@ -42,6 +42,9 @@ static bool walk_seek(struct index *index, struct position position)
 
 bool index_walk_next(struct index *index, struct found_change *found)
 {
+    if (index->tail.has_walk) {
+        return index->err == 0 && tail_next(&index->tail, found);
+    }
     leveldb_iter_next(index->walker);
     return walk_has(index, found);
 }
@@ -49,6 +52,10 @@ bool index_walk_next(struct index *index, struct found_change *found)
 bool index_walk_from(struct index *index, struct position position,
                      struct found_change *found)
 {
+    tail_seek(&index->tail, position, index->progress.zxid);
+    if (index->tail.has_walk) {
+        return index_walk_next(index, found);
+    }
     if (!walk_seek(index, position) || !walk_has(index, found)) {
         return false;
     }

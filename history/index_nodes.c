@@ -209,6 +209,7 @@ void index_add_change(struct index *index, struct slice path,
     buf_append(&index->value, slice_make(change, sizeof(*change)));
     buf_append(&index->value, path);
     index_put(index, buf_bytes(&index->value));
+    tail_add(&index->tail, path, position, change);
 }
 
 /* The node's last change up to the position. */

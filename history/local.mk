@@ -12,6 +12,7 @@ history_libhistory_a_SOURCES = \
 	history/index.c history/index.h history/index_internal.h \
 	history/index_log.c \
 	history/index_nodes.c \
+	history/index_tail.c \
 	history/indexer.c history/indexer.h \
 	history/moment.c \
 	history/page.c \

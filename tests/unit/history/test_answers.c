@@ -1,5 +1,8 @@
 /* Logs, states, times and the feed, for a client that may read everything. */
+#include <stdio.h>
+
 #include "base/clock.h"
+#include "history/index.h"
 #include "past.h"
 #include "znode/tree.h"
 
@@ -117,6 +120,39 @@ Test(history_answers, only_a_transactions_last_entry_ends_it)
     expect_text(ask(request), "created /a/b@1");
     cr_expect_neq(response->entries[0].flags & ZK_HISTORY_ENDS_TXN, 0);
     cr_expect_eq(response->zxid, 1);
+}
+
+/* Long paths fill the changes in memory, of which the older half then goes. */
+Test(history_answers, recent_changes_and_older_ones_make_one_feed)
+{
+    enum { NAME_LEN = 30000, COUNT = 700 };
+    struct index *index;
+    struct found_change found;
+    struct buf path = {0};
+    char dir[128];
+
+    (void)snprintf(dir, sizeof(dir), "%s/other", past.dir);
+    index = index_open(dir, 1, 1);
+    cr_assert_not(index_walk_from(index, position_after(0), &found));
+    for (zxid_t zxid = 1; zxid <= COUNT; zxid++) {
+        buf_clear(&path);
+        buf_printf(&path, "/%0*d", NAME_LEN - (int)zxid, (int)zxid);
+        index_add_change(index, buf_bytes(&path), (struct position){zxid, 0},
+                         &(struct past_change){.kind = ZK_HISTORY_SET,
+                                               .time_ms = (int64_t)zxid});
+    }
+    index_flush(index);
+    for (zxid_t zxid = 1; zxid <= COUNT; zxid++) {
+        cr_assert(index_walk_from(index, position_after(zxid - 1), &found));
+        buf_clear(&path);
+        buf_printf(&path, "/%0*d", NAME_LEN - (int)zxid, (int)zxid);
+        cr_assert(slice_equal(found.path, buf_bytes(&path)));
+        cr_assert_eq(found.change.time_ms, (int64_t)zxid);
+        cr_assert_eq(index_walk_next(index, &found), zxid < COUNT);
+        cr_assert(zxid == COUNT || found.position.zxid == zxid + 1);
+    }
+    index_close(index);
+    buf_finish(&path);
 }
 
 Test(history_answers, a_follower_that_is_ahead_keeps_its_place)
