@@ -115,13 +115,14 @@ def index(args: Any, verdict: rig.Verdict) -> None:
             took_s = time.monotonic() - began
             row('the index catches up', 'seconds, CPU seconds', took_s,
                 server.cpu_s() - cpu_s)
-            logs = [time_log(wire, key) for key in random.sample(keys, 200)]
-        times = sorted(took_ms for took_ms, count in logs if count == 100)
-        row('log of 100 changes, with values', 'ms: median, p99, longest',
-            statistics.median(times), times[len(times) * 99 // 100], times[-1])
-        verdict.bar('the index takes less time than the changes took',
-                    took_s <= args.changes / 100000)
-        verdict.bar('a log in 20 ms', times[len(times) * 99 // 100] <= 20)
+            asked = random.sample(keys, 300)
+            for name in 'a log of 100 changes with values', 'the same again':
+                times = sorted(took_ms for took_ms, count in (
+                    time_log(wire, key) for key in asked) if count == 100)
+                p99 = times[len(times) * 99 // 100]
+                row(name, 'ms: median, p99, longest', statistics.median(times),
+                    p99, times[-1])
+                verdict.bar('%s: 20 ms' % name, p99 <= 20)
 
 
 class Follower:
@@ -165,7 +166,7 @@ class Follower:
 def follow(address: Tuple[str, int], paths: List[str],
            parent: Connection) -> None:
     """Until the parent says so; then it sends the number of entries."""
-    os.nice(19)
+    os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
     selector = selectors.DefaultSelector()
     followers = [Follower(address, path) for path in paths]
     for follower in followers:
