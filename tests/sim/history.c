@@ -216,7 +216,10 @@ static void ask_one(struct histories *all, struct server *server)
         &history_identities[history_draw(all, IDENTITIES)];
     uint64_t die = history_draw(all, 10);
 
-    if (die < 2) {
+    /* After a restart a read-only server may be behind its index, which then
+     * takes a later committed state for the present. */
+    if (die < 2 || replica_applied(server->replica) <
+                       all->mirrors[server->id].applied_max) {
         history_check_state(all, server, &history_identities[0]);
     } else if (die < 3) {
         history_check_state(all, server, identity);

@@ -20,10 +20,15 @@ static struct mirror *mirror_of(const struct question *q)
 /* The store stamps chapters by the real clock. */
 void history_advance_on(struct histories *all, struct server *server)
 {
+    struct mirror *mirror = &all->mirrors[server->id];
+    zxid_t applied = replica_applied(server->replica);
+
+    if (applied > mirror->applied_max) {
+        mirror->applied_max = applied;
+    }
     history_advance(
-        all->mirrors[server->id].history,
-        (struct history_now){replica_applied(server->replica),
-                             1 + (int64_t)(all->sim->now_us / SIM_MS),
+        mirror->history,
+        (struct history_now){applied, 1 + (int64_t)(all->sim->now_us / SIM_MS),
                              clock_wall_ms() + server->wall_offset_ms});
 }
 

@@ -182,20 +182,6 @@ static bool any_is(const struct question *q, const struct moment *first,
     return false;
 }
 
-/* After a restart an index may have more than its server has applied again. */
-static bool returns_later(const struct question *q)
-{
-    const struct past *past = &q->all->past;
-
-    for (const struct moment *at = q->now + 1; at < past->moments + past->count;
-         at++) {
-        if (at->is_txn && at->time_ms <= q->request.time) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* A time means the state before the first transaction that is later. */
 void history_check_time(struct histories *all, struct server *server)
 {
@@ -221,8 +207,7 @@ void history_check_time(struct histories *all, struct server *server)
         (meant < q.now && !any_is(&q, meant + 1, meant + 1, true))) {
         question_fail(&q, "the time %lld means another zxid",
                       (long long)q.request.time);
-    } else if (noted != any_is(&q, meant + 1, q.now, false) &&
-               !(noted && returns_later(&q))) {
+    } else if (noted != any_is(&q, meant + 1, q.now, false)) {
         question_fail(&q, "the clock %s back to %lld",
                       noted ? "did not go" : "went", (long long)q.request.time);
     }

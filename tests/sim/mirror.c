@@ -122,6 +122,7 @@ void mirror_wipe(struct mirror *mirror, bool with_history)
 {
     glob_t found = {0};
 
+    mirror->applied_max = 0;
     find(mirror, with_history ? "*" : "[!h]*", 0, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         remove_tree(found.gl_pathv[i]);

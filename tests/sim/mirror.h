@@ -16,8 +16,9 @@ struct mirror {
     struct store_op *held;
     size_t held_count, held_capacity;
     uint8_t cluster_id[16];
-    bool damaged;    /* a file of its history was, at some time */
-    char wrong[600]; /* why the store has failed */
+    zxid_t applied_max; /* that its history was told */
+    bool damaged;       /* a file of its history was, at some time */
+    char wrong[600];    /* why the store has failed */
 };
 
 /* These three return false with the reason in wrong. */
