@@ -471,8 +471,9 @@ void server_start(struct sim *sim, struct server *server)
     server->up = true;
     server->started_us = sim->now_us;
     server->version = PEER_VERSION_MAX;
+    /* Runs with histories have fences, which shut older releases out. */
     if (!sim->options.clients_idle && !sim->options.fed &&
-        prng_below(&server->prng, 3) == 0) {
+        sim->histories == NULL && prng_below(&server->prng, 3) == 0) {
         server->version =
             PEER_VERSION_MIN +
             (uint32_t)prng_below(&server->prng,
