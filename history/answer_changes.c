@@ -85,7 +85,7 @@ static void tell_fenced(struct asking *asking, struct sight sight,
                       &change.node) != NODE_EXISTS ||
         !rights_acl(asking, sight.chapter, change.node.acl, ZK_PERM_READ) ||
         !may_list_parent(asking, seen) ||
-        (reads && !rights_now(asking, sight.path, ZK_PERM_READ))) {
+        (reads && !rights_node(asking, sight, &change.node, ZK_PERM_READ))) {
         return;
     }
     change.kind = reads ? ZK_HISTORY_APPEARED : ZK_HISTORY_GONE;

@@ -122,6 +122,18 @@ Test(history_rights, fences_count_then_and_now)
                 "created /t=1@1, gone /t@3, appeared /t=3@6");
 }
 
+Test(history_rights, what_appears_from_behind_a_fence_needs_its_last_acl)
+{
+    change("create " FENCES_PATH);
+    fence("/t", "create", " @anna");
+    change("create /t secret");
+    fence("/t", "delete", "");
+    change("acl /t @anna");
+    change("delete /t");
+    change("create /t mine");
+    expect_text(changes_of("/", 0), "gone /t@5, created /t=mine@7");
+}
+
 Test(history_rights, the_feed_tells_what_is_gone_and_what_appears)
 {
     change("create /a 1; create /a/b");
