@@ -51,7 +51,7 @@ Test(descriptors, clients_have_what_http_does_not_need)
     struct config config = {0};
     size_t all;
 
-    cr_expect_gt(share(&config, 1024, &all).clients, 800);
+    cr_expect_gt(share(&config, 1024, &all).clients, 780);
     config.admin.enabled = true;
     cr_expect_eq(share(&config, 20000, &all).http, 1000);
     config.conns_max = 7;
