@@ -116,7 +116,7 @@ static void refuse(struct asking *asking, enum zk_history_outcome outcome,
 {
     asking->code = ZK_OK;
     asking->response =
-        (struct zk_history_response){.outcome = outcome,
+        (struct zk_history_response){.outcome = (int32_t)outcome,
                                      .cluster = asking->response.cluster,
                                      .reason = slice_from_text(reason)};
 }

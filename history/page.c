@@ -169,7 +169,7 @@ struct zk_history_entry *page_add(struct asking *asking,
     response->entries = asking->entries;
     entry = &asking->entries[response->entries_count++];
     *entry = (struct zk_history_entry){
-        .kind = kind,
+        .kind = (int32_t)kind,
         .flags = node == NULL ? ZK_HISTORY_NAME_ONLY : 0,
         .zxid = sight.position.zxid,
         .path = arena_copy(asking->arena, sight.path)};
