@@ -32,6 +32,10 @@
 
 enum { ANSWER_MS_MAX = 1000 };
 
+/* The lost servers may have had elections without this one. The new ensemble
+ * leaves out so many epochs, so that its zxids are above theirs. */
+enum { EPOCHS_LEFT_OUT = 4096 };
+
 struct making {
     const struct config *config;
     struct store *store;
@@ -260,12 +264,22 @@ static int run(struct making *making, const struct store_op *op)
     return result.err == 0 ? 0 : fail(store_failure(making->store));
 }
 
+/* The server's next epoch is above this one. */
+static uint32_t epoch_to_accept(const struct durable_state *durable)
+{
+    /* Clients take zxids as signed numbers. */
+    bool room = durable->epoch_accepted < INT32_MAX - EPOCHS_LEFT_OUT;
+
+    return durable->epoch_accepted +
+           (room && !durable->alone ? EPOCHS_LEFT_OUT : 0);
+}
+
 /* First the id: with the old one, the others could still be followed. */
 static int write_id(struct making *making)
 {
     const struct durable_state *durable = making->durable;
     struct store_op op = {.type = STORE_EPOCHS,
-                          .epoch_accepted = durable->epoch_accepted,
+                          .epoch_accepted = epoch_to_accept(durable),
                           .epoch_current = durable->epoch_current};
     uint32_t step;
 

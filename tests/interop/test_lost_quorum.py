@@ -44,12 +44,14 @@ def names(member: Member) -> List[str]:
     return sorted(found)
 
 
-def write(e: Union[Ensemble, Member], name: str) -> None:
+def write(e: Union[Ensemble, Member], name: str) -> int:
+    """Gives the zxid."""
     zk = KazooClient(e.hosts)
     zk.start(60)
-    zk.create(name)
+    zxid: int = zk.create(name, include_data=True)[1].czxid
     zk.stop()
     zk.close()
+    return zxid
 
 
 def lose(e: Ensemble) -> None:
@@ -61,7 +63,14 @@ def lose(e: Ensemble) -> None:
     write(e, '/kept')
     wait_for(lambda: 'kept' in names(one), 'it to be everywhere')
     one.stop()
-    write(e, '/late')
+    for _ in range(2):  # epochs that the first server never hears of
+        two.stop()
+        three.stop()
+        for member in (two, three):
+            member.start()
+        for member in (two, three):
+            member.wait_serving()
+    late = write(e, '/late')
     two.kill()
 
     # Who must be off is looked for, and nothing happens unasked.
@@ -78,7 +87,7 @@ def lose(e: Ensemble) -> None:
     one.start()
     one.wait_serving()
     assert names(one) == ['kept', 'zookeeper']
-    write(one, '/new')
+    assert write(one, '/new') > late, 'zxids begin again'
 
 
 def come_back(e: Ensemble) -> None:

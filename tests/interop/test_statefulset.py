@@ -33,7 +33,6 @@ from pods import Names, Pod, address, end_all  # noqa: E402
 from statefulset import Controller  # noqa: E402
 
 HELP = 'corrald --new-ensemble'
-COMMAND_GIVEN = 'the test has given the command\n'  # in the pods' logs
 BATCH = 50
 
 
@@ -48,13 +47,12 @@ def names_at(pod: Pod) -> Set[str]:
 
 def check_epochs(pods: List[Pod]) -> None:
     """A second ensemble would have had a leader of its own, also one that is
-    gone again: in an epoch that was over already. Only the command begins the
-    count again: its pod may not have seen the last epoch of the lost ones."""
+    gone again: in an epoch that was over already."""
     led: List[Tuple[str, int, int]] = []
     for pod in pods:
         if os.path.exists(pod.log):
             with open(pod.log) as log:
-                text = log.read().split(COMMAND_GIVEN)[-1]
+                text = log.read()
             led += [(when, int(epoch), pod.number) for when, epoch in
                     re.findall(r'^ts=(\S+) .*event=leading epoch=(\d+)', text,
                                re.MULTILINE)]
@@ -119,10 +117,6 @@ def sequence(control: Controller, rng: random.Random, written: List[str],
     assert not any(pod.serves() for pod in pods), 'somebody serves'
     left = pods[rng.choice([n for n in range(len(pods)) if n not in lost])]
     said.append('new ensemble of %d' % left.number)
-    check_epochs(control.pods)
-    for pod in control.pods:
-        with open(pod.log, 'a') as log:
-            log.write(COMMAND_GIVEN)
     done = left.inside('corral-pod', 'new-ensemble')
     assert done.returncode == 0, done
     control.until(control.all_serve, 'all to come back by the command', rng)
