@@ -113,7 +113,11 @@ int chapter_check_index(struct chapter *chapter, struct indexing *indexing)
 {
     int err = ERR_BUSY;
 
-    if (chapter->index == NULL || index_error(chapter->index) == 0) {
+    if (chapter->index == NULL) {
+        return 0;
+    }
+    index_check_misses(chapter->index);
+    if (index_error(chapter->index) == 0) {
         return 0;
     }
     if (would_fail_again(chapter, indexing->now_ms)) {

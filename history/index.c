@@ -4,8 +4,11 @@
  * goes on with what follows. So each batch removes the key of the batch before
  * it and adds its own: if one is lost, two such keys are left. The first batch
  * has the head. */
+#include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
 
 #include "base/err.h"
 #include "base/mem.h"
@@ -41,8 +44,49 @@ static void check(struct index *index, char *error)
     }
 }
 
+/* The number of a table that LevelDB lists and the directory lacks, or 0. A
+ * table's line begins with " NUMBER:". */
+static unsigned long missing_table(const struct index *index)
+{
+    char *tables = leveldb_property_value(index->db, "leveldb.sstables");
+    unsigned long missing = 0;
+
+    for (const char *line = tables;
+         missing == 0 && line != NULL && (line = strstr(line, "\n ")) != NULL;
+         line++) {
+        unsigned long number = strtoul(line, NULL, 10);
+        char name[32], path[VOLUME_PATH_SIZE];
+
+        (void)snprintf(name, sizeof(name), "%06lu.ldb", number);
+        volume_path(path, index->dir, name);
+        missing = access(path, F_OK) != 0 && errno == ENOENT ? number : 0;
+    }
+    leveldb_free(tables);
+    return missing;
+}
+
+/* A compaction may remove a table between the list and the look at it. Then
+ * the next list does not have it. */
+void index_check_misses(struct index *index)
+{
+    unsigned long missing = 0, before;
+
+    if (!index->missed || index->err != 0) {
+        return;
+    }
+    index->missed = false;
+    do {
+        before = missing;
+        missing = missing_table(index);
+    } while (missing != before && missing != 0);
+    if (missing != 0) {
+        fail(index, ERR_CORRUPT, "a table is missing");
+    }
+}
+
 void index_doubt(struct index *index, const char *why)
 {
+    index_check_misses(index); /* that would be the cause */
     fail(index, ERR_CORRUPT, why);
 }
 
@@ -165,6 +209,7 @@ bool index_find(struct index *index)
                     index->key.len, &len, &error);
     check(index, error);
     if (value == NULL) {
+        index->missed = true;
         return false;
     }
     buf_clear(&index->value);
@@ -286,6 +331,7 @@ struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed)
     struct index *index = MEM_NEW(struct index);
     char *error = NULL;
 
+    (void)snprintf(index->dir, sizeof(index->dir), "%s", dir);
     index->hash_seed = hash_seed;
     index->disk_faults = atomic_load(&disk_faults);
     caches_init(index);

@@ -107,6 +107,9 @@ void index_close(struct index *index); /* drops what was not written */
 /* 0; ERR_CORRUPT: build it again; ERR_IO: the same, but not at once. */
 int index_error(struct index *index);
 const char *index_failure(const struct index *index);
+/* LevelDB reports a table that somebody has removed like a key that does not
+ * exist. This makes it a failure; it costs a system call for each table. */
+void index_check_misses(struct index *index);
 void index_doubt(struct index *index, const char *why);
 void index_doubt_all(void); /* that are open; for a signal handler */
 struct progress *index_progress(struct index *index);

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/map.h"
 #include "history/index.h"
+#include "store/volume.h"
 
 /* The first byte of a key. */
 enum key_kind {
@@ -64,6 +65,7 @@ void tail_seek(struct tail *tail, struct position position, zxid_t indexed);
 bool tail_next(struct tail *tail, struct found_change *found);
 
 struct index {
+    char dir[VOLUME_PATH_SIZE];
     leveldb_t *db;
     leveldb_options_t *options;
     leveldb_cache_t *blocks;
@@ -77,6 +79,7 @@ struct index {
     bool dirty; /* the batch has something */
     struct progress progress;
     struct buf key, value; /* under construction */
+    bool missed;           /* a key was not found, since index_check_misses() */
     int err;
     unsigned disk_faults; /* of all indexes, when it was opened */
     char failure[256];

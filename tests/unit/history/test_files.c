@@ -1,10 +1,12 @@
 /* Chapters and their limits, damaged files, forgetting. */
+#include <glob.h>
 #include <linux/capability.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/prng.h"
 #include "history/index.h"
 #include "past.h"
 #include "store/chapters.h"
@@ -206,24 +208,33 @@ Test(history_files, a_walk_that_meets_a_bad_block_leaves_nothing_out)
     cr_expect_eq(status().rebuilds, 1);
 }
 
-/* What is left if the second batch is lost: the first one's key. */
-static void lose_batch(void)
+static leveldb_t *open_first_index(void)
 {
     leveldb_options_t *options = leveldb_options_create();
-    leveldb_writeoptions_t *writing = leveldb_writeoptions_create();
-    struct progress progress = {.has_base = 1, .zxid = 1};
     char path[256], *error = NULL;
     leveldb_t *db;
 
     (void)snprintf(path, sizeof(path), "%s/history/1/index", past.dir);
+    leveldb_options_set_max_file_size(options, 1 << 20); /* the least */
     db = leveldb_open(options, path, &error);
     cr_assert_null(error);
+    leveldb_options_destroy(options);
+    return db;
+}
+
+/* What is left if the second batch is lost: the first one's key. */
+static void lose_batch(void)
+{
+    leveldb_writeoptions_t *writing = leveldb_writeoptions_create();
+    struct progress progress = {.has_base = 1, .zxid = 1};
+    leveldb_t *db = open_first_index();
+    char *error = NULL;
+
     leveldb_put(db, writing, "b\0\0\0\0\0\0\0\1", 9, (const char *)&progress,
                 sizeof(progress), &error);
     cr_assert_null(error);
     leveldb_close(db);
     leveldb_writeoptions_destroy(writing);
-    leveldb_options_destroy(options);
 }
 
 Test(history_files, an_index_that_has_lost_a_batch_is_built_again)
@@ -232,6 +243,54 @@ Test(history_files, an_index_that_has_lost_a_batch_is_built_again)
     past_reopen(lose_batch);
     expect_rebuilt();
     cr_expect(logged("a batch is missing"));
+}
+
+/* Random letters fill tables although these are compressed. */
+static const char *long_path(uint64_t number)
+{
+    static char path[4000] = "/";
+    struct prng prng;
+
+    prng_init(&prng, number);
+    for (size_t i = 1; i < sizeof(path) - 1; i++) {
+        path[i] = (char)('a' + prng_next(&prng) % 26);
+    }
+    return path;
+}
+
+static void make_small_tables(void)
+{
+    leveldb_t *db = open_first_index();
+
+    leveldb_compact_range(db, NULL, 0, NULL, 0);
+    leveldb_close(db);
+}
+
+/* For leveldb_get() the keys of such a table just do not exist. */
+Test(history_files, a_table_that_is_removed_from_an_open_index_hides_no_node)
+{
+    enum { NODES = 600 }; /* they fit into the write buffer */
+    char pattern[256];
+    glob_t tables;
+
+    for (uint64_t i = 0; i < NODES; i++) {
+        change("create %s x", long_path(i));
+    }
+    (void)state_of("/0", ZK_HISTORY_NOW);
+    past_reopen(make_small_tables);
+    (void)state_of("/0", ZK_HISTORY_NOW);
+    (void)snprintf(pattern, sizeof(pattern), "%s/history/1/index/*.ldb",
+                   past.dir);
+    cr_assert_eq(glob(pattern, 0, NULL, &tables), 0);
+    for (size_t i = 0; i < tables.gl_pathc; i++) {
+        cr_assert_eq(unlink(tables.gl_pathv[i]), 0);
+    }
+    globfree(&tables);
+    for (uint64_t i = 0; i < NODES; i += 40) {
+        (void)state_of(long_path(i), ZK_HISTORY_NOW);
+        cr_assert_eq(past.reply.history.entries_count, 1);
+    }
+    cr_expect_eq(status().rebuilds, 1);
 }
 
 Test(history_files, a_damaged_value_is_named_as_lost)
