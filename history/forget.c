@@ -3,6 +3,7 @@
  * never changed. */
 #include "history/forget.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -44,15 +45,13 @@ static void remember(struct forgotten *forgotten, struct forget_order order)
 }
 
 /* The file has the CRC of the rest, then path, subtree and zxid of each. */
-static void parse(struct forgotten *forgotten, struct slice bytes,
-                  const char *path)
+static bool parse(struct forgotten *forgotten, struct slice bytes)
 {
     struct jute_reader reader;
 
     if (bytes.len < CRC_SIZE ||
         bytes_load32(bytes.ptr) != crc32c(0, slice_after(bytes, CRC_SIZE))) {
-        log_one(LOG_WARN, "history_orders_damaged", "file", path);
-        return;
+        return false;
     }
     jute_reader_init(&reader, slice_after(bytes, CRC_SIZE));
     while (reader.left.len > 0) {
@@ -65,21 +64,22 @@ static void parse(struct forgotten *forgotten, struct slice bytes,
             remember(forgotten, order);
         }
     }
+    return true;
 }
 
-void forgotten_load(struct forgotten *forgotten, const struct shelf *shelf,
-                    bool sync)
+/* Returns what is wrong with the file, or NULL. */
+static const char *read_orders(struct forgotten *forgotten,
+                               const struct shelf *shelf, const char *path)
 {
-    char path[VOLUME_PATH_SIZE];
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
     struct buf bytes = {0};
     uint64_t size = 0;
-    int fd;
+    bool whole;
 
-    *forgotten = (struct forgotten){.sync = sync};
-    volume_path(path, shelf->store->data_dir, ORDERS_NAME);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return;
+        return errno == ENOENT || errno == ENOTDIR
+                   ? NULL
+                   : "dataDir/history/forgotten cannot be read";
     }
     if (file_size(shelf->volume, fd, path, &size) == 0) {
         /* A short read fails the checksum. */
@@ -87,8 +87,23 @@ void forgotten_load(struct forgotten *forgotten, const struct shelf *shelf,
                         0, &bytes.len);
     }
     (void)close(fd); /* only read */
-    parse(forgotten, buf_bytes(&bytes), path);
+    whole = parse(forgotten, buf_bytes(&bytes));
     buf_finish(&bytes);
+    return whole ? NULL
+                 : "dataDir/history/forgotten is damaged: copy it from another "
+                   "member, or delete it and forget the values again";
+}
+
+void forgotten_load(struct forgotten *forgotten, const struct shelf *shelf)
+{
+    const char *before = forgotten->trouble;
+    char path[VOLUME_PATH_SIZE];
+
+    volume_path(path, shelf->store->data_dir, ORDERS_NAME);
+    forgotten->trouble = read_orders(forgotten, shelf, path);
+    if (forgotten->trouble != NULL && forgotten->trouble != before) {
+        log_one(LOG_WARN, "history_orders_damaged", "file", path);
+    }
 }
 
 void forgotten_finish(struct forgotten *forgotten)

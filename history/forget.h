@@ -20,10 +20,13 @@ struct forgotten {
     bool unsaved;     /* the file lacks an order */
     int64_t retry_ms; /* after a failure */
     bool sync;
+    /* Why the orders are not known, or NULL. Any value may be a forgotten one
+     * then, so the history answers nothing. */
+    const char *trouble;
 };
 
-void forgotten_load(struct forgotten *forgotten, const struct shelf *shelf,
-                    bool sync);
+/* Reads the orders from their file; after trouble it may be called again. */
+void forgotten_load(struct forgotten *forgotten, const struct shelf *shelf);
 void forgotten_finish(struct forgotten *forgotten);
 bool forgotten_has(const struct forgotten *forgotten, struct slice path,
                    zxid_t mzxid);

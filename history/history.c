@@ -26,7 +26,8 @@ struct history *history_open(const struct history_options *options)
     struct sources *sources = &history->sources;
 
     shelf_init(&sources->shelf, options);
-    forgotten_load(&sources->forgotten, &sources->shelf, options->sync);
+    sources->forgotten.sync = options->sync;
+    forgotten_load(&sources->forgotten, &sources->shelf);
     followers_init(&history->followers, options->hash_seed);
     sources->indexing =
         (struct indexing){.segments = &sources->shelf.segments,
@@ -72,6 +73,10 @@ void history_advance(struct history *history, struct history_now now)
             now.zxid >
                 history->counted.zxid + (uint64_t)passed_ms * BUSY_RATE / 1000;
         history->counted = now;
+        if (history->sources.forgotten.trouble != NULL) {
+            forgotten_load(&history->sources.forgotten,
+                           &history->sources.shelf);
+        }
     }
 }
 
@@ -173,8 +178,10 @@ static void ask(struct history *history, struct asking *asking)
     const struct zk_history_request *request = &asking->request;
     const struct shelf *shelf = &history->sources.shelf;
 
-    if (request->question != ZK_HISTORY_FORGET && shelf_live(shelf) == NULL &&
-        shelf_trouble(shelf) != NULL) {
+    if (history->sources.forgotten.trouble != NULL) {
+        refuse(asking, ZK_HISTORY_OFF, history->sources.forgotten.trouble);
+    } else if (request->question != ZK_HISTORY_FORGET &&
+               shelf_live(shelf) == NULL && shelf_trouble(shelf) != NULL) {
         refuse(asking, ZK_HISTORY_OFF, shelf_trouble(shelf));
     } else if (!slice_is_absent(request->cluster) &&
                !slice_equal(request->cluster, asking->response.cluster)) {
@@ -284,13 +291,16 @@ void history_status(const struct history *history,
 {
     const struct shelf *shelf = &history->sources.shelf;
     const struct chapter *live = shelf_live(shelf);
-    const char *trouble = shelf_trouble(shelf);
+    const char *trouble = history->sources.forgotten.trouble;
 
+    if (trouble == NULL && live == NULL) {
+        trouble = shelf_trouble(shelf) != NULL
+                      ? shelf_trouble(shelf)
+                      : "a new chapter is about to begin";
+    }
     *status = (struct history_status){
-        .state = live != NULL ? HISTORY_ON : HISTORY_PAUSED,
-        .reason = live != NULL      ? ""
-                  : trouble != NULL ? trouble
-                                    : "a new chapter is about to begin",
+        .state = trouble == NULL ? HISTORY_ON : HISTORY_PAUSED,
+        .reason = trouble == NULL ? "" : trouble,
         .bytes = shelf->bytes,
         .bytes_max = shelf->bytes_max,
         .indexed = live != NULL ? live->indexed : 0,

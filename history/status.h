@@ -10,7 +10,7 @@
 enum history_state {
     HISTORY_OFF, /* historyBytes=0 */
     HISTORY_ON,
-    HISTORY_PAUSED, /* it has no chapter of the present: see reason */
+    HISTORY_PAUSED, /* it answers no questions: see reason */
 };
 
 struct history_status {

@@ -452,6 +452,45 @@ Test(history_files, a_value_in_the_live_log_is_hidden_now_and_erased_later)
     expect_text(state_of("/key", 2), "/key=good");
 }
 
+static void flip_orders(void)
+{
+    flip_byte("history/forgotten", 10);
+}
+
+static void close_orders(void)
+{
+    set_mode("history/forgotten", 0);
+}
+
+static void forget_and_damage(void (*damage)(void))
+{
+    change("create /key hunter2");
+    change("set /key good");
+    expect_text(forget("/key", 1), "");
+    past_reopen(damage);
+    expect_text(state_of("/key", 1), "off");
+    expect_text(forget("/other", 1), "off");
+    cr_expect_eq(status().state, HISTORY_PAUSED);
+    cr_expect_not_null(strstr(status().reason, "history/forgotten"));
+}
+
+Test(history_files, nothing_is_told_until_damaged_orders_are_removed)
+{
+    forget_and_damage(flip_orders);
+    remove_file("history/forgotten");
+    settle();
+    cr_expect_eq(status().state, HISTORY_ON);
+    expect_text(state_of("/key", 2), "/key=good");
+}
+
+Test(history_files, orders_that_could_not_be_read_count_when_they_can)
+{
+    forget_and_damage(close_orders);
+    set_mode("history/forgotten", 0600);
+    settle();
+    expect_text(state_of("/key", 1), "/key forgotten");
+}
+
 Test(history_files, nothing_is_forgotten_for_a_moment_that_was_not_meant)
 {
     struct zk_history_request request = about(ZK_HISTORY_FORGET, "/a", 1);
