@@ -6,8 +6,9 @@ It needs Debian, but no engine, and root only to install what is missing.
 
 Without --build the programs are built in ./build.
 
-The image has our programs, busybox, bash, nc, getent, and the libraries that
-these need, from the packages of this machine's Debian, with their licences."""
+The image has our programs, busybox, bash, nc, getent, the libraries that these
+need and the time zones, from the packages of this machine's Debian, with their
+licences."""
 
 import argparse
 import glob
@@ -156,6 +157,20 @@ class Tree:
             self.file(place[1:] + path, read(place + path))
         self.debians.add(place + 'x/xterm')
 
+    def time_zones(self) -> None:
+        """Without its file a zone in TZ means UTC: `--at 14:30` would be
+        another moment."""
+        place = '/usr/share/zoneinfo/'
+        self.debians.add(place + 'Etc/UTC')
+        for above, directories, names in os.walk(place):
+            directories[:] = set(directories) - {'posix', 'right'}
+            for name in set(names) - {'localtime'}:  # that is this machine's
+                path = os.path.join(above, name)
+                if os.path.islink(path):
+                    self.link(path[1:], os.readlink(path))
+                elif read(path).startswith(b'TZif'):
+                    self.file(path[1:], read(path))
+
     def licences(self) -> None:
         """Where Debian has them, and the packages for scanners of images."""
         common = set()
@@ -216,6 +231,7 @@ def tree_of(build: str, made: int) -> Tree:
         if 'usr/bin/' + applet not in tree.entries:
             tree.link('usr/bin/' + applet, 'busybox')
     tree.terminals()
+    tree.time_zones()
     tree.licences()
     return tree
 

@@ -331,6 +331,17 @@ def test_with_ipv6_and_without() -> None:
             server.end()
 
 
+def test_times_are_of_the_zone_in_tz() -> None:
+    """The C library takes a zone without a file for UTC, and says nothing."""
+    with compose('alone') as services:
+        server = services['plain'].start().wait_healthy()
+        for zone, hour in (('Europe/Berlin', 13), ('America/New_York', 19),
+                           ('Arctic/Longyearbyen', 13)):  # a link
+            asked = server.exec('env', 'TZ=' + zone, 'corral', 'ls', '/',
+                                '--at', '2020-01-31 14:30')
+            assert '2020-01-31T%d:30:00' % hour in asked.stderr, (zone, asked)
+
+
 def test_full_volume() -> None:
     """It starts, reads, deletes, and takes writes when there is room."""
     with compose('alone') as services:
