@@ -13,6 +13,7 @@ import json
 import os
 import random
 import re
+import shlex
 import subprocess
 import sys
 import tempfile
@@ -25,6 +26,7 @@ import named_tests  # noqa: E402
 import names  # noqa: E402
 import manifest  # noqa: E402
 from control_plane import ControlPlane, find_programs  # noqa: E402
+from corral_server import wait_for  # noqa: E402
 from pods import Names, Pod, address, end_all  # noqa: E402
 from session_writer import Writer  # noqa: E402
 from statefulset import Controller  # noqa: E402
@@ -243,6 +245,36 @@ def test_documented_commands() -> None:
         assert sizes == '20Gi 20Gi 20Gi 20Gi', sizes
         writer.check(pods.pods[:4])
         writer.end()
+
+
+def test_documented_commands_in_a_pod() -> None:
+    """Those behind `kubectl exec`, which needs a real node."""
+    with open(os.path.join(HERE, '..', '..', 'docs', 'members.md')) as page:
+        shell, backup, restore = re.findall(
+            r'^    kubectl exec .*? -- (.*)', page.read(), re.MULTILINE)
+    with tempfile.TemporaryDirectory(prefix='kubernetes-') as directory:
+        pod = Pod(0, directory, NAMES)
+        pod.env['CORRAL_SERVERS'] = address(0)  # all pods have one localhost
+
+        def run(command: str, typed: str = '') -> str:
+            return subprocess.run(
+                shlex.join(pod.enter([])) + ' ' + command, shell=True,
+                cwd=directory, input=typed, stdout=subprocess.PIPE, text=True,
+                check=True, timeout=60).stdout
+
+        try:
+            control = Controller([pod], NAMES, False, 1, 1)
+            control.until(control.all_serve, 'the pod', random.Random(1))
+            run(shell, 'corral create /a kept')
+            run(backup)
+            said = run(shell, 'corral delete /a; corral log --deleted /a')
+            assert 'deleted  /a  by digest:super' in said, said
+            run(restore)
+            wait_for(lambda: pod.corral('get', '/a').stdout == 'kept',
+                     'the restored node')
+        finally:
+            end_all([pod])
+            NAMES.set(0, False)
 
 
 def test_sequences() -> None:

@@ -8,6 +8,7 @@ tests/packages/test_container.py [TEST...]"""
 
 import contextlib
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -340,6 +341,33 @@ def test_times_are_of_the_zone_in_tz() -> None:
             asked = server.exec('env', 'TZ=' + zone, 'corral', 'ls', '/',
                                 '--at', '2020-01-31 14:30')
             assert '2020-01-31T%d:30:00' % hour in asked.stderr, (zone, asked)
+
+
+def test_an_operators_commands() -> None:
+    """As the page says; as any user, and with the log on another file system,
+    to which the history can make no hard link from the data."""
+    with open(os.path.join(SOURCE, 'docs', 'container.md')) as page:
+        login, = re.findall(r'^    (export CORRAL_AUTH=.*)', page.read(),
+                            re.MULTILINE)
+    with compose('alone') as services:
+        server = services['hardened']
+        server.service['tmpfs'] = ['/datalog']
+        server.service['environment'] = {'ZOO_CFG_EXTRA': 'preAllocSize=64'}
+        with client(server.start().wait_healthy()) as kazoo:
+            kazoo.create('/app/color', b'red', makepath=True)
+            kazoo.delete('/app', recursive=True)
+
+            def has_left_the_log() -> bool:
+                kazoo.set('/', b'x' * 30000)
+                return server.exec('ls', '/datalog/history/log.1.100000001',
+                                   '/datalog/log.1.100000001').stdout == \
+                    '/datalog/history/log.1.100000001\n'
+
+            wait_for(has_left_the_log, 'the first segment to be purged')
+            ran = server.exec('sh', '-ec', login + '; corral log -R /app; '
+                              'corral revert --deleted /app --yes')
+            assert 'deleted  /app/color  from ' in ran.stdout, ran
+            assert kazoo.get('/app/color')[0] == b'red', ran
 
 
 def test_full_volume() -> None:
