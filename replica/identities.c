@@ -157,8 +157,8 @@ struct client_identity *identity_active(struct replica *r, struct conn *conn)
 
 void identity_changed(struct replica *r, struct conn *conn)
 {
-    /* It may wait in a lane. */
-    if (conn->state != CONN_GONE && !list_empty(&conn->inbox)) {
+    /* It may be in a lane, also when this frame was the last of its inbox. */
+    if (conn->state != CONN_GONE && !list_empty(&conn->in_inboxes)) {
         list_remove(&conn->in_inboxes);
         list_push_back(&r->conns.inboxes, &conn->in_inboxes);
         r->conns.inboxes_wake = true;

@@ -371,6 +371,23 @@ Test(replica_turns, a_connection_changes_its_identity_behind_waiting_frames)
     cr_assert_eq(rig_view(rig).outstanding, 0);
 }
 
+Test(replica_turns, the_last_frame_before_a_hang_up_changes_the_identity)
+{
+    uint64_t connections;
+
+    serve();
+    begin_turns();
+    connections = rig_view(rig).connections;
+    rig->hold = true;
+    get(quiet, 100);
+    rig_send(rig, quiet, request_auth("digest", "other:secret"));
+    rig_flush(rig);
+    cr_assert_lt(quiet->answers, 100);
+    rig_hang_up(rig, quiet);
+    cr_expect_geq(quiet->answers, 100);
+    cr_expect_eq(rig_view(rig).connections, connections - 1);
+}
+
 Test(replica_turns, closed_connections_leave_their_writes_in_flight)
 {
     serve();
