@@ -1,8 +1,12 @@
 /* Parses moments of the history. */
 #include "client-lib/moment_text.h"
 
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #define DAY_MS INT64_C(86400000)
 #define DIGITS "0123456789"
@@ -228,6 +232,32 @@ static const char *resolve(const struct civil *civil, int64_t *ms)
                : NULL;
 }
 
+/* The C library takes a zone without a file as UTC. A rule such as CET-1CEST
+ * needs no file. */
+static bool local_zone_is_known(void)
+{
+    /* NOLINTBEGIN(concurrency-mt-unsafe): as mktime() does */
+    const char *zone = getenv("TZ"), *dir = getenv("TZDIR");
+    /* NOLINTEND(concurrency-mt-unsafe) */
+    char path[PATH_MAX], first;
+
+    if (zone == NULL) {
+        return true;
+    }
+    zone += *zone == ':';
+    first = zone[strcspn(zone, "/" DIGITS)];
+    if ((first != '/' && first != '\0') || *zone == '\0' ||
+        strcmp(zone, "UTC") == 0 || strcmp(zone, "GMT") == 0) {
+        return true;
+    }
+    (void)snprintf(path, sizeof(path), "%s/%s",
+                   *zone == '/'                  ? ""
+                   : dir != NULL && *dir != '\0' ? dir
+                                                 : "/usr/share/zoneinfo",
+                   zone);
+    return access(path, R_OK) == 0;
+}
+
 static const char *parse_civil(const char *text, int64_t now_ms, int64_t *ms)
 {
     struct civil civil = {0};
@@ -238,6 +268,9 @@ static const char *parse_civil(const char *text, int64_t now_ms, int64_t *ms)
     }
     if (!parse_zone(text, &civil)) {
         return "not a time zone (Z, UTC, or an offset such as +01:00)";
+    }
+    if (!civil.has_zone && !local_zone_is_known()) {
+        return "TZ names no installed time zone: add a zone, as +01:00";
     }
     if (!civil.has_date) {
         take_today(&civil, now_ms);

@@ -18,6 +18,23 @@ static void in_berlin(void)
 
 TestSuite(client_moment, .init = in_berlin);
 
+/* The C library would take it as UTC. */
+Test(client_moment, a_zone_that_is_not_installed_gives_no_local_times)
+{
+    static const char *const zones[] = {"Europe/Berln", ":Etc/GMT+99", "MEZ"};
+    struct moment moment;
+
+    for (size_t i = 0; i < sizeof(zones) / sizeof(*zones); i++) {
+        cr_assert_eq(setenv("TZ", zones[i], 1), 0);
+        cr_expect_not_null(moment_parse("12:59", NOON, &moment));
+        cr_expect_null(moment_parse("12:59Z", NOON, &moment));
+        cr_expect_null(moment_parse("5m", NOON, &moment));
+    }
+    cr_assert_eq(setenv("TZ", "UTC", 1), 0);
+    cr_assert_eq(setenv("TZDIR", "/nowhere", 1), 0);
+    cr_expect_null(moment_parse("12:59", NOON, &moment));
+}
+
 Test(client_moment, times_are_read_as_people_write_them)
 {
     static const struct {
