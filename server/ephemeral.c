@@ -24,6 +24,7 @@
 #define PREFIX "corral-ephemeral."
 /* Containers often have little shared memory. */
 #define ROOM_LEAST ((uint64_t)48 * 1024 * 1024)
+#define HISTORY_BYTES ((uint64_t)16 * 1024 * 1024) /* at most; it is memory */
 
 /* Locks the directory, unless its server lives. -1: it does, or the directory
  * is gone. */
@@ -124,6 +125,9 @@ void ephemeral_configure(struct config *config)
     config->force_sync = false;
     config->admin.enabled = false;
     config->session_timeout_ms_min = 100; /* tests want to see some expire */
+    if (config->history_bytes > HISTORY_BYTES) {
+        config->history_bytes = HISTORY_BYTES;
+    }
 }
 
 static void *wait_for_starter(void *arg)

@@ -63,6 +63,17 @@ def test_sessions_expire_as_quickly_as_tests_want() -> None:
         process.terminate()
 
 
+def test_its_history_takes_little_memory() -> None:
+    with start([]) as process:
+        client = KazooClient(hosts=first_line(process))
+        client.start()
+        metrics = client.command(b'mntr')
+        client.stop()
+        client.close()
+        process.terminate()
+    assert 'history_max_bytes\t%d\n' % (16 << 20) in metrics, metrics
+
+
 def test_what_a_killed_server_leaves_goes_with_the_next_start() -> None:
     with start([]) as killed:
         first_line(killed)
