@@ -23,7 +23,8 @@ int forget_everywhere(const struct server_access *access,
  * the lists "still_on_disk" and "archives", and "backups", a sentence. */
 void forget_json(const struct reports *reports, struct json *json);
 
-#define FORGET_BACKUPS \
-    "backups and exports keep the values that they have: delete them yourself"
+#define FORGET_BACKUPS                                                   \
+    "backups, exports and data that servers have set aside (damaged.N, " \
+    "left.N) keep the values that they have: delete them yourself"
 
 #endif
