@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "proto/backup.h"
+#include "proto/cluster_id.h"
 #include "proto/record.h"
 #include "store/log.h"
 #include "store/state.h"
@@ -150,6 +151,27 @@ static void archived_name(char *name, size_t size, zxid_t first, zxid_t last)
     (void)snprintf(name, size, "log.%016" PRIx64 "-%016" PRIx64, first, last);
 }
 
+/* A new ensemble has the last segments of the one that it was made from. If
+ * that has archived them already, its backups need those files. */
+static bool is_of_old_ensemble(const struct job *job, const char *path)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    uint8_t bytes[BACKUP_HEAD_SIZE];
+    struct backup_chain chain;
+    struct backup_head head;
+    bool whole;
+
+    if (fd < 0) {
+        return false;
+    }
+    whole = read(fd, bytes, sizeof(bytes)) == (ssize_t)sizeof(bytes);
+    (void)close(fd); /* only read */
+    return whole &&
+           backup_get_head(slice_make(bytes, sizeof(bytes)), &chain, &head) ==
+               0 &&
+           cluster_id_follows(job->state.cluster_id, head.cluster_id);
+}
+
 /* Servers that share an archive write the same transactions, perhaps in other
  * pieces: a file with the same name has the same ones. */
 static int put_in_place(const struct archive *archive, struct job *job)
@@ -160,8 +182,8 @@ static int put_in_place(const struct archive *archive, struct job *job)
 
     archived_name(name, sizeof(name), job->first, job->last);
     volume_path(to, archive->dir, name);
-    if (job->first == 0) {
-        err = file_unlink(&job->volume, job->part); /* it had no record */
+    if (job->first == 0 /* it had no record */ || is_of_old_ensemble(job, to)) {
+        err = file_unlink(&job->volume, job->part);
     } else if (rename(job->part, to) != 0) {
         err = volume_fail(&job->volume, "rename", job->part);
     } else {

@@ -32,6 +32,7 @@ struct replay {
     struct arena *arena;
     zxid_t zxid;     /* of the tree */
     int64_t time_ms; /* of its last transaction; 0: the backup's */
+    char *foreign;   /* the first file of another ensemble since the last own */
     bool reached;
 };
 
@@ -150,6 +151,25 @@ static int take_records(struct replay *replay, const struct backup_file *file,
                : backup_file_damaged(replay->cli, file, "not a record");
 }
 
+/* After corrald --new-ensemble an archive has files of two ensembles for the
+ * same zxids. Takes the name. */
+static void pass_over(struct replay *replay, char *name)
+{
+    if (replay->foreign == NULL) {
+        replay->foreign = name;
+    } else {
+        mem_free(name);
+    }
+}
+
+static int only_foreign(const struct replay *replay)
+{
+    return cli_error(replay->cli, CLI_USAGE,
+                     "restore: %.512s is of another ensemble; the backup's own "
+                     "has nothing there behind zxid 0x%" PRIx64,
+                     replay->foreign, replay->zxid);
+}
+
 static int take_piece(struct replay *replay, const struct piece *piece)
 {
     struct cli *cli = replay->cli;
@@ -165,15 +185,21 @@ static int take_piece(struct replay *replay, const struct piece *piece)
     if (status == CLI_OK &&
         memcmp(file.head.cluster_id, replay->backup->head.cluster_id,
                sizeof(file.head.cluster_id)) != 0) {
-        status = cli_error(cli, CLI_USAGE,
-                           "restore: %.512s is of another ensemble", name);
-    } else if (status == CLI_OK && file.head.zxid > replay->zxid) {
-        status = cli_error(cli, CLI_FAILED,
-                           "restore: the archive lacks what is between the "
-                           "zxids 0x%" PRIx64 " and 0x%" PRIx64
-                           ": take a backup from behind it",
-                           replay->zxid, file.head.zxid);
+        backup_file_close(&file);
+        pass_over(replay, name);
+        return CLI_OK;
     }
+    if (status == CLI_OK && file.head.zxid > replay->zxid) {
+        status = replay->foreign != NULL
+                     ? only_foreign(replay)
+                     : cli_error(cli, CLI_FAILED,
+                                 "restore: the archive lacks what is between "
+                                 "the zxids 0x%" PRIx64 " and 0x%" PRIx64
+                                 ": take a backup from behind it",
+                                 replay->zxid, file.head.zxid);
+    }
+    mem_free(replay->foreign);
+    replay->foreign = NULL;
     while (status == CLI_OK && !replay->reached) {
         status = backup_file_next(cli, &file, &records);
         if (status != CLI_OK || records.len == 0) {
@@ -232,8 +258,10 @@ int replay(struct cli *cli, struct backup_file *file, const char *archive,
         }
     }
     if (status == CLI_OK && !replay.reached) {
-        status = not_reached(&replay);
+        status = replay.foreign != NULL ? only_foreign(&replay)
+                                        : not_reached(&replay);
     }
+    mem_free(replay.foreign);
     mem_free(pieces);
     arena_destroy(replay.arena);
     if (status == CLI_OK) {

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "proto/backup.h"
+#include "proto/cluster_id.h"
 #include "store/archive.h"
 
 static struct bench bench;
@@ -107,6 +108,44 @@ Test(store_archive, it_gets_each_record_of_what_is_purged)
     cr_assert_not(find_file(&bench, "", "kept.", "", name));
     bench_close(&bench);
     bench_open(&bench); /* what is left is whole */
+}
+
+static void change_cluster_id(const uint8_t *id)
+{
+    struct store_op op = {.type = STORE_EPOCHS};
+    struct store_result result = {0};
+
+    memcpy(op.cluster_id, id, sizeof(op.cluster_id));
+    store_run(bench.store, &op, 1, &result);
+    cr_assert_eq(result.err, 0);
+}
+
+/* Another server has archived a segment that still waits here. */
+Test(store_archive, a_new_ensemble_leaves_the_files_of_the_old_one)
+{
+    char name[256], kept[600], second[600], archived[600];
+    uint8_t id[CLUSTER_ID_SIZE] = {1};
+    struct stat before, after;
+
+    fill();
+    change_cluster_id(id);
+    cr_assert(find_file(&bench, "", "kept.", "100000001", name));
+    (void)snprintf(kept, sizeof(kept), "%s/%s", bench.dir, name);
+    (void)snprintf(second, sizeof(second), "%s/second", bench.dir);
+    cr_assert_eq(link(kept, second), 0);
+    cr_assert_eq(mkdir(dir, 0700), 0);
+    cr_assert_eq(archive_next(&archive), 1);
+    cr_assert(find_file(&bench, "archive", "log.", "", name));
+    (void)snprintf(archived, sizeof(archived), "%s/%s", bench.dir, name);
+    cr_assert_eq(stat(archived, &before), 0);
+
+    cr_assert_eq(rename(second, kept), 0);
+    cluster_id_advance(id, 0);
+    change_cluster_id(id);
+    cr_assert_eq(archive_next(&archive), 1);
+    cr_assert_eq(stat(archived, &after), 0);
+    cr_expect_eq(after.st_ino, before.st_ino);
+    cr_expect_neq(access(kept, F_OK), 0);
 }
 
 Test(store_archive, what_it_cannot_take_waits_or_is_given_up)
