@@ -318,15 +318,22 @@ static void drop_removed(struct shelf *shelf)
     }
 }
 
-/* The checkpoint needs as much again for a merge. A paused history waits for a
- * quarter more. */
+/* Half as much again as the store needs. A paused history waits for a quarter
+ * more. */
+static uint64_t free_wanted(const struct shelf *shelf, uint64_t store_min)
+{
+    uint64_t least = store_min / 2 * 3;
+
+    return least + (shelf->pause != NULL ? least / 4 : 0);
+}
+
+/* The checkpoint needs as much again for a merge. */
 static bool has_space(const struct shelf *shelf, uint64_t tree_bytes)
 {
-    uint64_t least = shelf->store->free_bytes_min / 2 * 3;
-
-    least += shelf->pause != NULL ? least / 4 : 0;
-    return file_free_bytes(shelf->volume->log_dir) >= least &&
-           file_free_bytes(shelf->volume->data_dir) >= least + tree_bytes;
+    return file_free_bytes(shelf->volume->log_dir) >=
+               free_wanted(shelf, shelf->store->log_free_min) &&
+           file_free_bytes(shelf->volume->data_dir) >=
+               free_wanted(shelf, shelf->store->data_free_min) + tree_bytes;
 }
 
 static void set_pause(struct shelf *shelf, const char *why)

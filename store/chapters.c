@@ -197,8 +197,15 @@ static bool leads_to_log(const struct chapters *chapters,
            (last->base >= log->floor || last_kept(chapters, log) != 0);
 }
 
+void chapters_remove(const struct chapters *chapters)
+{
+    remove_tree(chapters->data_dir);
+    remove_tree(chapters->log_dir);
+}
+
 void chapters_open(struct chapters *chapters, const struct state *state,
-                   const struct log *log, uint64_t reserve_size)
+                   const struct log *log, uint64_t data_reserve,
+                   uint64_t log_reserve)
 {
     const struct chapter_head *last = NULL;
     struct chapter_head *heads;
@@ -215,12 +222,12 @@ void chapters_open(struct chapters *chapters, const struct state *state,
         !is_ahead(chapters, last, log)) {
         chapters->last_number = last->number;
     } else {
-        remove_tree(chapters->data_dir);
-        remove_tree(chapters->log_dir);
+        chapters_remove(chapters);
         last = NULL;
     }
     /* A reserve is created again when 2.5 times its size is free. */
-    chapters->free_bytes_min = 3 * reserve_size + 2 * log->segment_size;
+    chapters->data_free_min = 3 * data_reserve;
+    chapters->log_free_min = 3 * log_reserve + 2 * log->segment_size;
     atomic_store(&chapters->on, true);
     atomic_store(&chapters->generation, state->generation);
     atomic_store(&chapters->wanted,
@@ -274,7 +281,7 @@ void chapters_keep_segment(struct chapters *chapters, const char *path)
         return;
     }
     if (make_dir(chapters->log_dir) &&
-        file_free_bytes(chapters->log_dir) >= chapters->free_bytes_min &&
+        file_free_bytes(chapters->log_dir) >= chapters->log_free_min &&
         link_into(chapters->log_dir, path)) {
         atomic_fetch_add(&chapters->additions, 1);
     } else {

@@ -40,8 +40,8 @@ struct chapters {
     atomic_uint generation; /* the live one; set before its chapter */
     atomic_int failure;     /* errno of the last chapter, or 0 */
     uint64_t last_number;   /* its own */
-    /* Constant. With less free space nothing is kept. */
-    uint64_t free_bytes_min;
+    /* Constant. With less free space on its disk nothing is kept. */
+    uint64_t data_free_min, log_free_min;
     char data_dir[VOLUME_PATH_SIZE], log_dir[VOLUME_PATH_SIZE];
 };
 
@@ -50,7 +50,10 @@ struct chapters {
 /* Removes a history that does not lead to these data. A zeroed struct that is
  * never opened keeps nothing. */
 void chapters_open(struct chapters *chapters, const struct state *state,
-                   const struct log *log, uint64_t reserve_size);
+                   const struct log *log, uint64_t data_reserve,
+                   uint64_t log_reserve);
+/* Removes all its files. The history notices that, and begins anew. */
+void chapters_remove(const struct chapters *chapters);
 /* True if the history waits for a chapter, and this base would do. */
 bool chapters_want(const struct chapters *chapters, zxid_t base);
 /* No operation of the checkpoint may run. */

@@ -324,7 +324,8 @@ int store_open(const struct store_options *options, struct store **store,
     made->log.chapters = &made->chapters;
     if (options->history) {
         chapters_open(&made->chapters, &made->state, &made->log,
-                      made->reserves[0].size);
+                      made->reserves[0].size,
+                      made->reserves[made->dirs_count - 1].size);
         store_serve_history(made);
     }
     fill_durable(made);

@@ -398,6 +398,24 @@ def test_full_volume() -> None:
         subprocess.run(['umount', volume], check=True)
 
 
+def test_a_history_is_kept_on_volumes_of_different_sizes() -> None:
+    for sizes in ('10G', '1G'), ('100M', '1G'):
+        with compose('alone') as services:
+            server = services['hardened']
+            volumes = {path: volume for volume, path in server.volumes()}
+            mounts = volumes['/data'], volumes['/datalog']
+            for volume, size in zip(mounts, sizes):
+                os.mkdir(volume)
+                subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=' + size,
+                                'none', volume], check=True)
+            server.start().wait_healthy()
+            server.exec('corral', 'create', '/a')
+            log = server.exec('corral', 'log', '/a')
+            server.end()
+            subprocess.run(['umount', *mounts], check=True)
+            assert 'created' in log.stdout, (sizes, log)
+
+
 if __name__ == '__main__':
     if os.getuid() != 0:
         print('skipped: only root mounts file systems')

@@ -113,17 +113,17 @@ Test(history_files, old_chapters_give_way_to_history_days)
 Test(history_files, it_pauses_while_the_disk_is_short_of_space)
 {
     struct chapters *store = store_chapters(past.store);
-    uint64_t least = store->free_bytes_min;
+    uint64_t least = store->log_free_min;
 
     change("create /a 1");
     fill_segments("/a", 1);
-    store->free_bytes_min = UINT64_MAX / 4;
+    store->log_free_min = UINT64_MAX / 4;
     settle();
     fill_segments("/a", 1);
     expect_text(files("history/*"), "");
     expect_text(log_of("/a"), "off");
     cr_expect(logged("event=history_paused"));
-    store->free_bytes_min = least;
+    store->log_free_min = least;
     settle();
     change("set /a again");
     expect_text(log_of("/a"), "set /a=again@34, gap /a@33");
@@ -335,11 +335,11 @@ static void lose_segments(void)
 Test(history_files, a_chapter_begins_when_a_segment_cannot_be_kept)
 {
     struct chapters *store = store_chapters(past.store);
-    uint64_t least = store->free_bytes_min;
+    uint64_t least = store->log_free_min;
 
-    store->free_bytes_min = UINT64_MAX;
+    store->log_free_min = UINT64_MAX;
     lose_segments();
-    store->free_bytes_min = least;
+    store->log_free_min = least;
     change("set /a 2");
     cr_expect_eq(strncmp(log_of("/a"), "set /a=2@18, gap", 16), 0, "%s",
                  buf_text(&past.text));
