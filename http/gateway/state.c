@@ -315,8 +315,9 @@ static void find_warning(struct server_state *state)
         (void)snprintf(state->warning, sizeof(state->warning),
                        "damaged data were set aside, in damaged.%lld",
                        (long long)state->damaged);
-        advice = "look whether its disk fails (smartctl, dmesg), then delete "
-                 "that directory in its dataDir and dataLogDir";
+        advice = "unless its log says event=replaced, look whether its disk "
+                 "fails (smartctl, dmesg); then delete that directory in its "
+                 "dataDir and dataLogDir";
     } else if (state->sync_ms > SYNC_MS_MAX) {
         (void)snprintf(state->warning, sizeof(state->warning),
                        "its disk is slow: %lld ms for a write",
