@@ -275,6 +275,14 @@ static void put_entry(struct listing *log, const struct corral_entry *entry)
     corral_page_free(state);
 }
 
+/* Servers write /zookeeper/config without a session. */
+static bool hides_who(const struct corral_entry *entry)
+{
+    return entry->kind != CORRAL_ENTRY_GAP && entry->session == 0 &&
+           (entry->flags & CORRAL_ENTRY_BY_SERVER) == 0 &&
+           strcmp(entry->path, "/zookeeper/config") != 0;
+}
+
 /* log->page is the first one. */
 static int put_pages(struct listing *log)
 {
@@ -291,9 +299,7 @@ static int put_pages(struct listing *log)
             put_entry(log, entry);
             log->gap |= entry->kind == CORRAL_ENTRY_GAP;
             log->lines += entry->kind != CORRAL_ENTRY_GAP;
-            log->hides_who |= entry->kind != CORRAL_ENTRY_GAP &&
-                              entry->session == 0 &&
-                              (entry->flags & CORRAL_ENTRY_BY_SERVER) == 0;
+            log->hides_who |= hides_who(entry);
         }
         if (page.next == NULL || ferror(stdout)) {
             return CLI_OK;
