@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "proto/cluster_id.h"
 #include "store/store_internal.h"
 
 enum { MEASURE_EVERY = 8 };
@@ -109,6 +110,11 @@ static int write_epochs(struct store *store, const struct store_op *op)
 
     if (err != 0) {
         return err;
+    }
+    /* The history may have writes that the new ensemble has lost. */
+    if (store->options.history &&
+        cluster_id_follows(op->cluster_id, store->state.cluster_id)) {
+        chapters_remove(&store->chapters);
     }
     store->state.epoch_accepted = op->epoch_accepted;
     store->state.epoch_current = op->epoch_current;

@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Two of three servers are lost: a new ensemble is made of the third one. When
 the two come back with their data, a quorum of the old ensemble, they serve
-nobody: they stop, take a copy, and get their votes again.
+nobody: they stop, take a copy, and get their votes again. A backup and the
+archive still have what was lost.
 
     test_lost_quorum.py
 
@@ -54,13 +55,29 @@ def write(e: Union[Ensemble, Member], name: str) -> int:
     return zxid
 
 
-def lose(e: Ensemble) -> None:
+def archive_of(e: Ensemble) -> str:
+    return os.path.join(e.directory, 'archive')
+
+
+def wait_archived(e: Ensemble, member: Member, zxid: int) -> None:
+    """Segments end by writes."""
+    def has() -> bool:
+        member.corral('set', '/', '')
+        return any(int(name.split('-')[1], 16) > zxid
+                   for name in os.listdir(archive_of(e)) if '-' in name)
+
+    wait_for(has, 'the archive', 60)
+
+
+def lose(e: Ensemble) -> int:
+    """Gives the zxid of a write that is lost."""
     one, two, three = e.servers
     one.write_files()
     assert 'has no data' in run(one)
     e.start()
     e.wait_serving()
     write(e, '/kept')
+    one.corral('backup', os.path.join(e.directory, 'backup'))
     wait_for(lambda: 'kept' in names(one), 'it to be everywhere')
     one.stop()
     for _ in range(2):  # epochs that the first server never hears of
@@ -71,6 +88,7 @@ def lose(e: Ensemble) -> None:
         for member in (two, three):
             member.wait_serving()
     late = write(e, '/late')
+    wait_archived(e, two, late)
     two.kill()
 
     # Who must be off is looked for, and nothing happens unasked.
@@ -87,7 +105,10 @@ def lose(e: Ensemble) -> None:
     one.start()
     one.wait_serving()
     assert names(one) == ['kept', 'zookeeper']
-    assert write(one, '/new') > late, 'zxids begin again'
+    new = write(one, '/new')
+    assert new > late, 'zxids begin again'
+    wait_archived(e, one, new)
+    return late
 
 
 def come_back(e: Ensemble) -> None:
@@ -101,10 +122,20 @@ def come_back(e: Ensemble) -> None:
     for member in (two, three):
         wait_for(lambda: member.mode() == 'observer', 'a copy', 60)
         assert glob.glob(os.path.join(member.data_dir, 'damaged.1', 'log.*'))
+        log = member.corral('log')
+        assert '/late' not in log and 'administrators' not in log, log
         one.corral('member', 'promote', str(member.id))
     one.stop()
     wait_for(lambda: 'leader' in (two.mode(), three.mode()), 'a leader', 60)
     assert names(two) == names(three) == ['kept', 'new', 'zookeeper']
+
+
+def restore_lost(e: Ensemble, zxid: int) -> None:
+    """The archive has files of both ensembles."""
+    two = e.servers[1]
+    two.corral('restore', '--yes', '--archive', archive_of(e), '--at',
+               hex(zxid), os.path.join(e.directory, 'backup'))
+    assert names(two) == ['kept', 'late', 'zookeeper']
 
 
 def main() -> int:
@@ -115,9 +146,12 @@ def main() -> int:
             out.write('the secret of this ensemble\n')
         os.chmod(secret, 0o600)
         for member in e.servers:
-            member.config += 'quorumSecretFile=%s\n' % secret
-        lose(e)
+            member.config += ('quorumSecretFile=%s\narchiveSeconds=1\n'
+                              'archiveDir=%s\n' % (secret, archive_of(e)))
+        os.mkdir(archive_of(e))
+        late = lose(e)
         come_back(e)
+        restore_lost(e, late)
     print('lost quorum: ok, %.1f s' % (time.monotonic() - began))
     return 0
 
