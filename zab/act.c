@@ -296,7 +296,9 @@ void zab_return_to_election(struct zab *zab, const char *why,
 void zab_copy_history(struct zab *zab, const struct zab *from, zxid_t last)
 {
     zab->log.checkpoint = from->log.checkpoint;
-    zab->log.base = from->log.base;
+    /* After a start, a log that begins with an epoch has its first record as
+     * its base. That may not be delivered yet. */
+    zab->log.base = from->log.base < last ? from->log.base : last;
     zab->log.copy_zxid = from->log.copy_zxid;
     zab->log.copy_records = from->log.copy_records;
     zab->log.epoch_ends_count = 0;

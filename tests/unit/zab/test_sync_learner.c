@@ -43,6 +43,31 @@ Test(zab_sync_learner, a_diff_from_its_last_zxid_goes_on_from_there)
     pupil_finish(p);
 }
 
+/* Its log begins with the epoch, and the tree is of the one before. */
+Test(zab_sync_learner, it_feeds_before_the_first_record_of_its_log_is_committed)
+{
+    struct zab *feed;
+
+    pupil_init(p, 0);
+    pupil_promises(p, 5);
+    receive_snapshot(Z(4, 7), 1);
+    pupil_settle(p);
+    pupil_say(p, PEER_NEW_LEADER, 5, Z(4, 7));
+    pupil_settle(p);
+    pupil_say(p, PEER_UP_TO_DATE, 5, Z(4, 7));
+    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 1), 2);
+    pupil_settle(p);
+    pupil_crash(p);
+    pupil_start(p);
+    pupil_takes_up(p, 5);
+    pupil_say(p, PEER_UP_TO_DATE, 5, Z(4, 7));
+    pupil_settle(p);
+    feed = zab_feed_create(p->zab, Z(4, 7), 0);
+    cr_expect_eq(zab_logged(feed), Z(4, 7));
+    zab_destroy(feed);
+    pupil_finish(p);
+}
+
 Test(zab_sync_learner, a_diff_from_elsewhere_breaks_the_link)
 {
     begin_with_log();
