@@ -82,6 +82,15 @@ def test_change_of_image() -> None:
         writer.end()
 
 
+def test_a_pod_that_is_removed_while_it_runs_joins_again() -> None:
+    """As by another one that leaves, and took it for dead a moment ago."""
+    with service() as pods:
+        first, _, last = pods.pods
+        done = first.corral('member', 'remove', str(last.number + 1))
+        assert done.returncode == 0, done
+        pods.settle(RNG)
+
+
 def test_another_password() -> None:
     """The first pod that has it cannot join, and says what helps."""
     with service() as pods:
