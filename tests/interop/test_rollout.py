@@ -151,6 +151,34 @@ def fill(client: KazooClient) -> int:
     return count
 
 
+def test_the_pods_that_began_the_ensemble_lose_their_volumes() -> None:
+    """They begin an empty one before the later pod runs. That keeps its data,
+    and the steps of docs/members.md bring them back."""
+    with tempfile.TemporaryDirectory(prefix='rollout-') as directory:
+        first, later = pods = [Pod(n, directory, NAMES) for n in range(2)]
+        control = Controller(pods, NAMES, True, 2, 1)
+
+        def wait_said(text: str) -> None:
+            control.until(lambda: text in open(later.log).read(), text, RNG)
+
+        try:
+            control.settle(RNG)
+            wait_for(lambda: later.corral('create', '/kept').returncode in
+                     (0, 4), 'a write', 30)
+            control.lose(1, 0)
+            for text in 'data of another ensemble', 'corrald --new-ensemble':
+                control.lose(0, 0)
+                first.lose_volume()
+                wait_said(text)
+            assert later.inside('corral-pod', 'new-ensemble').returncode == 0
+            control.settle(RNG)
+            assert first.corral('get', '/kept').returncode == 0
+        finally:
+            end_all(pods)
+            for pod in pods:
+                NAMES.set(pod.number, False)
+
+
 def test_volumes_that_grow() -> None:
     """All are full. Nobody is started again, neither then nor later."""
     with service(volume_mb=40) as pods:

@@ -85,8 +85,12 @@ def sequence(control: Controller, rng: random.Random, written: List[str],
 
     count = rng.choice([1, 2, len(pods) - 1, len(pods), len(pods)])
     gone = rng.sample(range(len(pods)), min(max(count, 1), len(pods)))
-    # All volumes that are lost look like a first start.
-    lost = [n for n in gone if rng.random() < 0.4][:len(pods) - 1]
+    lost = [n for n in gone if rng.random() < 0.4]
+    # Without the volumes of all pods that begin an ensemble, it looks like a
+    # first start: test_rollout.py has that.
+    first = range(min(len(pods), int(control.template['REPLICAS'])))
+    if set(first) <= set(lost):
+        lost.remove(rng.choice(first))
     said.append('%d pods, %s: gone %s, without volumes %s' % (
         len(pods), 'ordered' if control.ordered else 'parallel', gone, lost))
     for number in gone:
