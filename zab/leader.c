@@ -494,7 +494,8 @@ void leader_on_link_down(struct zab *zab, struct zab_effects *effects)
 }
 
 /* Chooses lazy learners where nobody waits for a record in (before, announced].
- * One that lacks earlier ones for another reason gets all as soon as it can. */
+ * One that lacks earlier ones for another reason gets all as soon as it can. A
+ * record from before its link may name it by another slot, or by its feeder. */
 static uint64_t choose_held(const struct zab *zab, zxid_t before)
 {
     uint64_t held = zab->leader.held;
@@ -506,6 +507,7 @@ static uint64_t choose_held(const struct zab *zab, zxid_t before)
         const struct zab_peer *learner = &zab->peers[i];
 
         if (learner->sync.stage == LEARNER_SYNCED &&
+            learner->sync.older <= before &&
             (learner->voter ? learner->sync.committed_sent
                             : learner->sync.sent) == before) {
             held |= zab->leader.lazy & zab_bit(i);

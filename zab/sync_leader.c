@@ -176,6 +176,7 @@ static void send_new_leader(struct zab *zab, size_t peer,
     msg->zxid = learner->sync.sent;
     learner->sync.stage = LEARNER_NEW_LEADER;
     learner->sync.progressed = zab->ticks;
+    learner->sync.older = zab->logged;
     /* UP_TO_DATE will carry what is committed by now. */
     learner->sync.committed_sent = zab->leader.announced;
 }

@@ -103,6 +103,23 @@ Test(replica_lazy, a_learner_that_is_lazy_no_more_gets_the_commit_at_once)
     peers_expect_order(&peers, "12 propose z3 x1\n12 commit z3\n");
 }
 
+/* Its client may have sent the request on an earlier link. */
+Test(replica_lazy, a_commit_from_before_a_learner_s_link_does_not_wait)
+{
+    lead();
+    peers.peer[1].mute = true;
+    peers_request(&peers, 1, session, ATTACHMENT, 101,
+                  request_create("/a", "", ZK_PERSISTENT));
+    peers_cut(&peers, 2);
+    peers_join(&peers, 2);
+    while (peers_next(&peers)) {
+    }
+    say_lazy(2, true);
+    peers_forget(&peers);
+    peers_settle(&peers);
+    peers_expect_order(&peers, "12 commit z2\n");
+}
+
 Test(replica_lazy, an_answer_follows_the_commit)
 {
     struct test_client *own;
