@@ -11,8 +11,9 @@ const char *corral_code_text(int code)
         return text;
         CORRAL_CODE_MAP(X)
 #undef X
+        default:
+            return "unknown code";
     }
-    return "unknown code";
 }
 
 const char *corral_code_name(int code)
@@ -23,8 +24,9 @@ const char *corral_code_name(int code)
         return #name;
         CORRAL_CODE_MAP(X)
 #undef X
+        default:
+            return "unknown";
     }
-    return "unknown";
 }
 
 const char *corral_state_text(enum corral_state state)

@@ -337,8 +337,9 @@ static int64_t start_of(const struct corral_page *page)
     if (i == 0) {
         return page->zxid;
     }
-    while (--i > 0 && page->chapters[i].first == page->chapters[i - 1].last) {
-    }
+    do {
+        i--;
+    } while (i > 0 && page->chapters[i].first == page->chapters[i - 1].last);
     return page->chapters[i].first;
 }
 

@@ -573,15 +573,17 @@ static void take_first_bytes(struct link *link, struct slice bytes)
     struct slice frame;
     size_t used;
     const char *word;
+    enum frame_status status;
 
     buf_append(&link->first, bytes);
     if (link->first.len < 4) {
         return;
     }
     word = frame_four_letter_word(link->first.data);
-    switch (word != NULL ? FRAME_TOO_BIG
-                         : frame_next(buf_bytes(&link->first), HANDSHAKE_MAX,
-                                      &frame, &used)) {
+    status = word != NULL ? FRAME_TOO_BIG
+                          : frame_next(buf_bytes(&link->first), HANDSHAKE_MAX,
+                                       &frame, &used);
+    switch (status) {
         case FRAME_MORE:
             return;
         case FRAME_TOO_BIG:

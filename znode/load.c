@@ -111,9 +111,10 @@ static struct znode *find_parent(struct tree *tree, struct slice parent_path)
     if (tree->load_parent != NULL && slice_equal(known, parent_path)) {
         return tree->load_parent;
     }
-    if (plain.len > 1 && --plain.len == 1) {
+    if (plain.len == 2) {
         return NULL; /* the parent's path would end in a slash */
     }
+    plain.len -= plain.len > 1;
     tree->load_parent = tree_find_own(tree, plain);
     buf_clear(&tree->load_parent_path);
     buf_append(&tree->load_parent_path, parent_path);

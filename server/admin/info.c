@@ -135,7 +135,7 @@ static void user_properties(struct admin_job *job, struct buf *out)
 {
     struct passwd place, *user = NULL;
     char text[1024];
-    char *directory = getcwd(NULL, 0); /* gives */
+    char *directory = realpath(".", NULL); /* gives */
 
     /* An entry that does not fit into text counts as missing. */
     (void)getpwuid_r(geteuid(), &place, text, sizeof(text), &user);

@@ -85,6 +85,7 @@ static void choose_source(int fd, const struct sockaddr_storage *server)
         htonl(INADDR_LOOPBACK + (uint32_t)(fd / ADDRESS_SOCKETS));
     /* connect() then chooses a port for each server. */
     (void)setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof(on));
+    /* NOLINTNEXTLINE(bugprone-unused-return-value): connect() binds it then */
     (void)bind(fd, (const struct sockaddr *)&source, sizeof(source));
 }
 

@@ -132,8 +132,8 @@ static int copy(struct cli *cli, struct backup *backup, bool again)
             return cli_backup_failed(cli, code, "backup");
         }
         cli_notice(cli, "backup: the server has changed, beginning anew");
-        rewind(backup->file);
-        if (again && ftruncate(fileno(backup->file), 0) != 0) {
+        if (again && (fseek(backup->file, 0, SEEK_SET) != 0 ||
+                      ftruncate(fileno(backup->file), 0) != 0)) {
             return cli_error(cli, CLI_FAILED, "backup: %s", strerror(errno));
         }
         backup->bytes = 0;

@@ -62,12 +62,12 @@ int cli_read_file(struct cli *cli, const char *name, char **text, size_t *len)
 
         n = fread(to, 1, 65536, file);
         bytes.len -= 65536 - n;
-    } while (n > 0 && bytes.len <= FILE_SIZE_MAX);
+    } while (n == 65536 && bytes.len <= FILE_SIZE_MAX);
     if (ferror(file)) {
         status = cli_error(cli, CLI_USAGE, "%.512s: %s", name, strerror(errno));
     }
     cli_close(file);
-    *len = bytes.len;
+    *len = bytes.len; /* NOLINT(clang-analyzer-unix.Stream): it may be stdin */
     return give_text(cli, name, status, &bytes, text);
 }
 

@@ -182,7 +182,11 @@ static int check_file(struct import *import, FILE *file)
     int status = each_line(import, file, only_check);
 
     import->pipe.total = import->nodes;
-    rewind(file);
+    if (status == CLI_OK && fseek(file, 0, SEEK_SET) != 0) {
+        status = cli_error(import->cli, CLI_USAGE,
+                           "import: cannot read the file again: %s",
+                           strerror(errno));
+    }
     return status;
 }
 
@@ -264,15 +268,14 @@ static FILE *open_twice(const struct cli *cli, const char *name)
     while (copy != NULL && (len = fread(bytes, 1, sizeof(bytes), from)) > 0 &&
            fwrite(bytes, 1, len, copy) == len) {
     }
-    if (copy == NULL || ferror(from) || !feof(from) || fflush(copy) != 0) {
+    if (copy == NULL || ferror(from) || !feof(from) || fflush(copy) != 0 ||
+        fseek(copy, 0, SEEK_SET) != 0) {
         (void)cli_error(cli, CLI_USAGE,
                         "import: cannot keep what comes through the pipe: %s "
                         "(set TMPDIR, or give a file)",
                         strerror(errno));
         cli_close(copy);
         copy = NULL;
-    } else {
-        rewind(copy);
     }
     cli_close(from);
     return copy;

@@ -158,8 +158,9 @@ int cli_follow(struct cli *cli, int64_t events)
         while (go_on && (mail = mail_take(&cli->mailbox)) != NULL) {
             /* Everybody expects "connected": only a prompt prints it. */
             cli_put_mail(cli, mail);
-            if (mail->type == MAIL_EVENT && events > 0 && --events == 0) {
-                go_on = false;
+            if (mail->type == MAIL_EVENT && events > 0) {
+                events--;
+                go_on = events > 0;
             }
             if (mail->type == MAIL_STATE &&
                 result_of_state((enum corral_state)mail->code) != CORRAL_OK) {
