@@ -49,6 +49,7 @@ def close(zk: KazooClient) -> None:
 def tree(hosts: str) -> Tree:
     """Of each znode data, czxid, mzxid, version and cversion."""
     zk = client(hosts)
+    zk.sync('/')  # its server may be behind the one that took a write
     found: Tree = {}
     todo = ['/']
     while todo:
