@@ -86,7 +86,7 @@ struct learner_sync {
     zxid_t sent;             /* last zxid of its stream so far */
     zxid_t acked;            /* last zxid that it acknowledged */
     zxid_t committed_sent;   /* by the last COMMIT or INFORM */
-    zxid_t older;            /* the last record from before this link served */
+    zxid_t older;            /* our last zxid when we sent NEW_LEADER */
     zxid_t piece;            /* sent, before the last piece from the log */
     uint64_t read_seq;       /* of its READ_LOG or READ_SNAP; 0: none */
 };
