@@ -74,10 +74,12 @@ client_lib_libclient_la_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) \
 	-fvisibility=hidden
 client_libs = client-lib/libclient.la $(EVENT_LIBS) $(SSL_LIBS) -lpthread
 
+# -version-info is CURRENT:REVISION:AGE. A release that adds symbols increments
+# CURRENT and AGE and resets REVISION. Any other release increments REVISION.
 lib_LTLIBRARIES += libcorral.la
 libcorral_la_SOURCES =
 libcorral_la_LIBADD = $(client_libs)
-libcorral_la_LDFLAGS = $(AM_LDFLAGS) -version-info 1:0:1 \
+libcorral_la_LDFLAGS = $(AM_LDFLAGS) -version-info 2:0:2 \
 	-Wl,--version-script=$(srcdir)/client-lib/corral.map
 EXTRA_libcorral_la_DEPENDENCIES = $(srcdir)/client-lib/corral.map
 EXTRA_DIST += client-lib/corral.map

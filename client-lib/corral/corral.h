@@ -62,7 +62,7 @@ extern "C" {
 /* The version of this header; corral_version() returns the library's.
  * CORRAL_VERSION is one number to compare: 1002003 is 1.2.3. */
 #define CORRAL_VERSION_MAJOR 0
-#define CORRAL_VERSION_MINOR 3
+#define CORRAL_VERSION_MINOR 4
 #define CORRAL_VERSION_PATCH 0
 #define CORRAL_VERSION                                              \
     (CORRAL_VERSION_MAJOR * 1000000 + CORRAL_VERSION_MINOR * 1000 + \

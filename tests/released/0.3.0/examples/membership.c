@@ -1,0 +1,88 @@
+/* Joins a group and shows who else is in it, until Ctrl-C.
+ *
+ *     cc -o membership membership.c $(pkg-config --cflags --libs libcorral)
+ *     ./membership 127.0.0.1:2181 /workers alpha "on port 8080"
+ *
+ * Run it in several shells with other names; kill -9 one of them: it is gone
+ * from the others' lists when its session ends. */
+#include <corral/recipes.h>
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static void seen(void *arg, enum corral_member_change change, const char *name,
+                 const void *data, size_t len)
+{
+    static const char *const words[] = {"joined", "left", "changed", "all"};
+    (void)arg;
+    if (change == CORRAL_MEMBERS_KNOWN)
+        printf("that is everybody\n");
+    else
+        printf("%s: %s: %.*s\n", words[change], name, (int)len,
+               len ? (const char *)data : "");
+}
+
+/* Of our own membership. After CORRAL_LOST nothing needs to be done: it joins
+ * again by itself as long as the session lives. */
+static void changed(void *arg, int code)
+{
+    (void)arg;
+    printf("we are %s\n", code == CORRAL_OK ? "in" : corral_code_text(code));
+}
+
+static int run(struct corral *client, char **argv, const sigset_t *signals)
+{
+    struct corral_group *group = NULL;
+    struct corral_member *member = NULL;
+    int number;
+    int code = corral_member_join(client, argv[2], argv[3], argv[4],
+                                  strlen(argv[4]), changed, NULL, &member);
+    if (code == CORRAL_OK)
+        code = corral_member_wait(member, 30000);
+    if (code == CORRAL_OK)
+        code = corral_group_watch(client, argv[2], seen, NULL, &group);
+    if (code == CORRAL_OK)
+        sigwait(signals, &number);
+    corral_group_destroy(group);
+    corral_member_leave(member);
+    return code;
+}
+
+/* An expired session does not come back: a program with nothing else to do
+ * ends, and its supervisor starts it again. */
+static void state(void *arg, const struct corral_event *event)
+{
+    (void)arg;
+    fprintf(stderr, "session: %s\n", corral_state_text(event->state));
+    if (event->state == CORRAL_STATE_EXPIRED)
+        kill(getpid(), SIGTERM); /* main waits for it */
+}
+
+int main(int argc, char **argv)
+{
+    struct corral *client;
+    sigset_t signals;
+    if (argc != 5) {
+        fprintf(stderr, "usage: membership HOSTS PATH NAME DATA\n");
+        return 2;
+    }
+    /* Before the client's thread begins, so that it blocks them, too. */
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGINT);
+    sigaddset(&signals, SIGTERM);
+    pthread_sigmask(SIG_BLOCK, &signals, NULL);
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    struct corral_options options = {.hosts = argv[1], .listener = state};
+    int code = corral_open(&options, &client);
+    if (code == CORRAL_OK) {
+        code = corral_connect_wait(client, 10000);
+        if (code == CORRAL_OK)
+            code = run(client, argv, &signals);
+        corral_close(client);
+    }
+    if (code)
+        fprintf(stderr, "%s: %s\n", argv[2], corral_code_text(code));
+    return code ? 1 : 0;
+}
