@@ -292,11 +292,11 @@ ssize_t tls_recv(struct tls_stream *stream, void *bytes, size_t size)
     return (ssize_t)got;
 }
 
-ssize_t tls_send(struct tls_stream *stream, const void *bytes, size_t size)
+ssize_t tls_encrypt(struct tls_stream *stream, const void *bytes, size_t size)
 {
     size_t taken = 0;
 
-    if (tls_has_output(stream) && tls_flush(stream) < 0) {
+    if (stream->out.len >= OUTPUT_MAX && tls_flush(stream) < 0) {
         return -1;
     }
     forget_errors();
@@ -315,10 +315,21 @@ ssize_t tls_send(struct tls_stream *stream, const void *bytes, size_t size)
         }
         taken += part;
     }
-    if (tls_flush(stream) < 0 && errno != EAGAIN) {
+    return (ssize_t)taken;
+}
+
+ssize_t tls_send(struct tls_stream *stream, const void *bytes, size_t size)
+{
+    ssize_t taken;
+
+    if (tls_has_output(stream) && tls_flush(stream) < 0) {
         return -1;
     }
-    return (ssize_t)taken;
+    taken = tls_encrypt(stream, bytes, size);
+    if (taken > 0 && tls_flush(stream) < 0 && errno != EAGAIN) {
+        return -1;
+    }
+    return taken;
 }
 
 bool tls_has_input(const struct tls_stream *stream)

@@ -78,6 +78,14 @@ struct socket_output {
     size_t queued; /* bytes since the last CONN_OUTPUT_SENT */
 };
 
+/* The position within the frame that is being encrypted. The output queue does
+ * not preserve frame boundaries, so they are recovered from the length fields.
+ */
+struct frame_position {
+    uint32_t left;        /* bytes of the body, once the length is complete */
+    uint8_t length_bytes; /* bytes of the length field that have passed */
+};
+
 enum client_socket_speaks {
     SOCKET_PLAIN,
     SOCKET_TLS,
@@ -99,6 +107,7 @@ struct client_socket {
     struct buf input;       /* the beginning of a frame, or of a word */
     uint32_t skipped;       /* rest of a refused frame, still to be received */
     struct socket_output output;
+    struct frame_position encrypting;
     size_t encrypted; /* memory of those that wait in tls */
     int64_t since_ms; /* when accepted, last wrote, or began to close */
     const char *why;  /* it closes, for the log */

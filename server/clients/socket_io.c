@@ -17,6 +17,9 @@
 #define UNFINISHED_TIMES 10
 /* A client's id goes with each of its requests to another server. */
 #define ID_MAX ((size_t)4096)
+/* Limit one write to a few milliseconds of encryption. */
+#define ENCRYPT_BYTES_MAX ((size_t)512 * 1024)
+#define ENCRYPT_FRAMES_MAX 2048
 
 /* Looks at the first bytes, which stay in the socket. */
 static int detect_protocol(struct client_socket *sock)
@@ -178,25 +181,88 @@ static void count_encrypted(struct client_socket *sock)
     }
 }
 
+/* Advances the position over bytes, but not beyond the end of the current
+ * frame. Returns the number of bytes passed. */
+static size_t advance_in_frame(struct frame_position *position,
+                               struct slice bytes)
+{
+    size_t passed = 0, body;
+
+    while (position->length_bytes < sizeof(uint32_t)) {
+        if (passed == bytes.len) {
+            return passed;
+        }
+        position->left = position->left << 8 | bytes.ptr[passed++];
+        position->length_bytes++;
+    }
+    body = min_size(position->left, bytes.len - passed);
+    position->left -= (uint32_t)body;
+    if (position->left == 0) {
+        position->length_bytes = 0;
+    }
+    return passed + body;
+}
+
+/* Encrypts bytes up to the end of the current frame, so that no TLS record
+ * contains parts of two frames. kazoo and Apache's C client read one frame each
+ * time select() or poll() reports input. A second frame in the same record
+ * would stay in OpenSSL's buffer, where these calls cannot see it. */
+static ssize_t encrypt_frame(struct client_socket *sock, struct slice bytes)
+{
+    struct frame_position ahead = sock->encrypting;
+    ssize_t taken;
+
+    if (sock->asked) { /* The reply to a four-letter command has no frames. */
+        return tls_encrypt(sock->tls, bytes.ptr, bytes.len);
+    }
+    taken = tls_encrypt(sock->tls, bytes.ptr, advance_in_frame(&ahead, bytes));
+    if (taken > 0) {
+        (void)advance_in_frame(&sock->encrypting,
+                               slice_make(bytes.ptr, (size_t)taken));
+    }
+    return taken;
+}
+
+/* Encrypts pieces until the socket is full or this call has done enough work.
+ * Returns the number of bytes accepted, or -1 with errno if there were none. */
+static ssize_t encrypt_pieces(struct client_socket *sock,
+                              const struct iovec *pieces, int count)
+{
+    size_t total = 0, frames = 0;
+
+    for (int i = 0; i < count; i++) {
+        struct slice rest = slice_make(pieces[i].iov_base, pieces[i].iov_len);
+
+        while (rest.len > 0) {
+            ssize_t taken = encrypt_frame(sock, rest);
+
+            if (taken <= 0) {
+                return total > 0 ? (ssize_t)total : taken;
+            }
+            total += (size_t)taken;
+            if (total >= ENCRYPT_BYTES_MAX || ++frames == ENCRYPT_FRAMES_MAX) {
+                return (ssize_t)total;
+            }
+            rest = slice_after(rest, (size_t)taken);
+        }
+    }
+    return (ssize_t)total;
+}
+
 static ssize_t send_tls(struct client_socket *sock, const struct iovec *pieces,
                         int count)
 {
-    size_t sent = 0;
+    ssize_t taken;
 
-    for (int i = 0; i < count; i++) {
-        ssize_t part =
-            tls_send(sock->tls, pieces[i].iov_base, pieces[i].iov_len);
-
-        if (part < 0 && sent == 0) {
-            return part; /* it took nothing */
-        }
-        sent += part < 0 ? 0 : (size_t)part;
-        if (part < 0 || (size_t)part < pieces[i].iov_len) {
-            break;
-        }
+    if (tls_has_output(sock->tls) && tls_flush(sock->tls) < 0) {
+        return -1;
+    }
+    taken = encrypt_pieces(sock, pieces, count);
+    if (taken < 0 || (tls_flush(sock->tls) < 0 && errno != EAGAIN)) {
+        return -1;
     }
     count_encrypted(sock);
-    return (ssize_t)sent;
+    return taken;
 }
 
 ssize_t client_socket_send(struct client_socket *sock,

@@ -29,6 +29,10 @@ tests_client_claims_LDADD = $(client_libs)
 EXTRA_DIST += tests/interop/claim_agent.py \
 	tests/interop/test_client_recipes.py
 
+# The test of Apache's clients over TLS.
+EXTRA_DIST += tests/client/tls_event.c tests/interop/apache_c_client.py \
+	tests/interop/test_tls_frames.py
+
 # What test_reconfig.py compiles.
 EXTRA_DIST += tests/client/reconfig.c tests/interop/test_reconfig.py
 

@@ -33,7 +33,7 @@ class JavaClient:
 
     classes = None  # compiled once
 
-    def __init__(self, hosts, *options):
+    def __init__(self, hosts, *options, timeout_ms=TIMEOUT_MS):
         self.events, self.late = [], []
         self.answers = []
         self.others = []
@@ -44,7 +44,7 @@ class JavaClient:
             stderr=subprocess.STDOUT, text=True, errors='replace')
         self.reader = threading.Thread(target=self.read, daemon=True)
         self.reader.start()
-        self.ask('connect %s %d' % (hosts, TIMEOUT_MS))
+        self.ask('connect %s %d' % (hosts, timeout_ms))
         self.expect('SyncConnected None null')
 
     @classmethod
