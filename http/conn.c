@@ -40,7 +40,10 @@ void http_conn_create(struct http *http, int fd,
                       const struct sockaddr_storage *address)
 {
     struct http_conn *conn = MEM_NEW(struct http_conn);
+    socklen_t len = sizeof(conn->local_address);
 
+    /* After a failure the address stays zero, which matches no interface. */
+    (void)getsockname(fd, (struct sockaddr *)&conn->local_address, &len);
     conn->http = http;
     conn->fd = fd;
     conn->address = *address;

@@ -125,6 +125,9 @@ struct slice http_body(const struct http_request *request);
 const char *http_client(const struct http_request *request);
 const struct sockaddr_storage *
 http_client_address(const struct http_request *request);
+/* Returns the address of this machine that the client connected to. */
+const struct sockaddr_storage *
+http_local_address(const struct http_request *request);
 /* The x509 id of the client's certificate, or NULL: by the settings' ids. */
 const char *http_certificate(const struct http_request *request);
 bool http_is_tls(const struct http_request *request);

@@ -74,7 +74,7 @@ struct http_conn {
     struct http *http;
     struct list link;
     int fd;
-    struct sockaddr_storage address;
+    struct sockaddr_storage address, local_address;
     char client[ADDRESS_TEXT_MAX];
     bool undecided; /* plain or TLS: the first byte says */
     struct tls_stream *tls;
@@ -99,7 +99,7 @@ struct http_request {
     struct http *http;
     struct http_conn *conn; /* NULL: the client is gone */
     struct list orphan;
-    struct sockaddr_storage address;
+    struct sockaddr_storage address, local_address;
     char client[ADDRESS_TEXT_MAX];
     bool tls;
     char *certificate; /* its id; NULL: none */

@@ -16,6 +16,7 @@ struct http_request *http_request_create(struct http_conn *conn)
     list_init(&request->orphan);
     memcpy(request->client, conn->client, sizeof(request->client));
     request->address = conn->address;
+    request->local_address = conn->local_address;
     request->tls = conn->tls != NULL;
     if (conn->id.len > 0) {
         request->certificate = mem_copy_text((char *)conn->id.data);
@@ -263,6 +264,12 @@ const struct sockaddr_storage *
 http_client_address(const struct http_request *request)
 {
     return &request->address;
+}
+
+const struct sockaddr_storage *
+http_local_address(const struct http_request *request)
+{
+    return &request->local_address;
 }
 
 const char *http_certificate(const struct http_request *request)

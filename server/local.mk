@@ -42,6 +42,7 @@ server_libserver_a_SOURCES = \
 	server/view.h \
 	server/waiting.c server/waiting.h \
 	server/watchdog.c server/watchdog.h \
+	server/api_access.c server/api_access.h \
 	server/web.c server/web.h \
 	server/web_connect.c server/web_connect.h \
 	server/zookeeper_data.c server/zookeeper_data.h

@@ -458,8 +458,7 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
     }
     loop_input(loop, &first); /* the start does not wait for the timer */
     loop_run_effects(loop);
-    loop->web = web_start(loop->base, loop->config, loop,
-                          net_client_port(loop->clients));
+    loop->web = web_start(loop->base, loop->config, loop, loop->clients);
     loop->watchdog = watchdog_start(loop->disk, stall_ms_max(loop->config),
                                     loop->config->ensemble);
     for (size_t i = 0; i < net_client_threads(loop->clients); i++) {

@@ -13,7 +13,9 @@
 #include "http/gateway/gateway.h"
 #include "http/http.h"
 #include "server/admin/web.h"
+#include "server/api_access.h"
 #include "server/certificates.h"
+#include "server/clients/clients.h"
 #include "server/clients/machine_memory.h"
 #include "server/config/config.h"
 #include "server/config/descriptors.h"
@@ -33,7 +35,8 @@
 struct web {
     const struct config *config;
     struct admin_web *admin;
-    struct gateway *gateway; /* of main */
+    struct gateway *gateway;   /* of main */
+    struct api_access *access; /* NULL if the API is unrestricted */
     struct web_connect *connect;
     struct http *main, *metrics;    /* NULL: not open */
     struct config_tls certificates; /* what reading takes */
@@ -236,8 +239,9 @@ static bool only_sasl(const struct config *config)
 }
 
 /* The HTTP API, for this server alone. */
-static void serve_api(struct web *web, uint16_t client_port)
+static void serve_api(struct web *web, const struct net_client *clients)
 {
+    uint16_t client_port = net_client_port(clients);
     char machine[HOST_NAME_MAX + 1] = "localhost", name[sizeof(machine) + 8];
     const struct config *config = web->config;
     char *operator;
@@ -271,9 +275,13 @@ static void serve_api(struct web *web, uint16_t client_port)
                                                   .operator_file = operator},
                        1, sessions_max(config));
     mem_free(operator);
+    if (!config->admin.api_unrestricted) {
+        web->access = api_access_create(config, clients, &web->certificates);
+        gateway_restrict(web->gateway, api_access_check, web->access);
+    }
 }
 
-static void serve(struct web *web, uint16_t client_port)
+static void serve(struct web *web, const struct net_client *clients)
 {
     const struct config_admin *admin = &web->config->admin;
 
@@ -282,7 +290,7 @@ static void serve(struct web *web, uint16_t client_port)
         admin_web_route(web->admin, web->main,
                         admin->url != NULL ? admin->url : "/commands");
         console_route(web->main);
-        serve_api(web, client_port);
+        serve_api(web, clients);
         log_open("admin", address_of(admin), http_port(web->main));
         http_start(web->main);
     }
@@ -294,7 +302,7 @@ static void serve(struct web *web, uint16_t client_port)
 }
 
 struct web *web_start(struct event_base *base, const struct config *config,
-                      struct loop *loop, uint16_t client_port)
+                      struct loop *loop, const struct net_client *clients)
 {
     struct web *web = MEM_NEW(struct web);
 
@@ -313,7 +321,7 @@ struct web *web_start(struct event_base *base, const struct config *config,
     }
     web->admin = admin_web_create(base, loop);
     web->connect = web_connect_create(base, loop);
-    serve(web, client_port);
+    serve(web, clients);
     return web;
 }
 
@@ -345,6 +353,7 @@ void web_stop(struct web *web)
     http_stop(web->main);
     http_stop(web->metrics);
     gateway_destroy(web->gateway);
+    api_access_destroy(web->access);
     web_connect_destroy(web->connect);
     admin_web_destroy(web->admin);
     tls_context_destroy(web->tls);

@@ -9,13 +9,14 @@
 struct config;
 struct event_base;
 struct loop;
+struct net_client;
 struct web;
 
 /* Opens what is configured. A port that is taken is logged, and no reason not
  * to serve clients: *web is NULL when none is open, which every function here
  * takes. base: the loop's. */
 struct web *web_start(struct event_base *base, const struct config *config,
-                      struct loop *loop, uint16_t client_port);
+                      struct loop *loop, const struct net_client *clients);
 /* Closes the API's sessions and opens no others, while the loop goes on. */
 void web_close_sessions(struct web *web);
 bool web_has_sessions(const struct web *web);

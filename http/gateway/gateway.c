@@ -287,6 +287,20 @@ static call_fn *choose_fn(const struct route *route,
     return route->fn;
 }
 
+/* Returns false after replying with an error. */
+static bool is_admitted(const struct gateway *gateway,
+                        struct http_request *request)
+{
+    const char *refusal = gateway->admit == NULL
+                              ? NULL
+                              : gateway->admit(gateway->admit_arg, request);
+
+    if (refusal != NULL) {
+        http_error(request, 403, "RESTRICTED", "%s", refusal);
+    }
+    return refusal == NULL;
+}
+
 static void on_request(void *arg, struct http_request *request)
 {
     struct gateway *gateway = arg;
@@ -304,6 +318,9 @@ static void on_request(void *arg, struct http_request *request)
     }
     if (route->fn == NULL) {
         answer_about(gateway, request);
+        return;
+    }
+    if (!is_admitted(gateway, request)) {
         return;
     }
     session = route->fn == api_session_post
@@ -352,6 +369,13 @@ struct gateway *gateway_create(struct http *http,
     CHECK(gateway->sweep != NULL && event_add(gateway->sweep, &second) == 0);
     http_route(http, "/v1", 0, on_request, gateway);
     return gateway;
+}
+
+void gateway_restrict(struct gateway *gateway, gateway_admit_fn *admit,
+                      void *arg)
+{
+    gateway->admit = admit;
+    gateway->admit_arg = arg;
 }
 
 static void begin_close(void *arg)

@@ -39,6 +39,13 @@ struct gateway_ensemble {
 struct gateway *gateway_create(struct http *http,
                                const struct gateway_ensemble *ensembles,
                                size_t count, size_t sessions_max);
+/* Returns NULL to admit a request, or a static message to refuse it. */
+typedef const char *gateway_admit_fn(void *arg,
+                                     const struct http_request *request);
+/* Makes the gateway check each request that would use a session, and reply with
+ * 403 if admit refuses it. Call this function before http_start(). */
+void gateway_restrict(struct gateway *gateway, gateway_admit_fn *admit,
+                      void *arg);
 /* For servers in this process, while they still answer: closes all sessions and
  * opens no others. Any thread. */
 void gateway_close(struct gateway *gateway);

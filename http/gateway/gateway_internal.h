@@ -50,7 +50,9 @@ struct gateway {
     size_t names_held; /* bytes of all sessions' names */
     struct list asked; /* api_reports.c: calls that wait for all servers */
     size_t asked_count, asking_count; /* of them; that have a thread */
-    size_t comparing_count; /* plans.c: differences and plans in the making */
+    size_t comparing_count;  /* plans.c: differences and plans in the making */
+    gateway_admit_fn *admit; /* NULL admits every request */
+    void *admit_arg;
     struct event *sweep;
     bool closing; /* no new sessions */
     bool stopping;

@@ -185,6 +185,10 @@ static void check_request(struct admin_job *job)
 {
     int flags = job->command->flags;
 
+    if (job->request->path == NULL &&
+        job->view.config->admin.commands_need_auth) {
+        flags |= ADMIN_AUTHORISED;
+    }
     if ((flags & ADMIN_POST) != 0 && !job->request->post) {
         refuse(job, 405, "This command changes the server: use POST");
     } else if ((flags & (ADMIN_CHANGES | ADMIN_AUTHORISED)) != 0 &&
@@ -192,7 +196,8 @@ static void check_request(struct admin_job *job)
         refuse(job, 403, "A page of another site asks for this");
     } else if ((flags & ADMIN_AUTHORISED) != 0) {
         authorise(job);
-    } else if (job->command->fn == admin_set_mask) {
+    }
+    if (job->error[0] == '\0' && job->command->fn == admin_set_mask) {
         read_mask(job);
     }
 }

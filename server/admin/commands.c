@@ -31,7 +31,7 @@ static const struct admin_command commands[] = {
     {"isro", {"is_read_only", "isro"}, admin_isro, ADMIN_ALWAYS},
     {NULL, {"last_snapshot", "lsnp"}, admin_last_snapshot, 0},
     {NULL, {"leader", "lead"}, admin_leader, 0},
-    {NULL, {"migrate"}, admin_migrate, ADMIN_JSON_ALWAYS},
+    {NULL, {"migrate"}, admin_migrate, ADMIN_MIGRATES | ADMIN_JSON_ALWAYS},
     {NULL,
      {"migrate_order"},
      admin_migrate_order,

@@ -192,6 +192,20 @@ void net_accept_finish(struct net_client *net)
     }
 }
 
+bool net_client_listener(const struct net_client *net, size_t index,
+                         struct sockaddr_storage *address, bool *tls_only)
+{
+    socklen_t len = sizeof(*address);
+
+    if (index >= net->listeners_count) {
+        return false;
+    }
+    CHECK(getsockname(event_get_fd(&net->listeners[index].event),
+                      (struct sockaddr *)address, &len) == 0);
+    *tls_only = net->listeners[index].speaks == SOCKET_TLS;
+    return true;
+}
+
 void net_client_serve(struct net_client *net)
 {
     (void)event_del(&net->pause);

@@ -22,6 +22,10 @@ int net_client_listen(struct event_base *base, const struct config *config,
                       struct loop *loop, struct net_client **net);
 void net_client_close(struct net_client *net); /* NULL is fine */
 uint16_t net_client_port(const struct net_client *net);
+/* Returns the bound address of a listener, and whether the listener accepts
+ * only TLS. Returns false if index is past the last listener. */
+bool net_client_listener(const struct net_client *net, size_t index,
+                         struct sockaddr_storage *address, bool *tls_only);
 void net_client_serve(struct net_client *net); /* begins to accept */
 /* Serves a connected socket, which it takes over, as if this client had
  * connected. id: of its certificate, or NULL. */

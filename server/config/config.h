@@ -24,6 +24,8 @@ struct config_admin {
     char *url;   /* where the commands are */
     int32_t idle_ms;
     bool unified, https_only, client_auth; /* TLS beside plain; only TLS */
+    bool api_unrestricted;                 /* admin.unrestrictedApi */
+    bool commands_need_auth;               /* admin.commandsRequireAuth */
     char *metrics_class;
     char *metrics_address; /* NULL: all */
     uint16_t metrics_port; /* one more port for /metrics; 0: none */
@@ -155,6 +157,9 @@ int config_parse(struct config *config, const char *name, const char *text,
 /* The effective settings as lines of a zoo.cfg; secrets only as set or not. */
 void config_print(const struct config *config, struct buf *out);
 bool config_has_key(const char *name); /* without "zookeeper." */
+/* Returns true if the setting weakens security or durability. Such a setting
+ * must not be applied when it is spelled in a way that ZooKeeper ignores. */
+bool config_setting_is_unsafe(const char *key, const char *value);
 /* The key with these letters, whatever is capital, and whatever stands between
  * them: SSL_KEYSTORE_LOCATION is ssl.keyStore.location. NULL: there is none. */
 const char *config_key_of_letters(const char *letters);

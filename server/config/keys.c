@@ -386,6 +386,8 @@ static const struct config_key keys[] = {
     WORKS("admin.forceHttps", CONFIG_BOOL, admin.https_only),
     WORKS("admin.needClientAuth", CONFIG_BOOL, admin.client_auth),
     WORKS("admin.serverNames", CONFIG_TEXT, admin.names),
+    WORKS("admin.unrestrictedApi", CONFIG_BOOL, admin.api_unrestricted),
+    WORKS("admin.commandsRequireAuth", CONFIG_BOOL, admin.commands_need_auth),
     IGNORED("admin.httpVersion", CONFIG_INT),
     NOT_YET("admin.rateLimiterIntervalInMS", CONFIG_INT, NULL),
     NOT_YET("admin.snapshot.enabled", CONFIG_BOOL, "false"),

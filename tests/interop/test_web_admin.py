@@ -328,7 +328,8 @@ def test_how_servers_are_that_speak_tls_alone() -> None:
                         authority.issue('server'), '-out', store, '-passout',
                         'file:' + password], check=True, timeout=60)
         with SecureServer(
-                ADMIN + 'secureClientPort=%d\nssl.keyStore.location=%s\n'
+                ADMIN + 'admin.unrestrictedApi=true\n'
+                'secureClientPort=%d\nssl.keyStore.location=%s\n'
                 'ssl.keyStore.passwordPath=%s\nssl.trustStore.location=%s\n' %
                 (apache_server.free_port(), store, password,
                  authority.file)) as server:

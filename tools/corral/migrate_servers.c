@@ -84,6 +84,18 @@ static void begin_request(const char *what, struct buf *request)
                "%s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n", what);
 }
 
+/* As --auth gives it; a server whose root is open to all wants no more than
+ * an address. */
+static void put_credentials(const struct cli *cli, struct buf *request)
+{
+    if (cli->auths_count > 0) {
+        buf_printf(request, "Authorization: %s %s\r\n", cli->auths[0].scheme,
+                   cli->auths[0].cert);
+    } else {
+        buf_append_text(request, "Authorization: ip\r\n");
+    }
+}
+
 /* ---- questions ---- */
 
 static void take_text(const cJSON *object, const char *key, char *to,
@@ -204,8 +216,10 @@ static void ask_server(struct move *move, size_t index)
     char *body;
 
     begin_request("GET /commands/migrate", &request);
+    put_credentials(move->cli, &request); /* for admin.commandsRequireAuth */
     buf_append_text(&request, "\r\n");
     body = ask(move, server, &request, &answer);
+    explicit_bzero(request.data, request.len); /* it may contain a password */
     server->answered = false;
     if (body != NULL) {
         server->state = cJSON_Parse(body);
@@ -236,18 +250,6 @@ int64_t move_wait(int ms)
 }
 
 /* ---- orders ---- */
-
-/* As --auth gives it; a server whose root is open to all wants no more than
- * an address. */
-static void put_credentials(const struct cli *cli, struct buf *request)
-{
-    if (cli->auths_count > 0) {
-        buf_printf(request, "Authorization: %s %s\r\n", cli->auths[0].scheme,
-                   cli->auths[0].cert);
-    } else {
-        buf_append_text(request, "Authorization: ip\r\n");
-    }
-}
 
 bool move_order(struct move *move, struct move_server *server,
                 struct slice order)
