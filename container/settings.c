@@ -368,6 +368,24 @@ bool settings_take_word(const char **text, const char *separators,
     return word->len > 0;
 }
 
+/* Applies a Java system property that the variable sets. ZooKeeper reads its
+ * security and durability properties only with the prefix "zookeeper.". */
+static void take_java_property(struct settings *settings, const char *variable,
+                               const char *key, const char *value,
+                               bool prefixed)
+{
+    if (!prefixed && config_setting_is_unsafe(key, value)) {
+        settings_note(settings,
+                      text_printf("%s: -D%s is ignored, as in ZooKeeper, "
+                                  "because it could weaken security or "
+                                  "durability (use -Dzookeeper.%s to apply it)",
+                                  variable, key, key));
+        return;
+    }
+    settings->given = true;
+    settings_set_text(settings, key, value);
+}
+
 void settings_take_java_options(struct settings *settings, const char *name)
 {
     const char *rest = settings_get(settings, name, "");
@@ -379,11 +397,14 @@ void settings_take_java_options(struct settings *settings, const char *name)
         size_t len = equals != NULL ? (size_t)(equals - word.ptr) : word.len;
         char *option = text_copy(slice_make(word.ptr, len));
         const char *key = option + (begins(option, "-D") ? 2 : 0);
+        bool prefixed = begins(key, "zookeeper.");
+        char *value;
 
-        key += begins(key, "zookeeper.") ? strlen("zookeeper.") : 0;
+        key += prefixed ? strlen("zookeeper.") : 0;
         if (key != option && equals != NULL && config_has_key(key)) {
-            settings->given = true;
-            settings_set(settings, key, slice_after(word, len + 1));
+            value = text_copy(slice_after(word, len + 1));
+            take_java_property(settings, name, key, value, prefixed);
+            mem_free(value);
         } else { /* its value may be a password */
             buf_printf(&others, "%s%s", others.len > 0 ? ", " : "", option);
         }

@@ -254,6 +254,7 @@ bool config_entries_add(struct config_parser *parser, struct slice bytes)
 
     if (whole) {
         config_text_split(parser, buf_bytes(&text));
+        config_drop_unsafe_prefixed(parser, from);
         find_doubles(parser, from);
     }
     buf_wipe(&text);

@@ -80,6 +80,7 @@ struct config_entry {
     char *key, *value; /* trimmed; without "zookeeper." */
     const char *file;  /* borrowed */
     size_t line;
+    bool prefixed;   /* the key was written with "zookeeper." */
     bool overridden; /* a later line sets it again */
 };
 
@@ -126,6 +127,10 @@ bool config_line_is_comment(struct slice line); /* or blank */
 bool config_line_continues(struct slice line);
 /* Splits text into parser->entries. */
 void config_text_split(struct config_parser *parser, struct slice text);
+
+/* Removes the entries, starting at index from, that have the prefix
+ * "zookeeper." and could weaken security or durability. Warns about each. */
+void config_drop_unsafe_prefixed(struct config_parser *parser, size_t from);
 
 /* Finds what was surely not meant as a part of a value. Gives ": WHAT", to be
  * added to a message, or "". */

@@ -7,6 +7,7 @@ server_config_sources = \
 	server/config/ensemble.c \
 	server/config/jaas.c server/config/jaas.h \
 	server/config/keys.c \
+	server/config/prefix.c \
 	server/config/report.c \
 	server/config/rules.c server/config/rules.h \
 	server/config/sasl.c server/config/sasl.h \

@@ -180,6 +180,7 @@ static void add_entry(struct config_parser *parser, const struct buf *key,
     bool prefixed = strncmp(name, prefix, sizeof(prefix) - 1) == 0;
 
     entry.key = mem_copy_text(prefixed ? name + sizeof(prefix) - 1 : name);
+    entry.prefixed = prefixed;
     mem_free(name);
     entry.value = text_copy(slice_trim(buf_bytes(value)));
     parser->entries = mem_grow(parser->entries, &parser->entries_capacity,

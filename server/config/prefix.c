@@ -1,0 +1,135 @@
+/* Decides which settings are ignored when their key has the prefix
+ * "zookeeper.".
+ *
+ * ZooKeeper ignores every such line of a zoo.cfg, and Corral normally applies
+ * it. The settings listed here are the exception, because a file must not be
+ * less safe in Corral than it was in ZooKeeper. */
+#include "base/mem.h"
+#include "base/text_file.h"
+#include "server/config/config_internal.h"
+
+#define ON "yes true"
+#define OFF "no false"
+
+/* Lists a key for both client TLS and quorum TLS. */
+#define TLS(key, safe)                  \
+    {"ssl." key, (safe), NULL},         \
+    {                                   \
+        "ssl.quorum." key, (safe), NULL \
+    }
+/* Lists a key that is unsafe only if it replaces an unprefixed line. */
+#define OVERRIDE(key, safe)  \
+    {                        \
+        (key), (safe), (key) \
+    }
+#define TLS_OVERRIDE(key, safe) \
+    OVERRIDE("ssl." key, safe), OVERRIDE("ssl.quorum." key, safe)
+
+static const struct rule {
+    const char *key;
+    const char *safe_values; /* separated by spaces */
+    /* If set, the rule applies only if this key is given without the prefix. */
+    const char *only_with;
+} rules[] = {
+    {"skipACL", OFF, NULL},
+    {"forceSync", ON, NULL},
+    {"oraclePath", "", NULL},
+    {"DigestAuthenticationProvider.superDigest", "", NULL},
+    {"X509AuthenticationProvider.superUser", "", NULL},
+    {"SASLAuthenticationProvider.superPassword", "", NULL},
+    {"superUser", "", NULL},
+    {"superUser.X", "", NULL},
+    {"allowSaslFailedClients", OFF, NULL},
+    {"portUnification", OFF, NULL},
+    {"quorumSecretRequired", ON, NULL},
+    {"sessionPasswords", "random", NULL},
+    {"admin.unrestrictedApi", OFF, NULL},
+    {"clientPort", "0", "secureClientPort"},
+    TLS("clientAuth", "need"),
+    TLS("hostnameVerification", ON),
+    TLS("clientHostnameVerification", ON),
+    TLS_OVERRIDE("crl", ON),
+    TLS_OVERRIDE("crlFile", ""),
+    TLS_OVERRIDE("trustStore.location", ""),
+    TLS_OVERRIDE("server.trustStore.location", ""),
+    OVERRIDE("sslQuorum", ON),
+    OVERRIDE("sessionRequireClientSASLAuth", ON),
+    OVERRIDE("enforce.auth.enabled", ON),
+    OVERRIDE("enforce.auth.schemes", ""),
+    OVERRIDE("DigestAuthenticationProvider.enabled", OFF),
+    OVERRIDE("4lw.commands.whitelist", ""),
+    OVERRIDE("reconfigEnabled", OFF),
+    OVERRIDE("audit.enable", ON),
+    OVERRIDE("datadir.autocreate", OFF),
+    OVERRIDE("clientPortAddress", ""),
+    OVERRIDE("secureClientPortAddress", ""),
+    OVERRIDE("admin.enableServer", OFF),
+    OVERRIDE("admin.serverAddress", ""),
+    OVERRIDE("admin.forceHttps", ON),
+    OVERRIDE("admin.needClientAuth", ON),
+    OVERRIDE("admin.commandsRequireAuth", ON),
+};
+
+/* Returns the rule that lists this setting as unsafe, or NULL. */
+static const struct rule *find_rule(const char *name, const char *value)
+{
+    const struct config_key *key = config_key_find(name);
+
+    for (size_t i = 0; key != NULL && i < sizeof(rules) / sizeof(*rules); i++) {
+        if (strcmp(rules[i].key, key->name) == 0) {
+            return text_has_token(rules[i].safe_values, value) ? NULL
+                                                               : &rules[i];
+        }
+    }
+    return NULL;
+}
+
+bool config_setting_is_unsafe(const char *key, const char *value)
+{
+    const struct rule *rule = find_rule(key, value);
+
+    return rule != NULL && rule->only_with == NULL;
+}
+
+static bool has_unprefixed(const struct config_parser *parser, const char *key)
+{
+    for (size_t i = 0; i < parser->entries_count; i++) {
+        if (!parser->entries[i].prefixed &&
+            strcmp(parser->entries[i].key, key) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_ignored(const struct config_parser *parser,
+                       const struct config_entry *entry)
+{
+    const struct rule *rule =
+        entry->prefixed ? find_rule(entry->key, entry->value) : NULL;
+
+    return rule != NULL &&
+           (rule->only_with == NULL || has_unprefixed(parser, rule->only_with));
+}
+
+void config_drop_unsafe_prefixed(struct config_parser *parser, size_t from)
+{
+    for (size_t i = from; i < parser->entries_count;) {
+        struct config_entry *entry = &parser->entries[i];
+        char shown[CONFIG_SHOWN_SIZE];
+
+        if (!is_ignored(parser, entry)) {
+            i++;
+            continue;
+        }
+        config_warning(parser, entry->line,
+                       "zookeeper.%s is ignored, as in ZooKeeper, because it "
+                       "could weaken security or durability (remove the prefix "
+                       "to apply it)",
+                       config_shown(entry->key, shown));
+        mem_free(entry->key);
+        mem_free(entry->value);
+        parser->entries_count--;
+        memmove(entry, entry + 1, (parser->entries_count - i) * sizeof(*entry));
+    }
+}
