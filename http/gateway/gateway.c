@@ -99,6 +99,8 @@ static const char flags[] =
     "raw base64 nodata ephemeral sequential container parents stat "
     "history addresses refused trial state recursive values deleted";
 static const char lists[] = "path tree";
+/* Values that turn a flag on. An HTML checkbox sends "on". */
+static const char flag_values[] = "1 true t yes y on enabled";
 
 static void on_sweep(evutil_socket_t fd, short what, void *arg)
 {
@@ -153,7 +155,8 @@ static bool check_parameter(const struct route *route,
     const char *name = http_query_name(request, i);
     const char *value = http_query_value(request, i);
 
-    if (strcmp(name, "ensemble") != 0 &&
+    /* jQuery and similar libraries add "_" to bypass caches. */
+    if (strcmp(name, "ensemble") != 0 && strcmp(name, "_") != 0 &&
         !text_has_word(route->parameters, name)) {
         http_error(request, 400, "BAD_ARGUMENTS", "unknown parameter: %.200s",
                    name);
@@ -164,9 +167,11 @@ static bool check_parameter(const struct route *route,
         return false;
     }
     if (text_has_word(flags, name) && *value != '\0' &&
-        strcmp(value, "1") != 0 && strcasecmp(value, "true") != 0) {
+        !text_has_token(flag_values, value) && strcmp(value, name) != 0) {
         http_error(request, 400, "BAD_ARGUMENTS",
-                   "%s has no value: leave it out where it is not meant", name);
+                   "invalid value for the flag %s: use true to turn it on, or "
+                   "omit it to turn it off",
+                   name);
         return false;
     }
     return true;
