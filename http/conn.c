@@ -208,7 +208,7 @@ static void refuse(struct http_conn *conn, int status, const char *why)
 static bool take_head(struct http_conn *conn)
 {
     size_t len = http_head_length(buf_bytes(&conn->in));
-    const char *why = "the request's head is too long";
+    const char *why = "the URL and headers exceed 16 KiB: split the request";
     struct http_request *request;
     int status = 431;
 

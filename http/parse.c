@@ -58,27 +58,43 @@ bool http_decode(char *text, bool plus)
     return true;
 }
 
-static bool parse_query(char *text, struct http_fields *query)
+struct http_field http_query_at(const struct http_query *query, size_t index)
+{
+    if (index >= query->count) {
+        return (struct http_field){NULL, NULL};
+    }
+    return (struct http_field){query->text + query->offsets[index].name,
+                               query->text + query->offsets[index].value};
+}
+
+/* Returns NULL, or the reason why the query is invalid. */
+static const char *parse_query(char *text, struct http_query *query)
 {
     char *rest = text, *pair;
 
+    if (strlen(text) > UINT16_MAX) {
+        return "the query is too long";
+    }
+    query->text = text;
     while ((pair = strsep(&rest, "&")) != NULL) {
-        char *value = strchr(pair, '=');
+        char *value = strchrnul(pair, '=');
 
         if (*pair == '\0') {
             continue;
         }
-        if (value != NULL) {
+        if (*value == '=') {
             *value++ = '\0';
         }
-        if (query->count == HTTP_FIELDS_MAX || !http_decode(pair, true) ||
-            (value != NULL && !http_decode(value, true))) {
-            return false;
+        if (query->count == HTTP_QUERY_MAX) {
+            return "the query has more than 1000 parameters: split the request";
         }
-        query->items[query->count++] =
-            (struct http_field){pair, value == NULL ? "" : value};
+        if (!http_decode(pair, true) || !http_decode(value, true)) {
+            return "the query does not parse";
+        }
+        query->offsets[query->count].name = (uint16_t)(pair - text);
+        query->offsets[query->count++].value = (uint16_t)(value - text);
     }
-    return true;
+    return NULL;
 }
 
 static int parse_target(char *target, struct http_head *head, const char **why)
@@ -96,9 +112,11 @@ static int parse_target(char *target, struct http_head *head, const char **why)
     }
     query = strchr(target, '?');
     if (query != NULL) {
-        *query++ = '\0';
-        if (!parse_query(query, &head->query)) {
-            *why = "the query does not parse";
+        const char *problem = parse_query(query + 1, &head->query);
+
+        *query = '\0';
+        if (problem != NULL) {
+            *why = problem;
             return 400;
         }
     }
@@ -188,7 +206,7 @@ static int parse_headers(char *at, struct http_head *head, const char **why)
         char *name = take_line(&at), *value = strchr(name, ':'), *end;
 
         if (headers->count == HTTP_FIELDS_MAX) {
-            *why = "too many headers";
+            *why = "the request has more than 100 headers";
             return 431;
         }
         if (value == NULL) {

@@ -8,7 +8,8 @@
 
 enum {
     HTTP_HEAD_MAX = 16 * 1024, /* bytes */
-    HTTP_FIELDS_MAX = 100,     /* headers, and parameters of a query */
+    HTTP_FIELDS_MAX = 100,     /* headers */
+    HTTP_QUERY_MAX = 1000,     /* parameters of a query */
 };
 
 struct http_field {
@@ -20,10 +21,23 @@ struct http_fields {
     size_t count;
 };
 
+/* Stores offsets instead of pointers, because every request has this struct. */
+struct http_query {
+    const char *text;
+    struct {
+        uint16_t name, value;
+    } offsets[HTTP_QUERY_MAX];
+    size_t count;
+};
+
+/* Returns a decoded parameter. Both fields are NULL past the last parameter. */
+struct http_field http_query_at(const struct http_query *query, size_t index);
+
 struct http_head {
     enum http_method method;
     const char *path; /* decoded */
-    struct http_fields query, headers;
+    struct http_query query;
+    struct http_fields headers;
     bool old;        /* HTTP/1.0: no chunks, one request a connection */
     bool keep_alive; /* more requests may follow */
     bool chunked;    /* the body's length is not known */

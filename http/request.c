@@ -208,11 +208,13 @@ const char *http_path_rest(const struct http_request *request)
 
 const char *http_query(const struct http_request *request, const char *name)
 {
-    const struct http_fields *query = &request->head.query;
+    const struct http_query *query = &request->head.query;
 
     for (size_t i = 0; i < query->count; i++) {
-        if (strcmp(query->items[i].name, name) == 0) {
-            return query->items[i].value;
+        struct http_field field = http_query_at(query, i);
+
+        if (strcmp(field.name, name) == 0) {
+            return field.value;
         }
     }
     return NULL;
@@ -220,16 +222,12 @@ const char *http_query(const struct http_request *request, const char *name)
 
 const char *http_query_name(const struct http_request *request, size_t n)
 {
-    const struct http_fields *query = &request->head.query;
-
-    return n < query->count ? query->items[n].name : NULL;
+    return http_query_at(&request->head.query, n).name;
 }
 
 const char *http_query_value(const struct http_request *request, size_t n)
 {
-    const struct http_fields *query = &request->head.query;
-
-    return n < query->count ? query->items[n].value : NULL;
+    return http_query_at(&request->head.query, n).value;
 }
 
 const char *http_header(const struct http_request *request, const char *name)

@@ -5,7 +5,7 @@ import { api, linesOf } from "./api.js";
 
 const AGAIN_MS = 2000;
 const WAIT_MS = 150; // so that a click that opens ten nodes asks once
-const QUERY_MAX = 6000;
+const QUERY_MAX = 6000; // bytes; this also keeps a query below 1,000 parameters
 
 /** @typedef {{type: "created" | "deleted" | "changed" | "children", path: string}} Change */
 
@@ -79,7 +79,7 @@ export class Live {
         let length = 0, event = "";
 
         for (const path of this.paths) {
-            length += encodeURIComponent(path).length + 6;
+            length += new URLSearchParams({ path }).toString().length + 1;
             if (length < QUERY_MAX) {
                 query.append("path", path);
                 watched.add(path);

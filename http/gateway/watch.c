@@ -8,8 +8,6 @@
 #include "base/mem.h"
 #include "http/gateway/gateway_internal.h"
 
-enum { WATCHES_MAX = 100 };
-
 struct stream {
     struct call *call; /* NULL: answered */
     struct event *beat;
@@ -166,10 +164,10 @@ void api_watch_get(struct call *call)
     while (http_query_name(call->request, count) != NULL) {
         count++;
     }
-    if (count > WATCHES_MAX || (http_query(call->request, "path") == NULL &&
-                                http_query(call->request, "tree") == NULL)) {
+    if (http_query(call->request, "path") == NULL &&
+        http_query(call->request, "tree") == NULL) {
         call_refuse(call, 400, "BAD_ARGUMENTS",
-                    "1 to 100 parameters path and tree say what to watch");
+                    "nothing to watch: add a path or tree parameter");
         return;
     }
     if (!http_may_last(call->request)) {

@@ -29,10 +29,10 @@ Test(parse, takes_a_request_apart)
     cr_expect_eq(head.method, HTTP_POST);
     cr_expect_str_eq(head.path, "/v1/a/bä+c");
     cr_expect_eq(head.query.count, 3);
-    cr_expect_str_eq(head.query.items[0].value, "1 2");
-    cr_expect_str_eq(head.query.items[1].name, "flag");
-    cr_expect_str_eq(head.query.items[1].value, "");
-    cr_expect_str_eq(head.query.items[2].value, "&=");
+    cr_expect_str_eq(http_query_at(&head.query, 0).value, "1 2");
+    cr_expect_str_eq(http_query_at(&head.query, 1).name, "flag");
+    cr_expect_str_eq(http_query_at(&head.query, 1).value, "");
+    cr_expect_str_eq(http_query_at(&head.query, 2).value, "&=");
     cr_expect_str_eq(http_find_header(&head.headers, "Host"), "a:8080");
     cr_expect_eq(head.length, 12);
     cr_expect(head.keep_alive);
