@@ -1,4 +1,5 @@
 /* Several operations at once, all or none; or several reads. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -140,50 +141,156 @@ static void ops_finish(struct ops *ops, size_t count)
 
 /* ---- the answer ---------------------------------------------------------- */
 
-static void put_part(struct json *json, const struct corral_result *part)
-{
-    json_open(json, NULL, '{');
-    if (part->code != CORRAL_OK) {
-        json_error(json, part->code, NULL);
-    } else {
-        if (part->path != NULL) {
-            json_text(json, "path", part->path);
-        }
-        if (part->names != NULL) {
-            json_open(json, "children", '[');
-            for (size_t i = 0; i < part->names_count; i++) {
-                json_text(json, NULL, part->names[i]);
-            }
-            json_close(json, ']');
-        } else if (part->data != NULL) {
-            json_bytes(json, "data", slice_make(part->data, part->data_len));
-        }
-        if (part->stat != NULL) {
-            json_stat(json, part->stat);
-        }
-    }
-    json_close(json, '}');
-}
+/* Holds what the reply needs about an operation but a multi does not return. */
+struct part {
+    struct pending *pending;
+    enum corral_op_type type;
+    char *path;
+    bool has_stat;
+    struct corral_stat stat; /* of the parent, for CORRAL_OP_CHILDREN */
+};
 
-static void on_multi(void *arg, const struct corral_result *result)
-{
-    struct call *call = arg;
-    struct json *json;
+/* Tracks the requests of one call. It is freed after the last reply. */
+struct pending {
+    struct call *call;
+    struct part *parts;
+    size_t count;
+    size_t outstanding; /* requests without a reply */
+};
 
-    if (result->code != CORRAL_OK && result->parts_count == 0) {
-        call_fail(call, result->code, NULL);
+static void pending_release(struct pending *pending)
+{
+    if (--pending->outstanding > 0) {
         return;
     }
-    json = call_begin(call, NULL);
+    for (size_t i = 0; i < pending->count; i++) {
+        mem_free(pending->parts[i].path);
+    }
+    mem_free(pending->parts);
+    mem_free(pending);
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Writes the fields that GET /v1/children returns for a complete list. */
+static void put_children(struct json *json, const struct part *part,
+                         const struct corral_result *result)
+{
+    const char **names = MEM_ARRAY(const char *, result->names_count + 1);
+
+    for (size_t i = 0; i < result->names_count; i++) {
+        names[i] = result->names[i];
+    }
+    qsort(names, result->names_count, sizeof(*names), compare_names);
+    json_open(json, "children", '[');
+    for (size_t i = 0; i < result->names_count; i++) {
+        json_text(json, NULL, names[i]);
+    }
+    json_close(json, ']');
+    json_int(json, "left", 0);
+    json_stat(json, part->has_stat ? &part->stat : NULL);
+    mem_free(names);
+}
+
+/* Writes the fields of the corresponding single call. A delete and a check have
+ * none. */
+static void put_success(struct json *json, const struct part *part,
+                        const struct corral_result *result)
+{
+    if (part->type == CORRAL_OP_DELETE || part->type == CORRAL_OP_CHECK) {
+        return;
+    }
+    json_text(json, "path", result->path != NULL ? result->path : part->path);
+    if (part->type == CORRAL_OP_CHILDREN) {
+        put_children(json, part, result);
+        return;
+    }
+    if (part->type == CORRAL_OP_GET) {
+        json_bytes(json, "data", slice_make(result->data, result->data_len));
+    }
+    json_stat(json, result->stat);
+}
+
+static void answer(const struct pending *pending,
+                   const struct corral_result *result)
+{
+    struct call *call = pending->call;
+    struct json *json = call_begin(call, NULL);
+
     if (result->code != CORRAL_OK) {
         json_error(json, result->code, NULL);
     }
     json_open(json, "results", '[');
-    for (size_t i = 0; i < result->parts_count; i++) {
-        put_part(json, &result->parts[i]);
+    for (size_t i = 0; i < result->parts_count && i < pending->count; i++) {
+        const struct corral_result *one = &result->parts[i];
+
+        json_open(json, NULL, '{');
+        if (one->code != CORRAL_OK) {
+            json_error(json, one->code, pending->parts[i].path);
+        } else if (result->code == CORRAL_OK) { /* else it was rolled back */
+            put_success(json, &pending->parts[i], one);
+        }
+        json_close(json, '}');
     }
     json_close(json, ']');
     call_answer(call, status_of(result->code));
+}
+
+static void on_multi(void *arg, const struct corral_result *result)
+{
+    struct pending *pending = arg;
+
+    if (result->code != CORRAL_OK && result->parts_count == 0) {
+        call_fail(pending->call, result->code, NULL);
+    } else {
+        answer(pending, result);
+    }
+    pending_release(pending);
+}
+
+static void on_stat(void *arg, const struct corral_result *result)
+{
+    struct part *part = arg;
+
+    if (result->code == CORRAL_OK) {
+        part->stat = *result->stat;
+        part->has_stat = true;
+    }
+    pending_release(part->pending);
+}
+
+/* Sends the multi. A multi returns children without their parent's stat, so
+ * each stat is requested first. Replies arrive in the order of the requests. */
+static void send_ops(struct call *call, const struct ops *ops)
+{
+    struct pending *pending = MEM_NEW(struct pending);
+    int code;
+
+    *pending = (struct pending){.call = call,
+                                .parts = MEM_ARRAY(struct part, ops->count),
+                                .count = ops->count,
+                                .outstanding = 1};
+    for (size_t i = 0; i < ops->count; i++) {
+        struct part *part = &pending->parts[i];
+
+        part->pending = pending;
+        part->type = ops->items[i].type;
+        part->path = mem_copy_text(ops->items[i].path);
+        if (part->type == CORRAL_OP_CHILDREN &&
+            corral_exists(call->client, part->path, NULL, on_stat, part) ==
+                CORRAL_OK) {
+            pending->outstanding++;
+        }
+    }
+    code =
+        corral_multi(call->client, ops->items, ops->count, on_multi, pending);
+    if (code != CORRAL_OK) {
+        call_fail(call, code, NULL);
+        pending_release(pending);
+    }
 }
 
 void api_multi_post(struct call *call)
@@ -193,7 +300,6 @@ void api_multi_post(struct call *call)
     struct ops ops = {0};
     struct buf why = {0};
     cJSON *item;
-    int code;
 
     if (json == NULL) {
         return;
@@ -215,10 +321,7 @@ void api_multi_post(struct call *call)
         ops.count++;
     }
     if (item == NULL) {
-        code = corral_multi(call->client, ops.items, ops.count, on_multi, call);
-        if (code != CORRAL_OK) {
-            call_fail(call, code, NULL);
-        }
+        send_ops(call, &ops);
     } else {
         buf_printf(&why, " (operation %zu)", ops.count + 1);
         call_refuse_input(call, "BAD_ARGUMENTS", &why);

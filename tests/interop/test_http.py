@@ -133,7 +133,8 @@ def test_a_multi_answers_what_each_call_would() -> None:
         {'op': 'delete', 'path': '/multi/n-0000000000'})
     equal(made['path'], '/multi')
     equal(line['path'], '/multi/n-0000000000')
-    equal((set(made) - {'stat'}, set(changed), gone), ({'path'}, {'stat'}, {}))
+    equal((set(made) - {'stat'}, set(changed), gone),
+          ({'path'}, {'path', 'stat'}, {}))
     equal(changed['stat']['version'], 1)
     read, children = results({'op': 'get', 'path': '/multi'},
                              {'op': 'children', 'path': '/multi'})
