@@ -16,10 +16,13 @@ SIZED_IS_FULL(struct corral_create_options, acl);
  */
 static int check_size(const struct corral *client, size_t size)
 {
-    size_t max = client->options.request_size_max;
+    int code = client_check(client);
 
-    return size > max ? reason_too_big(size, max, "request_size_max")
-                      : CORRAL_OK;
+    if (code == CORRAL_OK && size > client->options.request_size_max) {
+        return reason_too_big(size, client->options.request_size_max,
+                              "request_size_max");
+    }
+    return code;
 }
 
 bool api_is_sequential(const struct corral_create_options *options)
@@ -39,8 +42,12 @@ int acl_copy_init(struct acl_copy *copy, const struct corral *client,
                   size_t *count)
 {
     struct zk_acl *items = copy->small;
+    int code = client_check(client);
 
     copy->owned = NULL;
+    if (code != CORRAL_OK) {
+        return code;
+    }
     if (list->count > client->options.request_size_max ||
         (list->count > 0 && list->items == NULL)) {
         return reason_bad("not an ACL");
@@ -283,6 +290,9 @@ int corral_reconfig(struct corral *client, const struct corral_reconfig *change,
     struct completion asked = {.done = done, .arg = arg};
     int code;
 
+    if (change == NULL) {
+        return reason_null("change");
+    }
     request.reconfig.joining = text_or_null(change->joining);
     request.reconfig.leaving = text_or_null(change->leaving);
     request.reconfig.members = text_or_null(change->members);
@@ -339,6 +349,9 @@ int corral_add_auth(struct corral *client, const char *scheme, const void *cert,
         return reason_bad("no scheme");
     }
     code = check_size(client, len);
+    if (code == CORRAL_OK) {
+        code = reason_check_data(cert, len);
+    }
     if (code != CORRAL_OK) {
         return code;
     }

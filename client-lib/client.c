@@ -131,6 +131,9 @@ int client_create(const struct corral_options *options, enum driver driver,
     *client = NULL;
     set_options(made, options);
     made->driver = driver;
+    if (driver == DRIVER_THREAD) {
+        made->stamp = process_stamp();
+    }
     made->wake.fd = -1;
     if (options->hosts == NULL || options->timeout_ms < 0 ||
         hosts_create(options->hosts, options->keep_order, entropy(), &hosts,
@@ -211,6 +214,9 @@ void client_destroy(struct corral *client)
 
 bool corral_on_thread(const struct corral *client)
 {
+    if (!client_usable(client)) {
+        return false;
+    }
     switch (client->driver) {
         case DRIVER_THREAD:
             return pthread_equal(client->thread, pthread_self());
@@ -233,7 +239,9 @@ void client_wake_locked(struct corral *client)
     client->wake.awake = true;
     client->wake.signaled = true;
     /* It cannot be full: the client's thread empties it before each sleep. */
+    cancel_block(); /* write() is a cancellation point */
     CHECK(write(client->wake.fd, &one, sizeof(one)) == sizeof(one));
+    cancel_unblock();
 }
 
 void client_wake(struct corral *client)
@@ -278,7 +286,9 @@ void client_log(const struct corral *client, enum corral_log_level level,
 
 enum corral_state corral_state(const struct corral *client)
 {
-    return (enum corral_state)atomic_load(&client->state);
+    return client_usable(client)
+               ? (enum corral_state)atomic_load(&client->state)
+               : CORRAL_STATE_CLOSED;
 }
 
 int32_t client_next_xid_locked(struct corral *client)
@@ -317,17 +327,19 @@ static void unlock_const(const struct corral *client)
 
 struct corral_session corral_session(const struct corral *client)
 {
-    struct corral_session session;
+    struct corral_session session = {.id = 0};
 
-    lock_const(client);
-    session = client->session;
-    unlock_const(client);
+    if (client_usable(client)) {
+        lock_const(client);
+        session = client->session;
+        unlock_const(client);
+    }
     return session;
 }
 
 int corral_timeout_ms(const struct corral *client)
 {
-    return atomic_load(&client->timeout_ms);
+    return client == NULL ? 0 : atomic_load(&client->timeout_ms);
 }
 
 void client_server(const struct corral *client, char *text, size_t size)
@@ -339,7 +351,10 @@ void client_server(const struct corral *client, char *text, size_t size)
 
 void corral_server(const struct corral *client, char *text, size_t size)
 {
-    if (client_phase(client) == CONN_UP) {
+    if (text == NULL) {
+        return;
+    }
+    if (client_usable(client) && client_phase(client) == CONN_UP) {
         client_server(client, text, size);
     } else if (size > 0) {
         text[0] = '\0';
@@ -348,18 +363,18 @@ void corral_server(const struct corral *client, char *text, size_t size)
 
 int corral_time_left_ms(const struct corral *client)
 {
-    int64_t since = atomic_load(&client->alive_since_ms);
-    int64_t left =
-        since + (int64_t)corral_timeout_ms(client) * 2 / 3 - clock_boot_ms();
     enum corral_state state = corral_state(client);
+    int64_t since, left;
 
-    return since == 0 || left < 0 || state == CORRAL_STATE_LOST ||
-                   result_of_state(state) != CORRAL_OK
-               ? 0
-               : (int)left;
+    if (state == CORRAL_STATE_LOST || result_of_state(state) != CORRAL_OK) {
+        return 0;
+    }
+    since = atomic_load(&client->alive_since_ms);
+    left = since + (int64_t)corral_timeout_ms(client) * 2 / 3 - clock_boot_ms();
+    return since == 0 || left < 0 ? 0 : (int)left;
 }
 
-int corral_set_hosts(struct corral *client, const char *text)
+static int set_hosts(struct corral *client, const char *text)
 {
     struct hosts *hosts, *old;
     const char *reason = "no hosts";
@@ -380,6 +395,18 @@ int corral_set_hosts(struct corral *client, const char *text)
     (void)pthread_mutex_unlock(&client->lock);
     hosts_destroy(old);
     return CORRAL_OK;
+}
+
+int corral_set_hosts(struct corral *client, const char *hosts)
+{
+    int code = client_check(client);
+
+    if (code == CORRAL_OK) {
+        cancel_block();
+        code = set_hosts(client, hosts);
+        cancel_unblock();
+    }
+    return code;
 }
 
 void client_request_close(struct corral *client,

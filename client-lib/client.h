@@ -14,6 +14,7 @@
 
 #include "base/buf.h"
 #include "base/list.h"
+#include "client-lib/caller.h"
 #include "client-lib/conn.h"
 #include "client-lib/drive.h"
 #include "client-lib/guarded.h"
@@ -112,8 +113,9 @@ struct corral {
     char *chroot;                  /* "" for none */
     size_t chroot_len;
     enum driver driver;
-    pthread_t thread;  /* of DRIVER_THREAD */
-    struct loop *loop; /* of DRIVER_BASE */
+    struct process_stamp stamp; /* of DRIVER_THREAD; otherwise zero */
+    pthread_t thread;           /* of DRIVER_THREAD */
+    struct loop *loop;          /* of DRIVER_BASE */
     struct drive_hooks hooks;
     struct guarded guarded;
 
@@ -170,6 +172,11 @@ int client_create(const struct corral_options *options, enum driver driver,
                   struct corral **client);
 /* After drive_closed(), or if it was never driven. */
 void client_destroy(struct corral *client);
+/* Like client_check(), but does not set the reason. */
+static inline bool client_usable(const struct corral *client)
+{
+    return client != NULL && !process_inherited(client->stamp);
+}
 /* Any thread; may change at once. */
 static inline enum conn_phase client_phase(const struct corral *client)
 {

@@ -256,30 +256,34 @@ int corral_compare_sized(struct corral *client, const char *path,
     return code;
 }
 
-struct diff_waiter {
-    struct waiter waiter;
-    struct corral_diff **diff;
-};
-
-static void on_awaited(void *arg, struct corral_diff *diff)
+static void discard(void *diff)
 {
-    struct diff_waiter *awaited = arg;
+    corral_diff_free(diff);
+}
 
-    *awaited->diff = diff;
-    waiter_code(&awaited->waiter, diff->code);
+static void on_awaited(void *waiter, struct corral_diff *diff)
+{
+    waiter_value(waiter, diff->code, diff, discard);
 }
 
 int corral_compare_wait_sized(struct corral *client, const char *path,
                               const struct corral_diff_options *options,
                               struct corral_diff **diff, size_t size)
 {
-    struct diff_waiter awaited = {.diff = diff};
-    int code = waiter_begin(&awaited.waiter, client, NULL);
+    struct waiter *waiting;
+    void *value;
+    int code = waiter_begin(&waiting, client, false);
 
-    *diff = NULL;
+    if (diff != NULL) {
+        *diff = NULL;
+    }
     if (code == CORRAL_OK) {
-        code = corral_compare_sized(client, path, options, on_awaited, &awaited,
+        code = corral_compare_sized(client, path, options, on_awaited, waiting,
                                     size);
     }
-    return waiter_end(&awaited.waiter, code);
+    code = waiter_end(waiting, code, diff == NULL ? NULL : &value);
+    if (diff != NULL) {
+        *diff = value;
+    }
+    return code;
 }

@@ -245,7 +245,10 @@ int client_history_ask(struct corral *client, const char *path,
         .arg = arg,
     };
     reason_set("");
-    code = make_request(options, arena, &question->request.history);
+    code = client_check(client);
+    if (code == CORRAL_OK) {
+        code = make_request(options, arena, &question->request.history);
+    }
     if (code == CORRAL_OK) {
         code = client_end_code(client);
     }
@@ -282,34 +285,34 @@ int corral_history_sized(struct corral *client, const char *path,
     return client_history_ask(client, path, &options, done, arg);
 }
 
-struct page_waiter {
-    struct waiter waiter;
-    struct corral_page **page;
-};
-
-static void on_awaited(void *arg, const struct corral_page *page)
+static void discard(void *page)
 {
-    struct page_waiter *awaited = arg;
+    corral_page_free(page);
+}
 
-    if (awaited->page != NULL) {
-        *awaited->page = corral_page_keep(page);
-    }
-    waiter_code(&awaited->waiter, page->code);
+static void on_awaited(void *waiter, const struct corral_page *page)
+{
+    waiter_value(waiter, page->code, corral_page_keep(page), discard);
 }
 
 int corral_history_wait_sized(struct corral *client, const char *path,
                               const struct corral_history_options *options,
                               struct corral_page **page, size_t size)
 {
-    struct page_waiter awaited = {.page = page};
-    int code = waiter_begin(&awaited.waiter, client, NULL);
+    struct waiter *waiting;
+    void *value;
+    int code = waiter_begin(&waiting, client, false);
 
     if (page != NULL) {
         *page = NULL;
     }
     if (code == CORRAL_OK) {
-        code = corral_history_sized(client, path, options, on_awaited, &awaited,
+        code = corral_history_sized(client, path, options, on_awaited, waiting,
                                     size);
     }
-    return waiter_end(&awaited.waiter, code);
+    code = waiter_end(waiting, code, page == NULL ? NULL : &value);
+    if (page != NULL) {
+        *page = value;
+    }
+    return code;
 }

@@ -252,6 +252,9 @@ struct corral_page *corral_page_keep(const struct corral_page *page)
     /* const for callers: only the count changes. */
     struct owned_page *owned = (struct owned_page *)(uintptr_t)page;
 
+    if (owned == NULL) {
+        return NULL;
+    }
     atomic_fetch_add(&owned->refs, 1);
     return &owned->page;
 }

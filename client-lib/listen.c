@@ -2,6 +2,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/client.h"
+#include "client-lib/reason.h"
 #include "client-lib/watches.h"
 
 void client_set_state(struct corral *client, enum corral_state state)
@@ -64,8 +65,16 @@ void client_change_state(struct corral *client, enum corral_state state)
 struct corral_listener *corral_listen(struct corral *client,
                                       corral_event_fn *fn, void *arg)
 {
-    struct corral_listener *listener = MEM_NEW(struct corral_listener);
+    struct corral_listener *listener;
 
+    if (client_check(client) != CORRAL_OK) {
+        return NULL;
+    }
+    if (fn == NULL) {
+        (void)reason_null("fn");
+        return NULL;
+    }
+    listener = MEM_NEW(struct corral_listener);
     listener->fn = fn;
     listener->arg = arg;
     (void)pthread_mutex_lock(&client->lock);
@@ -77,7 +86,7 @@ struct corral_listener *corral_listen(struct corral *client,
 
 void corral_unlisten(struct corral *client, struct corral_listener *listener)
 {
-    if (listener == NULL) {
+    if (listener == NULL || !client_usable(client)) {
         return;
     }
     (void)pthread_mutex_lock(&client->lock);
@@ -86,9 +95,11 @@ void corral_unlisten(struct corral *client, struct corral_listener *listener)
     }
     list_remove(&listener->link);
     if (!corral_on_thread(client)) {
+        cancel_block();
         while (client->listeners.running == listener) {
             (void)pthread_cond_wait(&client->changed, &client->lock);
         }
+        cancel_unblock();
     }
     (void)pthread_mutex_unlock(&client->lock);
     mem_free(listener);
@@ -101,6 +112,9 @@ void corral_post(struct corral *client, int after_ms, void (*fn)(void *arg),
 {
     struct post *post;
 
+    if (fn == NULL || !client_usable(client)) {
+        return;
+    }
     /* A periodic timer ends with the client. */
     if (after_ms > 0 && corral_state(client) == CORRAL_STATE_CLOSED) {
         return;

@@ -12,6 +12,7 @@ client_sources = \
 	client-lib/api.c client-lib/api.h \
 	client-lib/submit.c \
 	client-lib/backup.h \
+	client-lib/caller.c client-lib/caller.h \
 	client-lib/client.c client-lib/client.h \
 	client-lib/code.c \
 	client-lib/compare.c \
@@ -53,7 +54,7 @@ client_sources = \
 	client-lib/state_file.c client-lib/state_file.h \
 	client-lib/take.c \
 	client-lib/thread.c \
-	client-lib/wait.c client-lib/wait.h \
+	client-lib/wait.c client-lib/wait.h client-lib/waiter.c \
 	client-lib/result.c client-lib/result.h client-lib/result_copy.c \
 	client-lib/watches.c client-lib/watches.h \
 	client-lib/word.c client-lib/word.h

@@ -19,9 +19,18 @@ static void step(struct loop *loop, bool readable, bool writable);
 
 static void on_wake(evutil_socket_t fd, short what, void *arg)
 {
-    (void)fd;
+    struct loop *loop = arg;
+    struct corral *client = loop->client;
+
     (void)what;
-    step(arg, false, false);
+    if (fd == client->wake.fd) {
+        /* A child process shares the eventfd and may have written to it. The
+         * step must empty it, or the event would fire forever. */
+        (void)pthread_mutex_lock(&client->lock);
+        client->wake.signaled = true;
+        (void)pthread_mutex_unlock(&client->lock);
+    }
+    step(loop, false, false);
 }
 
 /* Remove the event before the socket is closed: its number may be reused at
@@ -124,8 +133,10 @@ static void finish(struct loop *loop)
     void (*closed)(void *arg) = client->close.closed;
     void *arg = client->close.arg;
 
+    cancel_block();
     loop_free(loop);
     client_destroy(client);
+    cancel_unblock();
     if (closed != NULL) {
         closed(arg);
     }
@@ -135,7 +146,9 @@ static void step(struct loop *loop, bool readable, bool writable)
 {
     struct drive_wants wants;
 
+    cancel_block();
     drive_step(loop->client, readable, writable);
+    cancel_unblock();
     if (drive_closed(loop->client)) {
         finish(loop);
         return;

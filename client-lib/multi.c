@@ -142,9 +142,13 @@ int corral_multi_sized(struct corral *client, const struct corral_op *ops,
     struct completion asked = {.done = done, .arg = arg};
     struct client_request *requests;
     struct part *parts;
-    bool reads;
-    int code = check_kinds(client, &given, &reads);
+    bool reads = false;
+    int code = client_check(client);
 
+    if (code == CORRAL_OK) {
+        code = ops == NULL && count > 0 ? reason_null("ops")
+                                        : check_kinds(client, &given, &reads);
+    }
     if (code != CORRAL_OK) {
         return code;
     }

@@ -32,10 +32,29 @@ struct own_sessions {
 static pthread_mutex_t files_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct list files = {&files, &files};
 
+static void lock_files(void)
+{
+    (void)pthread_mutex_lock(&files_lock);
+}
+
+static void unlock_files(void)
+{
+    (void)pthread_mutex_unlock(&files_lock);
+}
+
+/* Keeps a child process from inheriting the lock while another thread holds it.
+ */
+static void register_fork_handlers(void)
+{
+    CHECK(pthread_atfork(lock_files, unlock_files, unlock_files) == 0);
+}
+
 static struct own_sessions *create(void)
 {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct own_sessions *own = MEM_NEW(struct own_sessions);
 
+    (void)pthread_once(&once, register_fork_handlers);
     list_init(&own->link);
     own->clients = 1;
     own->process = getpid();
@@ -109,7 +128,7 @@ int own_sessions_open(const char *path, struct own_sessions **own,
     const char *why;
     int code = CORRAL_OK;
 
-    (void)pthread_mutex_lock(&files_lock);
+    lock_files();
     *own = NULL;
     if (state_open(path, &made->state, &why) != 0) {
         code = reason_bad("state_file: %s: %s", why, path);
@@ -128,7 +147,7 @@ int own_sessions_open(const char *path, struct own_sessions **own,
     if (*own != made) {
         destroy(made);
     }
-    (void)pthread_mutex_unlock(&files_lock);
+    unlock_files();
     return code;
 }
 
@@ -145,7 +164,7 @@ void own_sessions_close(struct own_sessions *own)
     if (own == NULL) {
         return;
     }
-    (void)pthread_mutex_lock(&files_lock);
+    lock_files();
     if (--own->clients == 0) {
         if (own->state.fd >= 0 && !own->inherited) {
             own->state.file.processes[0] = (struct saved_process){0};
@@ -154,7 +173,7 @@ void own_sessions_close(struct own_sessions *own)
         }
         destroy(own);
     }
-    (void)pthread_mutex_unlock(&files_lock);
+    unlock_files();
 }
 
 bool own_sessions_add(struct own_sessions *own,

@@ -319,7 +319,19 @@ static void on_awaited(void *waiter, struct corral_plan *plan)
     waiter_code(waiter, plan->code);
 }
 
+static int apply_wait(struct corral *client, struct corral_plan *plan)
+{
+    WAIT_FOR(NULL, corral_plan_apply(client, plan, on_awaited, waiting));
+}
+
+/* This wait cannot be canceled, because the callbacks write to the caller's
+ * plan. */
 int corral_plan_apply_wait(struct corral *client, struct corral_plan *plan)
 {
-    WAIT_FOR(NULL, corral_plan_apply(client, plan, on_awaited, &waiter));
+    int code;
+
+    cancel_block();
+    code = apply_wait(client, plan);
+    cancel_unblock();
+    return code;
 }

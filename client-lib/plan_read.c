@@ -437,6 +437,7 @@ int corral_plan_make_sized(struct corral *client, const char *path,
         return reason_bad("no options, or no callback");
     }
     code = sized_copy(&options, sizeof(options), given, size);
+    code = code == CORRAL_OK ? client_check(client) : code;
     code = code == CORRAL_OK ? check_options(&options) : code;
     if (code != CORRAL_OK) {
         return code;
@@ -460,30 +461,34 @@ int corral_plan_make_sized(struct corral *client, const char *path,
     return code;
 }
 
-struct plan_waiter {
-    struct waiter waiter;
-    struct corral_plan **plan;
-};
-
-static void on_awaited(void *arg, struct corral_plan *plan)
+static void discard(void *plan)
 {
-    struct plan_waiter *awaited = arg;
+    corral_plan_free(plan);
+}
 
-    *awaited->plan = plan;
-    waiter_code(&awaited->waiter, plan->code);
+static void on_awaited(void *waiter, struct corral_plan *plan)
+{
+    waiter_value(waiter, plan->code, plan, discard);
 }
 
 int corral_plan_make_wait_sized(struct corral *client, const char *path,
                                 const struct corral_plan_options *options,
                                 struct corral_plan **plan, size_t size)
 {
-    struct plan_waiter awaited = {.plan = plan};
-    int code = waiter_begin(&awaited.waiter, client, NULL);
+    struct waiter *waiting;
+    void *value;
+    int code = waiter_begin(&waiting, client, false);
 
-    *plan = NULL;
+    if (plan != NULL) {
+        *plan = NULL;
+    }
     if (code == CORRAL_OK) {
         code = corral_plan_make_sized(client, path, options, on_awaited,
-                                      &awaited, size);
+                                      waiting, size);
     }
-    return waiter_end(&awaited.waiter, code);
+    code = waiter_end(waiting, code, plan == NULL ? NULL : &value);
+    if (plan != NULL) {
+        *plan = value;
+    }
+    return code;
 }

@@ -30,6 +30,18 @@ int reason_too_big(size_t size, size_t max, const char *by)
     return reason_bad(TOO_BIG "%zu bytes, at most %zu (%s)", size, max, by);
 }
 
+int reason_null(const char *argument)
+{
+    return reason_bad("%s must not be NULL", argument);
+}
+
+int reason_check_data(const void *data, size_t len)
+{
+    return data == NULL && len > 0
+               ? reason_bad("the data is NULL, but its length is %zu", len)
+               : CORRAL_OK;
+}
+
 bool reason_is_size(void)
 {
     return strncmp(reason, TOO_BIG, strlen(TOO_BIG)) == 0;

@@ -15,6 +15,10 @@
 int reason_bad(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* The same for a size above max; `by` names the option or key that sets it. */
 int reason_too_big(size_t size, size_t max, const char *by);
+/* The same for a required argument that is NULL. */
+int reason_null(const char *argument);
+/* Returns OK, or BAD_ARGUMENTS if data is NULL although len is not 0. */
+int reason_check_data(const void *data, size_t len);
 /* Is the kept reason one of reason_too_big()? */
 bool reason_is_size(void);
 /* Keeps text from another thread; "" for none. */

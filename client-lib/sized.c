@@ -11,6 +11,9 @@ int sized_copy(void *ours, size_t ours_size, const void *given, size_t size)
     const unsigned char *bytes = given;
 
     memset(ours, 0, ours_size);
+    if (given == NULL) {
+        return reason_null("options");
+    }
     memcpy(ours, given, size < ours_size ? size : ours_size);
     for (size_t i = ours_size; i < size; i++) {
         if (bytes[i] != 0) {

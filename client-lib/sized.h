@@ -18,7 +18,7 @@
                    "the last field is another, or there is padding behind it")
 
 /* Copies to our struct; fields that the program does not know become 0.
- * BAD_ARGUMENTS: it has set a field that we do not know. */
+ * BAD_ARGUMENTS: given is NULL, or it has set a field that we do not know. */
 int sized_copy(void *ours, size_t ours_size, const void *given, size_t size);
 
 #endif

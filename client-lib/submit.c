@@ -67,8 +67,12 @@ int client_submit(struct corral *client, struct client_request *request,
 {
     void (*asked_fn)(void *arg) = NULL;
     void *asked_arg = NULL;
-    int code;
+    int code = client_check(client);
 
+    if (code != CORRAL_OK) {
+        mem_free(asked->extra);
+        return code;
+    }
     (void)pthread_mutex_lock(&client->lock);
     code = client->close.ending != ENDING_NOT ? CORRAL_CLOSING
                                               : client_end_code(client);
@@ -132,10 +136,15 @@ int full_path_init(struct full_path *whole, const struct corral *client,
                    const char *path, bool sequential)
 {
     struct slice given = slice_from_text(path == NULL ? "" : path);
-    size_t len = client->chroot_len + given.len;
     char *at = whole->small;
+    int code = client_check(client);
+    size_t len;
 
     whole->owned = NULL;
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    len = client->chroot_len + given.len;
     if (given.len > client->options.request_size_max) {
         return reason_too_big(given.len, client->options.request_size_max,
                               "request_size_max");

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "client-lib/client.h"
 #include "client-lib/loop.h"
+#include "client-lib/reason.h"
 #include "client-lib/sized.h"
 
 SIZED_IS_FULL(struct corral_options, helper);
@@ -49,8 +50,8 @@ static int start_thread(struct corral *client)
     return CORRAL_OK;
 }
 
-int corral_open_sized(const struct corral_options *given,
-                      struct corral **client, size_t size)
+static int open_client(const struct corral_options *given,
+                       struct corral **client, size_t size)
 {
     struct corral_options full, *options = &full;
     struct corral *made;
@@ -78,16 +79,37 @@ int corral_open_sized(const struct corral_options *given,
     return CORRAL_OK;
 }
 
+int corral_open_sized(const struct corral_options *options,
+                      struct corral **client, size_t size)
+{
+    int code;
+
+    if (client == NULL) {
+        return reason_null("client");
+    }
+    cancel_block();
+    code = open_client(options, client, size);
+    cancel_unblock();
+    return code;
+}
+
 static void stop(struct corral *client, enum ending ending)
 {
     client_request_close(client, &(struct close_request){.ending = ending});
     (void)pthread_join(client->thread, NULL);
 }
 
+/* An inherited client is left as it is. Its session, helper and state file are
+ * the parent's, and the child may have reused its descriptor numbers. */
 static void end(struct corral *client, enum ending ending)
 {
-    if (client == NULL) {
+    if (!client_usable(client)) {
         return;
+    }
+    cancel_block();
+    if (ending == ENDING_LEAVE) {
+        /* On the client's own thread, the process may end before the rest. */
+        guarded_forget(&client->guarded);
     }
     if (corral_on_thread(client)) {
         client_request_close(client, &(struct close_request){
@@ -96,6 +118,7 @@ static void end(struct corral *client, enum ending ending)
         stop(client, ending);
         client_destroy(client);
     }
+    cancel_unblock();
 }
 
 void corral_close(struct corral *client)
@@ -105,10 +128,6 @@ void corral_close(struct corral *client)
 
 void corral_leave(struct corral *client)
 {
-    if (client != NULL) {
-        /* On the client's own thread, the process may end before the rest. */
-        guarded_forget(&client->guarded);
-    }
     end(client, ENDING_LEAVE);
 }
 
@@ -120,7 +139,7 @@ void client_stop(struct corral *client)
 void corral_close_notify(struct corral *client, void (*closed)(void *arg),
                          void *arg)
 {
-    if (client != NULL) {
+    if (client_usable(client)) {
         client_request_close(client,
                              &(struct close_request){.ending = ENDING_CLOSE,
                                                      .free_self = true,

@@ -2,9 +2,7 @@
 #include "client-lib/wait.h"
 
 #include <errno.h>
-#include <stdio.h>
 
-#include "base/check.h"
 #include "base/clock.h"
 #include "client-lib/backup.h"
 #include "client-lib/client.h"
@@ -14,105 +12,70 @@
 
 /* ---- connecting ---------------------------------------------------------- */
 
-/* Only if another thread drives the client. */
-static int may_wait(const struct corral *client)
+static void unlock_client(void *arg)
 {
-    reason_set("");
-    return client->driver != DRIVER_THREAD || corral_on_thread(client)
-               ? CORRAL_WOULD_DEADLOCK
-               : CORRAL_OK;
+    struct corral *client = arg;
+
+    (void)pthread_mutex_unlock(&client->lock);
+}
+
+/* Must be called with the lock held. */
+static int wait_until_connected(struct corral *client, int timeout_ms)
+{
+    struct timespec until = clock_after(timeout_ms);
+
+    for (;;) {
+        enum corral_state state = corral_state(client);
+        int code = result_of_state(state);
+
+        if (code != CORRAL_OK || state == CORRAL_STATE_CONNECTED ||
+            state == CORRAL_STATE_READ_ONLY) {
+            return code;
+        }
+        if (pthread_cond_clockwait(&client->changed, &client->lock,
+                                   CLOCK_MONOTONIC, &until) == ETIMEDOUT) {
+            return CORRAL_OPERATION_TIMEOUT;
+        }
+    }
 }
 
 int corral_connect_wait(struct corral *client, int timeout_ms)
 {
-    struct timespec until = clock_after(timeout_ms);
-    int code = may_wait(client);
+    volatile int code = client_may_wait(client);
 
     if (code != CORRAL_OK) {
         return code;
     }
     (void)pthread_mutex_lock(&client->lock);
-    for (;;) {
-        enum corral_state state = corral_state(client);
-
-        code = client_end_code(client);
-        if (code != CORRAL_OK || state == CORRAL_STATE_CONNECTED ||
-            state == CORRAL_STATE_READ_ONLY) {
-            break;
-        }
-        if (pthread_cond_clockwait(&client->changed, &client->lock,
-                                   CLOCK_MONOTONIC, &until) == ETIMEDOUT) {
-            code = CORRAL_OPERATION_TIMEOUT;
-            break;
-        }
-    }
-    (void)pthread_mutex_unlock(&client->lock);
+    pthread_cleanup_push(unlock_client, client);
+    code = wait_until_connected(client, timeout_ms);
+    pthread_cleanup_pop(1);
     return code;
+}
+
+static void close_client(void *arg)
+{
+    struct corral **client = arg;
+
+    corral_close(*client);
+    *client = NULL;
 }
 
 int corral_connect(const char *hosts, int timeout_ms, struct corral **client)
 {
     struct corral_options options = {.hosts = hosts, .timeout_ms = timeout_ms};
-    int code = corral_open(&options, client);
+    volatile int code = corral_open(&options, client);
 
     if (code != CORRAL_OK) {
         return code;
     }
+    pthread_cleanup_push(close_client, client);
     code = corral_connect_wait(*client, corral_timeout_ms(*client));
-    if (code != CORRAL_OK) {
-        corral_close(*client);
-        *client = NULL;
-    }
+    pthread_cleanup_pop(code != CORRAL_OK);
     return code == CORRAL_OPERATION_TIMEOUT ? CORRAL_CONNECTION_LOSS : code;
 }
 
 /* ---- the calls -------------------------------------------------------- */
-
-int waiter_begin(struct waiter *waiter, const struct corral *client,
-                 struct corral_result **result)
-{
-    if (result != NULL) {
-        *result = NULL;
-    }
-    waiter->result = result;
-    CHECK(sem_init(&waiter->done, 0, 0) == 0);
-    return may_wait(client);
-}
-
-int waiter_end(struct waiter *waiter, int code)
-{
-    if (code == CORRAL_OK) {
-        while (sem_wait(&waiter->done) != 0) {
-            CHECK(errno == EINTR);
-        }
-        code = waiter->code;
-        if (code != CORRAL_OK) {
-            reason_set(waiter->reason);
-        }
-    }
-    (void)sem_destroy(&waiter->done);
-    return code;
-}
-
-void waiter_done(void *arg, const struct corral_result *result)
-{
-    struct waiter *waiter = arg;
-
-    waiter->code = result->code;
-    /* The text belongs to the client's thread. */
-    if (result->code != CORRAL_OK) {
-        (void)snprintf(waiter->reason, REASON_SIZE, "%s", corral_reason());
-    }
-    if (waiter->result != NULL) {
-        *waiter->result = result_copy(result);
-    }
-    (void)sem_post(&waiter->done);
-}
-
-void waiter_code(void *arg, int code)
-{
-    waiter_done(arg, &(struct corral_result){.code = code});
-}
 
 int corral_create_wait_sized(struct corral *client, const char *path,
                              const void *data, size_t len,
@@ -120,33 +83,33 @@ int corral_create_wait_sized(struct corral *client, const char *path,
                              struct corral_result **result, size_t size)
 {
     WAIT_FOR(result, corral_create_sized(client, path, data, len, options,
-                                         waiter_done, &waiter, size));
+                                         waiter_done, waiting, size));
 }
 
 int corral_delete_wait(struct corral *client, const char *path, int32_t version)
 {
-    WAIT_FOR(NULL, corral_delete(client, path, version, waiter_done, &waiter));
+    WAIT_FOR(NULL, corral_delete(client, path, version, waiter_done, waiting));
 }
 
 int corral_exists_wait(struct corral *client, const char *path,
                        const struct corral_watch *watch,
                        struct corral_result **result)
 {
-    WAIT_FOR(result, corral_exists(client, path, watch, waiter_done, &waiter));
+    WAIT_FOR(result, corral_exists(client, path, watch, waiter_done, waiting));
 }
 
 int corral_get_wait(struct corral *client, const char *path,
                     const struct corral_watch *watch,
                     struct corral_result **result)
 {
-    WAIT_FOR(result, corral_get(client, path, watch, waiter_done, &waiter));
+    WAIT_FOR(result, corral_get(client, path, watch, waiter_done, waiting));
 }
 
 int corral_set_wait(struct corral *client, const char *path, const void *data,
                     size_t len, int32_t version, struct corral_result **result)
 {
     WAIT_FOR(result, corral_set(client, path, data, len, version, waiter_done,
-                                &waiter));
+                                waiting));
 }
 
 int corral_children_wait(struct corral *client, const char *path,
@@ -154,14 +117,14 @@ int corral_children_wait(struct corral *client, const char *path,
                          struct corral_result **result)
 {
     WAIT_FOR(result,
-             corral_children(client, path, watch, waiter_done, &waiter));
+             corral_children(client, path, watch, waiter_done, waiting));
 }
 
 int corral_children_page_wait(struct corral *client, const char *path,
                               const char *after, struct corral_result **result)
 {
     WAIT_FOR(result,
-             corral_children_page(client, path, after, waiter_done, &waiter));
+             corral_children_page(client, path, after, waiter_done, waiting));
 }
 
 static int ask_wait(struct corral *client, struct client_request *request,
@@ -169,7 +132,7 @@ static int ask_wait(struct corral *client, struct client_request *request,
 {
     WAIT_FOR(result, client_submit(client, request,
                                    &(struct completion){.done = waiter_done,
-                                                        .arg = &waiter}));
+                                                        .arg = waiting}));
 }
 
 int client_backup_wait(struct corral *client, int32_t number,
@@ -185,7 +148,7 @@ int client_find_wait(struct corral *client, const char *path,
                      const struct zk_find_request *request,
                      struct corral_result **result)
 {
-    WAIT_FOR(result, client_find(client, path, request, waiter_done, &waiter));
+    WAIT_FOR(result, client_find(client, path, request, waiter_done, waiting));
 }
 
 int client_restore_wait(struct corral *client, enum zk_restore_step step,
@@ -222,7 +185,7 @@ int client_end_session_wait(struct corral *client, int64_t id)
 int corral_get_acl_wait(struct corral *client, const char *path,
                         struct corral_result **result)
 {
-    WAIT_FOR(result, corral_get_acl(client, path, waiter_done, &waiter));
+    WAIT_FOR(result, corral_get_acl(client, path, waiter_done, waiting));
 }
 
 int corral_set_acl_wait(struct corral *client, const char *path,
@@ -230,36 +193,36 @@ int corral_set_acl_wait(struct corral *client, const char *path,
                         struct corral_result **result)
 {
     WAIT_FOR(result,
-             corral_set_acl(client, path, acl, version, waiter_done, &waiter));
+             corral_set_acl(client, path, acl, version, waiter_done, waiting));
 }
 
 int corral_sync_wait(struct corral *client, const char *path)
 {
-    WAIT_FOR(NULL, corral_sync(client, path, waiter_done, &waiter));
+    WAIT_FOR(NULL, corral_sync(client, path, waiter_done, waiting));
 }
 
 int corral_ephemerals_wait(struct corral *client, const char *prefix,
                            struct corral_result **result)
 {
-    WAIT_FOR(result, corral_ephemerals(client, prefix, waiter_done, &waiter));
+    WAIT_FOR(result, corral_ephemerals(client, prefix, waiter_done, waiting));
 }
 
 int corral_count_wait(struct corral *client, const char *path,
                       struct corral_result **result)
 {
-    WAIT_FOR(result, corral_count(client, path, waiter_done, &waiter));
+    WAIT_FOR(result, corral_count(client, path, waiter_done, waiting));
 }
 
 int corral_whoami_wait(struct corral *client, struct corral_result **result)
 {
-    WAIT_FOR(result, corral_whoami(client, waiter_done, &waiter));
+    WAIT_FOR(result, corral_whoami(client, waiter_done, waiting));
 }
 
 int corral_reconfig_wait(struct corral *client,
                          const struct corral_reconfig *change,
                          struct corral_result **result)
 {
-    WAIT_FOR(result, corral_reconfig(client, change, waiter_done, &waiter));
+    WAIT_FOR(result, corral_reconfig(client, change, waiter_done, waiting));
 }
 
 int corral_change_members_wait(struct corral *client,
@@ -268,14 +231,14 @@ int corral_change_members_wait(struct corral *client,
                                struct corral_result **result)
 {
     WAIT_FOR(result, corral_change_members(client, action, servers, waiter_done,
-                                           &waiter));
+                                           waiting));
 }
 
 int corral_add_auth_wait(struct corral *client, const char *scheme,
                          const void *cert, size_t len)
 {
     WAIT_FOR(NULL,
-             corral_add_auth(client, scheme, cert, len, waiter_done, &waiter));
+             corral_add_auth(client, scheme, cert, len, waiter_done, waiting));
 }
 
 int corral_multi_wait_sized(struct corral *client, const struct corral_op *ops,
@@ -283,7 +246,7 @@ int corral_multi_wait_sized(struct corral *client, const struct corral_op *ops,
                             size_t size)
 {
     WAIT_FOR(result, corral_multi_sized(client, ops, count, waiter_done,
-                                        &waiter, size));
+                                        waiting, size));
 }
 
 int corral_add_watch_wait(struct corral *client, const char *path,
@@ -291,17 +254,17 @@ int corral_add_watch_wait(struct corral *client, const char *path,
                           const struct corral_watch *watch)
 {
     WAIT_FOR(NULL,
-             corral_add_watch(client, path, mode, watch, waiter_done, &waiter));
+             corral_add_watch(client, path, mode, watch, waiter_done, waiting));
 }
 
 int corral_remove_watches_wait(struct corral *client, const char *path,
                                int kind, const struct corral_watch *watch)
 {
     WAIT_FOR(NULL, corral_remove_watches(client, path, kind, watch, waiter_done,
-                                         &waiter));
+                                         waiting));
 }
 
 int corral_make_path_wait(struct corral *client, const char *path)
 {
-    WAIT_FOR(NULL, corral_make_path(client, path, waiter_done, &waiter));
+    WAIT_FOR(NULL, corral_make_path(client, path, waiter_done, waiting));
 }

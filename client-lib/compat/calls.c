@@ -424,6 +424,9 @@ int calls_remove_watches(zhandle_t *zh, const struct removal *removal,
     struct full_path whole;
     int code;
 
+    if (zh != NULL && process_inherited(zh->stamp)) {
+        return ZINVALIDSTATE;
+    }
     if (zh == NULL ||
         full_path_init(&whole, zh->client, removal->path, false) != CORRAL_OK) {
         return ZBADARGUMENTS;

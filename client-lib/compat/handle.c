@@ -101,8 +101,8 @@ static void log_surroundings(log_callback_fn log_callback)
     }
 }
 
-zhandle_t *handle_open(const struct opening *opening,
-                       const struct corral_options *access)
+static zhandle_t *create_handle(const struct opening *opening,
+                                const struct corral_options *access)
 {
     const char *host = opening->host;
     const clientid_t *clientid = opening->session;
@@ -148,6 +148,17 @@ zhandle_t *handle_open(const struct opening *opening,
     return open_handle(hosts, &options, zh);
 }
 
+zhandle_t *handle_open(const struct opening *opening,
+                       const struct corral_options *access)
+{
+    zhandle_t *zh;
+
+    cancel_block();
+    zh = create_handle(opening, access);
+    cancel_unblock();
+    return zh;
+}
+
 zhandle_t *zookeeper_init2(const char *host, watcher_fn fn, int recv_timeout,
                            const clientid_t *clientid, void *context, int flags,
                            log_callback_fn log_callback)
@@ -176,9 +187,14 @@ int zookeeper_close(zhandle_t *zh)
     if (zh == NULL) {
         return ZBADARGUMENTS;
     }
+    if (!adaptor_owned(zh)) {
+        return ZOK; /* the session and the connection are the parent's */
+    }
+    cancel_block();
     LOG_INFO(LOGCALLBACK(zh), "closing session=%#llx",
              (unsigned long long)zh->session.client_id);
     adaptor_close(zh);
+    cancel_unblock();
     return ZOK;
 }
 
@@ -196,6 +212,9 @@ int zoo_state(zhandle_t *zh)
 
     if (zh == NULL || zh->client == NULL) {
         return 0; /* closed in a callback of zookeeper_interest() */
+    }
+    if (process_inherited(zh->stamp)) {
+        return ZOO_EXPIRED_SESSION_STATE;
     }
     state = atomic_load(&zh->state);
     if (state == ZOO_NOTCONNECTED_STATE) {
@@ -219,7 +238,10 @@ int zoo_state(zhandle_t *zh)
 
 int is_unrecoverable(zhandle_t *zh)
 {
-    return zh != NULL && atomic_load(&zh->state) < 0 ? ZINVALIDSTATE : ZOK;
+    return zh != NULL &&
+                   (atomic_load(&zh->state) < 0 || process_inherited(zh->stamp))
+               ? ZINVALIDSTATE
+               : ZOK;
 }
 
 const clientid_t *zoo_client_id(zhandle_t *zh)
@@ -255,12 +277,12 @@ int zoo_unlock_auth(zhandle_t *zh);
 
 int zoo_lock_auth(zhandle_t *zh)
 {
-    return pthread_mutex_lock(&zh->auth_lock);
+    return zh == NULL ? ZBADARGUMENTS : pthread_mutex_lock(&zh->auth_lock);
 }
 
 int zoo_unlock_auth(zhandle_t *zh)
 {
-    return pthread_mutex_unlock(&zh->auth_lock);
+    return zh == NULL ? ZBADARGUMENTS : pthread_mutex_unlock(&zh->auth_lock);
 }
 
 /* ---- codes ---- */

@@ -14,6 +14,7 @@
 #include <stdatomic.h>
 
 #include "base/map.h"
+#include "client-lib/caller.h"
 #include "client-lib/compat/zookeeper/zookeeper.h"
 
 struct adaptor;
@@ -21,6 +22,7 @@ struct adaptor;
 struct _zhandle {
     struct corral *client;
     struct adaptor *adaptor;
+    struct process_stamp stamp; /* of libzookeeper_mt; otherwise zero */
     _Atomic(watcher_fn) watcher;
     _Atomic(void *) context;
     _Atomic(log_callback_fn) log_callback;

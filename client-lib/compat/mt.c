@@ -87,6 +87,7 @@ int adaptor_open(zhandle_t *zh, const struct corral_options *options)
     int code;
 
     zh->adaptor = adaptor;
+    zh->stamp = process_stamp();
     list_init(&adaptor->deliveries);
     (void)pthread_mutex_init(&adaptor->lock, NULL);
     (void)pthread_cond_init(&adaptor->some, NULL);
@@ -137,18 +138,25 @@ static void run_call(void *arg)
     (void)sem_post(&call->done);
 }
 
+bool adaptor_owned(const zhandle_t *zh)
+{
+    return !process_inherited(zh->stamp);
+}
+
 void adaptor_enter(zhandle_t *zh)
 {
-    if (zh != NULL) {
+    cancel_block();
+    if (zh != NULL && adaptor_owned(zh)) {
         (void)pthread_rwlock_rdlock(&zh->adaptor->calls);
     }
 }
 
 void adaptor_leave(zhandle_t *zh)
 {
-    if (zh != NULL) {
+    if (zh != NULL && adaptor_owned(zh)) {
         (void)pthread_rwlock_unlock(&zh->adaptor->calls);
     }
+    cancel_unblock();
 }
 
 bool adaptor_call(zhandle_t *zh, void (*fn)(void *arg), void *arg)
@@ -159,7 +167,7 @@ bool adaptor_call(zhandle_t *zh, void (*fn)(void *arg), void *arg)
         fn(arg);
         return true;
     }
-    if (zh->adaptor->stopping) {
+    if (zh->adaptor->stopping || !adaptor_owned(zh)) {
         return false;
     }
     (void)sem_init(&call.done, 0, 0);

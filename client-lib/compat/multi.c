@@ -18,6 +18,9 @@ void zoo_create_op_init(zoo_op_t *op, const char *path, const char *value,
                         int valuelen, const struct ACL_vector *acl, int mode,
                         char *path_buffer, int path_buffer_len)
 {
+    if (op == NULL) {
+        return;
+    }
     op->type = create_type(mode);
     op->create_op.path = path;
     op->create_op.data = value;
@@ -40,13 +43,16 @@ void zoo_create2_op_init(zoo_op_t *op, const char *path, const char *value,
 {
     zoo_create_op_init(op, path, value, valuelen, acl, mode, path_buffer,
                        path_buffer_len);
-    if (op->type == ZOO_CREATE_OP) {
+    if (op != NULL && op->type == ZOO_CREATE_OP) {
         op->type = ZOO_CREATE2_OP;
     }
 }
 
 void zoo_delete_op_init(zoo_op_t *op, const char *path, int version)
 {
+    if (op == NULL) {
+        return;
+    }
     op->type = ZOO_DELETE_OP;
     op->delete_op.path = path;
     op->delete_op.version = version;
@@ -55,6 +61,9 @@ void zoo_delete_op_init(zoo_op_t *op, const char *path, int version)
 void zoo_set_op_init(zoo_op_t *op, const char *path, const char *buffer,
                      int buflen, int version, struct Stat *stat)
 {
+    if (op == NULL) {
+        return;
+    }
     op->type = ZOO_SETDATA_OP;
     op->set_op.path = path;
     op->set_op.data = buffer;
@@ -65,6 +74,9 @@ void zoo_set_op_init(zoo_op_t *op, const char *path, const char *buffer,
 
 void zoo_check_op_init(zoo_op_t *op, const char *path, int version)
 {
+    if (op == NULL) {
+        return;
+    }
     op->type = ZOO_CHECK_OP;
     op->check_op.path = path;
     op->check_op.version = version;

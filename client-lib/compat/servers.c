@@ -100,15 +100,12 @@ int servers_resolve(const char *text, char *first, size_t size, char **chroot)
     return found > 0 ? 0 : ENOENT;
 }
 
-int zoo_set_servers(zhandle_t *zh, const char *hosts)
+static int set_servers(zhandle_t *zh, const char *hosts)
 {
     char *normal, *whole, *none;
     char first[sizeof(zh->server)];
     int code;
 
-    if (zh == NULL || hosts == NULL || strchr(hosts, '/') != NULL) {
-        return ZBADARGUMENTS;
-    }
     normal = servers_normalize(hosts);
     if (normal == NULL) {
         return ZBADARGUMENTS;
@@ -129,6 +126,22 @@ int zoo_set_servers(zhandle_t *zh, const char *hosts)
     }
     mem_free(whole);
     mem_free(normal);
+    return code;
+}
+
+int zoo_set_servers(zhandle_t *zh, const char *hosts)
+{
+    int code;
+
+    if (zh == NULL || hosts == NULL || strchr(hosts, '/') != NULL) {
+        return ZBADARGUMENTS;
+    }
+    if (process_inherited(zh->stamp)) {
+        return ZINVALIDSTATE;
+    }
+    cancel_block(); /* resolving names is a cancellation point */
+    code = set_servers(zh, hosts);
+    cancel_unblock();
     return code;
 }
 
@@ -172,6 +185,9 @@ const char *zoo_get_current_server(zhandle_t *zh)
 
     if (zh == NULL) {
         return NULL;
+    }
+    if (process_inherited(zh->stamp)) {
+        return "";
     }
     (void)pthread_mutex_lock(&zh->lock);
     memcpy(text, zh->server, sizeof(text));

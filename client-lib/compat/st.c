@@ -10,6 +10,9 @@
 #define RESOLVING_POLL_MS 10
 
 struct adaptor {
+    /* The process that used the handle last. A daemon may open the handle, fork
+     * and continue to use it in the child. */
+    struct process_stamp user;
     int depth;    /* steps in progress: callbacks may call us */
     bool closing; /* requested inside a step */
     bool broken;  /* a connection was lost in this step */
@@ -29,6 +32,7 @@ static void asked(void *arg)
 {
     zhandle_t *zh = arg;
 
+    zh->adaptor->user = process_stamp();
     if (zh->adaptor->depth == 0) {
         drive_push(zh->client);
     }
@@ -39,6 +43,7 @@ int adaptor_open(zhandle_t *zh, const struct corral_options *options)
     int code;
 
     zh->adaptor = MEM_NEW(struct adaptor);
+    zh->adaptor->user = process_stamp();
     code = drive_open(options, &zh->client);
     if (code != CORRAL_OK) {
         mem_free(zh->adaptor);
@@ -57,14 +62,21 @@ void adaptor_deliver(struct delivery *delivery,
     delivery->run(delivery);
 }
 
+bool adaptor_owned(const zhandle_t *zh)
+{
+    return !process_inherited(zh->adaptor->user);
+}
+
 void adaptor_enter(zhandle_t *zh)
 {
     (void)zh; /* there is one thread */
+    cancel_block();
 }
 
 void adaptor_leave(zhandle_t *zh)
 {
     (void)zh;
+    cancel_unblock();
 }
 
 bool adaptor_call(zhandle_t *zh, void (*fn)(void *arg), void *arg)
@@ -84,7 +96,10 @@ static void step(zhandle_t *zh, bool readable, bool writable)
     }
     adaptor->depth++;
     adaptor->broken = false;
+    adaptor->user = process_stamp();
+    cancel_block();
     drive_step(zh->client, readable, writable);
+    cancel_unblock();
     adaptor->depth--;
 }
 
@@ -106,11 +121,13 @@ static int step_code(const zhandle_t *zh)
 static void end_client(zhandle_t *zh)
 {
     zh->adaptor->depth++;
+    cancel_block();
     drive_close(zh->client, false);
     while (!drive_closed(zh->client)) {
         drive_wait(zh->client);
     }
     drive_free(zh->client);
+    cancel_unblock();
     zh->client = NULL;
     atomic_store(&zh->state, ZOO_EXPIRED_SESSION_STATE); /* refuses calls */
     zh->adaptor->closed = true;

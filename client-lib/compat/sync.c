@@ -1,16 +1,23 @@
 /* libzookeeper_mt's blocking calls. */
 #define THREADED
-#include <semaphore.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "client-lib/compat/adaptor.h"
 #include "client-lib/compat/calls.h"
 #include "client-lib/result.h"
+#include "client-lib/wait.h"
 
+static void discard(void *result)
+{
+    corral_result_free(result);
+}
+
+/* Lives on the heap until the reply arrives, because the waiting thread may be
+ * canceled before. */
 struct wait {
     zhandle_t *zh;
-    struct corral_result *result;
-    sem_t answered;
+    struct waiter *waiter;
 };
 
 /* On the client's thread. */
@@ -19,16 +26,17 @@ static void answered(void *arg, const struct corral_result *result)
     struct wait *wait = arg;
 
     watchers_answered(wait->zh, result->code);
-    wait->result = result_copy(result);
-    (void)sem_post(&wait->answered);
+    waiter_value(wait->waiter, CORRAL_OK, result_copy(result), discard);
+    mem_free(wait);
 }
 
-static struct answer begin(zhandle_t *zh, struct wait *wait)
+static struct answer begin(zhandle_t *zh, struct waiter **waiter)
 {
+    struct wait *wait = MEM_NEW(struct wait);
+
     adaptor_enter(zh);
-    wait->zh = zh;
-    wait->result = NULL;
-    (void)sem_init(&wait->answered, 0, 0);
+    *waiter = waiter_create();
+    *wait = (struct wait){zh, *waiter};
     return (struct answer){.done = answered, .arg = wait};
 }
 
@@ -79,32 +87,36 @@ static int take(const struct corral_result *result, const struct places *to)
 }
 
 /* Waits for the answer if the call succeeded. Returns the final code. */
-static int end(int code, struct wait *wait, const struct places *to)
+static int end(zhandle_t *zh, int code, struct waiter *waiter,
+               const struct answer *answer, const struct places *to)
 {
-    adaptor_leave(wait->zh);
-    if (code == ZOK) {
-        while (sem_wait(&wait->answered) != 0) { /* interrupted by a signal */
-        }
-        code = handle_code(wait->result->code);
-        if (to->results != NULL) {
-            answers_multi(to->results_count, to->results, wait->result);
-        }
+    struct corral_result *result;
+
+    adaptor_leave(zh);
+    if (code != ZOK) {
+        mem_free(answer->arg);
+    }
+    if (waiter_end_result(waiter, code, &result) != CORRAL_OK) {
+        return code;
+    }
+    code = handle_code(result->code);
+    if (to->results != NULL) {
+        answers_multi(to->results_count, to->results, result);
     }
     if (code == ZOK) {
-        code = take(wait->result, to);
+        code = take(result, to);
     }
-    (void)sem_destroy(&wait->answered);
-    corral_result_free(wait->result);
+    corral_result_free(result);
     return code;
 }
 
 /* The body of a call on zh. call: gets &answer. Then come the struct places
  * that are not NULL, or 0. */
-#define WAIT_FOR(call, ...)                  \
-    struct wait wait;                        \
-    struct answer answer = begin(zh, &wait); \
-                                             \
-    return end(call, &wait, &(struct places){__VA_ARGS__})
+#define BLOCK_ON(call, ...)                    \
+    struct waiter *waiter;                     \
+    struct answer answer = begin(zh, &waiter); \
+                                               \
+    return end(zh, call, waiter, &answer, &(struct places){__VA_ARGS__})
 
 /* ---- create ---- */
 
@@ -115,7 +127,7 @@ int zoo_create2_ttl(zhandle_t *zh, const char *path, const char *value,
 {
     struct create node = {path, value, valuelen, acl, mode, ttl};
 
-    WAIT_FOR(calls_create(zh, &node, &answer), .path = path_buffer,
+    BLOCK_ON(calls_create(zh, &node, &answer), .path = path_buffer,
              .path_size = path_buffer_len, .stat = stat);
 }
 
@@ -147,7 +159,7 @@ int zoo_create(zhandle_t *zh, const char *path, const char *value, int valuelen,
 
 int zoo_delete(zhandle_t *zh, const char *path, int version)
 {
-    WAIT_FOR(calls_delete(zh, path, version, &answer), 0);
+    BLOCK_ON(calls_delete(zh, path, version, &answer), 0);
 }
 
 int zoo_wexists(zhandle_t *zh, const char *path, watcher_fn watcher,
@@ -155,7 +167,7 @@ int zoo_wexists(zhandle_t *zh, const char *path, watcher_fn watcher,
 {
     struct watcher to = {watcher, watcherCtx};
 
-    WAIT_FOR(calls_exists(zh, path, to, &answer), .stat = stat);
+    BLOCK_ON(calls_exists(zh, path, to, &answer), .stat = stat);
 }
 
 int zoo_exists(zhandle_t *zh, const char *path, int watch, struct Stat *stat)
@@ -173,7 +185,7 @@ int zoo_wget(zhandle_t *zh, const char *path, watcher_fn watcher,
     if (buffer_len == NULL) {
         return ZBADARGUMENTS;
     }
-    WAIT_FOR(calls_get(zh, path, to, &answer), .data = buffer,
+    BLOCK_ON(calls_get(zh, path, to, &answer), .data = buffer,
              .data_len = buffer_len, .stat = stat);
 }
 
@@ -190,7 +202,7 @@ int zoo_set2(zhandle_t *zh, const char *path, const char *buffer, int buflen,
 {
     struct create node = {.path = path, .value = buffer, .len = buflen};
 
-    WAIT_FOR(calls_set(zh, &node, version, &answer), .stat = stat);
+    BLOCK_ON(calls_set(zh, &node, version, &answer), .stat = stat);
 }
 
 int zoo_set(zhandle_t *zh, const char *path, const char *buffer, int buflen,
@@ -205,7 +217,7 @@ int zoo_wget_children2(zhandle_t *zh, const char *path, watcher_fn watcher,
 {
     struct watcher to = {watcher, watcherCtx};
 
-    WAIT_FOR(calls_children(zh, path, to, &answer), .strings = strings,
+    BLOCK_ON(calls_children(zh, path, to, &answer), .strings = strings,
              .stat = stat);
 }
 
@@ -232,13 +244,13 @@ int zoo_get_children(zhandle_t *zh, const char *path, int watch,
 int zoo_get_acl(zhandle_t *zh, const char *path, struct ACL_vector *acl,
                 struct Stat *stat)
 {
-    WAIT_FOR(calls_get_acl(zh, path, &answer), .acl = acl, .stat = stat);
+    BLOCK_ON(calls_get_acl(zh, path, &answer), .acl = acl, .stat = stat);
 }
 
 int zoo_set_acl(zhandle_t *zh, const char *path, int version,
                 const struct ACL_vector *acl)
 {
-    WAIT_FOR(calls_set_acl(zh, path, version, acl, &answer), 0);
+    BLOCK_ON(calls_set_acl(zh, path, version, acl, &answer), 0);
 }
 
 int zoo_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
@@ -248,7 +260,7 @@ int zoo_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
         return ZBADARGUMENTS;
     }
     answers_multi_begin(count, ops, results);
-    WAIT_FOR(calls_multi(zh, count, ops, &answer), .results = results,
+    BLOCK_ON(calls_multi(zh, count, ops, &answer), .results = results,
              .results_count = count);
 }
 
@@ -262,7 +274,7 @@ int zoo_wgetconfig(zhandle_t *zh, watcher_fn watcher, void *watcherCtx,
     if (buffer_len == NULL) {
         return ZBADARGUMENTS;
     }
-    WAIT_FOR(calls_get_config(zh, to, &answer), .data = buffer,
+    BLOCK_ON(calls_get_config(zh, to, &answer), .data = buffer,
              .data_len = buffer_len, .stat = stat);
 }
 
@@ -283,7 +295,7 @@ int zoo_reconfig(zhandle_t *zh, const char *joining, const char *leaving,
     if (buffer_len == NULL) {
         return ZBADARGUMENTS;
     }
-    WAIT_FOR(calls_reconfig(zh, &change, &answer), .data = buffer,
+    BLOCK_ON(calls_reconfig(zh, &change, &answer), .data = buffer,
              .data_len = buffer_len, .stat = stat);
 }
 
@@ -295,7 +307,7 @@ int zoo_remove_watches(zhandle_t *zh, const char *path, ZooWatcherType wtype,
                               .watcher = {watcher, watcherCtx},
                               .local = local};
 
-    WAIT_FOR(calls_remove_watches(zh, &removal, &answer), 0);
+    BLOCK_ON(calls_remove_watches(zh, &removal, &answer), 0);
 }
 
 int zoo_remove_all_watches(zhandle_t *zh, const char *path,
@@ -304,5 +316,5 @@ int zoo_remove_all_watches(zhandle_t *zh, const char *path,
     struct removal removal = {
         .path = path, .type = (int)wtype, .all = true, .local = local};
 
-    WAIT_FOR(calls_remove_watches(zh, &removal, &answer), 0);
+    BLOCK_ON(calls_remove_watches(zh, &removal, &answer), 0);
 }

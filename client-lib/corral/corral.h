@@ -30,8 +30,18 @@
  * CORRAL_CONNECTION_LOSS. Requests made without a connection wait for one, at
  * most for the session's time-out, unless fail_fast is set.
  *
- * The process ends when memory runs out. After a fork(), only the parent can
- * use the client.
+ * The process ends when memory runs out.
+ *
+ * NULL. A function that returns a code returns CORRAL_BAD_ARGUMENTS if a
+ * required pointer is NULL. Other functions do nothing or return an empty
+ * value.
+ *
+ * fork(). A client with its own thread belongs to the parent. In the child,
+ * calls on the client and its recipes return CORRAL_INVALID_STATE, and closing
+ * or destroying them has no effect. The child can open its own client.
+ *
+ * Cancellation. The blocking forms are cancellation points. A canceled request
+ * continues, and its result is discarded. See docs/client.md.
  *
  * Compatibility. New releases add fields at the end of structs named
  * ..._options; 0 in a new field keeps the old behaviour. No other struct that

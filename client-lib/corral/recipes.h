@@ -79,7 +79,8 @@ struct corral_claim_options {
 
 struct corral_claim; /* opaque */
 
-/* path: of the line. Sends nothing yet. BAD_ARGUMENTS. */
+/* path: of the line. options may be NULL for a plain lock. Sends nothing yet.
+ * BAD_ARGUMENTS. */
 CORRAL_SIZED int corral_claim_create(struct corral *client, const char *path,
                                      const struct corral_claim_options *options,
                                      struct corral_claim **claim);

@@ -40,7 +40,7 @@ int corral_barrier_raise(struct corral *client, const char *path,
 
 int corral_barrier_raise_wait(struct corral *client, const char *path)
 {
-    WAIT_FOR(NULL, corral_barrier_raise(client, path, waiter_code, &waiter));
+    WAIT_FOR(NULL, corral_barrier_raise(client, path, waiter_code, waiting));
 }
 
 static int send_lift(void *arg, corral_done_fn *done, void *done_arg)
@@ -61,7 +61,7 @@ int corral_barrier_lift(struct corral *client, const char *path,
 
 int corral_barrier_lift_wait(struct corral *client, const char *path)
 {
-    WAIT_FOR(NULL, corral_barrier_lift(client, path, waiter_code, &waiter));
+    WAIT_FOR(NULL, corral_barrier_lift(client, path, waiter_code, waiting));
 }
 
 /* ---- waiting ------------------------------------------------------------- */
@@ -179,5 +179,5 @@ int corral_barrier_await(struct corral *client, const char *path, int wait_ms,
 int corral_barrier_wait(struct corral *client, const char *path, int wait_ms)
 {
     WAIT_FOR(NULL,
-             corral_barrier_await(client, path, wait_ms, waiter_code, &waiter));
+             corral_barrier_await(client, path, wait_ms, waiter_code, waiting));
 }

@@ -210,6 +210,9 @@ static int create(struct corral *client, const char *path,
     int code = recipe_check(client, path);
     struct corral_cache *made;
 
+    if (cache == NULL) {
+        return reason_null("cache");
+    }
     *cache = NULL;
     if (code != CORRAL_OK) {
         return code;
@@ -249,6 +252,14 @@ int corral_cache_create_from(struct corral *client,
                              struct corral_cache *earlier, corral_cache_fn *fn,
                              void *arg, struct corral_cache **cache)
 {
+    int code = recipe_check_handle(earlier);
+
+    if (code != CORRAL_OK) {
+        if (cache != NULL) {
+            *cache = NULL;
+        }
+        return code;
+    }
     return create(client, earlier->path, earlier, fn, arg, cache);
 }
 
@@ -259,13 +270,19 @@ void corral_cache_destroy(struct corral_cache *cache)
 
 int corral_cache_wait(struct corral_cache *cache, int wait_ms)
 {
-    return settled_wait(&cache->settled, wait_ms);
+    int code = recipe_check_handle(cache);
+
+    return code != CORRAL_OK ? code : settled_wait(&cache->settled, wait_ms);
 }
 
 int corral_cache_await(struct corral_cache *cache, int wait_ms,
                        corral_code_fn *done, void *arg)
 {
-    return settled_await(&cache->settled, wait_ms, done, arg);
+    int code = recipe_check_handle(cache);
+
+    return code != CORRAL_OK
+               ? code
+               : settled_await(&cache->settled, wait_ms, done, arg);
 }
 
 static struct corral_result *copy_node(const struct cache_node *node)
@@ -298,16 +315,22 @@ int corral_cache_get(const struct corral_cache *cache, const char *path,
     /* const for callers: only the lock is taken. */
     struct corral_cache *locked = (struct corral_cache *)(uintptr_t)cache;
     const struct cache_node *node;
-    int code = CORRAL_NO_NODE;
+    int code = path == NULL ? reason_null("path") : recipe_check_handle(cache);
 
-    *result = NULL;
+    if (result != NULL) {
+        *result = NULL;
+    }
+    if (code != CORRAL_OK) {
+        return code;
+    }
     recipe_lock(&locked->recipe);
     node = cache_find(cache, path);
     if (!cache->ever_known) {
         code = CORRAL_INVALID_STATE;
-    } else if (node != NULL) {
+    } else if (node == NULL) {
+        code = CORRAL_NO_NODE;
+    } else if (result != NULL) {
         *result = copy_node(node);
-        code = CORRAL_OK;
     }
     recipe_unlock(&locked->recipe);
     return code;
@@ -318,6 +341,9 @@ size_t corral_cache_count(const struct corral_cache *cache)
     struct corral_cache *locked = (struct corral_cache *)(uintptr_t)cache;
     size_t count;
 
+    if (recipe_check_handle(cache) != CORRAL_OK) {
+        return 0;
+    }
     recipe_lock(&locked->recipe);
     count = map_count(&cache->nodes);
     recipe_unlock(&locked->recipe);

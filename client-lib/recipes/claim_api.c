@@ -62,11 +62,17 @@ int corral_claim_create_sized(struct corral *client, const char *path,
                               const struct corral_claim_options *given,
                               struct corral_claim **claim, size_t size)
 {
-    struct corral_claim_options options;
+    struct corral_claim_options options = {.kind = CORRAL_LOCK};
     struct corral_claim *c;
-    int code = sized_copy(&options, sizeof(options), given, size);
+    int code = client_check(client);
 
+    if (claim == NULL) {
+        return reason_null("claim");
+    }
     *claim = NULL;
+    if (code == CORRAL_OK && given != NULL) {
+        code = sized_copy(&options, sizeof(options), given, size);
+    }
     if (code == CORRAL_OK) {
         code = recipe_path_ok(path) ? check(&options) : CORRAL_BAD_ARGUMENTS;
     }
@@ -78,7 +84,9 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     c->layout = options.layout;
     c->leases = options.leases;
     lay_out(c, path);
+    cancel_block(); /* the default data is read from a file */
     c->contents = contents_of(&options);
+    cancel_unblock();
     c->changed = options.changed;
     c->changed_arg = options.changed_arg;
     settled_init(&c->removed, &c->recipe);
@@ -112,8 +120,11 @@ int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
                          corral_code_fn *done, void *arg)
 {
     struct claim_ask ask = {.wait_ms = wait_ms, .done = done, .arg = arg};
-    int code = CORRAL_OK;
+    int code = recipe_check_handle(claim);
 
+    if (code != CORRAL_OK) {
+        return code;
+    }
     recipe_lock(&claim->recipe);
     if (claim->recipe.ended) {
         code = CORRAL_CLOSING;
@@ -128,19 +139,15 @@ int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
     return code;
 }
 
-int corral_claim_acquire_wait(struct corral_claim *claim, int wait_ms)
-{
-    struct corral *client = claim->recipe.client;
-
-    WAIT_FOR(NULL, corral_claim_acquire(claim, wait_ms, waiter_code, &waiter));
-}
-
 int corral_claim_release(struct corral_claim *claim, corral_code_fn *done,
                          void *arg)
 {
     struct claim_ask ask = {.done = done, .arg = arg};
-    int code = CORRAL_OK;
+    int code = recipe_check_handle(claim);
 
+    if (code != CORRAL_OK) {
+        return code;
+    }
     recipe_lock(&claim->recipe);
     if (claim->recipe.ended) {
         code = CORRAL_CLOSING;
@@ -155,11 +162,32 @@ int corral_claim_release(struct corral_claim *claim, corral_code_fn *done,
     return code;
 }
 
+static void give_up(void *claim)
+{
+    (void)corral_claim_release(claim, NULL, NULL);
+}
+
+/* A canceled thread leaves the wait queue. Otherwise the claim would later be
+ * held with no thread to release it. */
+int corral_claim_acquire_wait(struct corral_claim *claim, int wait_ms)
+{
+    struct waiter *waiting;
+    volatile int code = waiter_begin(&waiting, recipe_client(claim), false);
+
+    if (code == CORRAL_OK) {
+        code = corral_claim_acquire(claim, wait_ms, waiter_code, waiting);
+    }
+    pthread_cleanup_push(give_up, claim);
+    code = waiter_end(waiting, code, NULL);
+    pthread_cleanup_pop(0);
+    return code;
+}
+
 int corral_claim_release_wait(struct corral_claim *claim)
 {
-    struct corral *client = claim->recipe.client;
+    struct corral *client = recipe_client(claim);
 
-    WAIT_FOR(NULL, corral_claim_release(claim, waiter_code, &waiter));
+    WAIT_FOR(NULL, corral_claim_release(claim, waiter_code, waiting));
 }
 
 /* In a process that was stopped, another thread may run before the client's
@@ -170,6 +198,9 @@ int64_t corral_claim_token(const struct corral_claim *claim)
     struct corral_claim *self = (struct corral_claim *)(uintptr_t)claim;
     int64_t token;
 
+    if (recipe_check_handle(claim) != CORRAL_OK) {
+        return 0;
+    }
     recipe_lock(&self->recipe);
     if (self->shared.token != 0 &&
         corral_time_left_ms(self->recipe.client) <= 0) {
@@ -191,29 +222,42 @@ void corral_claim_node(const struct corral_claim *claim, char *text,
 {
     struct corral_claim *self = (struct corral_claim *)(uintptr_t)claim;
 
+    if (text == NULL || size == 0) {
+        return;
+    }
+    text[0] = '\0';
+    if (recipe_check_handle(claim) != CORRAL_OK) {
+        return;
+    }
     recipe_lock(&self->recipe);
     snprintf(text, size, "%s",
              self->shared.node == NULL ? "" : self->shared.node);
     recipe_unlock(&self->recipe);
 }
 
+static void destroy_lock(void *arg)
+{
+    struct corral_claim **lock = arg;
+
+    corral_claim_destroy(*lock);
+    *lock = NULL;
+}
+
 int corral_lock(struct corral *client, const char *path,
                 struct corral_claim **lock)
 {
-    struct corral_claim_options options = {.kind = CORRAL_LOCK};
-    int code = corral_claim_create(client, path, &options, lock);
+    volatile int code = corral_claim_create(client, path, NULL, lock);
 
-    if (code == CORRAL_OK) {
-        code = corral_claim_acquire_wait(*lock, -1);
-    }
     if (code != CORRAL_OK) {
-        corral_claim_destroy(*lock);
-        *lock = NULL;
+        return code;
     }
+    pthread_cleanup_push(destroy_lock, lock);
+    code = corral_claim_acquire_wait(*lock, -1);
+    pthread_cleanup_pop(code != CORRAL_OK);
     return code;
 }
 
-int corral_unlock(struct corral_claim *lock)
+static int release_lock(struct corral_claim *lock)
 {
     bool lost = !corral_claim_held(lock);
     int code = corral_claim_release_wait(lock);
@@ -221,6 +265,18 @@ int corral_unlock(struct corral_claim *lock)
     if (code == CORRAL_WOULD_DEADLOCK) {
         code = corral_claim_release(lock, NULL, NULL);
     }
-    corral_claim_destroy(lock);
     return lost || code == CORRAL_INVALID_STATE ? CORRAL_LOST : code;
+}
+
+int corral_unlock(struct corral_claim *lock)
+{
+    volatile int code = recipe_check_handle(lock);
+
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    pthread_cleanup_push(recipe_destroy, lock);
+    code = release_lock(lock);
+    pthread_cleanup_pop(1);
+    return code;
 }

@@ -223,13 +223,16 @@ int corral_claim_line(struct corral *client, const char *path,
                               .line_done = done,
                               .arg = arg};
 
+    if (done == NULL) {
+        return reason_null("done");
+    }
     return path_begin(&showing.call, sizeof(showing), send_names, on_names);
 }
 
 int corral_claim_line_wait(struct corral *client, const char *path,
                            struct corral_result **result)
 {
-    WAIT_FOR(result, corral_claim_line(client, path, waiter_done, &waiter));
+    WAIT_FOR(result, corral_claim_line(client, path, waiter_done, waiting));
 }
 
 int corral_claim_revoke(struct corral *client, const char *path,
@@ -245,5 +248,5 @@ int corral_claim_revoke(struct corral *client, const char *path,
 
 int corral_claim_revoke_wait(struct corral *client, const char *path)
 {
-    WAIT_FOR(NULL, corral_claim_revoke(client, path, waiter_code, &waiter));
+    WAIT_FOR(NULL, corral_claim_revoke(client, path, waiter_code, waiting));
 }

@@ -38,9 +38,11 @@ uint64_t recipe_random(void)
     uint64_t number;
 
     /* So few bytes come whole or not at all. */
+    cancel_block();
     while (getrandom(&number, sizeof(number), 0) != sizeof(number)) {
         CHECK(errno == EINTR);
     }
+    cancel_unblock();
     return number;
 }
 
@@ -127,6 +129,11 @@ bool recipe_session_ended(int code)
 
 int recipe_check(const struct corral *client, const char *path)
 {
+    int code = client_check(client);
+
+    if (code != CORRAL_OK) {
+        return code;
+    }
     return recipe_path_ok(path) ? result_of_state(corral_state(client))
                                 : CORRAL_BAD_ARGUMENTS;
 }
@@ -139,6 +146,34 @@ int recipe_bound_ms(const struct corral *client, int wait_ms)
         return wait_ms;
     }
     return timeout_ms > 0 ? timeout_ms : BOUND_MS;
+}
+
+struct corral *recipe_client(const void *handle)
+{
+    const struct recipe *recipe = handle;
+
+    return recipe == NULL ? NULL : recipe->client;
+}
+
+int recipe_check_handle(const void *handle)
+{
+    const struct recipe *recipe = handle;
+
+    if (recipe == NULL) {
+        return client_check(NULL);
+    }
+    return process_inherited(recipe->stamp) ? refuse_inherited() : CORRAL_OK;
+}
+
+int recipe_check_session(const void *handle)
+{
+    int code = recipe_check_handle(handle);
+
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    reason_set("");
+    return result_of_state(corral_state(recipe_client(handle)));
 }
 
 struct recipe *recipe_ref(struct recipe *recipe)
@@ -176,6 +211,7 @@ void recipe_init(struct recipe *recipe, struct corral *client,
                  const struct recipe_type *type)
 {
     recipe->client = client;
+    recipe->stamp = client_stamp(client);
     recipe->type = type;
     recipe->client_closed = false;
     recipe->ended = false;
@@ -269,7 +305,7 @@ void recipe_destroy(void *arg)
 {
     struct recipe *recipe = arg;
 
-    if (recipe == NULL) {
+    if (recipe == NULL || process_inherited(recipe->stamp)) {
         return;
     }
     if (recipe->client_closed) {
@@ -281,8 +317,10 @@ void recipe_destroy(void *arg)
 
         (void)sem_init(&ending.ended, 0, 0);
         recipe_call(recipe, end_call, &ending);
+        cancel_block();
         while (sem_wait(&ending.ended) != 0) { /* a signal */
         }
+        cancel_unblock();
         (void)sem_destroy(&ending.ended);
     }
     recipe_unref(recipe);

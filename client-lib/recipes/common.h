@@ -14,6 +14,8 @@
 #include <corral/recipes.h>
 
 #include "base/list.h"
+#include "client-lib/caller.h"
+#include "client-lib/reason.h"
 #include "client-lib/result.h"
 
 /* ---- names and codes (any thread) ---------------------------------------- */
@@ -55,6 +57,7 @@ int recipe_bound_ms(const struct corral *client, int wait_ms);
 
 struct recipe {
     struct corral *client;
+    struct process_stamp stamp; /* the client's, which may be freed first */
     const struct recipe_type *type;
     struct corral_listener *listener;
     pthread_mutex_t mutex;
@@ -79,6 +82,13 @@ struct recipe_type { /* each is called with the recipe */
  * type->state may be called at once. */
 void recipe_init(struct recipe *recipe, struct corral *client,
                  const struct recipe_type *type);
+/* These two take a public handle, which may be NULL, on any thread. The first
+ * returns its client or NULL. The second is client_check() for a recipe. */
+struct corral *recipe_client(const void *handle);
+int recipe_check_handle(const void *handle);
+/* Returns the code of recipe_check_handle(), or else the reason why the client
+ * has no session, or OK. */
+int recipe_check_session(const void *handle);
 struct recipe *recipe_ref(struct recipe *recipe); /* any thread */
 void recipe_unref(struct recipe *recipe);         /* any thread */
 void recipe_lock(struct recipe *recipe);          /* any thread */

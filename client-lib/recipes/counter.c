@@ -288,31 +288,26 @@ int corral_counter_add(struct corral *client, const char *path,
     return path_begin(&counter.call, sizeof(counter), send_step, decide);
 }
 
-struct adding {
-    struct waiter waiter;
-    int64_t *value;
-};
-
-static void on_added(void *arg, int code, int64_t value)
+static void on_added(void *waiter, int code, int64_t value)
 {
-    struct adding *adding = arg;
-
-    if (code == CORRAL_OK) {
-        *adding->value = value;
-    }
-    waiter_code(&adding->waiter, code);
+    waiter_value(waiter, code, recipe_copy(&value, sizeof(value)), mem_free);
 }
 
 int corral_counter_add_wait(struct corral *client, const char *path,
                             enum corral_layout layout, int64_t add,
                             int64_t *value)
 {
-    struct adding adding;
-    int code = waiter_begin(&adding.waiter, client, NULL);
+    struct waiter *waiting;
+    void *sum;
+    int code = waiter_begin(&waiting, client, false);
 
-    adding.value = value;
     if (code == CORRAL_OK) {
-        code = corral_counter_add(client, path, layout, add, on_added, &adding);
+        code = corral_counter_add(client, path, layout, add, on_added, waiting);
     }
-    return waiter_end(&adding.waiter, code);
+    code = waiter_end(waiting, code, &sum);
+    if (code == CORRAL_OK && value != NULL) {
+        memcpy(value, sum, sizeof(*value));
+    }
+    mem_free(sum);
+    return code;
 }

@@ -513,11 +513,22 @@ int corral_double_barrier_create(struct corral *client, const char *path,
     static const struct recipe_type type = {
         .state = state, .end = end, .free = barrier_free};
     struct corral_double_barrier *made;
+    int code = client_check(client);
 
+    if (barrier == NULL) {
+        return reason_null("barrier");
+    }
     *barrier = NULL;
-    /* A multi names each of them. */
-    if (!recipe_path_ok(path) || count < 1 || count > 5000) {
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    if (!recipe_path_ok(path)) {
         return CORRAL_BAD_ARGUMENTS;
+    }
+    /* A multi names each of them. */
+    if (count < 1 || count > 5000) {
+        return reason_bad("invalid number of members %d: expected 1 to 5000",
+                          count);
     }
     made = MEM_NEW(struct corral_double_barrier);
     made->path = mem_copy_text(path);
@@ -571,7 +582,7 @@ static void move_call(void *arg)
 static int move(struct corral_double_barrier *barrier, enum step from,
                 int wait_ms, corral_code_fn *done, void *arg)
 {
-    int code = result_of_state(corral_state(barrier->recipe.client));
+    int code = recipe_check_session(barrier);
 
     if (code == CORRAL_OK) {
         struct request *request = MEM_NEW(struct request);
@@ -597,15 +608,15 @@ int corral_double_barrier_leave(struct corral_double_barrier *barrier,
 int corral_double_barrier_enter_wait(struct corral_double_barrier *barrier,
                                      int wait_ms)
 {
-    struct corral *client = barrier->recipe.client;
+    struct corral *client = recipe_client(barrier);
 
-    WAIT_FOR(NULL, move(barrier, STEP_OUT, wait_ms, waiter_code, &waiter));
+    WAIT_FOR(NULL, move(barrier, STEP_OUT, wait_ms, waiter_code, waiting));
 }
 
 int corral_double_barrier_leave_wait(struct corral_double_barrier *barrier,
                                      int wait_ms)
 {
-    struct corral *client = barrier->recipe.client;
+    struct corral *client = recipe_client(barrier);
 
-    WAIT_FOR(NULL, move(barrier, STEP_IN, wait_ms, waiter_code, &waiter));
+    WAIT_FOR(NULL, move(barrier, STEP_IN, wait_ms, waiter_code, waiting));
 }

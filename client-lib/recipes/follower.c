@@ -376,6 +376,9 @@ int corral_follow_sized(struct corral *client, const char *path,
                    ? CORRAL_OK
                    : sized_copy(&options, sizeof(options), given, size);
 
+    if (follower == NULL) {
+        return reason_null("follower");
+    }
     *follower = NULL;
     if (code == CORRAL_OK) {
         code = check_options(&options);
@@ -400,7 +403,8 @@ void corral_follow_stop(struct corral_follower *follower)
 
 void corral_follow_resume(struct corral_follower *follower)
 {
-    if (follower->options.fn != NULL) {
+    if (recipe_check_handle(follower) == CORRAL_OK &&
+        follower->options.fn != NULL) {
         recipe_call(&follower->recipe, take_back, follower);
     }
 }
@@ -430,19 +434,14 @@ take_event(struct corral_follower *follower)
     return event == NULL && ended ? &follower->end : event;
 }
 
-int corral_follow_next(struct corral_follower *follower, int wait_ms,
-                       const struct corral_feed_event **event)
+/* Must be called with the lock held. */
+static int wait_for_event(struct corral_follower *follower, int wait_ms,
+                          const struct corral_feed_event **event)
 {
     struct recipe *recipe = &follower->recipe;
     struct timespec until = clock_after(wait_ms < 0 ? 0 : wait_ms);
     int code = CORRAL_OK;
 
-    *event = NULL;
-    if (follower->options.fn != NULL) {
-        return reason_bad("this follower has a callback");
-    }
-    reason_set("");
-    recipe_lock(recipe);
     while (code == CORRAL_OK && (*event = take_event(follower)) == NULL) {
         if (wait_ms != 0 && corral_on_thread(recipe->client)) {
             code = CORRAL_WOULD_DEADLOCK;
@@ -454,7 +453,34 @@ int corral_follow_next(struct corral_follower *follower, int wait_ms,
             code = CORRAL_OPERATION_TIMEOUT;
         }
     }
-    recipe_unlock(recipe);
+    return code;
+}
+
+static void unlock_follower(void *follower)
+{
+    recipe_unlock(follower);
+}
+
+int corral_follow_next(struct corral_follower *follower, int wait_ms,
+                       const struct corral_feed_event **event)
+{
+    volatile int code = recipe_check_handle(follower);
+
+    if (event == NULL) {
+        return reason_null("event");
+    }
+    *event = NULL;
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    if (follower->options.fn != NULL) {
+        return reason_bad("this follower has a callback");
+    }
+    reason_set("");
+    recipe_lock(&follower->recipe);
+    pthread_cleanup_push(unlock_follower, follower);
+    code = wait_for_event(follower, wait_ms, event);
+    pthread_cleanup_pop(1);
     return code;
 }
 
@@ -462,9 +488,15 @@ int corral_follow_continue(struct corral *client, struct corral_follower *ended,
                            struct corral_follower **follower)
 {
     struct feed *feed = NULL;
-    int code = check_client(client, ended->path);
+    int code = recipe_check_handle(ended);
 
+    if (follower == NULL) {
+        return reason_null("follower");
+    }
     *follower = NULL;
+    if (code == CORRAL_OK) {
+        code = check_client(client, ended->path);
+    }
     if (code != CORRAL_OK) {
         return code;
     }

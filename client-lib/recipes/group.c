@@ -224,8 +224,11 @@ int corral_group_watch(struct corral *client, const char *path,
                        struct corral_group **group)
 {
     static const struct recipe_type type = {.end = end, .free = group_free};
-    int code = fn == NULL ? CORRAL_BAD_ARGUMENTS : recipe_check(client, path);
+    int code = fn == NULL ? reason_null("fn") : recipe_check(client, path);
 
+    if (group == NULL) {
+        return reason_null("group");
+    }
     *group = NULL;
     if (code == CORRAL_OK) {
         struct corral_group *made = MEM_NEW(struct corral_group);

@@ -177,8 +177,16 @@ static void set_call(void *arg)
 int corral_member_set(struct corral_member *member, const void *data,
                       size_t len, corral_code_fn *done, void *arg)
 {
-    struct setting *setting = MEM_NEW(struct setting);
+    struct setting *setting;
+    int code = recipe_check_handle(member);
 
+    if (code == CORRAL_OK) {
+        code = reason_check_data(data, len);
+    }
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    setting = MEM_NEW(struct setting);
     setting->member = member;
     setting->done = done;
     setting->arg = arg;
@@ -191,9 +199,9 @@ int corral_member_set(struct corral_member *member, const void *data,
 int corral_member_set_wait(struct corral_member *member, const void *data,
                            size_t len)
 {
-    struct corral *client = member->recipe.client;
+    struct corral *client = recipe_client(member);
 
-    WAIT_FOR(NULL, corral_member_set(member, data, len, waiter_code, &waiter));
+    WAIT_FOR(NULL, corral_member_set(member, data, len, waiter_code, waiting));
 }
 
 /* ---- its node ------------------------------------------------------------ */
@@ -357,9 +365,16 @@ int corral_member_join(struct corral *client, const char *path,
     char *node;
     int code;
 
+    if (member == NULL) {
+        return reason_null("member");
+    }
     *member = NULL;
-    if (!recipe_path_ok(path) || name == NULL || strchr(name, '/') != NULL) {
+    if (!recipe_path_ok(path) || reason_check_data(data, len) != CORRAL_OK) {
         return CORRAL_BAD_ARGUMENTS;
+    }
+    if (name == NULL || strchr(name, '/') != NULL) {
+        return reason_bad(
+            "invalid member name: expected a znode name without a slash");
     }
     node = recipe_path(path, name);
     code = recipe_check(client, node);
@@ -385,24 +400,32 @@ int corral_member_join(struct corral *client, const char *path,
 
 int corral_member_wait(struct corral_member *member, int wait_ms)
 {
-    return settled_wait(&member->settled, wait_ms);
+    int code = recipe_check_handle(member);
+
+    return code != CORRAL_OK ? code : settled_wait(&member->settled, wait_ms);
 }
 
 int corral_member_await(struct corral_member *member, int wait_ms,
                         corral_code_fn *done, void *arg)
 {
-    return settled_await(&member->settled, wait_ms, done, arg);
+    int code = recipe_check_handle(member);
+
+    return code != CORRAL_OK
+               ? code
+               : settled_await(&member->settled, wait_ms, done, arg);
 }
 
 void corral_member_leave(struct corral_member *member)
 {
-    if (member == NULL) {
+    if (member == NULL || process_inherited(member->recipe.stamp)) {
         return;
     }
     if (!member->recipe.client_closed) {
         recipe_call(&member->recipe, leave, member);
         /* After a time-out the removal continues in the background. */
+        cancel_block();
         (void)settled_wait(&member->left, LEAVE_MS);
+        cancel_unblock();
     }
     recipe_destroy(member);
 }

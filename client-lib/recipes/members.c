@@ -42,11 +42,14 @@ int corral_members(struct corral *client, const char *path,
 {
     struct listing listing = {{client, path, RECIPE_CHILDREN}, done, arg};
 
+    if (done == NULL) {
+        return reason_null("done");
+    }
     return path_begin(&listing.call, sizeof(listing), path_read, on_names);
 }
 
 int corral_members_wait(struct corral *client, const char *path,
                         struct corral_result **result)
 {
-    WAIT_FOR(result, corral_members(client, path, waiter_done, &waiter));
+    WAIT_FOR(result, corral_members(client, path, waiter_done, waiting));
 }

@@ -314,9 +314,15 @@ int corral_partition_join_sized(struct corral *client, const char *path,
     struct corral_partition *made;
     int code = sized_copy(&options, sizeof(options), given, size);
 
+    if (partition == NULL) {
+        return reason_null("partition");
+    }
     *partition = NULL;
     if (code == CORRAL_OK) {
         code = recipe_check(client, path);
+    }
+    if (code == CORRAL_OK) {
+        code = reason_check_data(options.data, options.data_len);
     }
     if (code != CORRAL_OK) {
         return code;
@@ -380,8 +386,11 @@ int corral_partition_give(struct corral_partition *partition, int number,
 {
     struct giving *giving;
     struct share *share;
-    int code = CORRAL_OK;
+    int code = recipe_check_handle(partition);
 
+    if (code != CORRAL_OK) {
+        return code;
+    }
     if (number < 0 || (size_t)number >= partition->count) {
         return reason_bad("no share: %d", number);
     }
@@ -414,7 +423,8 @@ int64_t corral_partition_token(const struct corral_partition *partition,
         (struct corral_partition *)(uintptr_t)partition;
     int64_t token;
 
-    if (number < 0 || (size_t)number >= self->count) {
+    if (recipe_check_handle(self) != CORRAL_OK || number < 0 ||
+        (size_t)number >= self->count) {
         return 0;
     }
     recipe_lock(&self->recipe);

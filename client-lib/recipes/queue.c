@@ -53,8 +53,15 @@ int corral_queue_create(struct corral *client, const char *path,
                         struct corral_queue **queue)
 {
     struct corral_queue *made;
+    int code = client_check(client);
 
+    if (queue == NULL) {
+        return reason_null("queue");
+    }
     *queue = NULL;
+    if (code != CORRAL_OK) {
+        return code;
+    }
     if (!recipe_path_ok(path)) {
         return CORRAL_BAD_ARGUMENTS;
     }
@@ -93,22 +100,27 @@ static void on_count(void *arg, const struct corral_result *result)
 int corral_queue_count(struct corral_queue *queue, corral_done_fn *done,
                        void *arg)
 {
-    struct counting counting = {
-        {queue->recipe.client, queue->entries, RECIPE_EXISTS}, done, arg};
+    struct counting counting = {.done = done, .arg = arg};
+    int code = done == NULL ? reason_null("done") : recipe_check_handle(queue);
 
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    counting.call =
+        (struct path_call){queue->recipe.client, queue->entries, RECIPE_EXISTS};
     return path_begin(&counting.call, sizeof(counting), path_read, on_count);
 }
 
 static int count_wait(struct corral *client, struct corral_queue *queue,
                       struct corral_result **result)
 {
-    WAIT_FOR(result, corral_queue_count(queue, waiter_done, &waiter));
+    WAIT_FOR(result, corral_queue_count(queue, waiter_done, waiting));
 }
 
 int corral_queue_count_wait(struct corral_queue *queue)
 {
     struct corral_result *result;
-    int code = count_wait(queue->recipe.client, queue, &result);
+    int code = count_wait(recipe_client(queue), queue, &result);
 
     if (code == CORRAL_OK) {
         code = result->number;

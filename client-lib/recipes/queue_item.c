@@ -263,23 +263,33 @@ void queue_item_orphan(struct corral_item *item)
 
 bool corral_item_held(const struct corral_item *item)
 {
-    return item->marked && corral_time_left_ms(item->recipe.client) > 0;
+    return recipe_check_handle(item) == CORRAL_OK && item->marked &&
+           corral_time_left_ms(item->recipe.client) > 0;
 }
 
 const void *corral_item_data(const struct corral_item *item, size_t *len)
 {
-    *len = item->entry->data_len;
-    return *len == 0 ? "" : item->entry->data;
+    size_t size = item == NULL ? 0 : item->entry->data_len;
+
+    if (len != NULL) {
+        *len = size;
+    }
+    return size == 0 ? "" : item->entry->data;
 }
 
 const char *corral_item_name(const struct corral_item *item)
 {
-    return recipe_name(item->path);
+    return item == NULL ? "" : recipe_name(item->path);
 }
 
 static int call(struct corral_item *item, void (*fn)(void *item),
                 corral_code_fn *done, void *arg)
 {
+    int code = recipe_check_handle(item);
+
+    if (code != CORRAL_OK) {
+        return code;
+    }
     item->done = done;
     item->arg = arg;
     recipe_call(&item->recipe, fn, item);
@@ -320,14 +330,14 @@ int corral_item_return(struct corral_item *item, corral_code_fn *done,
 
 int corral_item_finish_wait(struct corral_item *item)
 {
-    struct corral *client = item->recipe.client;
+    struct corral *client = recipe_client(item);
 
-    WAIT_FOR(NULL, corral_item_finish(item, waiter_code, &waiter));
+    WAIT_FOR(NULL, corral_item_finish(item, waiter_code, waiting));
 }
 
 int corral_item_return_wait(struct corral_item *item)
 {
-    struct corral *client = item->recipe.client;
+    struct corral *client = recipe_client(item);
 
-    WAIT_FOR(NULL, corral_item_return(item, waiter_code, &waiter));
+    WAIT_FOR(NULL, corral_item_return(item, waiter_code, waiting));
 }

@@ -270,11 +270,14 @@ static void put_call(void *arg)
 int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
                      int priority, corral_code_fn *done, void *arg)
 {
-    int code = result_of_state(corral_state(queue->recipe.client));
+    int code = recipe_check_session(queue);
     struct queue_put *put;
 
     if (priority < 0 || priority > 999) {
         return reason_bad("a priority is 0 to 999: %d", priority);
+    }
+    if (code == CORRAL_OK) {
+        code = reason_check_data(data, len);
     }
     if (code != CORRAL_OK) {
         return code;
@@ -293,10 +296,10 @@ int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
 int corral_queue_put_wait(struct corral_queue *queue, const void *data,
                           size_t len, int priority)
 {
-    struct corral *client = queue->recipe.client;
+    struct corral *client = recipe_client(queue);
 
     WAIT_FOR(NULL, corral_queue_put(queue, data, len, priority, waiter_code,
-                                    &waiter));
+                                    waiting));
 }
 
 /* ---- ends ---------------------------------------------------------------- */

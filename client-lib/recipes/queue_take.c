@@ -364,11 +364,11 @@ static void take_call(void *arg)
 int corral_queue_take(struct corral_queue *queue, int wait_ms,
                       corral_item_fn *done, void *arg)
 {
-    int code = result_of_state(corral_state(queue->recipe.client));
+    int code = recipe_check_session(queue);
     struct queue_take *take;
 
     if (done == NULL) {
-        return CORRAL_BAD_ARGUMENTS;
+        return reason_null("done");
     }
     if (code != CORRAL_OK) {
         return code;
@@ -383,30 +383,36 @@ int corral_queue_take(struct corral_queue *queue, int wait_ms,
     return CORRAL_OK;
 }
 
-struct taking {
-    struct waiter waiter;
-    struct corral_item **item;
-};
-
-static void on_item(void *arg, int code, struct corral_item *item)
+static void discard(void *item)
 {
-    struct taking *taking = arg;
+    (void)corral_item_return(item, NULL, NULL);
+}
 
-    *taking->item = item;
-    waiter_code(&taking->waiter, code);
+static void on_awaited(void *waiter, int code, struct corral_item *item)
+{
+    waiter_value(waiter, code, item, discard);
 }
 
 int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
                            struct corral_item **item)
 {
-    struct taking taking = {.item = item};
-    int code = waiter_begin(&taking.waiter, queue->recipe.client, NULL);
+    struct waiter *waiting;
+    void *value;
+    int code = waiter_begin(&waiting, recipe_client(queue), false);
 
-    *item = NULL;
-    if (code == CORRAL_OK) {
-        code = corral_queue_take(queue, wait_ms, on_item, &taking);
+    if (item != NULL) {
+        *item = NULL;
+    } else {
+        code = reason_null("item");
     }
-    return waiter_end(&taking.waiter, code);
+    if (code == CORRAL_OK) {
+        code = corral_queue_take(queue, wait_ms, on_awaited, waiting);
+    }
+    code = waiter_end(waiting, code, item == NULL ? NULL : &value);
+    if (item != NULL) {
+        *item = value;
+    }
+    return code;
 }
 
 /* ---- ends ---------------------------------------------------------------- */

@@ -88,5 +88,5 @@ int settled_wait(struct settled *settled, int wait_ms)
 {
     struct corral *client = settled->recipe->client;
 
-    WAIT_FOR(NULL, settled_await(settled, wait_ms, waiter_code, &waiter));
+    WAIT_FOR(NULL, settled_await(settled, wait_ms, waiter_code, waiting));
 }

@@ -282,5 +282,5 @@ int fence_change(struct corral *client, struct fence_change *change,
 
 int fence_change_wait(struct corral *client, struct fence_change *change)
 {
-    WAIT_FOR(NULL, fence_change(client, change, waiter_done, &waiter));
+    WAIT_FOR(NULL, fence_change(client, change, waiter_done, waiting));
 }

@@ -199,7 +199,7 @@ int fence_list_read(struct corral *client, const char *path,
 int fence_list_read_wait(struct corral *client, const char *path,
                          struct fence_list *list)
 {
-    WAIT_FOR(NULL, fence_list_read(client, path, list, waiter_done, &waiter));
+    WAIT_FOR(NULL, fence_list_read(client, path, list, waiter_done, waiting));
 }
 
 void fence_list_finish(struct fence_list *list)

@@ -50,3 +50,8 @@ EXTRA_DIST += tests/interop/dropin.py tests/interop/test_dropin.py \
 	tests/client/every_st.c \
 	tests/client/every_watch.c \
 	tests/client/only_ours.c
+
+# Compiled by test_api_calls.py, together with a table that it generates.
+EXTRA_DIST += tests/interop/test_api_calls.py \
+	tests/client/api_calls.c tests/client/api_calls.h \
+	tests/client/api_corral.c tests/client/api_dropin.c

@@ -159,9 +159,10 @@ if grep -n '#include "client-lib/' client-lib/recipes/*.[ch] |
     grep -v -e '"client-lib/recipes/' -e '"client-lib/reason.h"' \
         -e '"client-lib/result.h"' -e '"client-lib/sized.h"' \
         -e '"client-lib/history.h"' -e '"client-lib/feed.h"' \
-        -e '"client-lib/make_path.h"' -e '"client-lib/wait.h"'; then
+        -e '"client-lib/make_path.h"' -e '"client-lib/wait.h"' \
+        -e '"client-lib/caller.h"'; then
     echo 'client-lib/recipes/: only its own headers, reason.h, result.h, sized.h,'
-    echo 'history.h, feed.h, make_path.h, wait.h'
+    echo 'history.h, feed.h, make_path.h, wait.h, caller.h'
     failed=1
 fi
 if grep -nE '#include "client-lib/(recipes|compat)/' client-lib/*.[ch]; then

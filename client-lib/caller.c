@@ -1,0 +1,72 @@
+/* Detects inherited handles and postpones thread cancellation. */
+#include "client-lib/caller.h"
+
+#include <pthread.h>
+
+#include "base/check.h"
+#include "client-lib/client.h"
+#include "client-lib/reason.h"
+
+/* Changes only in a new child process, while that has a single thread. Unlike
+ * getpid(), reading it needs no system call. */
+static unsigned generation = 1;
+
+static _Thread_local int cancel_depth, cancel_state;
+
+static void count_fork(void)
+{
+    generation++;
+}
+
+static void register_fork_handler(void)
+{
+    CHECK(pthread_atfork(NULL, NULL, count_fork) == 0);
+}
+
+struct process_stamp process_stamp(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    (void)pthread_once(&once, register_fork_handler);
+    return (struct process_stamp){generation};
+}
+
+bool process_inherited(struct process_stamp stamp)
+{
+    return stamp.generation != 0 && stamp.generation != generation;
+}
+
+struct process_stamp client_stamp(const struct corral *client)
+{
+    return client->stamp;
+}
+
+int refuse_inherited(void)
+{
+    reason_set("the client belongs to the parent process: open a new client "
+               "after fork()");
+    return CORRAL_INVALID_STATE;
+}
+
+int client_check(const struct corral *client)
+{
+    if (client == NULL) {
+        (void)reason_null("the client or recipe handle");
+        return CORRAL_BAD_ARGUMENTS;
+    }
+    return process_inherited(client->stamp) ? refuse_inherited() : CORRAL_OK;
+}
+
+void cancel_block(void)
+{
+    if (cancel_depth++ == 0) {
+        (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
+    }
+}
+
+void cancel_unblock(void)
+{
+    if (--cancel_depth == 0) {
+        (void)pthread_setcancelstate(cancel_state, NULL);
+    }
+}

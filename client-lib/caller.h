@@ -1,0 +1,38 @@
+/* Protects the library from the state of its caller: a NULL client, a child
+ * process that inherited a client, and a thread that is being canceled. All
+ * functions may be called on any thread. */
+#ifndef CORRAL_CLIENT_CALLER_H
+#define CORRAL_CLIENT_CALLER_H
+
+#include <stdbool.h>
+
+struct corral;
+
+/* Identifies the process that owns a handle. The zero value means that any
+ * process may use the handle. */
+struct process_stamp {
+    unsigned generation;
+};
+
+/* Returns the stamp of the calling process. */
+struct process_stamp process_stamp(void);
+/* Returns true if the stamp was taken before a fork() that created the calling
+ * process. The threads of such a handle do not exist here, and its locks may be
+ * held forever. */
+bool process_inherited(struct process_stamp stamp);
+
+/* Returns the stamp of a client, which is zero unless it has its own thread. */
+struct process_stamp client_stamp(const struct corral *client);
+/* Returns OK if this process may use the client. Otherwise sets the reason and
+ * returns BAD_ARGUMENTS for NULL, or INVALID_STATE for an inherited client. */
+int client_check(const struct corral *client);
+/* Sets the reason for an inherited handle and returns INVALID_STATE. */
+int refuse_inherited(void);
+
+/* Postpones the cancellation of this thread until the matching
+ * cancel_unblock(). Use these around code that reaches a cancellation point
+ * while it holds a lock or owns a resource. The calls may be nested. */
+void cancel_block(void);
+void cancel_unblock(void);
+
+#endif

@@ -1,0 +1,142 @@
+/* Passes the outcome of an asynchronous call to a thread that waits for it. */
+#include <errno.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "client-lib/client.h"
+#include "client-lib/result.h"
+#include "client-lib/wait.h"
+
+struct waiter {
+    sem_t done;
+    atomic_int refs; /* the caller and the callback */
+    bool wants_result;
+    int code;
+    void *value;
+    void (*discard)(void *value);
+    char reason[REASON_SIZE]; /* if the code is not OK */
+};
+
+static void unref(void *arg)
+{
+    struct waiter *waiter = arg;
+
+    if (atomic_fetch_sub(&waiter->refs, 1) == 1) {
+        if (waiter->value != NULL) {
+            waiter->discard(waiter->value);
+        }
+        (void)sem_destroy(&waiter->done);
+        mem_free(waiter);
+    }
+}
+
+int client_may_wait(const struct corral *client)
+{
+    int code = client_check(client);
+
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    reason_set("");
+    return client->driver != DRIVER_THREAD || corral_on_thread(client)
+               ? CORRAL_WOULD_DEADLOCK
+               : CORRAL_OK;
+}
+
+struct waiter *waiter_create(void)
+{
+    struct waiter *waiter = MEM_NEW(struct waiter);
+
+    atomic_init(&waiter->refs, 2);
+    CHECK(sem_init(&waiter->done, 0, 0) == 0);
+    return waiter;
+}
+
+int waiter_begin(struct waiter **waiter, const struct corral *client,
+                 bool wants_result)
+{
+    *waiter = waiter_create();
+    (*waiter)->wants_result = wants_result;
+    return client_may_wait(client);
+}
+
+void waiter_value(void *arg, int code, void *value,
+                  void (*discard)(void *value))
+{
+    struct waiter *waiter = arg;
+
+    waiter->code = code;
+    waiter->value = value;
+    waiter->discard = discard;
+    /* The reason is thread-local, so copy it for the waiting thread. */
+    if (code != CORRAL_OK) {
+        (void)snprintf(waiter->reason, REASON_SIZE, "%s", corral_reason());
+    }
+    (void)sem_post(&waiter->done);
+    unref(waiter);
+}
+
+static void discard_result(void *result)
+{
+    corral_result_free(result);
+}
+
+void waiter_done(void *arg, const struct corral_result *result)
+{
+    const struct waiter *waiter = arg;
+
+    waiter_value(arg, result->code,
+                 waiter->wants_result ? result_copy(result) : NULL,
+                 discard_result);
+}
+
+void waiter_code(void *arg, int code)
+{
+    waiter_done(arg, &(struct corral_result){.code = code});
+}
+
+static void block(struct waiter *waiter)
+{
+    pthread_cleanup_push(unref, waiter);
+    while (sem_wait(&waiter->done) != 0) {
+        CHECK(errno == EINTR);
+    }
+    pthread_cleanup_pop(0);
+}
+
+int waiter_end(struct waiter *waiter, int code, void **value)
+{
+    if (code != CORRAL_OK) {
+        atomic_store(&waiter->refs, 1); /* no callback will follow */
+    } else {
+        block(waiter);
+        code = waiter->code;
+        if (code != CORRAL_OK) {
+            reason_set(waiter->reason);
+        }
+    }
+    if (value != NULL) {
+        *value = waiter->value;
+        waiter->value = NULL;
+    }
+    unref(waiter);
+    return code;
+}
+
+int waiter_end_result(struct waiter *waiter, int code,
+                      struct corral_result **result)
+{
+    void *value;
+
+    if (result == NULL) {
+        return waiter_end(waiter, code, NULL);
+    }
+    *result = NULL; /* for the caller's own cancellation handler */
+    code = waiter_end(waiter, code, &value);
+    *result = value;
+    return code;
+}
