@@ -154,13 +154,14 @@ int cli_backup(struct cli *cli, const struct cli_args *args)
     if (status != CLI_OK) {
         return status;
     }
-    if (strcmp(args->words[0], "-") == 0 && cli->terminal) {
-        return cli_error(cli, CLI_USAGE, "backup: not to a terminal");
-    }
     /* Its owner's alone: passwords are in it. */
     status = whole_file_begin(cli, args->words[0], 0600, &file);
     if (status != CLI_OK) {
         return status;
+    }
+    if (isatty(fileno(file.file)) == 1) {
+        return whole_file_end(
+            cli, &file, cli_error(cli, CLI_USAGE, "backup: not to a terminal"));
     }
     backup.file = file.file;
     return whole_file_end(cli, &file, copy(cli, &backup, file.part != NULL));

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/err.h"
 #include "base/mem.h"
@@ -346,6 +347,14 @@ static int export_backup(struct cli *cli, struct backup_file *backup,
     return status == CLI_OK ? write_end(cli, &export) : status;
 }
 
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat first, second;
+
+    return stat(a, &first) == 0 && stat(b, &second) == 0 &&
+           first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}
+
 static int run_backup_export(struct cli *cli, const struct cli_args *args)
 {
     struct backup_file backup;
@@ -355,6 +364,13 @@ static int run_backup_export(struct cli *cli, const struct cli_args *args)
     if (status == CLI_OK && backup.head.kind != BACKUP_TREE) {
         status = cli_error(cli, CLI_USAGE, "%.512s: only a part of the log",
                            backup.name);
+    }
+    if (status == CLI_OK && args->count > 2 &&
+        is_same_file(args->words[0], args->words[2])) {
+        status = cli_error(cli, CLI_USAGE,
+                           "cannot write to %.512s: it is the backup that is "
+                           "being read (specify another file)",
+                           args->words[2]);
     }
     if (status == CLI_OK) {
         status = whole_file_begin(cli, args->count > 2 ? args->words[2] : "-",
