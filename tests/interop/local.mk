@@ -8,6 +8,8 @@ EXTRA_DIST += tests/packages/container.py tests/packages/test_container.py \
 	tests/packages/compose/confluent.yml tests/packages/compose/official.yml
 EXTRA_DIST += tests/interop/test_exposure.py
 EXTRA_DIST += tests/interop/test_http_consistency.py
+EXTRA_DIST += tests/interop/test_corral_json.py
+EXTRA_DIST += tests/interop/test_corral_safety.py
 EXTRA_DIST += tests/interop/test_import.py
 EXTRA_DIST += tests/interop/test_quickstart.py
 

@@ -45,7 +45,7 @@ static int usage_error(struct parser *parser, const char *text,
     } else {
         (void)cli_error(parser->cli, CLI_USAGE, "%s", line);
     }
-    if (command != NULL && !parser->cli->json) {
+    if (command != NULL && !cli_wants_json(parser->cli)) {
         (void)fprintf(stderr, "Usage: %s%s%s%s\n",
                       parser->cli->shell ? "" : "corral ", command->name,
                       command->usage[0] == '\0' ? "" : " ", command->usage);
@@ -218,6 +218,14 @@ static bool has_own_s(const struct parser *parser)
     return option != NULL && parser->args->values[option - options] != NULL;
 }
 
+/* Returns true for "-s", or a group such as "-ps", if the command has its own
+ * option -s. */
+static bool ends_with_own_s(const struct parser *parser, const char *word)
+{
+    return word[0] == '-' && word[1] != '-' && word[strlen(word) - 1] == 's' &&
+           has_own_s(parser);
+}
+
 static int check_counts(struct parser *parser)
 {
     const struct cli_command *command = parser->command;
@@ -262,7 +270,7 @@ int cli_args_parse(struct cli *cli, const struct cli_command *command,
                    char **words, int count, struct cli_args *args)
 {
     struct parser parser = {cli, command, args, words, count, 0};
-    bool only_words = false;
+    bool only_words = false, follows_s = false;
 
     *args = (struct cli_args){.options = command->options,
                               .name = command->name,
@@ -273,6 +281,8 @@ int cli_args_parse(struct cli *cli, const struct cli_command *command,
         int status = CLI_OK;
 
         if (only_words || !is_option(command, word)) {
+            args->after_s =
+                follows_s && args->count == 1 ? word : args->after_s;
             words[args->count++] = word;
         } else if (strcmp(word, "--") == 0) {
             if ((command->flags & CLI_RUNS) != 0) {
@@ -286,6 +296,7 @@ int cli_args_parse(struct cli *cli, const struct cli_command *command,
         if (status != CLI_OK) {
             return status;
         }
+        follows_s = !only_words && ends_with_own_s(&parser, word);
     }
     return check_counts(&parser);
 }

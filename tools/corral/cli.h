@@ -66,6 +66,8 @@ struct cli {
     int timeout_ms;
     bool timeout_given;
     bool read_only, json, quiet;
+    /* --json is on the command line but may not have been parsed yet. */
+    bool json_ahead;
     bool color;           /* of stdout */
     bool terminal;        /* stdout is one: data are escaped */
     bool shell;           /* runs commands one after the other */
@@ -163,9 +165,11 @@ struct cli_args {
     const char *name;                    /* of the command */
     char **words;
     int count;
-    char **command;     /* after "--", or NULL */
-    int wait_ms;        /* --wait; -1: without it */
-    int delay_ms;       /* --release-delay */
+    char **command; /* after "--", or NULL */
+    int wait_ms;    /* --wait; -1: without it */
+    int delay_ms;   /* --release-delay */
+    /* The second argument, if it directly follows the command's own -s. */
+    const char *after_s;
     bool dash_is_stdin; /* "-" as data is stdin: not in the shell */
 };
 
@@ -240,6 +244,7 @@ int cli_global_option(struct cli *cli, int id, char *value);
 /* Takes the credentials in an environment variable. */
 int cli_take_auths(struct cli *cli, const char *text);
 void cli_help(const struct cli *cli, const struct cli_command *command);
+void cli_put_version(const struct cli *cli);
 int cli_shell(struct cli *cli);
 
 /* Takes options out of words (those after the command's name), in any order, up
@@ -272,6 +277,10 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
 /* CLI_USAGE: the error was reported, and there is nothing to finish. */
 struct cli_acl;
 int cli_read_acl(const struct cli *cli, const char *text, struct cli_acl *acl);
+/* Reads a subtree ACL. Only Corral has subtree ACLs and it supports only SHA-1,
+ * so a secret that resembles a longer hash is a password. */
+int cli_read_fence_acl(const struct cli *cli, const char *text,
+                       struct cli_acl *acl);
 /* The kind of node by -e, -s, -c and -t. CLI_USAGE: the error was reported. */
 int cli_create_kind(struct cli *cli, const struct cli_args *args,
                     struct corral_create_options *options);

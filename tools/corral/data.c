@@ -1,18 +1,21 @@
 /* Reads data and texts from arguments and files. */
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 #include "base/base64.h"
 #include "base/mem.h"
-#include "client-lib/acl_text.h"
-#include "http/gateway/password.h"
+#include "client-lib/hosts.h"
 #include "tools/corral/lines.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
 #define FILE_SIZE_MAX (64U << 20) /* no server takes as much in one frame */
+#define STDIN_WAIT_MS 2000        /* for the writer of a pipe to produce data */
 
 FILE *cli_open(const struct cli *cli, const char *name)
 {
@@ -112,6 +115,56 @@ int cli_read_text(struct cli *cli, const char *name, char **text)
     return give_text(cli, name, status, &all, text);
 }
 
+/* Returns true if word is a connect string with an explicit port. A time of day
+ * such as 12:30 is not. */
+static bool is_server_address(const char *word)
+{
+    const char *reason;
+    struct hosts *hosts;
+
+    if (memchr(word, ':', strcspn(word, "/")) == NULL ||
+        word[strspn(word, "0123456789:")] == '\0' ||
+        hosts_create(word, true, 0, &hosts, &reason) != 0) {
+        return false;
+    }
+    hosts_destroy(hosts);
+    return true;
+}
+
+/* Returns true if a file or a pipe on standard input has data. It does not
+ * consume the data. */
+static bool stdin_has_data(void)
+{
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    int bytes = 0;
+
+    return isatty(STDIN_FILENO) != 1 && poll(&input, 1, STDIN_WAIT_MS) > 0 &&
+           ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes > 0;
+}
+
+/* In "set PATH -s HOST:PORT", -s is the command's own option, so the address
+ * becomes the data. That can be intended, unless data also arrives on stdin. */
+static int check_server_as_data(const struct cli *cli,
+                                const struct cli_args *args, const char *word)
+{
+    if (word == NULL || word != args->after_s || !is_server_address(word)) {
+        return CLI_OK;
+    }
+    if (args->dash_is_stdin && stdin_has_data()) {
+        return cli_error(cli, CLI_USAGE,
+                         "%s: -s does not select a server here, so %.300s "
+                         "would be written instead of standard input (use "
+                         "--servers to select a server, and - to read stdin)",
+                         args->name, word);
+    }
+    cli_notice(cli,
+               "warning: -s does not select a server here, so %.300s is "
+               "written as the data (use --servers to select a server, or put "
+               "-s before the path to avoid this warning)",
+               word);
+    return CLI_OK;
+}
+
 int cli_read_data(struct cli *cli, const struct cli_args *args,
                   const char *word, struct cli_data *data)
 {
@@ -131,6 +184,9 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
     }
     if (hex && base64) {
         return cli_error(cli, CLI_USAGE, "the data are --hex or --base64");
+    }
+    if (check_server_as_data(cli, args, word) != CLI_OK) {
+        return CLI_USAGE;
     }
     if (word != NULL && args->dash_is_stdin && strcmp(word, "-") == 0) {
         name = word;
@@ -162,42 +218,4 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
     }
     *data = (struct cli_data){out.data + 1, out.len - 1, out.data};
     return CLI_OK;
-}
-
-/* Writes the ACL with all passwords hashed. NULL, or why not. */
-static const char *hash_passwords(const struct cli_acl *acl, struct buf *text)
-{
-    const char *reason = NULL;
-
-    for (size_t i = 0; i < acl->list.count && reason == NULL; i++) {
-        const struct corral_acl *entry = &acl->list.items[i];
-        char perms[6];
-
-        acl_perms_format(entry->perms, perms);
-        buf_printf(text, "%s%s:", i > 0 ? "," : "", entry->scheme);
-        reason = password_hash(entry, text);
-        buf_printf(text, ":%s", perms);
-    }
-    buf_append(text, slice_make("", 1));
-    return reason;
-}
-
-int cli_read_acl(const struct cli *cli, const char *text, struct cli_acl *acl)
-{
-    struct buf hashed = {0};
-    struct cli_acl given;
-    const char *reason;
-    int status = CLI_OK;
-
-    if (cli_acl_parse(text, &given, &reason) != 0) {
-        return cli_error_about(cli, CLI_USAGE, reason, text);
-    }
-    reason = hash_passwords(&given, &hashed);
-    if (reason != NULL ||
-        cli_acl_parse((const char *)hashed.data, acl, &reason) != 0) {
-        status = cli_error(cli, CLI_USAGE, "%s", reason);
-    }
-    cli_acl_finish(&given);
-    buf_wipe(&hashed);
-    return status;
 }

@@ -83,7 +83,7 @@ static int read_acl(const struct cli *cli, const struct cli_args *args,
     *acl = (struct cli_acl){0};
     for (int i = 1; i < args->count && status == CLI_OK; i++) {
         /* Alone first: a wrong word would become a part of the next one. */
-        status = cli_read_acl(cli, args->words[i], acl);
+        status = cli_read_fence_acl(cli, args->words[i], acl);
         for (size_t k = 0; k < acl->list.count; k++) {
             const struct corral_acl *entry = &acl->list.items[k];
             char perms[6];
@@ -95,7 +95,7 @@ static int read_acl(const struct cli *cli, const struct cli_args *args,
         cli_acl_finish(acl);
     }
     if (status == CLI_OK && all.len > 0) {
-        status = cli_read_acl(cli, buf_text(&all), acl);
+        status = cli_read_fence_acl(cli, buf_text(&all), acl);
     }
     buf_finish(&all);
     return status;

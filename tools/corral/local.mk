@@ -46,6 +46,7 @@ corral_SOURCES = \
 	tools/corral/multi.h \
 	tools/corral/node.c \
 	tools/corral/output.c tools/corral/output.h \
+	tools/corral/acl.c \
 	tools/corral/own_file.c tools/corral/own_file.h \
 	tools/corral/partition.c \
 	tools/corral/past.c tools/corral/past.h \

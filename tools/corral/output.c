@@ -21,6 +21,11 @@
 
 /* ---- errors -------------------------------------------------------------- */
 
+bool cli_wants_json(const struct cli *cli)
+{
+    return cli->json || cli->json_ahead;
+}
+
 int cli_exit_status(int code)
 {
     switch (code) {
@@ -152,7 +157,7 @@ static void write_error(const struct cli *cli, int status, int code,
 {
     struct buf out;
 
-    if (cli->json) {
+    if (cli_wants_json(cli)) {
         struct json json = cli_json_begin(NULL, NULL);
 
         json_bytes(&json, "error", text);
@@ -320,9 +325,25 @@ int cli_confirm(const struct cli *cli, const char *what)
     return CLI_OK;
 }
 
+void cli_warn(const struct cli *cli, const char *text)
+{
+    struct buf out = {0};
+
+    if (cli_wants_json(cli)) {
+        struct json json = cli_json_begin("notice", text);
+
+        cli_write_json(stderr, &json);
+        return;
+    }
+    buf_append_text(&out, "corral: ");
+    cli_escape(&out, slice_from_text(text), CLI_ESCAPE_LINE);
+    buf_append_text(&out, "\n");
+    (void)fwrite(out.data, 1, out.len, stderr);
+    buf_finish(&out);
+}
+
 void cli_notice(const struct cli *cli, const char *format, ...)
 {
-    struct buf out;
     char text[1024];
     va_list args;
 
@@ -332,12 +353,7 @@ void cli_notice(const struct cli *cli, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    buf_init(&out);
-    buf_append_text(&out, "corral: ");
-    cli_escape(&out, slice_from_text(text), CLI_ESCAPE_LINE);
-    buf_append_text(&out, "\n");
-    (void)fwrite(out.data, 1, out.len, stderr);
-    buf_finish(&out);
+    cli_warn(cli, text);
 }
 
 /* ---- results ------------------------------------------------------------- */

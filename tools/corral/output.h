@@ -36,6 +36,11 @@ int cli_error_about(const struct cli *cli, int status, const char *text,
 /* Asks at the terminal whether to go on. Without one, or in the shell, it says
  * that --yes is needed. CLI_OK: the answer was yes. */
 int cli_confirm(const struct cli *cli, const char *what);
+/* Returns true if messages must be JSON. Unlike cli->json, the result is also
+ * correct while the command line is being parsed. */
+bool cli_wants_json(const struct cli *cli);
+/* Prints a notice on stderr even with --quiet. */
+void cli_warn(const struct cli *cli, const char *text);
 /* On stderr, unless quiet. */
 void cli_notice(const struct cli *cli, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
