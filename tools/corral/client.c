@@ -179,6 +179,9 @@ static void say_who_is_missing(struct cli *cli, enum outlook outlook)
 {
     char why[WHY_SIZE];
 
+    if (cli->json && isatty(STDERR_FILENO) != 1) {
+        return; /* A script expects the error to be the only JSON value. */
+    }
     if (outlook == NOBODY_LISTENS) {
         cli_notice(cli, "nothing listens at %.300s: waiting for %g s",
                    cli->hosts, cli->timeout_ms / 1000.0);

@@ -201,6 +201,7 @@ static int run_words(struct cli *cli, char **words, int count)
         return cli_error(cli, CLI_USAGE, "%s: --release-delay needs -- COMMAND",
                          command->name);
     }
+    cli->json_ahead = false;
     cli->color = cli->color && !cli->json;
     args.dash_is_stdin = !cli->shell;
     reason_set(""); /* from an earlier command */

@@ -137,6 +137,17 @@ static int read_auth_file(struct cli *cli, const char *path)
     return code;
 }
 
+void cli_put_version(const struct cli *cli)
+{
+    if (cli_wants_json(cli)) {
+        struct json json = cli_json_begin("version", PACKAGE_VERSION);
+
+        cli_put_json(&json);
+    } else {
+        cli_line(cli, CLI_PLAIN, "corral " PACKAGE_VERSION);
+    }
+}
+
 int cli_global_option(struct cli *cli, int id, char *value)
 {
     int64_t ms;
@@ -181,7 +192,7 @@ int cli_global_option(struct cli *cli, int id, char *value)
             cli_help(cli, NULL);
             return CLI_ANSWERED;
         default:
-            (void)puts("corral " PACKAGE_VERSION);
+            cli_put_version(cli);
             return CLI_ANSWERED;
     }
 }
@@ -201,14 +212,45 @@ static void explain(const char *program, const struct cli_command *command)
     }
 }
 
+static void explain_as_json(const struct cli_command *command)
+{
+    const struct cli_details *details = cli_details_find(command->name);
+    struct json json = cli_json_begin("command", command->name);
+
+    json_text(&json, "usage", command->usage);
+    json_text(&json, "description", command->help);
+    json_text(&json, "options", details != NULL ? details->options : NULL);
+    json_text(&json, "example", details != NULL ? details->example : NULL);
+    cli_put_json(&json);
+}
+
+static void list_as_json(const struct cli *cli)
+{
+    const struct cli_command *command;
+
+    for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
+        if (cli_command_is_shown(cli, command)) {
+            explain_as_json(command);
+        }
+    }
+}
+
 void cli_help(const struct cli *cli, const struct cli_command *command)
 {
     const char *program = cli->shell ? "" : "corral ";
 
     cli_end_data();
     if (command != NULL) {
-        explain(program, command);
+        if (cli_wants_json(cli)) {
+            explain_as_json(command);
+        } else {
+            explain(program, command);
+        }
         (void)cli_help_group(cli, command->name); /* "backup verify" */
+        return;
+    }
+    if (cli_wants_json(cli)) {
+        list_as_json(cli);
         return;
     }
     if (!cli->shell) {

@@ -89,8 +89,8 @@ static int finish(struct cli *cli, int status)
     mailbox_finish(&cli->mailbox);
     (void)pthread_mutex_destroy(&cli->log_mutex);
     if (fflush(stdout) != 0 || ferror(stdout)) {
-        (void)fputs("corral: cannot write the output\n", stderr);
-        return status == CLI_OK ? CLI_FAILED : status;
+        return cli_error(cli, status == CLI_OK ? CLI_FAILED : status,
+                         "cannot write the output");
     }
     return status;
 }
@@ -107,11 +107,23 @@ static void reserve_standard_fds(void)
     }
 }
 
+/* Looks ahead for --json, so that errors in earlier options are JSON too. */
+static bool has_json_option(char *const *words)
+{
+    for (; *words != NULL && strcmp(*words, "--") != 0; words++) {
+        if (strcmp(*words, "--json") == 0 || strcmp(*words, "-j") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int run(int argc, char **argv)
 {
     struct cli cli = {.tables = tables,
                       .hosts = default_hosts,
                       .timeout_ms = DEFAULT_TIMEOUT_MS,
+                      .json_ahead = has_json_option(argv + 1),
                       .signal_fd = -1};
     int used = 0;
     int status = init(&cli);

@@ -379,7 +379,13 @@ static void print_done(const struct change *change, uint64_t id,
 
     (void)snprintf(text, sizeof(text), "server %" PRIu64 " %s",
                    server_number(id), state);
-    if (!change->cli->quiet && !change->cli->json) {
+    if (change->cli->json) {
+        struct json json = cli_json_begin(NULL, NULL);
+
+        json_int(&json, "server", (int64_t)server_number(id));
+        json_text(&json, "message", text);
+        cli_put_json(&json);
+    } else if (!change->cli->quiet) {
         cli_line(change->cli, CLI_GREEN, text);
     }
 }
@@ -686,7 +692,12 @@ static int run_upgrade_finish(struct cli *cli, const struct cli_args *args)
     if (status == CLI_OK && !change.records) {
         status = ask(&change, CORRAL_MEMBERS_UPGRADE, "", 0);
     }
-    if (status == CLI_OK) {
+    if (status == CLI_OK && cli->json) {
+        struct json json = cli_json_begin(NULL, NULL);
+
+        json_bool(&json, "finished", true);
+        cli_put_json(&json);
+    } else if (status == CLI_OK) {
         cli_line(cli, CLI_GREEN, "finished");
     }
     return end(&change, status);

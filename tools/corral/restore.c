@@ -88,7 +88,7 @@ static int confirm(struct cli *cli, const char *name,
                    const struct backup_file *file)
 {
     struct fence_list fences = {0};
-    char time[40];
+    char time[40], text[1024];
     int status;
     struct corral *client = cli_root_client(cli, &status);
 
@@ -100,14 +100,14 @@ static int confirm(struct cli *cli, const char *name,
         return status;
     }
     cli_time_format(file->head.time_ms, time);
-    (void)fprintf(stderr,
-                  "This replaces all %" PRId64 " znodes of %.300s by those of "
-                  "%.300s, as of %s, and ends all sessions.\n",
-                  (int64_t)cli->answer->number + 1, cli->hosts, name, time);
+    (void)snprintf(text, sizeof(text),
+                   "This replaces all %" PRId64 " znodes of %.300s by those of "
+                   "%.300s, as of %s, and ends all sessions.",
+                   (int64_t)cli->answer->number + 1, cli->hosts, name, time);
+    cli_warn(cli, text);
     if (read_fences(cli, &fences) == CORRAL_OK && fences.count > 0) {
-        (void)fputs("The fences are replaced, too: those that the backup does "
-                    "not have are gone.\n",
-                    stderr);
+        cli_warn(cli, "The fences are replaced, too: those that the backup "
+                      "does not have are gone.");
     }
     fence_list_finish(&fences);
     return strcmp(name, "-") == 0

@@ -1,6 +1,4 @@
 /* Commands about the service: whoami, config, reconfig, four-letter words. */
-#include "config.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -56,7 +54,7 @@ static int run_whoami(struct cli *cli, const struct cli_args *args)
 static int run_version(struct cli *cli, const struct cli_args *args)
 {
     (void)args;
-    cli_line(cli, CLI_PLAIN, "corral " PACKAGE_VERSION);
+    cli_put_version(cli);
     return CLI_OK;
 }
 

@@ -127,7 +127,13 @@ static int serve(struct cli *cli, const struct http_settings *settings,
                        : "http://%s:%u/",
                    settings->address == NULL ? "localhost" : settings->address,
                    http_port(http));
-    cli_line(cli, CLI_PLAIN, url);
+    if (cli->json) {
+        struct json json = cli_json_begin("url", url);
+
+        cli_put_json(&json);
+    } else {
+        cli_line(cli, CLI_PLAIN, url);
+    }
     (void)fflush(stdout);
     while (!cli_interrupted(cli)) {
         (void)cli_wait(cli, -1, -1);
