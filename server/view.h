@@ -54,8 +54,10 @@ struct loop_view {
     uint64_t disk_slow;   /* times that it was logged as slow */
     int64_t disk_sync_ms; /* what the log's writes take of late */
     uint64_t looks;       /* for a leader, in the last ten minutes */
-    uint64_t slow_steps;  /* of over 20 ms of CPU time; each was logged */
-    uint64_t audit_lost;  /* lines that the audit log lacks */
+    /* Of these searches, how many ended in the same epoch and in a new one. */
+    uint64_t rejoins, leader_changes;
+    uint64_t slow_steps; /* of over 20 ms of CPU time; each was logged */
+    uint64_t audit_lost; /* lines that the audit log lacks */
     /* How long there has been no leader, and no link to some voter. */
     int64_t voters_missing_ms;
     char waiting[WAITING_SIZE]; /* why it does not serve; "": it does */

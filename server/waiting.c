@@ -39,6 +39,32 @@ static void log_reason(struct waiting *waiting, const char *why, int64_t now_ms)
     log_end(&line);
 }
 
+static void count_elections(struct elections *elections,
+                            const struct replica *replica, int64_t now_ms)
+{
+    uint64_t looks = inspect_looks(replica);
+    struct inspect_server server;
+
+    recent_count_look(&elections->looks, looks, now_ms);
+    recent_count_look(&elections->rejoins, elections->rejoins_total, now_ms);
+    recent_count_look(&elections->leader_changes,
+                      elections->leader_changes_total, now_ms);
+    if (looks == elections->looks_counted) {
+        return;
+    }
+    inspect_server(replica, &server);
+    if (!server.serving || server.role == ZAB_LOOKING) {
+        return;
+    }
+    if (elections->epoch == server.epoch) {
+        elections->rejoins_total++;
+    } else if (elections->epoch != 0) {
+        elections->leader_changes_total++;
+    }
+    elections->epoch = server.epoch;
+    elections->looks_counted = looks;
+}
+
 void waiting_check(struct waiting *waiting, const struct replica *replica,
                    const struct net_peer *peers, int64_t now_ms)
 {
@@ -50,10 +76,10 @@ void waiting_check(struct waiting *waiting, const struct replica *replica,
     } else if (waiting->missing_since_ms == 0) {
         waiting->missing_since_ms = now_ms;
     }
-    recent_count_look(&waiting->looks, inspect_looks(replica), now_ms);
+    count_elections(&waiting->elections, replica, now_ms);
     waiting_why(replica, peers, why);
     if (why[0] == '\0') {
-        *waiting = (struct waiting){.looks = waiting->looks};
+        *waiting = (struct waiting){.elections = waiting->elections};
         return;
     }
     if (waiting->since_ms == 0) {
@@ -73,9 +99,15 @@ void waiting_check(struct waiting *waiting, const struct replica *replica,
 void waiting_view(const struct waiting *waiting, const struct net_peer *peers,
                   int64_t now_ms, struct loop_view *view)
 {
+    const struct elections *elections = &waiting->elections;
+
     waiting_why(view->replica, peers, view->waiting);
     view->looks =
-        recent_count_get(&waiting->looks, inspect_looks(view->replica));
+        recent_count_get(&elections->looks, inspect_looks(view->replica));
+    view->rejoins =
+        recent_count_get(&elections->rejoins, elections->rejoins_total);
+    view->leader_changes = recent_count_get(&elections->leader_changes,
+                                            elections->leader_changes_total);
     if (waiting->missing_since_ms != 0) {
         view->voters_missing_ms = now_ms - waiting->missing_since_ms;
     }

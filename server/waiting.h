@@ -16,6 +16,16 @@ struct replica;
 void waiting_why(const struct replica *replica, const struct net_peer *peers,
                  char why[WAITING_SIZE]);
 
+/* Counts the searches for a leader, and their outcomes. A server that returns
+ * to the same epoch had lost contact with a leader that kept running. A new
+ * epoch means that the whole ensemble changed its leader. */
+struct elections {
+    struct recent_count looks, rejoins, leader_changes;
+    uint64_t rejoins_total, leader_changes_total;
+    uint64_t looks_counted; /* searches whose outcome is known */
+    uint32_t epoch;         /* in which the server last served, or 0 */
+};
+
 /* Begins zeroed. */
 struct waiting {
     int64_t since_ms; /* 0: it serves */
@@ -23,7 +33,7 @@ struct waiting {
     int64_t missing_since_ms;
     int64_t logged_ms; /* last line; 0: none yet */
     char logged[WAITING_SIZE];
-    struct recent_count looks; /* for a leader */
+    struct elections elections;
 };
 
 /* To be called each tick. Logs a second after the wait began, when the reason

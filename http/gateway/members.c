@@ -270,6 +270,22 @@ uint64_t members_number(const char *text, const char *address)
     return same_host == 1 ? number : 0;
 }
 
+bool members_have_address(const char *text, const char *address)
+{
+    const char *colon = strrchr(address, ':');
+    struct client_end end;
+
+    while (colon != NULL && next_server(&text, &end)) {
+        if (slice_equal_text(end.port, colon + 1) &&
+            (is_any_address(end.host) ||
+             slice_equal(end.host,
+                         slice_make(address, (size_t)(colon - address))))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 size_t members_voters(const char *text)
 {
     size_t voters = 0;

@@ -2,6 +2,7 @@
  * always answer, "hlth", which ours do, and "mntr" for more. */
 #include "http/gateway/servers.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -56,6 +57,24 @@ static char *copy_members(const char *hlth)
     return members == NULL ? NULL : mem_copy_text(members);
 }
 
+/* Returns true if the server is a release that knows hlth. Other servers read
+ * an unknown word as the length of a huge packet and log a warning. */
+static bool knows_hlth(const struct question *question, const char *srvr)
+{
+    struct buf envi = {0};
+    const char *ignored;
+    bool knows;
+
+    if (strstr(srvr, "version: ") != NULL) {
+        return state_knows_hlth(srvr);
+    }
+    /* A server that does not serve clients reports its version only in envi. */
+    knows = ask(question, "envi", &envi, &ignored) &&
+            state_knows_hlth((char *)envi.data);
+    buf_finish(&envi);
+    return knows;
+}
+
 static void *ask_server(void *arg)
 {
     const struct question *question = arg;
@@ -70,10 +89,12 @@ static void *ask_server(void *arg)
             server->state.problem, sizeof(server->state.problem), "%s%s",
             strncmp(why, "no answer", 9) == 0 ? "" : "no answer: ", why);
         server->state.advice = advice_for_silence(why);
+        server->refused = strstr(why, strerrordesc_np(ECONNREFUSED)) != NULL;
     } else {
         bool more = ask(question, "mntr", &mntr, &ignored) &&
                     strncmp((char *)mntr.data, "zk_", 3) == 0;
-        bool health = ask(question, "hlth", &hlth, &ignored) &&
+        bool health = knows_hlth(question, (char *)srvr.data) &&
+                      ask(question, "hlth", &hlth, &ignored) &&
                       strncmp((char *)hlth.data, "server\t", 7) == 0;
 
         state_read(&server->state, (char *)srvr.data,
@@ -105,6 +126,14 @@ static bool take_answer(struct servers *earlier, struct server *server)
     return false;
 }
 
+static void format_address(const struct host_name *name, char *text,
+                           size_t size)
+{
+    (void)snprintf(text, size,
+                   strchr(name->name, ':') != NULL ? "[%s]:%u" : "%s:%u",
+                   name->name, (unsigned)name->port);
+}
+
 /* Asks those that were not among the earlier ones. */
 static int ask_hosts(const char *hosts, const struct secure *secure,
                      int timeout_ms, struct servers *earlier,
@@ -126,9 +155,7 @@ static int ask_hosts(const char *hosts, const struct secure *secure,
     for (size_t i = 0; i < servers->count; i++) {
         struct server *server = &servers->items[i];
 
-        (void)snprintf(server->address, sizeof(server->address),
-                       strchr(names[i].name, ':') != NULL ? "[%s]:%u" : "%s:%u",
-                       names[i].name, (unsigned)names[i].port);
+        format_address(&names[i], server->address, sizeof(server->address));
         if (!take_answer(earlier, server)) {
             questions[count++] = (struct question){.server = server,
                                                    .name = &names[i],
@@ -230,6 +257,53 @@ static size_t take_newcomers(struct servers *named, struct servers *servers)
     return servers->count - before;
 }
 
+/* Returns true if the connect string contains the address. */
+static bool is_named(const char *hosts, const char *address)
+{
+    const struct host_name *names;
+    struct hosts *parsed;
+    const char *why;
+    bool found = false;
+    size_t count;
+
+    if (hosts_create(hosts, true, 0, &parsed, &why) != 0) {
+        return false;
+    }
+    names = hosts_names(parsed, &count);
+    for (size_t i = 0; i < count; i++) {
+        char text[sizeof(((struct server *)NULL)->address)];
+
+        format_address(&names[i], text, sizeof(text));
+        found |= strcmp(text, address) == 0;
+    }
+    hosts_destroy(parsed);
+    return found;
+}
+
+/* The client port of a member is guessed if its line has none. If nothing
+ * listens there although all members are running, the guess was wrong, and the
+ * member must count as unknown instead of failed. */
+static void drop_wrong_guesses(struct servers *servers, const char *hosts,
+                               const char *members)
+{
+    bool all_running = false;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < servers->count; i++) {
+        all_running |= state_sees_all_members(&servers->items[i].state);
+    }
+    for (size_t i = 0; i < servers->count; i++) {
+        const struct server *server = &servers->items[i];
+
+        if (!all_running || !server->refused ||
+            is_named(hosts, server->address) ||
+            members_have_address(members, server->address)) {
+            servers->items[kept++] = *server;
+        }
+    }
+    servers->count = kept;
+}
+
 static void judge_servers(struct servers *servers, const char *members,
                           size_t members_count)
 {
@@ -247,16 +321,20 @@ static void judge_servers(struct servers *servers, const char *members,
     servers->refuses_writes = state_refuses_writes(states, servers->count);
     servers->missing =
         count_missing(servers, members_count + servers->newcomers);
-    servers->whole = servers->missing == 0;
+    if (servers->missing > 0) {
+        state_find_absent(states, servers->count);
+    }
+    servers->healthy = true;
     servers->voters = members_voters(members);
     for (size_t i = 0; i < servers->count; i++) {
         servers->items[i].state = states[i];
         servers->limits_open |= states[i].limits_open;
-        servers->whole &= states[i].problem[0] == '\0';
+        servers->healthy &= states[i].problem[0] == '\0';
         servers->voters_up += i < servers->count - servers->newcomers &&
                               (strcmp(states[i].role, "leader") == 0 ||
                                strcmp(states[i].role, "follower") == 0);
     }
+    servers->whole = servers->healthy && servers->missing == 0;
     mem_free(states);
 }
 
@@ -368,6 +446,7 @@ static int ask_all(const struct server_access *access,
         buf_finish(&all);
     }
     if (err == 0) {
+        drop_wrong_guesses(servers, hosts, known);
         servers->newcomers = take_newcomers(&named, servers);
         judge_servers(servers, known, count);
     }

@@ -9,6 +9,7 @@
 
 struct server {
     char address[300]; /* "host:port" */
+    bool refused;      /* Nothing listens at the address. */
     bool mntr_refused;
     struct server_state state;
     char *members; /* as it sees them: text of /zookeeper/config; or NULL */
@@ -22,6 +23,7 @@ struct servers {
     size_t voters;    /* 0: not known, or not all votes count the same */
     size_t voters_up;
     bool serves, whole;  /* the ensemble; all are known, and are well */
+    bool healthy;        /* No server that was found reports a problem. */
     bool refuses_writes; /* disks are full */
     bool limits_open;    /* a server says that anybody may change the quotas */
 };

@@ -12,6 +12,7 @@
 #define SYNC_MS_MAX 250
 /* More than a server has while all servers are restarted in turn. */
 #define LOOKS_MAX 4
+#define LOOKS_PERIOD_MS 600000
 
 /* What follows key at the beginning of a line, up to its end; NULL: no such
  * line. */
@@ -94,6 +95,10 @@ static void read_health(struct server_state *state, const char *hlth)
     state->limits_open = read_number(hlth, "limits_open\t") == 1;
     state->sync_ms = read_number(hlth, "sync_ms\t");
     state->looks = read_number(hlth, "looks\t");
+    state->rejoins = read_number(hlth, "rejoins\t");
+    state->leader_changes = read_number(hlth, "leader_changes\t");
+    state->uptime_ms = read_number(hlth, "uptime_ms\t");
+    state->members_absent = read_number(hlth, "members_absent\t");
     state->certificate_days = read_number(hlth, "certificate_days\t");
     state->certificate_ended = read_number(hlth, "certificate_ended\t") == 1;
     read_word(find_line(hlth, "waits\t"), "\r\n", state->waits,
@@ -130,6 +135,25 @@ void state_read(struct server_state *state, const char *srvr, const char *mntr,
     state->synced_followers = read_number(mntr, "zk_synced_followers\t");
     read_health(state, hlth);
     read_history(&state->history, hlth);
+}
+
+bool state_knows_hlth(const char *reply)
+{
+    const char *version = find_line(reply, "corral-");
+    const char *line = find_line(reply, "Zookeeper version: ");
+    unsigned long major;
+    char *rest;
+
+    line = line != NULL ? line : find_line(reply, "zookeeper.version=");
+    if (line != NULL) {
+        version = memmem(line, strcspn(line, "\n"), "-corral-", 8);
+        version = version == NULL ? NULL : version + 8;
+    }
+    if (version == NULL) {
+        return false;
+    }
+    major = strtoul(version, &rest, 10);
+    return major > 0 || (*rest == '.' && strtoul(rest + 1, NULL, 10) >= 3);
 }
 
 static bool is_leader(const struct server_state *state)
@@ -290,6 +314,33 @@ static void find_missing_followers(struct server_state *leader,
     }
 }
 
+bool state_sees_all_members(const struct server_state *state)
+{
+    return state->members_absent == 0 &&
+           (is_leader(state) || strcmp(state->role, "follower") == 0);
+}
+
+void state_find_absent(struct server_state *states, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (states[i].problem[0] != '\0') {
+            return; /* This problem may already explain the absence. */
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct server_state *state = &states[i];
+
+        if (state->members_absent > 0) {
+            (void)snprintf(state->problem, sizeof(state->problem),
+                           "%lld other member%s down or not connected",
+                           (long long)state->members_absent,
+                           state->members_absent == 1 ? " is" : "s are");
+            state->advice = "list all servers in --servers to see which";
+            return;
+        }
+    }
+}
+
 static void warn_of_certificate(struct server_state *state)
 {
     long long days = state->certificate_days;
@@ -324,16 +375,73 @@ static void find_warning(struct server_state *state)
                        (long long)state->sync_ms);
         advice = "see what else uses its disk (iostat -x, smartctl), or give "
                  "dataLogDir a disk of its own";
-    } else if (state->looks > LOOKS_MAX) {
+    } else if (state->rejoins > LOOKS_MAX) {
+        (void)snprintf(state->warning, sizeof(state->warning),
+                       "it lost contact with a running leader %lld times in "
+                       "ten minutes",
+                       (long long)state->rejoins);
+        advice = "its machine or its network pauses: event=role in its log "
+                 "says when, and peer_down in the leader's why";
+    } else if (state->rejoins == STATE_UNKNOWN && state->looks > LOOKS_MAX) {
         (void)snprintf(state->warning, sizeof(state->warning),
                        "it looked for a leader %lld times in ten minutes",
                        (long long)state->looks);
-        advice = "its machine or its network pauses: event=role in its log "
-                 "says when, and peer_down in the leader's why";
+        advice = "either the leaders failed or this server lost contact with "
+                 "them: compare event=role in the logs of all servers";
     }
     /* Other servers refuse an expired certificate: that may be why it waits. */
     if (state->advice == NULL || state->certificate_ended) {
         state->advice = advice;
+    }
+}
+
+static void warn_of_leader_changes(struct server_state *state, int64_t changes,
+                                   bool restarted)
+{
+    if (state->warning[0] != '\0') {
+        return;
+    }
+    (void)snprintf(state->warning, sizeof(state->warning),
+                   "%sthe ensemble's leader changed %lld times in ten minutes",
+                   restarted ? "it was restarted recently, and " : "",
+                   (long long)changes);
+    if (state->advice == NULL) {
+        state->advice =
+            restarted ? "check its log and the system log for crashes or "
+                        "out-of-memory kills"
+                      : "the cause may be on any server: event=role in the "
+                        "logs shows which leaders failed or paused";
+    }
+}
+
+/* Every server that keeps running witnesses each leader change, so a high count
+ * is not that server's fault. A server that has missed some of the changes
+ * because it was restarted is the likely cause. */
+static void find_leader_changes(struct server_state *states, size_t count)
+{
+    struct server_state *witness = NULL;
+    bool explained = false;
+
+    for (size_t i = 0; i < count; i++) {
+        if (states[i].leader_changes > LOOKS_MAX &&
+            (witness == NULL ||
+             states[i].leader_changes > witness->leader_changes)) {
+            witness = &states[i];
+        }
+    }
+    for (size_t i = 0; witness != NULL && i < count; i++) {
+        struct server_state *state = &states[i];
+
+        if (state->uptime_ms != STATE_UNKNOWN &&
+            state->uptime_ms < LOOKS_PERIOD_MS &&
+            state->uptime_ms < witness->uptime_ms &&
+            state->leader_changes < witness->leader_changes) {
+            warn_of_leader_changes(state, witness->leader_changes, true);
+            explained = true;
+        }
+    }
+    if (witness != NULL && !explained) {
+        warn_of_leader_changes(witness, witness->leader_changes, false);
     }
 }
 
@@ -404,6 +512,7 @@ bool state_judge(struct server_state *states, size_t count)
     for (size_t i = 0; i < count; i++) {
         find_missing_followers(&states[i], states, count);
     }
+    find_leader_changes(states, count);
     leave_to_one_with_data(states, count);
     return served;
 }

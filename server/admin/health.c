@@ -161,6 +161,30 @@ static void put_members(struct admin_job *job, struct buf *out)
     buf_finish(&text);
 }
 
+/* Returns the number of members that this server has no link to. A leader also
+ * counts the voters that are still synchronizing. */
+static uint64_t count_absent(const struct admin_job *job,
+                             const struct inspect_server *server)
+{
+    const struct config *config = job->view.config;
+    uint64_t absent = 0, unsynced = 0;
+    struct net_peer_info peer;
+
+    if (!config->ensemble || server->role == ZAB_OBSERVING) {
+        return 0; /* An observer does not need links to all members. */
+    }
+    for (size_t i = 0; i < INSPECT_MEMBERS_MAX; i++) {
+        absent += loop_peer_info(job->loop, i, &peer) &&
+                  peer.id != config->my_id &&
+                  config_server_find(config, peer.id) != NULL &&
+                  !peer.up[PEER_LINK_ELECTION];
+    }
+    if (server->role == ZAB_LEADING && server->voters > server->synced_voters) {
+        unsynced = server->voters - 1 - server->synced_voters;
+    }
+    return absent > unsynced ? absent : unsynced;
+}
+
 bool admin_health(struct admin_job *job, struct buf *out)
 {
     const struct config *config = job->view.config;
@@ -180,6 +204,10 @@ bool admin_health(struct admin_job *job, struct buf *out)
     put_number(job, out, "limits_open", server.limits_open ? 1 : 0);
     put_number(job, out, "sync_ms", (uint64_t)job->view.disk_sync_ms);
     put_number(job, out, "looks", job->view.looks);
+    put_number(job, out, "rejoins", job->view.rejoins);
+    put_number(job, out, "leader_changes", job->view.leader_changes);
+    put_number(job, out, "uptime_ms", (uint64_t)server.uptime_ms);
+    put_number(job, out, "members_absent", count_absent(job, &server));
     put_number(job, out, "damaged", job->view.store.damaged);
     if (job->view.uses_tls) {
         int days = job->view.certificate_days;

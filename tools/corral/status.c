@@ -11,6 +11,7 @@
 #include "tools/corral/text.h"
 
 #define COLUMNS 120 /* of a wide terminal */
+#define ROW_FORMAT "%-*s  %-10s %-11s %6s %7s %8s  %-7s "
 
 static void number_text(int64_t value, char text[32])
 {
@@ -103,21 +104,24 @@ static void put_table(const struct cli *cli, const struct servers *servers)
 
         width = len > width ? len : width;
     }
-    (void)snprintf(line, sizeof(line), "%-*s  %-10s %6s %7s %8s  %-7s ", width,
-                   "SERVER", "ROLE", "LAG", "CLIENTS", "DISKFREE", "VERSION");
+    (void)snprintf(line, sizeof(line), ROW_FORMAT, width, "SERVER", "ROLE",
+                   "ZXID", "LAG", "CLIENTS", "DISKFREE", "VERSION");
     cli_put(cli, CLI_DIM, line);
     cli_line(cli, CLI_DIM, "HEALTH");
     for (size_t i = 0; i < servers->count; i++) {
         const struct server_state *state = &servers->items[i].state;
-        char lag[32], clients[32], disk[32];
+        char zxid[32] = "-", lag[32], clients[32], disk[32];
 
         (void)name_text(&servers->items[i], name, sizeof(name));
+        if (state->role[0] != '\0') {
+            (void)snprintf(zxid, sizeof(zxid), "0x%" PRIx64, state->zxid);
+        }
         number_text(state->lag, lag);
         number_text(state->connections, clients);
         disk_text(state, disk);
-        (void)snprintf(line, sizeof(line), "%-*s  %-10s %6s %7s %8s  %-7s ",
-                       width, name, state->role[0] != '\0' ? state->role : "-",
-                       lag, clients, disk, version_text(state));
+        (void)snprintf(line, sizeof(line), ROW_FORMAT, width, name,
+                       state->role[0] != '\0' ? state->role : "-", zxid, lag,
+                       clients, disk, version_text(state));
         cli_put(cli, CLI_PLAIN, line);
         put_health(cli, state, strlen(line));
     }
@@ -314,7 +318,7 @@ static int show(struct cli *cli, const struct servers *servers)
     if (!servers->serves) {
         return CLI_UNREACHABLE;
     }
-    return servers->whole ? CLI_OK : CLI_FAILED;
+    return servers->healthy ? CLI_OK : CLI_FAILED;
 }
 
 int status_show(struct cli *cli)

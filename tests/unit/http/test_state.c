@@ -169,6 +169,11 @@ Test(server_state, a_slow_or_restless_server_is_told)
     static const char *const cases[][2] = {
         {"sync_ms\t250\nlooks\t4\n", ""},
         {"sync_ms\t600\nlooks\t0\n", "its disk is slow: 600 ms for a write"},
+        {"looks\t7\nrejoins\t7\nleader_changes\t0\n",
+         "it lost contact with a running leader 7 times in ten minutes"},
+        {"looks\t7\nrejoins\t0\nleader_changes\t7\n",
+         "the ensemble's leader changed 7 times in ten minutes"},
+        {"looks\t7\nrejoins\t3\nleader_changes\t4\n", ""},
         {"sync_ms\t0\nlooks\t7\n",
          "it looked for a leader 7 times in ten minutes"},
     };
