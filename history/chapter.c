@@ -4,8 +4,8 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "history/leveldb_thread.h"
 #include "store/owner.h"
-#include "store/remove_tree.h"
 
 #define SLICE_CHANGES 4096
 #define RETRY_MS 5000
@@ -27,6 +27,7 @@ void chapter_close_index(struct chapter *chapter)
     index_close(chapter->index);
     chapter->loader = NULL;
     chapter->index = NULL;
+    chapter->grew = false;
 }
 
 void chapter_destroy(struct chapter *chapter)
@@ -40,8 +41,8 @@ void chapter_remove_index(struct chapter *chapter)
     char path[VOLUME_PATH_SIZE];
 
     chapter_close_index(chapter);
-    volume_path(path, chapter->dir, "index");
-    remove_tree(path);
+    volume_path(path, chapter->dir, CHAPTER_INDEX);
+    chapter_remove_database(path);
     chapter->has_base = false;
     chapter->indexed = 0;
 }
@@ -76,6 +77,9 @@ static void warn(const struct chapter *chapter, const char *event,
 {
     struct log_line line;
 
+    if (!chapter_has_head(chapter->dir)) {
+        return; /* The deletion of the chapter is logged instead. */
+    }
     log_begin(&line, LOG_WARN, event);
     log_text(&line, "chapter", chapter->dir);
     log_text(&line, "reason", reason);
@@ -90,7 +94,7 @@ static int fail(struct chapter *chapter, const struct indexing *indexing,
     return ERR_IO;
 }
 
-static void end_at(struct chapter *chapter, zxid_t zxid, const char *reason)
+void chapter_end(struct chapter *chapter, zxid_t zxid, const char *reason)
 {
     warn(chapter, "history_gap", reason);
     chapter->reach = zxid;
@@ -136,7 +140,8 @@ static void open_index(struct chapter *chapter, const struct indexing *indexing)
     const struct chapter_head *head = &chapter->head;
     char path[VOLUME_PATH_SIZE];
 
-    volume_path(path, chapter->dir, "index");
+    atomic_store(&indexing->store->files_open, true);
+    volume_path(path, chapter->dir, CHAPTER_INDEX);
     chapter->is_new = file_dir_bytes(path, NULL) == 0;
     chapter->index =
         index_open(path, head->salt ^ head->base ^ (uint64_t)head->began_ms,
@@ -191,13 +196,13 @@ static int add_records(struct chapter *chapter, struct reader *reader,
     }
     arena_destroy(arena);
     if (err == ERR_CORRUPT) {
-        end_at(chapter, progress->zxid, reader->volume.failure);
+        chapter_end(chapter, progress->zxid, reader->volume.failure);
         return 0;
     }
     /* Another index would fail at the same transaction. */
     if (index_error(index) == ERR_CORRUPT && chapter->is_new &&
         strcmp(index_failure(index), INDEXER_MISFIT) == 0) {
-        end_at(chapter, progress->zxid, INDEXER_MISFIT);
+        chapter_end(chapter, progress->zxid, INDEXER_MISFIT);
     }
     return err;
 }
@@ -241,6 +246,14 @@ int chapter_index(struct chapter *chapter, zxid_t now,
         return chapter->useless ? ERR_BUSY : ERR_IO;
     }
     if (chapter->index == NULL) {
+        char scratch[VOLUME_PATH_SIZE];
+        const char *failure;
+
+        volume_path(scratch, chapter->dir, CHAPTER_SCRATCH);
+        failure = leveldb_thread_start(scratch);
+        if (failure != NULL) {
+            return fail(chapter, indexing, failure);
+        }
         open_index(chapter, indexing);
     }
     if (index_error(chapter->index) == 0 &&
@@ -254,6 +267,8 @@ int chapter_index(struct chapter *chapter, zxid_t now,
     if (chapter->index != NULL) {
         chapter_trim_index(chapter);
         chapter->has_base = index_progress(chapter->index)->has_base != 0;
+        chapter->grew |=
+            chapter->indexed != index_progress(chapter->index)->zxid;
         chapter->indexed = index_progress(chapter->index)->zxid;
     }
     if (chapter->index != NULL && index_error(chapter->index) != 0) {

@@ -22,6 +22,7 @@ struct chapter {
     struct base_loader *loader; /* NULL: none runs */
     bool has_base;              /* these two are known once it was open */
     zxid_t indexed;
+    bool grew;          /* The open index has buffers for writing. */
     bool is_new;        /* the index was empty when it was opened */
     int64_t used_ms;    /* monotonic */
     int64_t dropped_ms; /* its last index, in doubt */
@@ -31,6 +32,7 @@ struct chapter {
 /* What chapter_index() works with. */
 struct indexing {
     struct segments *segments;
+    struct chapters *store;
     struct change_listener listener;
     uint64_t hash_seed;
     int64_t now_ms;
@@ -46,6 +48,9 @@ zxid_t chapter_last(const struct chapter *chapter, zxid_t now);
 bool chapter_continues(const struct chapter *chapter);
 /* Was the index complete up to there when it was last open? */
 bool chapter_is_indexed(const struct chapter *chapter, zxid_t now);
+
+/* Ends the chapter after zxid, and logs why the later changes are missing. */
+void chapter_end(struct chapter *chapter, zxid_t zxid, const char *reason);
 
 /* Opens the index, and brings it a slice nearer to chapter_last(), which may
  * shrink. 0: it is there; ERR_BUSY: not yet; ERR_IO: try much later. */

@@ -19,7 +19,7 @@
 #include "store/checkpoint.h"
 #include "store/log.h"
 
-#define ORDERS_NAME "forgotten"
+#define ORDERS_NAME CHAPTERS_REDACTIONS
 #define PIECE_BYTES ((size_t)1 << 20)
 #define ARENA_SIZE ((size_t)16 << 10)
 #define RETRY_MS 10000
@@ -138,6 +138,7 @@ static struct erasing *erasing_create(const struct forgotten *forgotten,
 {
     struct erasing *erasing = MEM_NEW(struct erasing);
 
+    atomic_store(&shelf->store->files_open, true);
     erasing->forgotten = forgotten;
     erasing->arena = arena_create(ARENA_SIZE);
     reader_init(&erasing->reader, &shelf->segments, head, 0);
@@ -167,7 +168,7 @@ static int put_in_place(struct volume *volume, int fd, const char *dir,
     char from[VOLUME_PATH_SIZE], to[VOLUME_PATH_SIZE];
     int err;
 
-    volume_path(from, dir, "rewritten");
+    volume_path(from, dir, CHAPTERS_TEMPORARY);
     volume_path(to, dir, name);
     err = volume->err != 0 ? volume->err : file_sync_all(volume, fd, from);
     (void)close(fd); /* synced, or failed already */
@@ -198,7 +199,7 @@ static int store_orders(const struct forgotten *forgotten, struct shelf *shelf)
     }
     bytes_store32(bytes->data,
                   crc32c(0, slice_after(buf_bytes(bytes), CRC_SIZE)));
-    volume_path(path, shelf->store->data_dir, "rewritten");
+    volume_path(path, shelf->store->data_dir, CHAPTERS_TEMPORARY);
     err = file_make_dir(volume, shelf->store->data_dir);
     err = err != 0 ? err : file_create(volume, path, O_WRONLY | O_TRUNC, &fd);
     if (err == 0) {
@@ -343,7 +344,7 @@ static int rewrite_segment(struct erasing *erasing, zxid_t first)
     uint32_t chain = 0;
     int fd, err = reader_enter(reader, first);
 
-    volume_path(path, dir, "rewritten");
+    volume_path(path, dir, CHAPTERS_TEMPORARY);
     err = err != 0
               ? err
               : file_create(&reader->volume, path, O_WRONLY | O_TRUNC, &fd);

@@ -4,7 +4,6 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "history/followers.h"
-#include "store/remove_tree.h"
 
 /* Above this many transactions in a second the index waits for a calmer one, or
  * for a question. */
@@ -31,6 +30,7 @@ struct history *history_open(const struct history_options *options)
     followers_init(&history->followers, options->hash_seed);
     sources->indexing =
         (struct indexing){.segments = &sources->shelf.segments,
+                          .store = options->store,
                           .listener = {followers_changed, &history->followers},
                           .hash_seed = options->hash_seed};
     sources->skip_acl = options->skip_acl;
@@ -44,7 +44,6 @@ void history_close(struct history *history)
         return;
     }
     followers_finish(&history->followers);
-    fence_trees_finish(&history->sources.fences);
     forgotten_finish(&history->sources.forgotten);
     shelf_finish(&history->sources.shelf);
     mem_free(history);
@@ -52,12 +51,11 @@ void history_close(struct history *history)
 
 void history_remove(const char *data_dir, const char *log_dir)
 {
-    char path[VOLUME_PATH_SIZE];
+    struct chapters *chapters = MEM_NEW(struct chapters);
 
-    volume_path(path, data_dir, CHAPTERS_DIR);
-    remove_tree(path);
-    volume_path(path, log_dir, CHAPTERS_DIR);
-    remove_tree(path);
+    chapters_init(chapters, data_dir, log_dir);
+    chapters_remove(chapters, "historyBytes is 0");
+    mem_free(chapters);
 }
 
 void history_advance(struct history *history, struct history_now now)
@@ -105,6 +103,9 @@ bool history_work(struct history *history)
 
     if (forgotten_erase(&sources->forgotten, shelf) == ERR_BUSY) {
         return true;
+    }
+    if (shelf->pause != NULL) {
+        return false;
     }
     for (struct chapter *c = shelf->newest; c != NULL; c = c->older) {
         if (!history->busy && !c->useless && is_due(history, c) &&
@@ -242,6 +243,9 @@ bool history_answer(struct history *history,
     }
     encode(&asking, packet);
     asking_check(&asking);
+    if (shelf_is_outdated(&history->sources.shelf)) {
+        asking.err = ERR_BUSY; /* The store has deleted files meanwhile. */
+    }
     answered = asking.err != ERR_BUSY;
     packet->len = asking.err != 0 ? len : packet->len;
     if (asking.err == ERR_IO) {

@@ -14,6 +14,7 @@ history_libhistory_a_SOURCES = \
 	history/index_nodes.c \
 	history/index_tail.c \
 	history/indexer.c history/indexer.h \
+	history/leveldb_thread.c history/leveldb_thread.h \
 	history/moment.c \
 	history/page.c \
 	history/rights.c \

@@ -9,9 +9,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "store/checkpoint.h"
 #include "store/log.h"
-#include "store/remove_tree.h"
 #include "store/reserve.h"
 
 #define BYTES_DEFAULT (UINT64_C(1) << 30)
@@ -19,6 +17,8 @@
 /* A chapter's segments take this part of the limit, its index as much again.
  * After a large base they take up to twice that. */
 #define LOG_SHARE 8
+/* More chapters in one segment would not free disk space any sooner. */
+#define SEGMENT_CHAPTERS 4
 #define AGE_SHARE 4
 #define DAY_MS INT64_C(86400000)
 #define CHECK_MS 1000
@@ -26,7 +26,6 @@
 #define ASK_AGAIN_MS 10000
 #define INDEX_IDLE_MS 30000 /* then it is closed, which frees its memory */
 
-#define NO_SPACE "the disk has too little free space for a history"
 #define TOO_LARGE "the tree needs more than half of historyBytes"
 
 void shelf_init(struct shelf *shelf, const struct history_options *options)
@@ -72,9 +71,10 @@ void shelf_finish(struct shelf *shelf)
     mem_free(shelf->volume);
 }
 
-/* Its segments go with the next measure(). An older chapter of the same log
- * takes its place, and so its end. */
-static void drop(struct shelf *shelf, struct chapter *chapter)
+/* Deletes a chapter, and logs the reason unless it is NULL. The next measure()
+ * deletes its segments. An older chapter of the same log inherits its end. */
+static void drop(struct shelf *shelf, struct chapter *chapter,
+                 enum log_level level, const char *reason)
 {
     struct chapter *older = chapter->older;
     zxid_t base = chapter->head.base;
@@ -84,8 +84,12 @@ static void drop(struct shelf *shelf, struct chapter *chapter)
         older->reach > reach) {
         older->reach = reach;
     }
+    if (reason != NULL) {
+        chapter_log_drop(level, chapter->dir, base,
+                         chapter_last(chapter, shelf->now.zxid), reason);
+    }
     chapter_close_index(chapter);
-    remove_tree(chapter->dir);
+    chapter_remove(chapter->dir);
     take_out(shelf, chapter);
     shelf->changed = true;
 }
@@ -96,7 +100,8 @@ static void add(struct shelf *shelf, const struct chapter_head *head)
     struct chapter *chapter = chapter_create(shelf->store->data_dir, head);
 
     while (shelf->newest != NULL && shelf->newest->head.base >= head->base) {
-        drop(shelf, shelf->newest);
+        drop(shelf, shelf->newest, LOG_INFO,
+             "a new chapter begins at the same or an earlier zxid");
     }
     chapter->older = shelf->newest;
     *(shelf->newest != NULL ? &shelf->newest->newer : &shelf->oldest) = chapter;
@@ -105,7 +110,8 @@ static void add(struct shelf *shelf, const struct chapter_head *head)
     shelf->last_number = head->number;
     shelf->last_base = head->base;
     if (shelf->count > HISTORY_CHAPTERS_MAX) {
-        drop(shelf, shelf->oldest);
+        drop(shelf, shelf->oldest, LOG_INFO,
+             "the history has the maximum number of chapters");
     }
 }
 
@@ -174,21 +180,16 @@ struct chapter *shelf_live(const struct shelf *shelf)
 {
     struct chapter *newest = shelf->newest;
 
-    return newest != NULL && newest->reach == REACH_OPEN && !newest->useless
+    return newest != NULL && newest->reach == REACH_OPEN && !newest->useless &&
+                   shelf->pause == NULL
                ? newest
                : NULL;
 }
 
 const char *shelf_trouble(const struct shelf *shelf)
 {
-    int failure = atomic_load(&shelf->store->failure);
-
-    if (shelf->pause != NULL || failure == 0) {
-        return shelf->pause;
-    }
-    return failure == EPERM || failure == EOPNOTSUPP || failure == EMLINK
-               ? "the file system of dataDir has no hard links"
-               : "dataDir/history cannot be written";
+    return shelf->pause != NULL ? shelf->pause
+                                : atomic_load(&shelf->store->failure);
 }
 
 size_t shelf_describe(const struct shelf *shelf,
@@ -273,12 +274,13 @@ static void measure(struct shelf *shelf)
         if (segments->items[i].kept && user != NULL) {
             user->log_bytes += trim_segment(path);
         } else if (segments->items[i].kept) {
-            (void)unlink(path); /* if it stays, the next time */
+            /* After a failure, the next call tries again. */
+            (void)chapters_remove_segment(path, segments->items[i].generation);
         }
     }
     shelf->bytes = 0;
     for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
-        volume_path(path, c->dir, "index");
+        volume_path(path, c->dir, CHAPTER_INDEX);
         c->bytes = c->log_bytes + file_dir_bytes(c->dir, NULL) +
                    file_dir_bytes(path, NULL);
         shelf->bytes += c->bytes;
@@ -287,35 +289,98 @@ static void measure(struct shelf *shelf)
     shelf->measured_ms = shelf->now.monotonic_ms;
 }
 
-/* A replaced tree without a transaction may never have been committed. */
-static void drop_outdated(struct shelf *shelf)
+/* Ends the chapters whose log the store could not keep. */
+static void end_at_lost_segments(struct shelf *shelf)
 {
-    for (struct chapter *c = shelf->oldest, *newer; c != NULL; c = newer) {
-        newer = c->newer;
-        if (c->useless || c->reach <= c->head.base ||
-            (newer != NULL && shelf->age_ms_max > 0 &&
-             shelf->now.wall_ms - newer->head.began_ms > shelf->age_ms_max)) {
-            drop(shelf, c);
-        } else if (c->index != NULL &&
-                   shelf->now.monotonic_ms - c->used_ms > INDEX_IDLE_MS &&
-                   c->loader == NULL) {
-            chapter_close_index(c);
+    zxid_t first = atomic_exchange(&shelf->store->lost_first, 0);
+    zxid_t last = atomic_load(&shelf->store->lost_last);
+    const char *reason = atomic_load(&shelf->store->lost_reason);
+
+    if (first == 0) {
+        return;
+    }
+    shelf_advance(shelf, shelf->now); /* A new chapter may be affected too. */
+    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+        if (c->head.base < last && chapter_last(c, REACH_OPEN) >= first) {
+            chapter_end(c, first - 1,
+                        reason != NULL ? reason : "the history was paused");
         }
     }
 }
 
-/* People who need space remove history/ while the server runs. */
+/* Returns why the chapter must be deleted regardless of its size, or NULL. A
+ * replaced tree without a transaction may never have been committed. */
+static const char *why_outdated(const struct shelf *shelf,
+                                const struct chapter *chapter)
+{
+    if (chapter->useless) {
+        return "the chapter's checkpoint is corrupted";
+    }
+    if (chapter->reach <= chapter->head.base) {
+        return "the chapter contains no transaction";
+    }
+    if (chapter->newer != NULL && shelf->age_ms_max > 0 &&
+        shelf->now.wall_ms - chapter->newer->head.began_ms >
+            shelf->age_ms_max) {
+        return "the chapter is older than historyDays";
+    }
+    return NULL;
+}
+
+/* A finished chapter's index is also closed as soon as it is complete, so that
+ * a query of all chapters does not keep all of their write buffers. */
+static bool should_close_index(const struct shelf *shelf,
+                               const struct chapter *chapter)
+{
+    if (shelf->pause != NULL ||
+        (chapter->grew && chapter->newer != NULL &&
+         chapter_is_indexed(chapter, shelf->now.zxid))) {
+        return true;
+    }
+    return chapter->loader == NULL &&
+           shelf->now.monotonic_ms - chapter->used_ms > INDEX_IDLE_MS;
+}
+
+static void drop_outdated(struct shelf *shelf)
+{
+    bool files_open = false;
+
+    for (struct chapter *c = shelf->oldest, *newer; c != NULL; c = newer) {
+        const char *reason = why_outdated(shelf, c);
+
+        newer = c->newer;
+        if (reason != NULL) {
+            drop(shelf, c, LOG_INFO, reason);
+        } else if (c->index != NULL && should_close_index(shelf, c)) {
+            chapter_close_index(c);
+        } else {
+            files_open = files_open || c->index != NULL;
+        }
+    }
+    atomic_store(&shelf->store->files_open, files_open);
+}
+
+bool shelf_is_outdated(const struct shelf *shelf)
+{
+    return atomic_load(&shelf->store->removals) != shelf->removals;
+}
+
+/* Forgets the chapters that the store or an operator has deleted. */
 static void drop_removed(struct shelf *shelf)
 {
-    char path[VOLUME_PATH_SIZE];
+    uint64_t removals = atomic_load(&shelf->store->removals);
 
     for (struct chapter *c = shelf->oldest, *newer; c != NULL; c = newer) {
         newer = c->newer;
-        volume_path(path, c->dir, "head");
-        if (access(path, F_OK) != 0 && errno == ENOENT) {
-            drop(shelf, c);
+        if (!chapter_has_head(c->dir)) {
+            drop(shelf, c, LOG_WARN,
+                 shelf_is_outdated(shelf) || removals % 2 != 0
+                     ? NULL /* The store has logged the deletion. */
+                     : "the chapter's files have been deleted");
         }
     }
+    shelf->removals = removals;
+    atomic_store(&shelf->store->removals_seen, removals);
 }
 
 /* Half as much again as the store needs. A paused history waits for a quarter
@@ -327,41 +392,65 @@ static uint64_t free_wanted(const struct shelf *shelf, uint64_t store_min)
     return least + (shelf->pause != NULL ? least / 4 : 0);
 }
 
-/* The checkpoint needs as much again for a merge. */
-static bool has_space(const struct shelf *shelf, uint64_t tree_bytes)
+/* Returns the free space that the history could still use on the fuller of the
+ * two disks. The result is negative if the history must shrink. */
+static int64_t spare_bytes(const struct shelf *shelf)
 {
-    return file_free_bytes(shelf->volume->log_dir) >=
-               free_wanted(shelf, shelf->store->log_free_min) &&
-           file_free_bytes(shelf->volume->data_dir) >=
-               free_wanted(shelf, shelf->store->data_free_min) + tree_bytes;
+    const struct chapters *store = shelf->store;
+    const uint64_t most = INT64_MAX / 2;
+    uint64_t free_bytes[] = {file_free_bytes(shelf->volume->log_dir),
+                             file_free_bytes(shelf->volume->data_dir)};
+    uint64_t wanted[] = {free_wanted(shelf, store->log_free_min),
+                         free_wanted(shelf, store->data_free_min) +
+                             atomic_load(&store->merge_bytes)};
+    int64_t least = INT64_MAX;
+
+    for (size_t i = 0; i < 2; i++) {
+        int64_t spare = (int64_t)(free_bytes[i] < most ? free_bytes[i] : most) -
+                        (int64_t)(wanted[i] < most ? wanted[i] : most);
+
+        least = spare < least ? spare : least;
+    }
+    return least;
 }
 
-static void set_pause(struct shelf *shelf, const char *why)
+static void log_pause(struct shelf *shelf)
 {
-    if (why != NULL && shelf->pause == NULL) {
+    const struct chapter *live = shelf_live(shelf);
+    const char *why = live == NULL ? shelf_trouble(shelf) : NULL;
+
+    if (why != NULL && why != shelf->logged) {
         log_one(LOG_WARN, "history_paused", "reason", why);
-    } else if (why == NULL && shelf->pause != NULL) {
+        shelf->logged = why;
+    } else if (live != NULL && shelf->logged != NULL) {
         log_event(LOG_INFO, "history_resumed", "zxid=0x%llx",
                   (unsigned long long)shelf->now.zxid);
+        shelf->logged = NULL;
     }
-    shelf->pause = why;
-    atomic_store(&shelf->store->on, why == NULL);
-    while (why != NULL && shelf->oldest != NULL) {
-        drop(shelf, shelf->oldest);
-    }
+}
+
+/* A chapter that is still growing is replaced instead of being deleted. */
+static bool exceeds_bytes(const struct shelf *shelf)
+{
+    return shelf->bytes > shelf->bytes_max &&
+           (shelf->oldest != shelf_live(shelf) ||
+            atomic_load(&shelf->store->failure) != NULL);
 }
 
 static void keep_bytes(struct shelf *shelf)
 {
-    char path[VOLUME_PATH_SIZE];
+    uint64_t tree_bytes = atomic_load(&shelf->store->tree_bytes);
     const struct chapter *live;
-    uint64_t tree_bytes;
 
-    checkpoint_find(shelf->volume, shelf->generation, path);
-    tree_bytes = file_dir_bytes(path, NULL);
-    while (shelf->oldest != shelf->newest &&
-           (shelf->bytes > shelf->bytes_max || !has_space(shelf, tree_bytes))) {
-        drop(shelf, shelf->oldest);
+    while (shelf->oldest != NULL) {
+        if (exceeds_bytes(shelf)) {
+            drop(shelf, shelf->oldest, LOG_INFO,
+                 "the history exceeds historyBytes");
+        } else if (spare_bytes(shelf) < 0) {
+            drop(shelf, shelf->oldest, LOG_WARN, CHAPTERS_NO_SPACE);
+        } else {
+            break;
+        }
         measure(shelf);
     }
     live = shelf_live(shelf);
@@ -369,20 +458,32 @@ static void keep_bytes(struct shelf *shelf)
         live->log_bytes == 0 && live->indexed <= live->head.base) {
         shelf->tree_bytes_max = tree_bytes / 4 * 3; /* with its index */
     }
-    if (tree_bytes > shelf->tree_bytes_max) {
-        set_pause(shelf, TOO_LARGE);
-    } else {
-        set_pause(shelf, has_space(shelf, tree_bytes) ? NULL : NO_SPACE);
-    }
+    shelf->pause = tree_bytes > shelf->tree_bytes_max ? TOO_LARGE
+                   : shelf->oldest == NULL && spare_bytes(shelf) < 0
+                       ? CHAPTERS_NO_SPACE
+                       : NULL;
+    atomic_store(&shelf->store->on, shelf->pause == NULL);
+}
+
+/* Returns how many bytes of log a chapter should have. Retention deletes whole
+ * chapters, so a chapter must be a small part of what the disk can hold. */
+static uint64_t chapter_bytes(const struct shelf *shelf)
+{
+    int64_t spare = spare_bytes(shelf);
+    uint64_t capacity = shelf->bytes + (spare > 0 ? (uint64_t)spare : 0);
+    uint64_t share =
+        (capacity < shelf->bytes_max ? capacity : shelf->bytes_max) / LOG_SHARE;
+    uint64_t bytes = atomic_load(&shelf->store->tree_bytes);
+    uint64_t least = shelf->store->segment_size / SEGMENT_CHAPTERS;
+
+    bytes = bytes < share ? share : bytes > 2 * share ? 2 * share : bytes;
+    return bytes > least ? bytes : least;
 }
 
 static bool is_long(const struct shelf *shelf, const struct chapter *live)
 {
-    uint64_t share = shelf->bytes_max / LOG_SHARE;
-
-    return live->bytes > shelf->bytes_max || live->log_bytes >= 2 * share ||
-           (live->log_bytes >= share &&
-            live->log_bytes >= file_dir_bytes(live->dir, NULL)) ||
+    return live->bytes > shelf->bytes_max ||
+           live->log_bytes >= atomic_load(&shelf->store->chapter_bytes) ||
            (shelf->age_ms_max > 0 && shelf->now.wall_ms - live->head.began_ms >
                                          shelf->age_ms_max / AGE_SHARE);
 }
@@ -410,7 +511,7 @@ static void ask_for_chapter(struct shelf *shelf)
         atomic_load(&shelf->store->additions) != shelf->additions ||
         (live != NULL &&
          (shelf->now.zxid <= live->head.base || !is_long(shelf, live))) ||
-        (atomic_load(&shelf->store->failure) != 0 &&
+        (atomic_load(&shelf->store->failure) != NULL &&
          shelf->now.monotonic_ms - shelf->asked_ms < ASK_AGAIN_MS)) {
         return;
     }
@@ -423,6 +524,11 @@ void shelf_keep(struct shelf *shelf)
 {
     int64_t now_ms = shelf->now.monotonic_ms;
 
+    if (shelf_is_outdated(shelf)) {
+        drop_removed(shelf);
+        shelf->checked_ms = 0;
+    }
+    end_at_lost_segments(shelf);
     drop_outdated(shelf);
     if (shelf->checked_ms != 0 && now_ms - shelf->checked_ms < CHECK_MS) {
         if (shelf_live(shelf) == NULL) {
@@ -438,6 +544,8 @@ void shelf_keep(struct shelf *shelf)
     if (shelf->changed) {
         measure(shelf);
     }
+    atomic_store(&shelf->store->chapter_bytes, chapter_bytes(shelf));
     ask_for_chapter(shelf);
+    log_pause(shelf);
     shelf->checked_ms = now_ms;
 }

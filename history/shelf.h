@@ -25,6 +25,8 @@ struct shelf {
     int64_t asked_ms;        /* for a chapter, which the store could not make */
     uint64_t tree_bytes_max; /* of the checkpoint: more do not fit */
     const char *pause;       /* why it keeps nothing; NULL: it does */
+    const char *logged;      /* The reason in the last history_paused event. */
+    uint64_t removals;       /* The store's counter, as last seen. */
 };
 
 void shelf_init(struct shelf *shelf, const struct history_options *options);
@@ -33,6 +35,9 @@ void shelf_finish(struct shelf *shelf);
 void shelf_advance(struct shelf *shelf, struct history_now now);
 /* Keeps the limits; cheap if nothing is due. May remove any chapter. */
 void shelf_keep(struct shelf *shelf);
+
+/* Returns true if the store has deleted chapters since shelf_keep(). */
+bool shelf_is_outdated(const struct shelf *shelf);
 
 /* The chapter of the present; NULL: there is none. */
 struct chapter *shelf_live(const struct shelf *shelf);

@@ -11,16 +11,20 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "history/history.h"
 #include "replica/replica.h"
 #include "server/config/config.h"
+#include "store/chapters.h"
 #include "store/store.h"
 #include "threads/mailbox.h"
 #include "threads/thread.h"
 
 enum {
     IDLE_MS = 1000,
+    /* The store may be waiting for deleted files to be closed. */
+    FILES_OPEN_MS = 100,
     RING_MS = 20,
     /* A question holds up the later requests of its connection, pings among
      * them. After this time it is answered with ZK_HISTORY_BUSY: by the loop,
@@ -30,6 +34,10 @@ enum {
     STORE_WAIT_MS = 5, /* between tries while the store begins a chapter */
     NICENESS = 10,
     ARENA_SIZE = 512,
+    /* Pending queries may use this much memory. Large queries get only half of
+     * it, so that they cannot crowd out ordinary ones. */
+    PENDING_BYTES_MAX = 16 << 20,
+    LARGE_QUESTION_BYTES = 8 << 10,
 };
 
 enum message_type { MESSAGE_QUESTION, MESSAGE_RING, MESSAGE_STOP };
@@ -40,6 +48,7 @@ struct message {
     enum message_type type;
     struct history_question question; /* RING: only conn_id */
     struct arena *arena;              /* the question's bytes */
+    size_t size;                      /* Its share of pending_bytes. */
     int64_t asked_ms;
     struct buf bytes; /* the reply; RING: the path */
 };
@@ -48,10 +57,11 @@ struct history_thread {
     history_input_fn *input;
     struct loop *loop;
     struct history *history; /* the thread's; NULL: it is off */
+    const struct chapters *store;
     pthread_t thread;
     struct mailbox questions, answers;
     struct event answered, overdue;
-    size_t unanswered;
+    size_t unanswered, pending_bytes;
     atomic_uint_fast64_t zxid;
     pthread_mutex_t mutex;
     struct history_status status; /* under the mutex */
@@ -79,16 +89,23 @@ static void message_destroy(struct message *message)
     mem_free(message);
 }
 
+static void refuse_as_busy(struct history_thread *thread,
+                           const struct history_question *question,
+                           struct message *message)
+{
+    history_refuse(question, ZK_HISTORY_BUSY,
+                   "the history is being indexed, or has many questions",
+                   &message->bytes);
+    mailbox_put(&thread->answers, &message->link);
+}
+
 static bool refuse_if_overdue(struct history_thread *thread,
                               struct message *message, int64_t now_ms)
 {
     if (now_ms - message->asked_ms < QUESTION_MS) {
         return false;
     }
-    history_refuse(&message->question, ZK_HISTORY_BUSY,
-                   "the history is being indexed, or has many questions",
-                   &message->bytes);
-    mailbox_put(&thread->answers, &message->link);
+    refuse_as_busy(thread, &message->question, message);
     return true;
 }
 
@@ -173,7 +190,9 @@ static void *run(void *arg)
         worked_ms = now_ms;
         if (!history_work(thread->history) && message == NULL) {
             (void)poll(&questions, 1, /* whatever ends it, we look again */
-                       followed ? (int)(rung_ms + RING_MS - now_ms) : IDLE_MS);
+                       followed ? (int)(rung_ms + RING_MS - now_ms)
+                       : atomic_load(&thread->store->files_open) ? FILES_OPEN_MS
+                                                                 : IDLE_MS);
         }
     }
 }
@@ -197,6 +216,7 @@ static void on_answers(evutil_socket_t fd, short what, void *arg)
         bool is_page = message->type == MESSAGE_QUESTION;
 
         thread->input(thread->loop, &input);
+        thread->pending_bytes -= message->size;
         message_destroy(message);
         if (is_page) {
             thread->unanswered--;
@@ -257,6 +277,7 @@ struct history_thread *history_thread_start(struct event_base *base,
 
     thread->input = input;
     thread->loop = loop;
+    thread->store = options.store;
     thread->status.reason = "historyBytes is 0 on this server";
     mailbox_init(&thread->answers);
     CHECK(pthread_mutex_init(&thread->mutex, NULL) == 0);
@@ -273,7 +294,18 @@ struct history_thread *history_thread_start(struct event_base *base,
     history_status(thread->history, &thread->status);
     mailbox_init(&thread->questions);
     CHECK(evtimer_assign(&thread->overdue, base, on_overdue, thread) == 0);
-    thread_start(&thread->thread, run, thread);
+    if (!thread_try(&thread->thread, run, thread)) {
+        history_close(thread->history);
+        thread->history = NULL;
+        mailbox_finish(&thread->questions);
+        thread->status = (struct history_status){
+            .state = HISTORY_PAUSED,
+            .reason = "cannot start the history's thread; raise the task limit "
+                      "and restart the server"};
+        /* Nothing would enforce the limits, so keep no further files. */
+        atomic_store(&options.store->on, false);
+        log_one(LOG_WARN, "history_paused", "reason", thread->status.reason);
+    }
     return thread;
 }
 
@@ -310,23 +342,38 @@ void history_thread_advance(struct history_thread *thread, zxid_t zxid)
     atomic_store_explicit(&thread->zxid, zxid, memory_order_release);
 }
 
+static bool has_room(const struct history_thread *thread,
+                     const struct history_question *question)
+{
+    return thread->pending_bytes < (question->frame.len > LARGE_QUESTION_BYTES
+                                        ? PENDING_BYTES_MAX / 2
+                                        : PENDING_BYTES_MAX);
+}
+
 void history_thread_ask(struct history_thread *thread,
                         const struct history_question *question)
 {
     struct message *message = message_create(MESSAGE_QUESTION);
 
-    message->arena = arena_create(ARENA_SIZE);
-    message->question = history_question_copy(question, message->arena);
-    message->asked_ms = clock_monotonic_ms();
+    message->question.conn_id = question->conn_id;
     thread->unanswered++;
-    if (thread->history != NULL) {
-        mailbox_put(&thread->questions, &message->link);
-        look_for_overdue(thread);
+    if (thread->history == NULL) {
+        history_refuse(question, ZK_HISTORY_OFF, thread->status.reason,
+                       &message->bytes);
+        mailbox_put(&thread->answers, &message->link);
         return;
     }
-    history_refuse(question, ZK_HISTORY_OFF, thread->status.reason,
-                   &message->bytes);
-    mailbox_put(&thread->answers, &message->link);
+    if (!has_room(thread, question)) {
+        refuse_as_busy(thread, question, message);
+        return;
+    }
+    message->arena = arena_create(ARENA_SIZE);
+    message->question = history_question_copy(question, message->arena);
+    message->size = ARENA_SIZE + arena_used(message->arena);
+    message->asked_ms = clock_monotonic_ms();
+    thread->pending_bytes += message->size;
+    mailbox_put(&thread->questions, &message->link);
+    look_for_overdue(thread);
 }
 
 void history_thread_status(struct history_thread *thread,

@@ -17,11 +17,9 @@
 #include "store/checkpoint.h"
 #include "store/log.h"
 #include "store/owner.h"
-#include "store/remove_tree.h"
 #include "store/state.h"
 
 #define HEAD_MAGIC SLICE_LITERAL("CORRALH1")
-#define UNFINISHED "new"
 enum { HEAD_SIZE = 52, HEAD_CRC_AT = 48 };
 
 static void encode(const struct chapter_head *head, uint8_t *to)
@@ -50,7 +48,7 @@ static int read_head(const char *dir, struct chapter_head *head)
     int fd;
 
     volume_path(path, dir, "head");
-    fd = open(path, O_RDONLY | O_CLOEXEC);
+    fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0) {
         return chapters_may_try_again(errno) ? ERR_IO : ERR_CORRUPT;
     }
@@ -69,6 +67,31 @@ static int read_head(const char *dir, struct chapter_head *head)
     head->generation = bytes_load32(from + 40);
     head->replaces = bytes_load32(from + 44) != 0;
     return 0;
+}
+
+bool chapter_has_head(const char *dir)
+{
+    char path[VOLUME_PATH_SIZE];
+
+    volume_path(path, dir, "head");
+    return access(path, F_OK) == 0 || errno != ENOENT;
+}
+
+bool chapter_head_is_ours(const char *path)
+{
+    uint8_t from[HEAD_SIZE + 1] = {0};
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    ssize_t len = fd < 0 ? -1 : read(fd, from, sizeof(from));
+    size_t same = 0;
+
+    if (fd >= 0) {
+        (void)close(fd); /* Nothing was written. */
+    }
+    for (size_t i = 0; i < HEAD_MAGIC.len; i++) {
+        same += from[i] == HEAD_MAGIC.ptr[i];
+    }
+    return len > 0 && len <= HEAD_SIZE &&
+           same >= min_size((size_t)len, HEAD_MAGIC.len - 1);
 }
 
 /* These three return false with errno set. */
@@ -147,7 +170,7 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
             *heads = mem_grow(*heads, &capacity, *count + 1, sizeof(head));
             (*heads)[(*count)++] = head;
         } else if (err == ERR_CORRUPT) {
-            remove_tree(path);
+            chapter_remove_remains(path);
         } else {
             failed = err;
         }
@@ -197,10 +220,13 @@ static bool leads_to_log(const struct chapters *chapters,
            (last->base >= log->floor || last_kept(chapters, log) != 0);
 }
 
-void chapters_remove(const struct chapters *chapters)
+void chapters_init(struct chapters *chapters, const char *data_dir,
+                   const char *log_dir)
 {
-    remove_tree(chapters->data_dir);
-    remove_tree(chapters->log_dir);
+    (void)snprintf(chapters->live_data_dir, VOLUME_PATH_SIZE, "%s", data_dir);
+    (void)snprintf(chapters->live_log_dir, VOLUME_PATH_SIZE, "%s", log_dir);
+    volume_path(chapters->data_dir, data_dir, CHAPTERS_DIR);
+    volume_path(chapters->log_dir, log_dir, CHAPTERS_DIR);
 }
 
 void chapters_open(struct chapters *chapters, const struct state *state,
@@ -211,8 +237,6 @@ void chapters_open(struct chapters *chapters, const struct state *state,
     struct chapter_head *heads;
     size_t count;
 
-    volume_path(chapters->data_dir, log->volume->data_dir, CHAPTERS_DIR);
-    volume_path(chapters->log_dir, log->volume->log_dir, CHAPTERS_DIR);
     if (chapters_list(chapters->data_dir, &heads, &count) == 0 && count > 0) {
         last = &heads[count - 1];
     }
@@ -221,13 +245,16 @@ void chapters_open(struct chapters *chapters, const struct state *state,
         (last->salt == state->salt || last->data_id == state->data_id) &&
         !is_ahead(chapters, last, log)) {
         chapters->last_number = last->number;
+        chapters->last_base = last->base;
     } else {
-        chapters_remove(chapters);
+        chapters_remove(chapters, "the chapter belongs to other data, or to a "
+                                  "later state of this data");
         last = NULL;
     }
     /* A reserve is created again when 2.5 times its size is free. */
     chapters->data_free_min = 3 * data_reserve;
     chapters->log_free_min = 3 * log_reserve + 2 * log->segment_size;
+    chapters->segment_size = log->segment_size;
     atomic_store(&chapters->on, true);
     atomic_store(&chapters->generation, state->generation);
     atomic_store(&chapters->wanted,
@@ -235,11 +262,98 @@ void chapters_open(struct chapters *chapters, const struct state *state,
     mem_free(heads);
 }
 
+/* The size of the checkpoint's files is no measure of the tree, because deltas
+ * and a running merge make the files several times larger. */
+void chapters_update(struct chapters *chapters,
+                     const struct checkpoint *checkpoint)
+{
+    const struct checkpoint_part *live = &checkpoint->live;
+    uint64_t limit = atomic_load(&chapters->chapter_bytes);
+    uint64_t tree_bytes = checkpoint->tree_bytes, files_bytes = 0, none = 0;
+
+    for (size_t i = 0; i < live->count; i++) {
+        files_bytes += live->runs[i]->size;
+    }
+    if (tree_bytes == 0 && live->count > 0) {
+        tree_bytes = live->runs[0]->size;
+    }
+    atomic_store(&chapters->tree_bytes, tree_bytes);
+    /* A running merge has already allocated its space. */
+    atomic_store(&chapters->merge_bytes,
+                 checkpoint->merge.count > 0 ? 0 : files_bytes);
+    /* The history's thread is too slow to limit a chapter during a burst. */
+    if (limit != 0 && chapters->appended >= limit &&
+        atomic_load(&chapters->on) &&
+        checkpoint->marker.zxid > chapters->last_base) {
+        (void)atomic_compare_exchange_strong(&chapters->wanted, &none,
+                                             1 + checkpoint->marker.zxid);
+    }
+}
+
 bool chapters_want(const struct chapters *chapters, zxid_t base)
 {
     uint64_t wanted = atomic_load(&chapters->wanted);
 
     return wanted != 0 && base >= wanted - 1 && atomic_load(&chapters->on);
+}
+
+/* Describes errno after a failure to link a file into the history. */
+static const char *link_failure(bool in_log_dir)
+{
+    if (errno == ENOSPC || errno == EDQUOT) {
+        return CHAPTERS_NO_SPACE;
+    }
+    if (errno == EPERM || errno == EOPNOTSUPP || errno == EMLINK ||
+        errno == ENOSYS || errno == EXDEV) {
+        return in_log_dir ? "the file system of dataLogDir has no hard links"
+                          : "the file system of dataDir has no hard links";
+    }
+    return in_log_dir ? "dataLogDir/history cannot be written"
+                      : "dataDir/history cannot be written";
+}
+
+/* Tests whether files of live_dir can be linked into dir. The first real link
+ * may be needed much later, when the operator already relies on the history.
+ * Returns false with errno set. */
+static bool can_link(const char *live_dir, const char *dir)
+{
+    char from[VOLUME_PATH_SIZE], to[VOLUME_PATH_SIZE];
+
+    volume_path(from, live_dir, "lock");
+    volume_path(to, dir, CHAPTERS_PROBE);
+    return make_dir(dir) && (link(from, to) == 0 || errno == EEXIST) &&
+           unlink(to) == 0;
+}
+
+/* Returns the reason for a failure, or NULL. */
+static const char *create_chapter(struct chapters *chapters,
+                                  const struct chapter_head *head,
+                                  const struct checkpoint_part *live)
+{
+    char unfinished[VOLUME_PATH_SIZE], path[VOLUME_PATH_SIZE];
+    const char *failure;
+    struct stat st;
+    bool made;
+
+    if (!can_link(chapters->live_data_dir, chapters->data_dir)) {
+        return link_failure(false);
+    }
+    if (!can_link(chapters->live_log_dir, chapters->log_dir)) {
+        return link_failure(true);
+    }
+    do { /* Skip numbers that foreign files use. */
+        chapter_path(chapters->data_dir, ++chapters->last_number, path);
+    } while (lstat(path, &st) == 0);
+    volume_path(unfinished, chapters->data_dir, CHAPTERS_UNFINISHED);
+    chapter_remove(unfinished);
+    made = make_dir(unfinished) && write_head(unfinished, head);
+    for (size_t i = 0; made && i < live->count; i++) {
+        made = link_into(unfinished, live->runs[i]->path);
+    }
+    made = made && rename(unfinished, path) == 0;
+    failure = made ? NULL : link_failure(false);
+    chapter_remove(unfinished);
+    return failure;
 }
 
 void chapters_begin(struct chapters *chapters, const struct state *state,
@@ -251,42 +365,54 @@ void chapters_begin(struct chapters *chapters, const struct state *state,
                                 .began_ms = clock_wall_ms(),
                                 .generation = state->generation,
                                 .replaces = replaces};
-    char unfinished[VOLUME_PATH_SIZE], path[VOLUME_PATH_SIZE];
-    bool made;
 
     atomic_store(&chapters->generation, state->generation);
     if (!atomic_load(&chapters->on)) {
         return;
     }
-    volume_path(unfinished, chapters->data_dir, UNFINISHED);
-    chapter_path(chapters->data_dir, ++chapters->last_number, path);
-    file_remove_dir(unfinished);
-    made = make_dir(chapters->data_dir) && make_dir(unfinished) &&
-           write_head(unfinished, &head);
-    for (size_t i = 0; made && i < live->count; i++) {
-        made = link_into(unfinished, live->runs[i]->path);
-    }
-    made = made && rename(unfinished, path) == 0;
-    atomic_store(&chapters->failure, made ? 0 : errno);
-    file_remove_dir(unfinished);
+    atomic_store(&chapters->failure, create_chapter(chapters, &head, live));
+    chapters->appended = 0;
+    chapters->last_base = head.base;
     atomic_fetch_add(&chapters->additions, 1);
     atomic_store(&chapters->wanted, 0);
 }
 
-/* Without a chapter behind a lost segment, all would be unknown until the
- * history reads up to there. */
-void chapters_keep_segment(struct chapters *chapters, const char *path)
+/* Returns the reason for a failure, or NULL. */
+static const char *link_segment(struct chapters *chapters, const char *path)
 {
-    if (!atomic_load(&chapters->on)) {
+    if (!make_dir(chapters->log_dir)) {
+        return link_failure(true);
+    }
+    /* Older chapters give way first, because a lost segment causes a gap. */
+    while (file_free_bytes(chapters->log_dir) < chapters->log_free_min) {
+        if (!chapters_drop_oldest(chapters)) {
+            return CHAPTERS_NO_SPACE;
+        }
+    }
+    return link_into(chapters->log_dir, path) ? NULL : link_failure(true);
+}
+
+void chapters_keep_segment(struct chapters *chapters, const char *path,
+                           zxid_t before, zxid_t last)
+{
+    bool on = atomic_load(&chapters->on);
+    const char *failure = on ? link_segment(chapters, path) : NULL;
+    uint64_t none = 0;
+
+    if (on && failure == NULL) {
+        atomic_fetch_add(&chapters->additions, 1);
         return;
     }
-    if (make_dir(chapters->log_dir) &&
-        file_free_bytes(chapters->log_dir) >= chapters->log_free_min &&
-        link_into(chapters->log_dir, path)) {
-        atomic_fetch_add(&chapters->additions, 1);
-    } else {
-        uint64_t none = 0;
-
+    if (last == 0) {
+        return;
+    }
+    atomic_store(&chapters->lost_reason, failure);
+    atomic_store(&chapters->lost_last, last);
+    (void)atomic_compare_exchange_strong(&chapters->lost_first, &none,
+                                         before + 1);
+    /* Begin a chapter at once, so that the gap is as short as possible. */
+    if (on && chapters->last_base < last) {
+        none = 0;
         (void)atomic_compare_exchange_strong(&chapters->wanted, &none, 1);
     }
 }

@@ -2,23 +2,38 @@
  * checkpoint, with which a chapter begins, and to the segments that the log no
  * longer needs. docs/disk-format.md has the layout.
  *
- * The disk thread only adds files; the history reads and removes them, on a
- * thread of its own. Nothing here is synced, and no failure is the store's: a
- * missing file is a gap in the history. */
+ * The disk thread adds files, and the history reads and deletes them on its own
+ * thread. If the store runs short of disk space, it deletes the oldest chapters
+ * itself. Nothing here is synced, and no failure is the store's: a missing file
+ * is a gap in the history. */
 #ifndef CORRAL_STORE_CHAPTERS_H
 #define CORRAL_STORE_CHAPTERS_H
 
 #include <stdatomic.h>
 
+#include "base/log.h"
 #include "proto/zxid.h"
 #include "store/volume.h"
 
+struct checkpoint;
 struct checkpoint_part;
 struct log;
 struct state;
 
 /* In both directories of a store. */
 #define CHAPTERS_DIR "history"
+/* Names in CHAPTERS_DIR. */
+#define CHAPTERS_REDACTIONS "forgotten"
+#define CHAPTERS_UNFINISHED "corral-chapter.tmp"
+#define CHAPTERS_TEMPORARY "corral-file.tmp"
+#define CHAPTERS_PROBE "corral-link.tmp"
+/* The LevelDB databases in a chapter's directory. */
+#define CHAPTER_INDEX "index"
+#define CHAPTER_SCRATCH "index.tmp"
+/* Every name that the history creates is shorter than this. */
+#define CHAPTERS_NAME_MAX 32
+
+#define CHAPTERS_NO_SPACE "the disk has too little free space for a history"
 
 struct chapter_head {
     uint64_t number; /* the name of its directory; rises */
@@ -30,37 +45,63 @@ struct chapter_head {
     bool replaces; /* it begins with a copy or a restore */
 };
 
+/* The state that the store's threads share with the history's thread. */
 struct chapters {
-    /* The history writes these two; the disk thread also the second. */
+    /* The history writes these fields. The disk thread also writes wanted. */
     atomic_bool on;
     atomic_uint_fast64_t wanted; /* 1 + least base of a new chapter; 0: none */
-    /* The disk thread writes these. */
-    atomic_uint_fast64_t
-        additions;          /* rises after each new chapter or segment */
+    /* The store begins a chapter after this many bytes of log. 0: never. */
+    atomic_uint_fast64_t chapter_bytes;
+    atomic_bool files_open;             /* It may be using deleted files. */
+    atomic_uint_fast64_t removals_seen; /* It has closed the files of these. */
+    /* The store writes these fields. */
+    atomic_uint_fast64_t additions; /* Counts new chapters and segments. */
+    atomic_uint_fast64_t removals;  /* Changes when it deletes a chapter. */
+    atomic_uint_fast64_t removals_awaited;
     atomic_uint generation; /* the live one; set before its chapter */
-    atomic_int failure;     /* errno of the last chapter, or 0 */
-    uint64_t last_number;   /* its own */
+    /* A static string that says why no chapter could begin, or NULL. */
+    const char *_Atomic failure;
+    /* Segments with the zxids from lost_first to lost_last were not kept. The
+     * history resets lost_first to 0. lost_reason is a static string, or NULL
+     * if the history was paused. */
+    atomic_uint_fast64_t lost_first, lost_last;
+    const char *_Atomic lost_reason;
+    /* The size of the tree, and the space that a checkpoint merge needs. */
+    atomic_uint_fast64_t tree_bytes, merge_bytes;
+    /* Only the disk thread uses these fields. */
+    uint64_t last_number;
+    zxid_t last_base;
+    uint64_t appended; /* Bytes of log since the last chapter began. */
     /* Constant. With less free space on its disk nothing is kept. */
     uint64_t data_free_min, log_free_min;
+    uint64_t segment_size;
     char data_dir[VOLUME_PATH_SIZE], log_dir[VOLUME_PATH_SIZE];
+    char live_data_dir[VOLUME_PATH_SIZE], live_log_dir[VOLUME_PATH_SIZE];
 };
 
 /* ---- For the store. */
 
+/* Sets the paths from the store's two directories. */
+void chapters_init(struct chapters *chapters, const char *data_dir,
+                   const char *log_dir);
 /* Removes a history that does not lead to these data. A zeroed struct that is
  * never opened keeps nothing. */
 void chapters_open(struct chapters *chapters, const struct state *state,
                    const struct log *log, uint64_t data_reserve,
                    uint64_t log_reserve);
-/* Removes all its files. The history notices that, and begins anew. */
-void chapters_remove(const struct chapters *chapters);
+/* Publishes the checkpoint's size, and requests a chapter if the last one is
+ * long enough. No operation of the checkpoint may be running. */
+void chapters_update(struct chapters *chapters,
+                     const struct checkpoint *checkpoint);
 /* True if the history waits for a chapter, and this base would do. */
 bool chapters_want(const struct chapters *chapters, zxid_t base);
 /* No operation of the checkpoint may run. */
 void chapters_begin(struct chapters *chapters, const struct state *state,
                     const struct checkpoint_part *live, bool replaces);
-/* For a segment to which nothing more is written. */
-void chapters_keep_segment(struct chapters *chapters, const char *path);
+/* Keeps a finished segment, which has the zxids after `before` up to `last`.
+ * Both are 0 for a leftover of an earlier generation. */
+void chapters_keep_segment(struct chapters *chapters, const char *path,
+                           zxid_t before, zxid_t last);
 
 /* ---- For both threads. */
 
@@ -70,5 +111,30 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count);
 void chapter_path(const char *dir, uint64_t number, char *path);
 /* True if this errno of open() says nothing of the file. */
 bool chapters_may_try_again(int error);
+/* Returns false if the chapter in this directory was deleted. */
+bool chapter_has_head(const char *dir);
+/* Returns true if the file is the head of a chapter, even a corrupted one. */
+bool chapter_head_is_ours(const char *path);
+
+/* ---- chapters_remove.c. These functions leave foreign files alone. */
+
+/* Deletes the whole history, and logs the reason for each chapter. */
+void chapters_remove(const struct chapters *chapters, const char *reason);
+/* Deletes the oldest chapter and the segments that only it needs. Returns false
+ * if there was nothing to delete. */
+bool chapters_drop_oldest(struct chapters *chapters);
+/* Implements volume.make_room. It deletes the oldest chapter, or waits for the
+ * history to close the files of a chapter that was deleted before. */
+bool chapters_make_room(void *arg);
+void chapter_remove(const char *dir);
+/* Deletes a directory that has no valid head, but only if everything in the
+ * directory belongs to a chapter. */
+void chapter_remove_remains(const char *dir);
+void chapter_remove_database(const char *dir);
+/* Returns true if the file was a log segment and was deleted. */
+bool chapters_remove_segment(const char *path, uint32_t generation);
+/* Logs that a chapter is being deleted. last is 0 if it is unknown. */
+void chapter_log_drop(enum log_level level, const char *dir, zxid_t first,
+                      zxid_t last, const char *reason);
 
 #endif

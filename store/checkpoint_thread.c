@@ -123,6 +123,7 @@ void store_find_merge_room(struct store *store, uint64_t free_bytes)
 /* The empty tree of a recovering server was never the ensemble's state. */
 void store_serve_history(struct store *store)
 {
+    chapters_update(&store->chapters, &store->checkpoint);
     if ((store->state.flags & STATE_RECOVERING) == 0 &&
         chapters_want(&store->chapters,
                       checkpoint_durable(&store->checkpoint))) {

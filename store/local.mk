@@ -3,6 +3,7 @@ store_libstore_a_SOURCES = \
 	store/archive.c store/archive.h \
 	store/changes.c store/changes.h \
 	store/chapters.c store/chapters.h \
+	store/chapters_remove.c \
 	store/checkpoint.c store/checkpoint.h \
 	store/checkpoint_merge.c \
 	store/checkpoint_part.c \

@@ -414,14 +414,24 @@ size_t log_segments_after(const struct log *log, zxid_t zxid)
     return log->count - first;
 }
 
+static void keep_for_history(struct log *log, const struct segment *segment)
+{
+    char path[VOLUME_PATH_SIZE];
+
+    log_path(log, segment, path);
+    chapters_keep_segment(log->chapters, path, segment->before,
+                          segment == last_segment(log) ? log->last
+                                                       : segment[1].before);
+}
+
 /* Removes a segment, or leaves it to the archive under another name. */
 static int retire(struct log *log, const struct segment *segment)
 {
     char path[VOLUME_PATH_SIZE], kept[VOLUME_PATH_SIZE], name[64];
     int err = 0;
 
+    keep_for_history(log, segment);
     log_path(log, segment, path);
-    chapters_keep_segment(log->chapters, path);
     if (log->archive_ms == 0) {
         err = file_unlink(log->volume, path);
     } else {
@@ -464,11 +474,8 @@ int log_retire_all(struct log *log)
 
 void log_keep_all(struct log *log)
 {
-    char path[VOLUME_PATH_SIZE];
-
     for (size_t i = 0; i < log->count; i++) {
-        log_path(log, &log->segments[i], path);
-        chapters_keep_segment(log->chapters, path);
+        keep_for_history(log, &log->segments[i]);
     }
 }
 

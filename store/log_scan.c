@@ -366,7 +366,7 @@ int log_collect(struct log *log)
         if (log_parse_name(file, &generation, &first) &&
             generation != log->generation) {
             volume_path(path, log->volume->log_dir, file);
-            chapters_keep_segment(log->chapters, path);
+            chapters_keep_segment(log->chapters, path, 0, 0);
             err = file_unlink(log->volume, path);
             log->garbage = true; /* there may be more: look again later */
             (void)closedir(dir);

@@ -40,7 +40,7 @@ int store_refuse(struct store *store, int err, char *error, size_t error_size)
 
 struct store *store_create(const struct store_options *options)
 {
-    enum { NAME_ROOM = 64 }; /* of our own files, behind a directory's name */
+    enum { NAME_ROOM = 96 }; /* of our own files, behind a directory's name */
     struct store *store;
     const char *tmp = getenv("TMPDIR"); // NOLINT(concurrency-mt-unsafe)
 
@@ -67,6 +67,11 @@ struct store *store_create(const struct store_options *options)
                     "corral-copy.XX"
                     "XX"
                     "XX");
+    }
+    chapters_init(&store->chapters, options->data_dir, options->log_dir);
+    if (options->history && !options->read_only) {
+        store->volume.make_room = chapters_make_room;
+        store->volume.make_room_arg = &store->chapters;
     }
     store->locks[0].fd = store->locks[1].fd = -1;
     store->log.fd = store->log.next_fd = -1;

@@ -100,7 +100,10 @@ int reserve_open(struct reserve *reserve, struct volume *volume,
         return file_unlink(volume, path); /* the configured size has changed */
     }
     reserve->held = true;
-    if (reserve_free(reserve) < (size < reserve->room ? size : reserve->room)) {
+    size = size < reserve->room ? size : reserve->room;
+    while (reserve_free(reserve) < size && volume_make_room(volume)) {
+    }
+    if (reserve_free(reserve) < size) {
         /* The disk is low, whether or not this frees space. */
         (void)reserve_release(reserve);
     }

@@ -85,6 +85,7 @@ static int append(struct store *store, const struct store_op *op)
     struct slice payload = blob_bytes(op->payload);
     int err = log_append(&store->log, op->zxid, payload);
 
+    store->chapters.appended += log_record_size(payload.len);
     if (err == ERR_BUSY && store_release_reserves(store)) {
         err = log_append(&store->log, op->zxid, payload);
     }
@@ -114,7 +115,8 @@ static int write_epochs(struct store *store, const struct store_op *op)
     /* The history may have writes that the new ensemble has lost. */
     if (store->options.history &&
         cluster_id_follows(op->cluster_id, store->state.cluster_id)) {
-        chapters_remove(&store->chapters);
+        chapters_remove(&store->chapters,
+                        "a new ensemble has replaced this server's ensemble");
     }
     store->state.epoch_accepted = op->epoch_accepted;
     store->state.epoch_current = op->epoch_current;
@@ -389,8 +391,35 @@ bool store_space_is_old(const struct store *store)
     return written(store) > store->old_at || (!store->low && was_full(store));
 }
 
+static bool history_must_shrink(const struct store *store)
+{
+    const struct chapters *chapters = &store->chapters;
+
+    return file_free_bytes(store->volume.log_dir) < chapters->log_free_min ||
+           file_free_bytes(store->volume.data_dir) <
+               chapters->data_free_min + atomic_load(&chapters->merge_bytes);
+}
+
+/* The history's thread normally frees space earlier, but a burst of writes or
+ * another program can fill the disk between two of its checks. */
+static void shrink_history(struct store *store)
+{
+    if (store->volume.make_room == NULL || !history_must_shrink(store)) {
+        return;
+    }
+    while (chapters_drop_oldest(&store->chapters) &&
+           history_must_shrink(store)) {
+    }
+    for (size_t i = 0; i < store->dirs_count; i++) {
+        while (reserve_free(&store->reserves[i]) < store->reserves[i].size &&
+               volume_make_room(&store->volume)) {
+        }
+    }
+}
+
 void store_space(struct store *store, struct store_space *space)
 {
+    shrink_history(store);
     *space = (struct store_space){.free_bytes = UINT64_MAX};
     for (size_t i = 0; i < store->dirs_count; i++) {
         struct reserve *reserve = &store->reserves[i];

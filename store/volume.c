@@ -81,9 +81,29 @@ void volume_path(char *path, const char *dir, const char *name)
     CHECK(len < VOLUME_PATH_SIZE);
 }
 
+bool volume_make_room(struct volume *volume)
+{
+    return volume->make_room != NULL &&
+           volume->make_room(volume->make_room_arg);
+}
+
+/* Returns true if a system call failed because the disk was full, and space has
+ * been freed since. Preserves errno. */
+static bool may_retry(struct volume *volume)
+{
+    int error = errno;
+    bool freed =
+        (error == ENOSPC || error == EDQUOT) && volume_make_room(volume);
+
+    errno = error;
+    return freed;
+}
+
 int file_open(struct volume *volume, const char *path, int flags, int *fd)
 {
-    *fd = open(path, flags | O_CLOEXEC, 0600);
+    do {
+        *fd = open(path, flags | O_CLOEXEC, 0600);
+    } while (*fd < 0 && may_retry(volume));
     if (*fd < 0) {
         return volume_fail(volume, "open", path);
     }
@@ -95,7 +115,9 @@ int file_open(struct volume *volume, const char *path, int flags, int *fd)
 
 int file_create(struct volume *volume, const char *path, int flags, int *fd)
 {
-    *fd = open(path, flags | O_CREAT | O_CLOEXEC, 0600);
+    do {
+        *fd = open(path, flags | O_CREAT | O_CLOEXEC, 0600);
+    } while (*fd < 0 && may_retry(volume));
     if (*fd < 0 && (errno == ENOSPC || errno == EDQUOT)) {
         return ERR_BUSY;
     }
@@ -113,7 +135,7 @@ int file_write(struct volume *volume, int fd, const char *path,
     while (bytes.len > 0) {
         ssize_t n = pwrite(fd, bytes.ptr, bytes.len, (off_t)offset);
 
-        if (n < 0 && errno == EINTR) {
+        if (n < 0 && (errno == EINTR || may_retry(volume))) {
             continue;
         }
         if (n <= 0) {
@@ -294,8 +316,10 @@ int file_make_dir(struct volume *volume, const char *path)
             return err;
         }
     }
-    if (mkdir(path, 0700) != 0 && errno != EEXIST) {
-        return volume_fail(volume, "mkdir", path);
+    while (mkdir(path, 0700) != 0 && errno != EEXIST) {
+        if (!may_retry(volume)) {
+            return volume_fail(volume, "mkdir", path);
+        }
     }
     owner_inherit(path);
     return file_sync_dir(volume, parent);
@@ -304,9 +328,11 @@ int file_make_dir(struct volume *volume, const char *path)
 int file_allocate(struct volume *volume, int fd, const char *path,
                   uint64_t size)
 {
-    if (fallocate(fd, 0, 0, (off_t)size) == 0) {
-        return 0;
-    }
+    do {
+        if (fallocate(fd, 0, 0, (off_t)size) == 0) {
+            return 0;
+        }
+    } while (may_retry(volume));
     if (errno == EOPNOTSUPP && ftruncate(fd, (off_t)size) == 0) {
         return 0; /* the file system cannot allocate: only syncs are slower */
     }
@@ -329,7 +355,6 @@ uint64_t file_free_bytes(const char *dir)
 
 uint64_t file_dir_bytes(const char *path, const char *prefix_skipped)
 {
-    char file[VOLUME_PATH_SIZE];
     const char *name;
     uint64_t bytes = 0;
     DIR *dir = opendir(path);
@@ -341,8 +366,7 @@ uint64_t file_dir_bytes(const char *path, const char *prefix_skipped)
             strncmp(name, prefix_skipped, strlen(prefix_skipped)) == 0) {
             continue;
         }
-        volume_path(file, path, name);
-        if (stat(file, &st) == 0 && S_ISREG(st.st_mode)) {
+        if (fstatat(dirfd(dir), name, &st, 0) == 0 && S_ISREG(st.st_mode)) {
             bytes += (uint64_t)st.st_size;
         }
     }

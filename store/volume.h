@@ -28,6 +28,10 @@ struct volume {
     int err;                        /* of the first failure or damage */
     store_finding_fn *found;        /* NULL: the first damage ends the check */
     void *found_arg;
+    /* Frees disk space that is used by expendable files, and returns false if
+     * there are none. It is called whenever the disk is full. May be NULL. */
+    bool (*make_room)(void *arg);
+    void *make_room_arg;
     struct volume_counts counts;
 };
 
@@ -41,6 +45,8 @@ int volume_damage(struct volume *volume, const char *file, uint64_t offset,
 /* Reports something that is no damage, such as a torn tail. */
 void volume_note(struct volume *volume, const char *file, uint64_t offset,
                  const char *what);
+/* Calls make_room. If it returns true, the caller should try again. */
+bool volume_make_room(struct volume *volume);
 void volume_count(uint64_t *counter, uint64_t more);
 
 /* DIR/NAME into path (VOLUME_PATH_SIZE bytes). */

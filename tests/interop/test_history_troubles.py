@@ -148,5 +148,29 @@ def test_a_crowd_that_asks_and_never_reads() -> None:
         assert server.stop() == 0
 
 
+def test_large_queries_do_not_pile_up_while_the_disk_hangs() -> None:
+    with CorralServer(CONFIG) as server:
+        conn = connect(server)
+        create(conn, '/a', b'value')
+        assert values(conn, '/a') == [b'value']
+        live, = glob.glob(server.data_dir + '/log.1.*')
+        pipe = server.data_dir + '/history/' + os.path.basename(live)
+        os.mkfifo(pipe)
+        conn.send_request(1, 'history', path='/a', options=VALUES)
+        before, most = server.rss_bytes(), 0
+        query = zkwire.request(1, 'history', question=LOG, path='/a',
+                               next=bytes(1000000))
+        for _ in range(200):
+            client = connect(server)
+            client.send(query)
+            client.close()
+            most = max(most, server.rss_bytes())
+        writer = os.open(pipe, os.O_RDWR)
+        os.unlink(pipe)
+        assert most - before < 48 << 20, most - before
+        assert values(connect(server), '/a') == [b'value']
+        os.close(writer)
+
+
 if __name__ == '__main__':
     sys.exit(named_tests.main(globals()))
