@@ -11,6 +11,8 @@
 #include "proto/txn.h"
 #include "store/run.h"
 #include "znode/acl.h"
+#include "znode/node.h"
+#include "znode/quota.h"
 
 #define PAGE_BYTES ((size_t)256 << 10)
 #define ENTRY_BYTES ((size_t)150) /* without texts, about */
@@ -90,6 +92,11 @@ static void put_data(struct asking *asking, struct sight sight,
                      const struct past_node *node,
                      struct zk_history_entry *entry)
 {
+    if (quota_flags(sight.path) == ZNODE_USAGE) {
+        entry->flags |= ZK_HISTORY_DATA_LOST | ZK_HISTORY_NOT_RECORDED;
+        entry->stat.data_length = 0;
+        return;
+    }
     if (node->data.kind == PLACE_NULL) {
         return;
     }

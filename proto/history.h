@@ -21,7 +21,7 @@ enum zk_history_question {
     /* The feed: changes after the moment, oldest first. */
     ZK_HISTORY_CHANGES,
     ZK_HISTORY_CHAPTERS,
-    /* Erases the values that were written up to the moment, on this server. */
+    /* Erases the values that were written up to the moment. */
     ZK_HISTORY_FORGET,
 };
 
@@ -69,6 +69,9 @@ enum zk_history_note {
     ZK_HISTORY_HAS_ARCHIVE = 8, /* FORGET: archiveDir, which it leaves alone */
     /* No transaction had the moment's zxid, or the one behind it. */
     ZK_HISTORY_NO_SUCH_ZXID = 16,
+    /* FORGET: only this server has the redaction, because the server has no
+     * leader or the leader refused to replicate the redaction. */
+    ZK_HISTORY_NOT_REPLICATED = 32,
 };
 
 /* An entry has the node after the change; of DELETED and EXPIRED, before it. */
@@ -97,6 +100,9 @@ enum zk_history_flag {
     ZK_HISTORY_ACL_MASKED = 8, /* hashes are replaced by "x" */
     ZK_HISTORY_ENDS_TXN = 16,  /* CHANGES: the last entry of its zxid */
     ZK_HISTORY_BY_SERVER = 32, /* the leader deleted a container or TTL node */
+    /* Accompanies DATA_LOST. The servers compute this znode's data without
+     * transactions, so the history never had the data. */
+    ZK_HISTORY_NOT_RECORDED = 64,
 };
 
 /* Why a chapter began. */

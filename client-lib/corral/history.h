@@ -104,7 +104,10 @@ enum corral_entry_flag {
     CORRAL_ENTRY_DATA_LOST = 4,  /* the file with its data is damaged */
     CORRAL_ENTRY_ACL_MASKED = 8, /* hashes are replaced by "x" */
     CORRAL_ENTRY_ENDS_TXN = 16,  /* CHANGES: the last entry of its zxid */
-    CORRAL_ENTRY_BY_SERVER = 32  /* a container or TTL node that timed out */
+    CORRAL_ENTRY_BY_SERVER = 32, /* a container or TTL node that timed out */
+    /* Accompanies DATA_LOST if the znode is a quota's usage counter. Servers
+     * compute its data, so the history does not record the data. */
+    CORRAL_ENTRY_NOT_RECORDED = 64
 };
 
 /* A node after a change; of DELETED and EXPIRED, before it. */
@@ -150,7 +153,10 @@ enum corral_page_note {
     CORRAL_PAGE_STILL_ON_DISK = 4,
     CORRAL_PAGE_HAS_ARCHIVE = 8, /* FORGET: it leaves archiveDir alone */
     /* No transaction had the zxid, or the one behind it: a slip, probably. */
-    CORRAL_PAGE_NO_SUCH_ZXID = 16
+    CORRAL_PAGE_NO_SUCH_ZXID = 16,
+    /* FORGET: only this server has the redaction. Repeat the request when the
+     * ensemble has a leader of release 0.4.0 or later. */
+    CORRAL_PAGE_NOT_REPLICATED = 32
 };
 
 /* code is that of a get, or:

@@ -11,7 +11,7 @@ import { ago, date, visible } from "./text.js";
  * @typedef {object} State
  * @property {string | null} [data]
  * @property {string} [data_base64]
- * @property {"forgotten" | "damaged"} [data_missing]
+ * @property {"forgotten" | "damaged" | "not-recorded"} [data_missing]
  * @property {import("./api.js").Permission[]} acl
  * @property {import("./api.js").Stat} stat
  */
@@ -112,6 +112,9 @@ export function gapText({ time, zxid }) {
  * @param {string} which as "The data"
  */
 export function missingNotice({ data_missing: why }, which) {
+    if (why === "not-recorded") {
+        return h("p", { class: "notice" }, "The history does not record quota usage.");
+    }
     return h("p", { class: "notice" }, why === "forgotten"
         ? `${which} were forgotten: an administrator has erased them from the history.`
         : `${which} are lost: the file that had them is damaged on this server.`);

@@ -6,6 +6,8 @@
 bool json_data_missing(struct json *json, const struct corral_entry *entry)
 {
     const char *why = (entry->flags & CORRAL_ENTRY_FORGOTTEN) != 0 ? "forgotten"
+                      : (entry->flags & CORRAL_ENTRY_NOT_RECORDED) != 0
+                          ? "not-recorded"
                       : (entry->flags & CORRAL_ENTRY_DATA_LOST) != 0 ? "damaged"
                                                                      : NULL;
 

@@ -182,6 +182,8 @@ static const char *why_no_data(const struct corral_entry *node)
 {
     return (node->flags & CORRAL_ENTRY_FORGOTTEN) != 0
                ? "its data of that moment were forgotten"
+           : (node->flags & CORRAL_ENTRY_NOT_RECORDED) != 0
+               ? "the history does not record quota usage"
            : (node->flags & CORRAL_ENTRY_DATA_LOST) != 0
                ? "the file with its data of that moment is damaged"
                : NULL;

@@ -52,6 +52,8 @@ static void put_entry(const struct cli *cli, const struct corral_entry *entry)
         /* Its last value would look like a new one. */
     } else if ((entry->flags & CORRAL_ENTRY_FORGOTTEN) != 0) {
         cli_put(cli, CLI_DIM, " (forgotten)");
+    } else if ((entry->flags & CORRAL_ENTRY_NOT_RECORDED) != 0) {
+        cli_put(cli, CLI_DIM, " (not recorded)");
     } else if ((entry->flags & CORRAL_ENTRY_DATA_LOST) != 0) {
         cli_put(cli, CLI_DIM, " (damaged)");
     } else if (entry->data_len > 0) {

@@ -339,5 +339,9 @@ const char *cli_value_missing(const struct corral_entry *entry)
 {
     enum corral_why why = entry_why_no_value(entry);
 
+    if ((entry->flags & CORRAL_ENTRY_NOT_RECORDED) != 0) {
+        return "the history does not record quota usage; read the current "
+               "value instead";
+    }
     return why == CORRAL_WHY_NONE ? NULL : corral_why_text(why);
 }

@@ -155,6 +155,21 @@ Test(history_answers, recent_changes_and_older_ones_make_one_feed)
     buf_finish(&path);
 }
 
+Test(history_answers, quota_usage_is_not_recorded)
+{
+    change("create /q; create /zookeeper/quota/q");
+    change("create /zookeeper/quota/q/zookeeper_stats count=0");
+    change("create /zookeeper/quota/q/zookeeper_limits count=5");
+    change("create /q/zookeeper_stats plain");
+    expect_text(log_of("/zookeeper/quota/q/zookeeper_stats"),
+                "created /zookeeper/quota/q/zookeeper_stats@2 lost");
+    expect_text(state_of("/zookeeper/quota/q", 4),
+                "/zookeeper/quota/q, "
+                "/zookeeper/quota/q/zookeeper_limits=count=5, "
+                "/zookeeper/quota/q/zookeeper_stats lost");
+    expect_text(state_of("/q", 4), "/q, /q/zookeeper_stats=plain");
+}
+
 Test(history_answers, a_follower_that_is_ahead_keeps_its_place)
 {
     change("create /a");
