@@ -11,6 +11,8 @@
 
 /* Changes that one page looks at, unless they are of one transaction. */
 #define STEPS_MAX 50000
+/* A page that is inside one transaction may do the work of this many pages. */
+#define TXN_PAGES_MAX 4
 
 /* These return false if the page is full. */
 static bool tell(struct asking *asking, struct sight sight,
@@ -65,22 +67,29 @@ static bool tell_change(struct asking *asking, struct sight sight,
     return tell(asking, sight, &change, !readable);
 }
 
-/* The fences at sight.path or above it have changed. */
+/* Reports that the subtree at sight.path has become readable or unreadable. A
+ * transaction can change several fences above a subtree, so only the outermost
+ * one that refuses the client is reported. fence_len identifies that fence. */
 static void tell_fenced(struct asking *asking, struct sight sight,
-                        struct past_change change)
+                        struct past_change change, size_t fence_len)
 {
     struct slice top = asking->request.path;
     struct sight seen;
+    size_t before, after;
     bool reads;
 
     if (sight.path.len == 1 || path_is_within(top, sight.path)) {
         sight.path = top;
     }
+    if (!asking_covers(asking, sight.path)) {
+        return;
+    }
     sight.position = position_after(sight.position.zxid);
-    reads = rights_fences(asking, sight, ZK_PERM_READ);
+    before = fences_refusing(asking, before_txn(sight), ZK_PERM_READ);
+    after = fences_refusing(asking, sight, ZK_PERM_READ);
+    reads = after == 0;
     seen = reads ? sight : before_txn(sight);
-    if (!asking_covers(asking, sight.path) ||
-        reads == rights_fences(asking, before_txn(sight), ZK_PERM_READ) ||
+    if ((reads ? before != fence_len : before != 0 || after != fence_len) ||
         index_node_at(sight.chapter->index, sight.path, seen.position,
                       &change.node) != NODE_EXISTS ||
         !rights_acl(asking, sight.chapter, change.node.acl, ZK_PERM_READ) ||
@@ -92,32 +101,70 @@ static void tell_fenced(struct asking *asking, struct sight sight,
     (void)page_add_change(asking, sight, &change, !reads);
 }
 
+/* A fence is replaced by a delete and a create in the same transaction. */
+static bool is_last_in_txn(struct sight sight)
+{
+    struct found_change last;
+
+    return index_change_before(sight.chapter->index, sight.path,
+                               position_after(sight.position.zxid), &last) &&
+           last.position.part == sight.position.part;
+}
+
+static bool overlaps_request(const struct asking *asking, struct slice path)
+{
+    return path.len == 1 || path_is_within(asking->request.path, path) ||
+           asking_covers(asking, path);
+}
+
 /* A fence also covers the quotas of its subtree. The two entries need a page of
  * their own, as one change cannot be split. */
 static bool tell_fence(struct asking *asking, struct sight sight,
                        const struct past_change *change)
 {
-    struct buf quotas = {0};
+    struct buf bytes = {0};
+    struct slice fenced, quotas;
     enum fence_kind kind;
+    bool fits = true;
 
+    arena_reset(asking->scratch);
     if (asking->super || sight.path.len < sizeof(FENCES_PATH) ||
         !slice_equal_text(path_parent(sight.path), FENCES_PATH) ||
-        !fence_name_parse(path_name(sight.path), asking->arena, &sight.path,
-                          &kind)) {
+        !fence_name_parse(path_name(sight.path), asking->scratch, &fenced,
+                          &kind) ||
+        kind != FENCE_ENFORCED) {
         return true;
     }
-    if (asking->response.entries_count > 0) {
-        return false;
+    buf_append(&bytes, QUOTA_ROOT);
+    buf_append(&bytes, fenced);
+    quotas = buf_bytes(&bytes);
+    fenced = slice_after(quotas, QUOTA_ROOT.len);
+    if ((overlaps_request(asking, fenced) ||
+         overlaps_request(asking, quotas)) &&
+        is_last_in_txn(sight)) {
+        fits = asking->response.entries_count == 0;
+        if (fits) {
+            sight.path = fenced;
+            tell_fenced(asking, sight, *change, fenced.len);
+        }
+        if (fits && fenced.len > 1) {
+            sight.path = quotas;
+            tell_fenced(asking, sight, *change, fenced.len);
+        }
     }
-    tell_fenced(asking, sight, *change);
-    if (sight.path.len > 1) {
-        buf_append(&quotas, QUOTA_ROOT);
-        buf_append(&quotas, sight.path);
-        sight.path = buf_bytes(&quotas);
-        tell_fenced(asking, sight, *change);
+    buf_finish(&bytes);
+    return fits;
+}
+
+/* A page ends between two transactions, unless one of them is very large. */
+static bool page_is_spent(struct asking *asking, bool between_txns)
+{
+    if (++asking->steps == 1) {
+        return false; /* Every page makes progress. */
     }
-    buf_finish(&quotas);
-    return true;
+    return between_txns
+               ? asking->steps > STEPS_MAX || asking_has_worked(asking, 1)
+               : asking_has_worked(asking, TXN_PAGES_MAX);
 }
 
 /* Tells the chapter's changes behind *told. False: the page ends there. */
@@ -135,7 +182,7 @@ static bool tell_chapter(struct asking *asking, struct chapter *chapter,
         if (found.position.zxid > told->zxid) {
             *told = position_after(told->zxid);
         }
-        if ((++asking->steps > STEPS_MAX && told->part == UINT32_MAX) ||
+        if (page_is_spent(asking, told->part == UINT32_MAX) ||
             asking->err != 0 || !tell_fence(asking, sight, &found.change) ||
             (asking_covers(asking, found.path) &&
              !tell_change(asking, sight, found.change))) {

@@ -72,7 +72,8 @@ static bool tell_changes(struct log *log, struct chapter *chapter, zxid_t after)
     while (more && found.position.zxid > after) {
         struct sight sight = {chapter, found.position, found.path};
 
-        if (log->steps++ >= STEPS_MAX || asking->err != 0) {
+        if (log->steps++ >= STEPS_MAX || asking->err != 0 ||
+            (log->steps > 1 && asking_has_worked(asking, 1))) {
             return false;
         }
         if (is_wanted(asking, sight, &found)) {

@@ -110,7 +110,8 @@ static void tell_nodes(struct walk *walk)
         struct zk_history_entry *entry;
 
         if (!page_has_room(asking, walk->sight.path, node) ||
-            (asking->steps > STEPS_MAX && response->entries_count > 0)) {
+            (response->entries_count > 0 &&
+             (asking->steps > STEPS_MAX || asking_has_worked(asking, 1)))) {
             break;
         }
         entry = page_add(asking, ZK_HISTORY_NODE, walk->sight, node);

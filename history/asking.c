@@ -10,6 +10,9 @@
 #include "znode/acl.h"
 
 #define ARENA_SIZE ((size_t)16 << 10)
+#define SCRATCH_SIZE 512
+/* Corresponds to a few tens of milliseconds. */
+#define PAGE_WORK (UINT64_C(24) << 20)
 
 void asking_init(struct asking *asking, struct sources *sources,
                  const struct history_question *question)
@@ -21,6 +24,7 @@ void asking_init(struct asking *asking, struct sources *sources,
         .question = question,
         .super = acl_is_super(question->auth, question->auth_count),
         .arena = arena_create(ARENA_SIZE),
+        .scratch = arena_create(SCRATCH_SIZE),
         .window.fd = -1,
         .response.cluster =
             slice_make(question->cluster_id, sizeof(question->cluster_id))};
@@ -35,7 +39,9 @@ void asking_finish(struct asking *asking)
     }
     buf_finish(&asking->window.bytes);
     buf_finish(&asking->parent.path);
+    buf_finish(&asking->deleted);
     mem_free(asking->entries);
+    arena_destroy(asking->scratch);
     arena_destroy(asking->arena);
 }
 
@@ -75,11 +81,19 @@ void asking_check(struct asking *asking)
 
         if (err != 0) {
             asking->err = err;
-            fence_trees_finish(&sources->fences);
         } else if (c->index != NULL) {
             chapter_trim_index(c);
         }
     }
+}
+
+bool asking_has_worked(struct asking *asking, unsigned pages)
+{
+    for (struct chapter *c = asking->sources->shelf.oldest; c != NULL;
+         c = c->newer) {
+        asking->work += c->index == NULL ? 0 : index_take_work(c->index);
+    }
+    return asking->work > pages * PAGE_WORK;
 }
 
 bool asking_covers(const struct asking *asking, struct slice path)

@@ -4,25 +4,11 @@
 
 #include "history/forget.h"
 
-struct tree;
-
-/* The fences of some moments, each in a tree without other nodes. */
-#define FENCE_TREES 4
-struct fence_trees {
-    struct fence_tree {
-        uint64_t chapter;  /* its number; 0: unused */
-        zxid_t zxid;       /* of their last change */
-        struct tree *tree; /* NULL: there are none */
-    } items[FENCE_TREES];
-    size_t next; /* is replaced */
-};
-
 /* What questions are answered from. */
 struct sources {
     struct shelf shelf;
     struct indexing indexing;
     struct forgotten forgotten;
-    struct fence_trees fences;
     bool skip_acl;
 };
 
@@ -60,14 +46,15 @@ struct asking {
     size_t steps; /* changes or names that it has looked at */
     struct value_window window;
     struct open_parent parent;
+    /* The last deleted path that rights_now() checked, the length of its
+     * nearest existing ancestor's path, and whether the client may read the
+     * ancestor. */
+    struct buf deleted;
+    size_t ancestor_len;
+    bool ancestor_readable;
+    struct arena *scratch; /* Holds temporary paths. */
+    uint64_t work;         /* In the units of index_take_work(). */
 };
-
-/* ---- fence_trees.c */
-
-/* NULL: there were none. Valid until the next call. */
-const struct tree *fences_at(struct sources *sources,
-                             const struct chapter *chapter, zxid_t zxid);
-void fence_trees_finish(struct fence_trees *trees);
 
 /* ---- asking.c */
 
@@ -81,6 +68,9 @@ bool asking_find_live(struct asking *asking);
 /* Drops indexes that have failed meanwhile, and sets asking->err then. Ends the
  * lifetime of the entries' ACLs. */
 void asking_check(struct asking *asking);
+/* Returns true if the query has done `pages` times the work that one page may
+ * do. Long paths and ACLs make the cost of a step vary widely. */
+bool asking_has_worked(struct asking *asking, unsigned pages);
 bool asking_covers(const struct asking *asking, struct slice path);
 /* Sets the outcome ZK_HISTORY_UNKNOWN. */
 void asking_unknown(struct asking *asking, const char *reason);
@@ -114,6 +104,13 @@ bool rights_node(struct asking *asking, struct sight sight,
                  const struct past_node *node, enum zk_perm perm);
 /* READ on all nodes above it from the request's path on, then and now. */
 bool rights_parents(struct asking *asking, struct sight sight);
+
+/* ---- fences.c */
+
+/* Returns the length of the path of the outermost fence that refuses access to
+ * sight.path after the transaction at sight.position, or 0 if none does. */
+size_t fences_refusing(struct asking *asking, struct sight sight,
+                       enum zk_perm perm);
 
 /* ---- page.c */
 

@@ -10,6 +10,9 @@
 /* Changes that one call looks at; what it costs to begin reading a feed. */
 #define STEPS_MAX 100000
 #define STEPS_OF_A_FEED 50
+/* A change of a longer path makes every subscriber check its feed. */
+#define MATCHED_PATH_MAX 1024
+#define WORK_PER_STEP 256
 #define ARENA_SIZE 512
 #define KEY_PREFIX ((size_t)9)
 
@@ -82,6 +85,8 @@ void followers_changed(void *arg, struct slice path, zxid_t zxid)
 {
     struct followers *followers = arg;
 
+    /* Looking up all ancestors takes time quadratic in the path's length. */
+    path.len = path.len > MATCHED_PATH_MAX ? 0 : path.len;
     if (path.len == 0 && zxid > followers->all_changed) {
         followers->all_changed = zxid;
     }
@@ -208,9 +213,13 @@ static bool has_news(const struct followers *followers,
     }
     asking_check(&asking);
     news = asking.err != 0 || asking.response.entries_count > 0 ||
-           asking.response.outcome != ZK_HISTORY_ANSWERED;
+           asking.response.outcome != ZK_HISTORY_ANSWERED ||
+           /* Only the client can resume in the middle of a transaction. */
+           (!slice_is_absent(asking.response.next) &&
+            asking.response.zxid <= follower->quiet);
     follower->quiet = news ? follower->quiet : asking.response.zxid;
-    *steps += STEPS_OF_A_FEED + asking.steps;
+    *steps += STEPS_OF_A_FEED +
+              max_size(asking.steps, (size_t)(asking.work / WORK_PER_STEP));
     asking_finish(&asking);
     return news;
 }

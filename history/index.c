@@ -14,11 +14,10 @@
 #include "base/mem.h"
 #include "history/index_internal.h"
 
-#define INDEX_FORMAT 4
+#define INDEX_FORMAT 5
 #define FILTER_BITS 10 /* for each key */
 #define BLOCK_CACHE_BYTES ((size_t)2 << 20)
 #define WRITE_BUFFER_BYTES ((size_t)8 << 20)
-#define CACHE_BYTES ((size_t)24 << 20) /* about 120,000 nodes */
 #define READER_CACHE_BYTES ((size_t)1 << 20)
 #define ARENA_SIZE ((size_t)16 << 10)
 /* LevelDB's least. Tables are mapped into memory, and need no descriptor. */
@@ -118,6 +117,7 @@ void index_put(struct index *index, struct slice value)
     leveldb_writebatch_put(
         index->batch, (const char *)index->key.data, index->key.len,
         value.len == 0 ? "" : (const char *)value.ptr, value.len);
+    index->batch_bytes += index->key.len + value.len;
     index->dirty = true;
 }
 
@@ -151,6 +151,7 @@ bool index_pair(struct index *index, leveldb_iterator_t *iterator,
     pair->key.ptr = (const uint8_t *)leveldb_iter_key(iterator, &pair->key.len);
     pair->value.ptr =
         (const uint8_t *)leveldb_iter_value(iterator, &pair->value.len);
+    index->work += pair->key.len + pair->value.len;
     return true;
 }
 
@@ -183,6 +184,7 @@ bool index_seek(struct index *index, size_t prefix_len, struct pair *pair)
         is_next = !is_behind_seeker(index, prefix_len);
     }
     if (!is_next) {
+        index->work += WORK_LOOKUP + index->key.len;
         leveldb_iter_seek(index->seeker, (const char *)index->key.data,
                           index->key.len);
     }
@@ -208,6 +210,7 @@ bool index_find(struct index *index)
         leveldb_get(index->db, index->reading, (const char *)index->key.data,
                     index->key.len, &len, &error);
     check(index, error);
+    index->work += WORK_LOOKUP + index->key.len + (value == NULL ? 0 : len);
     if (value == NULL) {
         index->missed = true;
         return false;
@@ -263,6 +266,7 @@ static void write_batch(struct index *index)
     }
     leveldb_writebatch_clear(index->batch);
     index->dirty = false;
+    index->batch_bytes = 0;
     drop_iterators(index);
 }
 
@@ -296,6 +300,26 @@ void index_trim(struct index *index, bool grows)
         caches_finish(index);
         caches_init(index);
     }
+    index->work = 0;
+}
+
+void index_spill(struct index *index)
+{
+    uint64_t has_base = index->progress.has_base;
+
+    if (index->batch_bytes > WRITE_BUFFER_BYTES) {
+        index->progress.has_base = 0;
+        index_trim(index, true);
+        index->progress.has_base = has_base;
+    }
+}
+
+uint64_t index_take_work(struct index *index)
+{
+    uint64_t work = index->work;
+
+    index->work = 0;
+    return work;
 }
 
 static void read_progress(struct index *index, struct slice head)

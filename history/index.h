@@ -80,7 +80,6 @@ struct progress {
     zxid_t zxid;       /* all up to here is indexed */
     struct log_place log;
     int64_t time_ms, time_max_ms; /* of the last transaction; of any */
-    zxid_t fences_zxid;           /* their last change; 0: there was none */
     uint64_t acls;                /* the last number of an ACL */
 };
 
@@ -118,6 +117,12 @@ void index_flush(struct index *index);
 /* Flushes, and bounds the memory of caches: ends all ACLs' lifetime. grows:
  * more is to be added. */
 void index_trim(struct index *index, bool grows);
+/* Like index_trim(), but for the middle of a transaction, and only if the batch
+ * is large. An index that is closed before the next flush is built again. */
+void index_spill(struct index *index);
+/* Returns the cost of the reads since the last call or the last index_trim().
+ * One unit is about as expensive as processing one byte. */
+uint64_t index_take_work(struct index *index);
 
 /* ---- index_nodes.c. Only index_latest() sees what is not flushed. */
 
@@ -179,10 +184,6 @@ void index_add_who(struct index *index, uint64_t session_id, zxid_t zxid,
  * next call of the index. */
 struct slice index_who(struct index *index, uint64_t session_id, zxid_t first,
                        zxid_t last);
-
-void index_add_fences_change(struct index *index, zxid_t zxid);
-/* The last change of fences up to zxid; 0: none. */
-zxid_t index_fences_change(struct index *index, zxid_t zxid);
 
 /* For each transaction, before the progress has its zxid. */
 void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms);

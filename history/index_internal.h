@@ -16,7 +16,6 @@ enum key_kind {
     KEY_BATCH = 'b',
     KEY_DELETED = 'd',
     KEY_EPHEMERAL = 'e',
-    KEY_FENCES = 'f',
     KEY_HEAD = 'h',
     KEY_CLOCK_BACK = 'k',
     KEY_LATEST = 'l',
@@ -27,6 +26,12 @@ enum key_kind {
     KEY_WHO = 'w',
     KEY_JUMP = 'z',
 };
+
+/* The fixed cost of a lookup in LevelDB, and of one in a cache. */
+#define WORK_LOOKUP 1024
+#define WORK_CACHED 32
+/* The cache holds about 120,000 znodes with short paths. */
+#define CACHE_BYTES ((size_t)24 << 20)
 
 /* A node after all that is indexed. */
 struct cached_node {
@@ -77,6 +82,8 @@ struct index {
     leveldb_iterator_t *seeker, *walker;
     uint64_t batches;
     bool dirty; /* the batch has something */
+    size_t batch_bytes;
+    uint64_t work; /* See index_take_work(). */
     struct progress progress;
     struct buf key, value; /* under construction */
     bool missed;           /* a key was not found, since index_check_misses() */

@@ -1,5 +1,5 @@
 /* The index by zxid: changes in their order, and what belongs to transactions:
- * sessions, times, changes of fences. */
+ * sessions and times. */
 #include "history/index_internal.h"
 
 /* Times as keys: negative ones come first. */
@@ -43,7 +43,11 @@ static bool walk_seek(struct index *index, struct position position)
 bool index_walk_next(struct index *index, struct found_change *found)
 {
     if (index->tail.has_walk) {
-        return index->err == 0 && tail_next(&index->tail, found);
+        if (index->err != 0 || !tail_next(&index->tail, found)) {
+            return false;
+        }
+        index->work += found->path.len;
+        return true;
     }
     leveldb_iter_next(index->walker);
     return walk_has(index, found);
@@ -152,26 +156,6 @@ struct slice index_who(struct index *index, uint64_t session_id, zxid_t first,
         return (struct slice){0};
     }
     return pair.value;
-}
-
-void index_add_fences_change(struct index *index, zxid_t zxid)
-{
-    index->progress.fences_zxid = zxid;
-    key_begin(index, KEY_FENCES);
-    key_add_number(index, ~zxid);
-    index_put(index, (struct slice){0});
-}
-
-zxid_t index_fences_change(struct index *index, zxid_t zxid)
-{
-    struct pair pair;
-
-    if (zxid >= index->progress.fences_zxid) {
-        return index->progress.fences_zxid;
-    }
-    key_begin(index, KEY_FENCES);
-    key_add_number(index, ~zxid);
-    return index_seek(index, 1, &pair) ? ~bytes_load64(pair.key.ptr + 1) : 0;
 }
 
 /* A chapter's first transaction counts as a step back: the time before it is

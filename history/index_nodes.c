@@ -82,6 +82,7 @@ const struct zk_acl *index_acl(struct index *index, uint64_t acl, size_t *count)
         cached = cache_acl(index, acl, buf_bytes(&index->value));
     }
     *count = cached == NULL ? 1 : cached->count;
+    index->work += WORK_CACHED * *count; /* The caller checks every entry. */
     return cached == NULL ? &nobody : cached->acl;
 }
 
@@ -136,6 +137,7 @@ static struct cached_node *find_cached(struct index *index, struct slice path)
 {
     struct map_link *link = map_find_bytes(&index->nodes, path);
 
+    index->work += WORK_CACHED + path.len;
     return link == NULL ? NULL : MAP_ENTRY(link, struct cached_node, link);
 }
 
@@ -262,10 +264,18 @@ enum node_state index_node_at(struct index *index, struct slice path,
 enum node_state index_latest(struct index *index, struct slice path,
                              struct past_node *node)
 {
-    const struct cached_node *cached = get_cached(index, path);
+    struct latest_node latest;
 
-    *node = cached->latest.node;
-    return (enum node_state)cached->latest.state;
+    /* The ancestors of one deep path can be many times larger than the cache.
+     */
+    if (arena_used(index->arena) > CACHE_BYTES &&
+        find_cached(index, path) == NULL) {
+        latest = read_latest(index, path);
+    } else {
+        latest = get_cached(index, path)->latest;
+    }
+    *node = latest.node;
+    return (enum node_state)latest.state;
 }
 
 void index_set_children(struct index *index, struct slice path,
@@ -364,13 +374,17 @@ int index_next_child(struct index *index, struct slice path, zxid_t zxid,
     if (at < SEARCHES) {
         set_bytes(name, &index->searches[at].name);
     }
-    for (size_t passed = 0; passed < NAMES_MAX; passed++, ++*steps) {
+    for (size_t passed = 0; passed < NAMES_MAX;) {
+        size_t cost = 1 + (path.len + name->len) / WORK_LOOKUP;
+
         if (!next_name(index, path, zxid, name, &existed)) {
             return ERR_NOT_FOUND;
         }
         if (existed) {
             return 0;
         }
+        passed += cost;
+        *steps += cost;
     }
     if (at == SEARCHES) {
         at = index->searches_begun++ % SEARCHES;

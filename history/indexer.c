@@ -76,9 +76,6 @@ static void add_change(struct index *index, struct slice path,
         zk_owner_kind(change->node.owner) == ZK_NODE_EPHEMERAL) {
         index_add_ephemeral(index, change->node.owner, path);
     }
-    if (path_is_within(path, SLICE_LITERAL(FENCES_PATH))) {
-        index_add_fences_change(index, position.zxid);
-    }
 }
 
 /* ---- the base */
@@ -213,7 +210,6 @@ int base_loader_run(struct base_loader *loader, struct index *index,
         if (entry == NULL) {
             index_progress(index)->has_base = 1;
             index_progress(index)->zxid = loader->position.zxid;
-            index_add_fences_change(index, loader->position.zxid);
             break;
         }
         done += entry->raw.len / BYTES_PER_UNIT;
@@ -344,6 +340,7 @@ static bool remove_ephemerals(struct adding *adding)
         fits = index_latest(adding->index, buf_bytes(&path), &change.node) ==
                    NODE_EXISTS &&
                remove_node(adding, buf_bytes(&path), &change);
+        index_spill(adding->index);
     }
     buf_finish(&path);
     return fits;

@@ -5,7 +5,7 @@ history_libhistory_a_SOURCES = \
 	history/answer_state.c \
 	history/asking.c history/asking.h \
 	history/chapter.c history/chapter.h \
-	history/fence_trees.c \
+	history/fences.c \
 	history/followers.c history/followers.h \
 	history/forget.c history/forget.h \
 	history/history.c history/history.h \

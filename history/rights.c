@@ -3,21 +3,10 @@
 #include "history/asking.h"
 #include "proto/path.h"
 #include "znode/acl.h"
-#include "znode/fence.h"
-#include "znode/tree.h"
 
 bool rights_fences(struct asking *asking, struct sight sight, enum zk_perm perm)
 {
-    const struct history_question *question = asking->question;
-    struct fence_request request = {sight.path, perm, question->auth,
-                                    question->auth_count};
-    const struct tree *fences;
-
-    if (asking->super) {
-        return true;
-    }
-    fences = fences_at(asking->sources, sight.chapter, sight.position.zxid);
-    return fences == NULL || fences_check(fences, &request) != FENCE_REFUSES;
+    return fences_refusing(asking, sight, perm) == 0;
 }
 
 bool rights_acl(struct asking *asking, struct chapter *chapter, uint64_t acl,
@@ -57,16 +46,36 @@ static bool older_acl_allows(struct asking *asking, struct slice path,
     return false;
 }
 
-bool rights_now(struct asking *asking, struct slice path, enum zk_perm perm)
+/* The result is cached because all deleted ancestors of a path share it. */
+static bool existing_ancestor_is_readable(struct asking *asking,
+                                          struct slice path)
 {
     struct chapter *live = asking->live;
-    struct sight now = {live, position_after(UINT64_MAX), path};
+    struct past_node node;
+
+    if (path.len > asking->ancestor_len &&
+        path_is_within(buf_bytes(&asking->deleted), path)) {
+        return asking->ancestor_readable;
+    }
+    buf_clear(&asking->deleted);
+    buf_append(&asking->deleted, path);
+    while (index_latest(live->index, path, &node) != NODE_EXISTS &&
+           path.len > 1) {
+        path = path_parent(path);
+    }
+    asking->ancestor_len = path.len;
+    asking->ancestor_readable =
+        rights_acl(asking, live, node.acl, ZK_PERM_READ);
+    return asking->ancestor_readable;
+}
+
+static bool acl_allows_now(struct asking *asking, struct slice path,
+                           enum zk_perm perm)
+{
+    struct chapter *live = asking->live;
     struct past_node node;
     enum node_state state;
 
-    if (!rights_fences(asking, now, perm)) {
-        return false;
-    }
     if (asking->super || asking->sources->skip_acl) {
         return true;
     }
@@ -75,14 +84,21 @@ bool rights_now(struct asking *asking, struct slice path, enum zk_perm perm)
                               : !rights_acl(asking, live, node.acl, perm)) {
         return false;
     }
-    if (state == NODE_EXISTS) {
-        return true;
-    }
-    while (state != NODE_EXISTS && path.len > 1) {
-        path = path_parent(path);
-        state = index_latest(live->index, path, &node);
-    }
-    return rights_acl(asking, live, node.acl, ZK_PERM_READ);
+    return state == NODE_EXISTS || existing_ancestor_is_readable(asking, path);
+}
+
+static bool fences_allow_now(struct asking *asking, struct slice path,
+                             enum zk_perm perm)
+{
+    return rights_fences(
+        asking, (struct sight){asking->live, position_after(UINT64_MAX), path},
+        perm);
+}
+
+bool rights_now(struct asking *asking, struct slice path, enum zk_perm perm)
+{
+    return fences_allow_now(asking, path, perm) &&
+           acl_allows_now(asking, path, perm);
 }
 
 /* Whoever creates a path again does not open the node that was there before. */
@@ -116,8 +132,7 @@ bool rights_node(struct asking *asking, struct sight sight,
            own_last_acl_allows(asking, sight, node->czxid, perm);
 }
 
-/* Fences need no check here: a node is behind all that its parents are behind.
- */
+/* The parent's fences include those of all other ancestors. */
 bool rights_parents(struct asking *asking, struct sight sight)
 {
     struct open_parent *known = &asking->parent;
@@ -130,6 +145,9 @@ bool rights_parents(struct asking *asking, struct sight sight)
          known->since < sight.position.zxid &&
          slice_equal(buf_bytes(&known->path), path_parent(path)))) {
         return true;
+    }
+    if (!fences_allow_now(asking, path_parent(path), ZK_PERM_READ)) {
+        return false;
     }
     while (path.len > asking->request.path.len) {
         struct past_node node;
@@ -145,7 +163,7 @@ bool rights_parents(struct asking *asking, struct sight sight)
             return false;
         }
         if (!rights_acl(asking, sight.chapter, node.acl, ZK_PERM_READ) ||
-            !rights_now(asking, path, ZK_PERM_READ) ||
+            !acl_allows_now(asking, path, ZK_PERM_READ) ||
             !own_last_acl_allows(
                 asking, (struct sight){sight.chapter, sight.position, path},
                 node.czxid, ZK_PERM_READ)) {

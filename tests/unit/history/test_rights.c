@@ -134,6 +134,27 @@ Test(history_rights, what_appears_from_behind_a_fence_needs_its_last_acl)
     expect_text(changes_of("/", 0), "gone /t@5, created /t=mine@7");
 }
 
+Test(history_rights, replacing_a_fence_is_one_event)
+{
+    change("create /t 1; create " FENCES_PATH);
+    fence("/t", "create", " @anna");
+    change("delete " FENCES_PATH "/%%2Ft; create " FENCES_PATH "/%%2Ft @bob");
+    past.user = "anna";
+    expect_text(changes_of("/t", 2), "gone /t@3");
+    past.user = "bob";
+    expect_text(changes_of("/t", 2), "appeared /t=1@3");
+}
+
+Test(history_rights, nested_fences_in_one_transaction_are_one_event)
+{
+    change("create /t 1; create /t/u 2; create " FENCES_PATH);
+    change("create " FENCES_PATH "/%%2Ft%%2Fu @anna; create " FENCES_PATH
+           "/%%2Ft @anna; create " FENCES_PATH "/try:%%2Ft @anna");
+    change("delete " FENCES_PATH "/%%2Ft; delete " FENCES_PATH "/%%2Ft%%2Fu");
+    expect_text(changes_of("/", 1), "gone /t@2, appeared /t=1@3");
+    expect_text(changes_of("/t/u", 1), "gone /t/u@2, appeared /t/u=2@3");
+}
+
 Test(history_rights, the_feed_tells_what_is_gone_and_what_appears)
 {
     change("create /a 1; create /a/b");

@@ -1,9 +1,13 @@
 /* No call of the history takes time or memory without a bound, as all clients
  * share its thread. */
+#include <linux/capability.h>
 #include <malloc.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "past.h"
+#include "proto/fence.h"
 
 TestSuite(history_steps, .init = past_init, .fini = past_finish);
 
@@ -57,6 +61,96 @@ Test(history_steps, the_end_of_a_session_reads_only_its_living_nodes)
     expect_text(log_of("/locks/held"),
                 "expired /locks/held@12, created /locks/held@1");
     cr_expect_lt(memory(), before + 1500000);
+}
+
+/* A page ends when it has used its share of work, so a single page shows that
+ * the query was cheap. */
+Test(history_steps, fences_of_other_subtrees_cost_nothing)
+{
+    change("create /mine; create " FENCES_PATH);
+    change("create " FENCES_PATH "/%%2Fmine @anna");
+    for (int i = 0; i < 1000; i++) {
+        change("create " FENCES_PATH "/%%2Fteam%d @other", i);
+    }
+    change("set /mine new");
+    past.user = "anna";
+    expect_text(ask(about(ZK_HISTORY_CHANGES, "/mine", 2)), "set /mine@1003");
+    cr_expect(slice_is_absent(past.reply.history.next));
+}
+
+Test(history_steps, long_paths_shorten_a_page_without_entries)
+{
+    enum { COUNT = 400, NAME_LEN = 100000 };
+
+    for (int i = 0; i < COUNT; i++) {
+        change("create /%0*d", NAME_LEN, i);
+    }
+    change("create /a");
+    for (int question = ZK_HISTORY_LOG; question <= ZK_HISTORY_CHANGES;
+         question += ZK_HISTORY_CHANGES - ZK_HISTORY_LOG) {
+        struct zk_history_request request =
+            about((enum zk_history_question)question, "/a",
+                  question == ZK_HISTORY_LOG ? ZK_HISTORY_NOW : 0);
+
+        (void)ask(request);
+        cr_expect_not(slice_is_absent(past.reply.history.next));
+        expect_text(ask_all(request), "created /a@401");
+    }
+}
+
+Test(history_steps, a_session_with_long_paths_is_indexed_in_pieces)
+{
+    enum { COUNT = 60, NAME_LEN = 100000 };
+    struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/", COUNT);
+    size_t expired = 0;
+
+    for (int i = 0; i < COUNT; i++) {
+        change("ephemeral /%0*d", NAME_LEN, i);
+    }
+    change("close");
+    (void)log_of("/a");
+    past_reopen(NULL);
+    do {
+        (void)ask(request);
+        expired += past.reply.history.entries_count;
+        request.next = past.reply.history.next;
+    } while (!slice_is_absent(request.next));
+    cr_expect_eq(expired, COUNT);
+    cr_expect_null(strstr(buf_text(&past.log), "history_index_dropped"));
+}
+
+/* The task limit does not apply to the real user root or with capabilities. */
+static void become_unprivileged(void)
+{
+    struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, 0};
+    struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {0};
+
+    cr_assert(getuid() != 0 || setresuid(65534, 0, 0) == 0);
+    cr_assert_eq(syscall(SYS_capset, &header, none), 0);
+}
+
+Test(history_steps, the_task_limit_suspends_queries_until_it_is_raised)
+{
+    struct rlimit limit;
+
+    change("create /a 1");
+    become_unprivileged();
+    cr_assert_eq(getrlimit(RLIMIT_NPROC, &limit), 0);
+    cr_assert_eq(setrlimit(RLIMIT_NPROC, &(struct rlimit){1, limit.rlim_max}),
+                 0);
+    expect_text(log_of("/a"), "off");
+    cr_expect_not_null(strstr(buf_text(&past.log), "raise the task limit"));
+    cr_assert_eq(setrlimit(RLIMIT_NPROC, &limit), 0);
+    settle();
+    expect_text(log_of("/a"), "created /a=1@1");
+
+    /* Compactions now run without creating a thread. */
+    cr_assert_eq(setrlimit(RLIMIT_NPROC, &(struct rlimit){1, limit.rlim_max}),
+                 0);
+    come_and_go("create", "/a/item", 30);
+    expect_text(log_of("/a/item7"), "deleted /a/item7@2, created /a/item7@2");
+    cr_assert_eq(setrlimit(RLIMIT_NPROC, &limit), 0);
+    cr_expect_str_neq(files("history/1/index/*.ldb"), "");
 }
 
 static void count_ring(void *arg, uint64_t conn_id, struct slice path)
