@@ -42,7 +42,7 @@ static const struct key {
     {"corral_export", TYPE_NUMBER, INT32_MAX},
     {"root", TYPE_ID, 0},
     {"nodes", TYPE_NUMBER, INT64_MAX >> 10},
-    {"sequence", TYPE_NUMBER, INT32_MAX},
+    {"sequence", TYPE_NUMBER, INT64_MAX >> 10},
     {"stat", TYPE_ANY, 0},
     {"used_count", TYPE_NUMBER, INT64_MAX >> 10},
     {"used_bytes", TYPE_NUMBER, INT64_MAX >> 10},

@@ -181,6 +181,7 @@ static int check_file(struct import *import, FILE *file)
 {
     int status = each_line(import, file, only_check);
 
+    copy_parents_unwrap(&import->parents);
     import->pipe.total = import->nodes;
     if (status == CLI_OK && fseek(file, 0, SEEK_SET) != 0) {
         status = cli_error(import->cli, CLI_USAGE,

@@ -265,6 +265,12 @@ int import_check_parents(struct import *import)
     import->parents_checked = true;
     while (status == CLI_OK && !checked &&
            (parent = copy_parents_next(&import->parents, parent)) != NULL) {
+        if (copy_parent_may_have_wrapped(parent)) {
+            cli_notice(import->cli,
+                       "warning: new sequential znodes below %.512s will sort "
+                       "before a child whose name ends in %" PRId64,
+                       parent->path, parent->highest_seen);
+        }
         if (is_too_far(import, parent) && import->renumber) {
             copy_parent_renumber(parent);
         }

@@ -1,29 +1,56 @@
 /* The parents in an import's file, and their children's numbers. */
 #include "tools/corral/parents.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/mem.h"
 
 #define DIGITS 10
 /* The most children in an export that were created after it had read their
  * parent. */
 #define LATE_CREATES 1000000
+#define DIGITS_MAX 15
+#define TEN_DIGITS_END INT64_C(10000000000)
+/* An export computes the counter from the 32-bit cversion, so it records the
+ * counter modulo this number. */
+#define COUNTER_MODULUS (INT64_C(1) << 31)
+/* A child's number is attributed to a wrapped counter only if the counter would
+ * be at most this far ahead. Timestamps and other IDs rarely are. */
+#define WRAPPED_LEAD_MAX 10000000
+
+/* Returns the number of digits at the end of name. */
+static size_t count_digits(struct slice name)
+{
+    size_t count = 0;
+
+    while (count < name.len && name.ptr[name.len - 1 - count] >= '0' &&
+           name.ptr[name.len - 1 - count] <= '9') {
+        count++;
+    }
+    return count;
+}
+
+static int64_t number_of(struct slice name)
+{
+    size_t digits = count_digits(name);
+    int64_t number = 0;
+
+    if (digits < DIGITS || digits > DIGITS_MAX ||
+        (digits > DIGITS && name.ptr[name.len - digits] == '0')) {
+        return -1;
+    }
+    for (size_t i = name.len - digits; i < name.len; i++) {
+        number = number * 10 + (name.ptr[i] - '0');
+    }
+    return number;
+}
 
 int64_t copy_number_of(const char *name)
 {
-    size_t len = strlen(name);
-    int64_t number = 0;
-
-    if (len < DIGITS || strspn(name + len - DIGITS, "0123456789") != DIGITS ||
-        (len > DIGITS && strspn(name + len - DIGITS - 1, "0123456789") != 0)) {
-        return -1;
-    }
-    for (const char *digit = name + len - DIGITS; *digit != '\0'; digit++) {
-        number = number * 10 + (*digit - '0');
-    }
-    return number > INT32_MAX ? -1 : number;
+    return number_of(slice_from_text(name));
 }
 
 void copy_parents_init(struct copy_parents *parents)
@@ -70,7 +97,7 @@ static struct copy_parent *find_or_add(struct copy_parents *parents,
     if (parent == NULL) {
         parent = mem_zalloc(sizeof(*parent) + path.len + 1);
         memcpy(parent->path, path.ptr, path.len);
-        parent->next = parent->highest = -1;
+        parent->next = parent->highest = parent->highest_seen = -1;
         map_add_bytes(&parents->map, &parent->link,
                       slice_from_text(parent->path));
     }
@@ -83,6 +110,23 @@ static struct slice parent_of(const char *path, const char *slash)
     return slice_make(path, slash == path ? 1 : (size_t)(slash - path));
 }
 
+/* Returns true if the parent's counter can have generated the number. */
+static bool is_generated(const struct copy_parent *parent, int64_t number)
+{
+    return number <
+           (parent->next >= 0 ? parent->next + LATE_CREATES : COUNTER_MODULUS);
+}
+
+/* Returns true if the number is really a ten-digit number of this parent that
+ * follows a name prefix ending in digits, as in "job7" and "0000000012". */
+static bool has_numeric_prefix(const struct copy_parent *parent, int64_t number)
+{
+    int64_t lead = parent->next - number % TEN_DIGITS_END;
+
+    return number >= TEN_DIGITS_END && parent->next < TEN_DIGITS_END &&
+           lead > 0 && lead <= WRAPPED_LEAD_MAX;
+}
+
 void copy_parents_see(struct copy_parents *parents, const char *path,
                       int64_t next, bool is_child)
 {
@@ -91,7 +135,9 @@ void copy_parents_see(struct copy_parents *parents, const char *path,
     int64_t number;
 
     if (next > 0) {
-        find_or_add(parents, slice_from_text(path))->next = next;
+        parent = find_or_add(parents, slice_from_text(path));
+        /* The second pass must keep a counter that has been unwrapped. */
+        parent->next = next > parent->next ? next : parent->next;
     }
     if (!is_child || slash == NULL || slash[1] == '\0') {
         return;
@@ -99,11 +145,13 @@ void copy_parents_see(struct copy_parents *parents, const char *path,
     parent = find_or_add(parents, parent_of(path, slash));
     parent->children++;
     number = copy_number_of(slash + 1);
-    if (number < 0 ||
-        (parent->next >= 0 && number >= parent->next + LATE_CREATES)) {
-        return; /* a number that a user chose */
+    if (number < 0 || has_numeric_prefix(parent, number)) {
+        return;
     }
-    if (number > parent->highest) {
+    if (number > parent->highest_seen) {
+        parent->highest_seen = number;
+    }
+    if (number > parent->highest && is_generated(parent, number)) {
         parent->highest = number;
     }
     if (parents->keep_numbers) {
@@ -112,6 +160,40 @@ void copy_parents_see(struct copy_parents *parents, const char *path,
                      parent->numbers_count + 1, sizeof(*parent->numbers));
         parent->numbers[parent->numbers_count++] = number;
     }
+}
+
+/* Restores the high bits of the counter if the children's names reveal them. */
+static void unwrap_counter(struct copy_parent *parent)
+{
+    int64_t recorded = parent->next < 0 ? 0 : parent->next;
+    int64_t distance = parent->highest_seen - LATE_CREATES - recorded;
+    int64_t counter;
+
+    if (recorded >= COUNTER_MODULUS || distance < 0) {
+        return;
+    }
+    counter = recorded + (distance / COUNTER_MODULUS + 1) * COUNTER_MODULUS;
+    if (counter - parent->highest_seen <= WRAPPED_LEAD_MAX) {
+        parent->next = counter;
+        parent->highest = parent->highest_seen;
+    }
+}
+
+void copy_parents_unwrap(struct copy_parents *parents)
+{
+    struct copy_parent *parent = NULL;
+
+    while ((parent = copy_parents_next(parents, parent)) != NULL) {
+        unwrap_counter(parent);
+    }
+}
+
+bool copy_parent_may_have_wrapped(const struct copy_parent *parent)
+{
+    /* If the counter equals the number of children, it has counted just them.
+     */
+    return parent->highest_seen > parent->highest && parent->next >= 0 &&
+           parent->next != parent->children;
 }
 
 void copy_parents_again(struct copy_parents *parents)
@@ -169,48 +251,43 @@ void copy_parent_renumber(struct copy_parent *parent)
         }
         parent->numbers_count = kept + 1;
     }
+    /* Numbers that a user chose stay as they are. */
+    while (parent->numbers_count > 0 &&
+           !is_generated(parent, parent->numbers[parent->numbers_count - 1])) {
+        parent->numbers_count--;
+    }
     parent->renumbered = true;
 }
 
-/* Writes the new number over the old one in a name of len bytes. */
-static void renumber_name(const struct copy_parent *parent, char *name,
-                          size_t len)
+/* Appends the name of a child of parent, with its new number if it has one. */
+static void put_name(const struct copy_parent *parent, struct slice name,
+                     struct buf *out)
 {
-    char behind = name[len];
+    int64_t number = number_of(name);
     const int64_t *place = NULL;
-    int64_t number;
 
-    name[len] = '\0';
-    number = copy_number_of(name);
-    if (parent->numbers_count > 0) {
+    if (parent != NULL && parent->renumbered && parent->numbers_count > 0) {
         place = bsearch(&number, parent->numbers, parent->numbers_count,
                         sizeof(int64_t), compare_numbers);
     }
-    name[len] = behind;
-    if (place != NULL) {
-        number = place - parent->numbers;
-        for (char *digit = name + len; digit-- > name + len - DIGITS;
-             number /= 10) {
-            *digit = (char)('0' + number % 10);
-        }
+    if (place == NULL) {
+        buf_append(out, name);
+        return;
     }
+    buf_append(out, slice_make(name.ptr, name.len - count_digits(name)));
+    buf_printf(out, "%0*" PRId64, DIGITS, (int64_t)(place - parent->numbers));
 }
 
 char *copy_parents_rename(const struct copy_parents *parents, const char *path)
 {
-    char *renamed = mem_copy_text(path);
+    struct buf renamed = {0};
 
-    for (const char *slash = path; slash != NULL && slash[1] != '\0';) {
-        const char *end = strchr(slash + 1, '/');
-        const struct copy_parent *parent =
-            find(parents, parent_of(path, slash));
+    for (const char *slash = path; *slash != '\0';) {
+        struct slice name = slice_make(slash + 1, strcspn(slash + 1, "/"));
 
-        if (parent != NULL && parent->renumbered) {
-            renumber_name(parent, renamed + (slash + 1 - path),
-                          end == NULL ? strlen(slash + 1)
-                                      : (size_t)(end - slash - 1));
-        }
-        slash = end;
+        buf_append_text(&renamed, "/");
+        put_name(find(parents, parent_of(path, slash)), name, &renamed);
+        slash += 1 + name.len;
     }
-    return renamed;
+    return buf_text(&renamed);
 }

@@ -16,10 +16,11 @@
 
 struct copy_parent {
     struct map_link link;
-    int64_t next;     /* next number by the parent's line; -1: unknown */
-    int64_t highest;  /* highest number of a child in the file; -1: none */
-    int64_t children; /* in the file, without ephemeral nodes */
-    int64_t present;  /* on the server; set by import_parents.c */
+    int64_t next;         /* next number by the parent's line; -1: unknown */
+    int64_t highest;      /* highest number of a child in the file; -1: none */
+    int64_t highest_seen; /* the same, including numbers that users chose */
+    int64_t children;     /* in the file, without ephemeral nodes */
+    int64_t present;      /* on the server; set by import_parents.c */
     /* The numbers of all its children, if they may be needed. */
     int64_t *numbers;
     size_t numbers_count, numbers_capacity;
@@ -32,7 +33,8 @@ struct copy_parents {
     bool keep_numbers; /* for copy_parent_renumber() */
 };
 
-/* The number that a name ends in (ten digits, as servers write them), -1. */
+/* Returns the number at the end of name if a server could have generated it
+ * (ten digits, or more without a leading zero). Otherwise returns -1. */
 int64_t copy_number_of(const char *name);
 
 void copy_parents_init(struct copy_parents *parents);
@@ -42,6 +44,12 @@ void copy_parents_finish(struct copy_parents *parents);
  * copy_parents_again(). */
 void copy_parents_see(struct copy_parents *parents, const char *path,
                       int64_t next, bool is_child);
+/* Corrects the counters that the export recorded modulo 2^31. Call this
+ * function after the first pass over the file. */
+void copy_parents_unwrap(struct copy_parents *parents);
+/* Returns true if a child has a higher number than the counter explains, and it
+ * is unknown whether a user chose that number. */
+bool copy_parent_may_have_wrapped(const struct copy_parent *parent);
 /* The file is read a second time. Numbers are not collected again. */
 void copy_parents_again(struct copy_parents *parents);
 struct copy_parent *copy_parents_find(const struct copy_parents *parents,

@@ -25,9 +25,11 @@ Test(cli_parents, numbers_are_ten_digits_at_the_end)
         const char *name;
         int64_t number;
     } cases[] = {
-        {"n-0000000012", 12},       {"0000000012", 12},    {"n0000000000", 0},
-        {"x2147483647", INT32_MAX}, {"x2147483648", -1},   {"n-000000012", -1},
-        {"20000000012", -1},        {"n-0000000012x", -1}, {"", -1},
+        {"n-0000000012", 12},         {"0000000012", 12},
+        {"n0000000000", 0},           {"x2147483647", INT32_MAX},
+        {"x2147483648", 2147483648},  {"n-000000012", -1},
+        {"20000000012", 20000000012}, {"00000000012", -1},
+        {"n-0000000012x", -1},        {"", -1},
     };
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -75,6 +77,40 @@ Test(cli_parents, a_parent_goes_on_where_it_was)
     copy_parents_find(&parents, "/empty")->present = 1999999990;
     check_goal(&parents, "/empty", 2000000000, false);
     copy_parents_finish(&parents);
+}
+
+Test(cli_parents, a_wrapped_counter_is_restored_from_the_names)
+{
+    static const struct {
+        int64_t recorded;
+        const char *child;
+        int64_t goal;
+        bool doubtful;
+    } cases[] = {
+        {1, "/q/n-2147483648", 2147483649, false},
+        {-1, "/q/n-2147483647", 2147483648, false},
+        {5000000, "/q/n-2147483000", 2152483648, false},
+        {3, "/q/n-10737418242", 10737418243, false},
+        {2147483640, "/q/n-4294967300", 4294967301, false},
+        {1, "/q/time-1766370000", 1, false},
+        {1, "/q/phone-4155551234", 1, false},
+        {13, "/q/job70000000012", 13, false},
+        {900000000, "/q/n-2147483000", 900000000, true},
+    };
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct copy_parents parents;
+
+        copy_parents_init(&parents);
+        copy_parents_see(&parents, "/q", cases[i].recorded, false);
+        copy_parents_see(&parents, cases[i].child, -1, true);
+        copy_parents_unwrap(&parents);
+        check_goal(&parents, "/q", cases[i].goal, cases[i].goal > 100);
+        cr_expect_eq(
+            copy_parent_may_have_wrapped(copy_parents_find(&parents, "/q")),
+            cases[i].doubtful, "%s", cases[i].child);
+        copy_parents_finish(&parents);
+    }
 }
 
 static void check_rename(const struct copy_parents *parents, const char *path,
