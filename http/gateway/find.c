@@ -18,7 +18,7 @@ struct search {
     struct found_totals totals;
     /* du: the child whose sums are not complete yet; or "" */
     struct buf child;
-    int64_t child_nodes, child_bytes;
+    struct found_sums child_sums;
 };
 
 static void go_on(void *arg);
@@ -119,38 +119,46 @@ static void write_child(struct search *search)
 
     if (search->child.len > 0) {
         json = begin_line(&line, buf_text(&search->child));
-        found_json_sums(&json, search->child_nodes, search->child_bytes);
+        found_json_sums(&json, &search->child_sums);
         write_line(search, &line);
     }
     buf_clear(&search->child);
-    search->child_nodes = search->child_bytes = 0;
+    search->child_sums = (struct found_sums){0};
+}
+
+/* Returns the child of root that path is in. path must be below root. */
+static struct slice child_of(const char *root, const char *path)
+{
+    size_t name = strcmp(root, "/") == 0 ? 1 : strlen(root) + 1;
+
+    return slice_make(path, name + strcspn(path + name, "/"));
 }
 
 static void take(struct search *search, const struct corral_result *part)
 {
-    struct found_node node = found_node(part);
+    struct found_sums sums = found_sums_of_part(&search->asked.find, part);
     struct buf line = {0};
     struct json json;
 
-    search->totals.nodes += node.nodes;
-    search->totals.bytes += node.bytes;
+    found_sums_add(&search->totals.found, sums);
     if (!search->asked.sums) {
         json = begin_line(&line, part->path);
-        found_json(&json, node.kind, part->stat);
+        found_json(&json, found_node(part).kind, part->stat);
         write_line(search, &line);
-    } else if (strcmp(part->path, search->call->path) != 0) {
-        if (!slice_equal_text(buf_bytes(&search->child), part->path)) {
+    } else if (strlen(part->path) > strlen(search->call->path)) {
+        struct slice child = child_of(search->call->path, part->path);
+
+        if (!slice_equal(buf_bytes(&search->child), child)) {
             write_child(search);
-            buf_append_text(&search->child, part->path);
+            buf_append(&search->child, child);
         }
-        search->child_nodes += node.nodes;
-        search->child_bytes += node.bytes;
+        found_sums_add(&search->child_sums, sums);
     }
 }
 
 static bool is_full(const struct search *search)
 {
-    return search->totals.nodes >= search->asked.limit;
+    return search->totals.found.nodes >= search->asked.limit;
 }
 
 static void finish(struct search *search)
@@ -224,6 +232,10 @@ static void on_page(void *arg, const struct corral_result *result)
     struct found_page page;
 
     search->asking = false;
+    if (found_retry_without_names(&search->asked.find, result->code)) {
+        go_on(search);
+        return;
+    }
     if (result->code != CORRAL_OK) {
         fail(search, result->code);
         return;
@@ -270,6 +282,7 @@ static void start(struct call *call, bool sums)
         return;
     }
     asked.find.depth = sums ? 1 : -1;
+    asked.find.kinds |= sums ? ZK_FIND_NAME_BYTES : 0;
     if (call->session->walks) {
         subtree_find(call, &asked);
         return;

@@ -5,6 +5,9 @@
 
 #include "base/mem.h"
 
+/* Approximate memory for a znode, excluding its name and its data. */
+#define ZNODE_MEMORY 200
+
 static const struct {
     const char *name;
     int32_t kind;
@@ -68,30 +71,74 @@ bool found_matches(const struct zk_find_request *request, const char *path,
            find_has_text(request, data);
 }
 
+struct found_sums found_sums_of_node(const char *path, int64_t bytes)
+{
+    const char *slash = strrchr(path, '/');
+
+    return (struct found_sums){1, bytes,
+                               (int64_t)strlen(slash != NULL ? slash + 1 : "")};
+}
+
+struct found_sums found_sums_of_part(const struct zk_find_request *request,
+                                     const struct corral_result *part)
+{
+    struct found_node node = found_node(part);
+
+    if (request->depth < 0) {
+        return found_sums_of_node(part->path, node.bytes);
+    }
+    return node.kind == ZK_FIND_NAME_BYTES
+               ? (struct found_sums){.name_bytes = node.bytes}
+               : (struct found_sums){node.nodes, node.bytes, 0};
+}
+
+void found_sums_add(struct found_sums *to, struct found_sums more)
+{
+    to->nodes += more.nodes;
+    to->bytes += more.bytes;
+    to->name_bytes += more.name_bytes;
+}
+
+int64_t found_memory(const struct found_sums *sums)
+{
+    return sums->bytes + sums->name_bytes + sums->nodes * ZNODE_MEMORY;
+}
+
+bool found_retry_without_names(struct zk_find_request *request, int code)
+{
+    if (code != CORRAL_BAD_ARGUMENTS || request->walk != 0 ||
+        (request->kinds & ZK_FIND_NAME_BYTES) == 0) {
+        return false;
+    }
+    request->kinds &= ZK_FIND_ALL;
+    request->depth = -1;
+    return true;
+}
+
 void found_json(struct json *json, int32_t kind, const struct corral_stat *stat)
 {
     json_text(json, "kind", found_kind_text(kind));
     json_stat(json, stat);
 }
 
-void found_json_sums(struct json *json, int64_t nodes, int64_t bytes)
+void found_json_sums(struct json *json, const struct found_sums *sums)
 {
-    json_int(json, "nodes", nodes);
-    json_int(json, "data_bytes", bytes);
-    json_int(json, "memory_bytes", bytes + nodes * ZNODE_MEMORY);
+    json_int(json, "nodes", sums->nodes);
+    json_int(json, "data_bytes", sums->bytes);
+    json_int(json, "memory_bytes", found_memory(sums));
 }
 
 void found_json_end(struct json *json, const struct search_request *asked,
                     const struct found_totals *totals)
 {
     if (asked->sums) {
-        found_json_sums(json, totals->nodes, totals->bytes);
+        found_json_sums(json, &totals->found);
     } else {
-        json_int(json, "nodes", totals->nodes);
+        json_int(json, "nodes", totals->found.nodes);
     }
     json_int(json, "visited", totals->visited);
     json_int(json, "unreadable", totals->unreadable);
-    if (totals->nodes >= asked->limit) {
+    if (totals->found.nodes >= asked->limit) {
         json_bool(json, "limited", true);
     }
 }

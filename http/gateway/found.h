@@ -6,8 +6,10 @@
 #include "client-lib/find_nodes.h"
 #include "http/gateway/json.h"
 
-/* What a server needs in memory for a znode beside its data, about. */
-#define ZNODE_MEMORY 200
+/* The size of a set of znodes. */
+struct found_sums {
+    int64_t nodes, bytes, name_bytes;
+};
 
 /* A call of /v1/find or /v1/du. */
 struct search_request {
@@ -16,7 +18,7 @@ struct search_request {
     bool sums;     /* a line for each child, not for each node */
 };
 struct found_totals {
-    int64_t nodes, bytes; /* found */
+    struct found_sums found;
     int64_t visited, unreadable;
 };
 
@@ -32,11 +34,24 @@ enum zk_find_kind found_kind_of(const struct corral_stat *stat);
 bool found_matches(const struct zk_find_request *request, const char *path,
                    const struct corral_stat *stat, struct slice data);
 
+/* Returns the size of a single znode. */
+struct found_sums found_sums_of_node(const char *path, int64_t bytes);
+/* Returns what one entry of the reply to request adds to the sums. */
+struct found_sums found_sums_of_part(const struct zk_find_request *request,
+                                     const struct corral_result *part);
+void found_sums_add(struct found_sums *to, struct found_sums more);
+/* Estimates the memory that each server needs for the znodes. */
+int64_t found_memory(const struct found_sums *sums);
+/* Handles a server that refuses ZK_FIND_NAME_BYTES: changes the request to list
+ * every znode, so that the caller can measure the names. Returns true if the
+ * caller must send the request again. */
+bool found_retry_without_names(struct zk_find_request *request, int code);
+
 /* The fields "kind" and "stat". */
 void found_json(struct json *json, int32_t kind,
                 const struct corral_stat *stat);
 /* The fields "nodes", "data_bytes" and "memory_bytes". */
-void found_json_sums(struct json *json, int64_t nodes, int64_t bytes);
+void found_json_sums(struct json *json, const struct found_sums *sums);
 /* The fields of the last line. */
 void found_json_end(struct json *json, const struct search_request *asked,
                     const struct found_totals *totals);

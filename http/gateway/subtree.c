@@ -26,7 +26,7 @@ enum kind { WALK, EXPORT, DELETE, FIND };
 /* The sums of a child, for /v1/du. */
 struct sum {
     struct map_link link; /* key: path */
-    int64_t nodes, bytes;
+    struct found_sums size;
     char path[];
 };
 
@@ -221,10 +221,13 @@ static void add_sum(struct walk *walk, const char *path, int64_t bytes)
 {
     const char *root = walk->call->path;
     size_t begin = strcmp(root, "/") == 0 ? 0 : strlen(root), len;
+    const struct found_sums size = found_sums_of_node(path, bytes);
     struct map_link *link;
     struct sum *sum;
 
-    walk->totals.bytes += bytes;
+    /* The znode itself is counted when its line is written. */
+    walk->totals.found.bytes += size.bytes;
+    walk->totals.found.name_bytes += size.name_bytes;
     if (path[begin] == '\0' || path[begin + 1] == '\0') {
         return; /* the node itself */
     }
@@ -236,8 +239,7 @@ static void add_sum(struct walk *walk, const char *path, int64_t bytes)
         memcpy(sum->path, path, len);
         map_add_bytes(&walk->sums, &sum->link, slice_make(sum->path, len));
     }
-    sum->nodes++;
-    sum->bytes += bytes;
+    found_sums_add(&sum->size, size);
 }
 
 static void on_candidate(void *arg, const struct corral_result *result)
@@ -471,7 +473,7 @@ static void write_sums(struct walk *walk)
         if (walk->code == CORRAL_OK) {
             json_open(&json, NULL, '{');
             json_text(&json, "path", sum->path);
-            found_json_sums(&json, sum->nodes, sum->bytes);
+            found_json_sums(&json, &sum->size);
             json_close(&json, '}');
             write_line(walk, &line);
         }
@@ -502,7 +504,7 @@ static void finish(struct walk *walk)
                 if (walk->find.sums) {
                     json_text(&json, "path", call->path);
                 }
-                walk->totals.nodes = walk->nodes;
+                walk->totals.found.nodes = walk->nodes;
                 found_json_end(&json, &walk->find, &walk->totals);
             } else {
                 json_int(&json, "nodes", walk->nodes);

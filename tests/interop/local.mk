@@ -10,6 +10,7 @@ EXTRA_DIST += tests/interop/test_exposure.py
 EXTRA_DIST += tests/interop/test_http_consistency.py
 EXTRA_DIST += tests/interop/test_corral_json.py
 EXTRA_DIST += tests/interop/test_corral_safety.py
+EXTRA_DIST += tests/interop/test_corral_sizes.py
 EXTRA_DIST += tests/interop/test_import.py
 EXTRA_DIST += tests/interop/test_status.py
 EXTRA_DIST += tests/interop/test_quickstart.py

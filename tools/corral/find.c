@@ -233,7 +233,7 @@ static int run_find(struct cli *cli, const struct cli_args *args)
 /* A subtree, or with --nodes a node. */
 struct sum {
     struct map_link link;
-    int64_t nodes, bytes;
+    struct found_sums size;
     int32_t children;
     char path[];
 };
@@ -248,7 +248,7 @@ struct du {
 
 static int64_t memory_of(const struct sum *sum)
 {
-    return sum->bytes + sum->nodes * ZNODE_MEMORY;
+    return found_memory(&sum->size);
 }
 
 static int compare_sums(const void *a, const void *b)
@@ -290,8 +290,7 @@ static void take_sums(struct cli_search *search, const struct cli_found *found)
             map_add_bytes(&du->by_path, &sum->link,
                           slice_make(sum->path, path.len));
         }
-        sum->nodes += found->nodes;
-        sum->bytes += found->bytes;
+        found_sums_add(&sum->size, found->size);
         if (found->path[end] == '\0' || found->path[end + 1] == '\0') {
             break;
         }
@@ -307,8 +306,8 @@ static void take_largest(struct cli_search *search,
     struct du *du = search->arg;
     struct sum *sum = add_sum(du, slice_from_text(found->path));
 
-    sum->nodes = 1;
-    sum->bytes = found->bytes;
+    sum->size.nodes = 1;
+    sum->size.bytes = found->size.bytes;
     sum->children = found->stat == NULL ? 0 : found->stat->children_count;
     if (du->shown == 0 || du->count < 2 * (size_t)du->shown) {
         return;
@@ -317,7 +316,7 @@ static void take_largest(struct cli_search *search,
     while (du->count > (size_t)du->shown) {
         mem_free(du->items[--du->count]);
     }
-    search->request.size_min = du->items[du->count - 1]->bytes;
+    search->request.size_min = du->items[du->count - 1]->size.bytes;
 }
 
 static void put_sum(const struct cli *cli, const struct sum *sum, bool nodes)
@@ -328,20 +327,20 @@ static void put_sum(const struct cli *cli, const struct sum *sum, bool nodes)
         struct json json = cli_json_begin("path", sum->path);
 
         if (nodes) {
-            json_int(&json, "data_bytes", sum->bytes);
+            json_int(&json, "data_bytes", sum->size.bytes);
             json_int(&json, "children", sum->children);
         } else {
-            found_json_sums(&json, sum->nodes, sum->bytes);
+            found_json_sums(&json, &sum->size);
         }
         cli_put_json(&json);
         return;
     }
-    cli_size_format(sum->bytes, data);
+    cli_size_format(sum->size.bytes, data);
     cli_size_format(memory_of(sum), memory);
     if (nodes) {
         (void)printf("%7s %10" PRId32 "  ", data, sum->children);
     } else {
-        (void)printf("%7s %10" PRId64 " %7s  ", memory, sum->nodes, data);
+        (void)printf("%7s %10" PRId64 " %7s  ", memory, sum->size.nodes, data);
     }
     cli_line(cli, CLI_PLAIN, sum->path);
 }
@@ -371,7 +370,7 @@ static void put_sums(const struct cli *cli, const struct cli_search *search,
                    du->count - count);
     }
     /* The first one is path itself. */
-    if (du->count > 1 && du->items[1]->nodes > 1) {
+    if (du->count > 1 && du->items[1]->size.nodes > 1) {
         cli_word_quote(&word, du->items[1]->path);
         cli_notice(cli, "du: to look into the largest: %sdu %s",
                    cli->shell ? "" : "corral ", buf_text(&word));
@@ -403,6 +402,7 @@ static int run_du(struct cli *cli, const struct cli_args *args)
         return status;
     }
     search.request.depth = nodes ? -1 : (int32_t)du.depth;
+    search.request.kinds |= nodes ? 0 : ZK_FIND_NAME_BYTES;
     map_init(&du.by_path, 0);
     status = cli_search_run(&search);
     /* Without NO_AUTH these are not the sums of everything. */

@@ -33,8 +33,8 @@ static void take_walked(void *arg, const struct cli_walk_node *node)
         take(search, &(struct cli_found){.path = node->path,
                                          .kind = (int32_t)found_kind_of(stat),
                                          .stat = stat,
-                                         .nodes = 1,
-                                         .bytes = stat->data_length});
+                                         .size = found_sums_of_node(
+                                             node->path, stat->data_length)});
     }
 }
 
@@ -71,10 +71,10 @@ static void take_page(struct cli_search *search,
     search->request.walk = state.walk;
     for (size_t i = 0; i < page->parts_count; i++) {
         const struct corral_result *part = &page->parts[i];
-        struct found_node node = found_node(part);
 
-        take(search, &(struct cli_found){part->path, node.kind, part->stat,
-                                         node.nodes, node.bytes});
+        take(search,
+             &(struct cli_found){part->path, found_node(part).kind, part->stat,
+                                 found_sums_of_part(&search->request, part)});
     }
 }
 
@@ -89,6 +89,11 @@ int cli_search_run(struct cli_search *search)
     do {
         code = client_find_wait(cli->client, search->path, &search->request,
                                 &page);
+        if (found_retry_without_names(&search->request, code)) {
+            corral_result_free(page);
+            code = client_find_wait(cli->client, search->path, &search->request,
+                                    &page);
+        }
         if (code == CORRAL_OK) {
             take_page(search, page);
         }

@@ -3,7 +3,7 @@
 #ifndef CORRAL_TOOLS_CORRAL_SEARCH_H
 #define CORRAL_TOOLS_CORRAL_SEARCH_H
 
-#include "proto/find.h"
+#include "http/gateway/found.h"
 #include "tools/corral/cli.h"
 
 /* A node that was found, or a subtree's sums. */
@@ -11,7 +11,7 @@ struct cli_found {
     const char *path;
     int32_t kind; /* 0: not readable, and stat is NULL */
     const struct corral_stat *stat;
-    int64_t nodes, bytes;
+    struct found_sums size;
 };
 
 struct cli_search {

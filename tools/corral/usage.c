@@ -58,7 +58,7 @@ static void take_subtree(struct cli_search *search,
 {
     struct usage_row *row =
         usage_add_nodes(search->arg, child_name(search->path, found->path),
-                        found->nodes, found->bytes);
+                        found->size.nodes, found->size.bytes);
 
     row->unreadable = found->stat == NULL;
 }
