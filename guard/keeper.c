@@ -16,17 +16,16 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/text_file.h"
 #include "client-lib/helper.h"
 #include "guard/helper_main.h"
 
-#define CHILDREN_MAX ((size_t)1024 * 1024)
 /* Its names in ps. A kill of all that is called corral does not hit them. */
 #define FREE_NAME "guard-keeper"
 #define BOUND_NAME "lock-keeper"
 
 enum {
-    AGAIN_MS = 20, /* no signal says that an orphan has become our child */
+    AGAIN_MS = 20,    /* no signal says that an orphan has become our child */
+    ORPHANS_MS = 100, /* the same while processes shut down by themselves */
     /* For keepers and helpers among the processes that are killed, which free
      * the locks of those. */
     SPARE_MS = 1000,
@@ -39,22 +38,16 @@ struct keeping {
     pid_t starter;
     int starter_fd; /* -1: closed */
     int helper_fd;  /* -1: none */
-    pid_t command;  /* 0: it has ended */
-    pid_t group;    /* of a bound command */
-    int status;
-    int64_t until_ms;  /* what the starter has said last; 0: it is gone */
-    int64_t killed_ms; /* when the killing began; 0: not yet */
+    struct forwarder forwarder;
+    bool reported_empty;
+    bool leave_rest, kill_rest; /* how the starter has dismissed the keeper */
+    int64_t until_ms;           /* when the processes are killed */
+    int64_t killed_ms;          /* when the killing began; 0: not yet */
 };
 
-void keeper_signals(sigset_t *set)
+int keeper_status(int how)
 {
-    static const int signals[] = {SIGHUP,  SIGINT,  SIGQUIT,  SIGUSR1,
-                                  SIGUSR2, SIGTERM, SIGWINCH, SIGCHLD};
-
-    CHECK(sigemptyset(set) == 0);
-    for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++) {
-        CHECK(sigaddset(set, signals[i]) == 0);
-    }
+    return WIFSIGNALED(how) ? 128 + WTERMSIG(how) : WEXITSTATUS(how);
 }
 
 void keeper_adopt_orphans(bool adopt)
@@ -66,96 +59,48 @@ void keeper_adopt_orphans(bool adopt)
 
 static bool frees_locks(pid_t pid)
 {
-    struct buf name = {0};
-    char path[64];
-    bool is;
-
-    (void)snprintf(path, sizeof(path), "/proc/%d/comm", (int)pid);
-    is = text_file_bytes(path, sizeof(path), &name) == 0 &&
-         (slice_equal_text(buf_bytes(&name), BOUND_NAME "\n") ||
-          slice_equal_text(buf_bytes(&name), HELPER_NAME "\n"));
-    buf_finish(&name);
-    return is;
+    return process_has_name(pid, BOUND_NAME) ||
+           process_has_name(pid, HELPER_NAME);
 }
 
-/* Appends the pid_t of each. */
-static void list_children(struct buf *pids)
+/* Returns the number of children that were killed or spared. Those of other
+ * users cannot be killed. */
+static size_t kill_children(bool spare)
 {
-    struct buf children = {0};
-    char path[64];
-    char *at, *end;
-    siginfo_t info;
-    pid_t pid;
-
-    (void)snprintf(path, sizeof(path), "/proc/self/task/%d/children",
-                   (int)getpid());
-    if (text_file_bytes(path, CHILDREN_MAX, &children) == 0) {
-        for (at = buf_text(&children); (pid = (pid_t)strtol(at, &end, 10)) > 0;
-             at = end) {
-            /* The /proc of another namespace has other numbers. */
-            if (waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) ==
-                0) {
-                buf_append(pids, slice_make(&pid, sizeof(pid)));
-            }
-        }
-    }
-    buf_finish(&children);
-}
-
-static pid_t pid_at(const struct buf *pids, size_t at)
-{
-    pid_t pid;
-
-    memcpy(&pid, pids->data + at, sizeof(pid));
-    return pid;
-}
-
-/* How many got it or were spared: those of other users do not. */
-static size_t signal_children(int number, bool spare)
-{
-    struct buf pids = {0};
+    struct pid_list children = {0};
     size_t count = 0;
 
-    list_children(&pids);
-    for (size_t at = 0; at < pids.len; at += sizeof(pid_t)) {
-        pid_t pid = pid_at(&pids, at);
+    process_list_children(getpid(), &children);
+    for (size_t i = 0; i < children.count; i++) {
+        pid_t pid = children.pids[i];
 
-        if ((spare && frees_locks(pid)) || kill(pid, number) == 0) {
+        if ((spare && frees_locks(pid)) || kill(pid, SIGKILL) == 0) {
             count++;
         }
     }
-    buf_finish(&pids);
+    pid_list_finish(&children);
     return count;
 }
 
 void keeper_kill_orphans(void)
 {
-    struct buf pids = {0};
     bool killed;
 
     do {
+        struct pid_list children = {0};
+
         killed = false;
-        buf_clear(&pids);
-        list_children(&pids);
-        for (size_t at = 0; at < pids.len; at += sizeof(pid_t)) {
-            pid_t pid = pid_at(&pids, at);
+        process_list_children(getpid(), &children);
+        for (size_t i = 0; i < children.count; i++) {
+            pid_t pid = children.pids[i];
 
             if (!frees_locks(pid) && kill(pid, SIGKILL) == 0) {
                 (void)waitpid(pid, NULL, 0);
                 killed = true;
             }
         }
+        pid_list_finish(&children);
     } while (killed);
-    buf_finish(&pids);
-}
-
-void keeper_signal(pid_t pid, int number)
-{
-    if (pid > 0) {
-        (void)kill(pid, number);
-    } else {
-        (void)signal_children(number, false);
-    }
 }
 
 /* The children of the killed become ours, and are killed the next time. False:
@@ -166,17 +111,9 @@ static bool kill_tree(struct keeping *keeping)
 
     if (keeping->killed_ms == 0) {
         keeping->killed_ms = now_ms;
-        (void)kill(-keeping->group, SIGKILL);
+        (void)kill(-keeping->forwarder.group, SIGKILL);
     }
-    return signal_children(SIGKILL, now_ms < keeping->killed_ms + SPARE_MS) > 0;
-}
-
-static void tell_starter(const struct keeping *keeping, int number, int flags)
-{
-    if (keeping->starter_fd >= 0) {
-        (void)send(keeping->starter_fd, &number, sizeof(number),
-                   flags | MSG_NOSIGNAL);
-    }
+    return kill_children(now_ms < keeping->killed_ms + SPARE_MS) > 0;
 }
 
 static void signal_starter(const struct keeping *keeping, int number)
@@ -186,42 +123,60 @@ static void signal_starter(const struct keeping *keeping, int number)
     }
 }
 
-/* Collects the ended. False: no child is left. */
+static void report(const struct keeping *keeping, enum keeper_event event,
+                   int value)
+{
+    const struct keeper_report message = {event, value,
+                                          keeping->forwarder.stop_signal};
+
+    if (keeping->starter_fd >= 0) {
+        (void)send(keeping->starter_fd, &message, sizeof(message),
+                   MSG_NOSIGNAL);
+        signal_starter(keeping, SIGCHLD);
+    }
+}
+
+/* Reaps the children that have exited. Returns false if no child is left. */
 static bool reap(struct keeping *keeping)
 {
     int how;
     pid_t pid;
 
-    do {
-        pid = waitpid(-1, &how, keeping->bound ? WNOHANG | WUNTRACED : WNOHANG);
-        if (pid <= 0 || pid != keeping->command) {
-            continue;
+    while ((pid = waitpid(-1, &how, WNOHANG)) > 0) {
+        bool is_command = pid == keeping->forwarder.command;
+
+        forwarder_child_exited(&keeping->forwarder, pid, keeper_status(how));
+        if (is_command) {
+            report(keeping, KEEPER_EXITED, how);
         }
-        if (!WIFSTOPPED(how)) {
-            keeping->command = 0;
-            keeping->status =
-                WIFSIGNALED(how) ? 128 + WTERMSIG(how) : WEXITSTATUS(how);
-        }
-        if (keeping->bound) {
-            tell_starter(keeping, how, MSG_DONTWAIT);
-            signal_starter(keeping, SIGCHLD);
-        }
-    } while (pid > 0 || (pid < 0 && errno == EINTR));
+    }
+    if (pid < 0 && !keeping->reported_empty) {
+        keeping->reported_empty = true;
+        report(keeping, KEEPER_TREE_EMPTY, 0);
+    }
     return pid == 0;
 }
 
 /* ---- the command --------------------------------------------------------- */
 
 static void execute(const struct keeping *keeping, char *const *command,
-                    const sigset_t *mask, int failed_fd)
+                    sigset_t mask, int failed_fd)
 {
+    static const int terminal_signals[] = {SIGTTIN, SIGTTOU};
     int err;
 
     if (keeping->bound) {
         (void)setpgid(0, 0);
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+        /* The new group is in the background. If the command ignored or blocked
+         * these signals, reading from the terminal would fail with EIO instead
+         * of making the starter hand the terminal over. */
+        for (size_t i = 0; i < 2; i++) {
+            (void)signal(terminal_signals[i], SIG_DFL);
+            CHECK(sigdelset(&mask, terminal_signals[i]) == 0);
+        }
     }
-    CHECK(pthread_sigmask(SIG_SETMASK, mask, NULL) == 0);
+    CHECK(pthread_sigmask(SIG_SETMASK, &mask, NULL) == 0);
     (void)execvp(command[0], command);
     err = errno;
     (void)!write(failed_fd, &err, sizeof(err));
@@ -240,76 +195,95 @@ static int start_command(struct keeping *keeping, char *const *command,
     }
     pid = fork();
     if (pid == 0) {
-        execute(keeping, command, mask, failed[1]);
+        execute(keeping, command, *mask, failed[1]);
     }
     err = pid < 0 ? errno : 0;
     (void)close(failed[1]);
     if (pid > 0) {
-        keeping->command = keeping->group = pid;
+        forwarder_init(&keeping->forwarder, pid, keeping->bound);
         (void)!read(failed[0], &err, sizeof(err));
     }
     (void)close(failed[0]);
     return err == 0 ? pid : -err;
 }
 
-/* A terminal's signals reach the command anyway, and so may those that somebody
- * sent to us all. So only the process that started us counts, while it lives.
- */
-static void keep_free(struct keeping *keeping, const sigset_t *set)
-{
-    siginfo_t info;
+/* ---- the main loop ------------------------------------------------------- */
 
-    while (reap(keeping)) {
-        if (sigwaitinfo(set, &info) > 0 && info.si_signo != SIGCHLD &&
-            info.si_code != SI_KERNEL &&
-            (info.si_pid == keeping->starter ||
-             getppid() != keeping->starter)) {
-            keeper_signal(keeping->command, info.si_signo);
-        }
+static void take_order(struct keeping *keeping,
+                       const struct keeper_order *order)
+{
+    switch (order->type) {
+        case KEEPER_LIVE_UNTIL:
+            keeping->until_ms = order->until_ms;
+            return;
+        case KEEPER_FORWARD:
+            /* The ID of an empty process group may have been reused. */
+            if (!keeping->reported_empty) {
+                forwarder_send(&keeping->forwarder, order->signal);
+            }
+            return;
+        case KEEPER_LEAVE_REST:
+            keeping->leave_rest = true;
+            return;
+        case KEEPER_KILL_REST:
+            keeping->kill_rest = true;
+            keeping->until_ms = 0;
+            return;
     }
 }
-
-/* ---- a bound command ----------------------------------------------------- */
 
 static void read_orders(struct keeping *keeping)
 {
-    int64_t order;
-    ssize_t n;
+    struct keeper_order order;
 
     while (keeping->starter_fd >= 0) {
-        n = recv(keeping->starter_fd, &order, sizeof(order), MSG_DONTWAIT);
+        ssize_t n =
+            recv(keeping->starter_fd, &order, sizeof(order), MSG_DONTWAIT);
+
         if (n == sizeof(order)) {
-            keeping->until_ms = order;
+            take_order(keeping, &order);
         } else if (n < 0 && errno == EAGAIN) {
             return;
-        } else {
+        } else if (n >= 0 || errno != ECONNRESET) { /* Orders may follow it. */
             (void)close(keeping->starter_fd);
             keeping->starter_fd = -1;
-            /* A starter that has seen the command's end may not have waited. */
-            if (keeping->until_ms != KEEPER_LEAVE_REST) {
-                keeping->until_ms = 0;
-            }
+            keeping->kill_rest = false; /* Wait for unkillable processes. */
+            keeping->until_ms = keeping->bound ? 0 : INT64_MAX;
         }
     }
 }
 
-/* The starter signals the command's group itself. What the command sends to its
- * parent is meant for the starter. */
-static void read_signals(const struct keeping *keeping, int fd)
+/* Handles signals that were sent to the keeper itself. Most of them are copies
+ * of signals that the starter has also received, and are dropped. */
+static void read_signals(struct keeping *keeping, int fd)
 {
     struct signalfd_siginfo info;
+    sigset_t forwarded;
 
+    forwarder_signals(&forwarded);
     while (read(fd, &info, sizeof(info)) == sizeof(info)) {
-        if (info.ssi_code == SI_USER && keeping->command != 0 &&
-            (pid_t)info.ssi_pid == keeping->command) {
-            signal_starter(keeping, (int)info.ssi_signo);
+        int number = (int)info.ssi_signo;
+
+        if (info.ssi_code != SI_USER) {
+            continue;
+        }
+        if (keeping->bound && keeping->forwarder.command != 0 &&
+            (pid_t)info.ssi_pid == keeping->forwarder.command) {
+            /* The command means the starter when it signals its parent. */
+            signal_starter(keeping, number);
+        } else if (!keeping->bound && keeping->starter_fd < 0 &&
+                   sigismember(&forwarded, number) == 1) {
+            /* A guard that has replaced the starter has no socket. */
+            forwarder_send(&keeping->forwarder,
+                           (struct forwarded_signal){.number = number});
         }
     }
 }
 
-/* Until the starter is done with the command. If it is gone instead, until the
- * last process is, also one that we cannot kill. */
-static void keep_bound(struct keeping *keeping, int signal_fd)
+/* Runs until the starter dismisses the keeper. If the starter dies instead,
+ * runs until the last process has exited, including those that cannot be
+ * killed. */
+static void keep(struct keeping *keeping, int signal_fd)
 {
     for (;;) {
         struct pollfd fds[2] = {{.fd = signal_fd, .events = POLLIN},
@@ -317,9 +291,9 @@ static void keep_bound(struct keeping *keeping, int signal_fd)
         int64_t wait_ms;
         bool left, killed = false;
 
-        read_signals(keeping, signal_fd);
         read_orders(keeping);
-        if (keeping->until_ms == KEEPER_LEAVE_REST) {
+        read_signals(keeping, signal_fd);
+        if (keeping->leave_rest) {
             return;
         }
         left = reap(keeping);
@@ -327,8 +301,11 @@ static void keep_bound(struct keeping *keeping, int signal_fd)
         if (left && (wait_ms <= 0 || keeping->killed_ms != 0)) {
             killed = kill_tree(keeping);
             wait_ms = killed ? AGAIN_MS : SPARE_MS;
+        } else if (left && forwarder_stop_orphans(&keeping->forwarder) &&
+                   wait_ms > ORPHANS_MS) {
+            wait_ms = ORPHANS_MS;
         }
-        if ((keeping->until_ms == KEEPER_KILL_REST && !killed) ||
+        if ((keeping->kill_rest && !killed) ||
             (keeping->starter_fd < 0 && !left)) {
             return;
         }
@@ -366,7 +343,7 @@ static bool take_words(struct keeping *keeping, char *const *words)
 
 int keeper_main(char *const *words)
 {
-    struct keeping keeping = {.starter = getppid(), .status = 1};
+    struct keeping keeping = {.starter = getppid(), .until_ms = INT64_MAX};
     sigset_t set, before;
     int signal_fd;
 
@@ -374,10 +351,7 @@ int keeper_main(char *const *words)
         (void)fputs("corral: " KEEPER_WORD " is for corral itself\n", stderr);
         return 2;
     }
-    keeper_signals(&set);
-    if (keeping.bound) {
-        CHECK(sigfillset(&set) == 0);
-    }
+    CHECK(sigfillset(&set) == 0);
     CHECK(pthread_sigmask(SIG_BLOCK, &set, &before) == 0);
     (void)signal(SIGCHLD, SIG_DFL); /* when ignored, children leave no status */
     (void)prctl(PR_SET_NAME, keeping.bound ? BOUND_NAME : FREE_NAME);
@@ -385,12 +359,10 @@ int keeper_main(char *const *words)
     signal_fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
     CHECK(signal_fd >= 0);
     tell_helper(&keeping, HELPER_KEEPER_BEGINS);
-    tell_starter(&keeping, start_command(&keeping, words + 3, &before), 0);
-    if (keeping.bound) {
-        keep_bound(&keeping, signal_fd);
-    } else {
-        keep_free(&keeping, &set);
-    }
+    report(&keeping, KEEPER_STARTED,
+           start_command(&keeping, words + 3, &before));
+    keep(&keeping, signal_fd);
     tell_helper(&keeping, HELPER_KEEPER_ENDS);
-    return keeping.status;
+    forwarder_finish(&keeping.forwarder);
+    return 0;
 }

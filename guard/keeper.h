@@ -15,21 +15,21 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "guard/forwarder.h"
+
 /* The first argument of its process. */
 #define KEEPER_WORD "_keep"
 
-/* The signals that it passes on to a command that is not bound, and CHLD. */
-void keeper_signals(sigset_t *set);
 /* Whether processes whose parent is gone become the caller's children. */
 void keeper_adopt_orphans(bool adopt);
 /* Kills the caller's children and all that they have started, except keepers of
  * bound commands and helpers. */
 void keeper_kill_orphans(void);
-/* Sends a signal to one process, or, if that has ended (0), to all children of
- * the caller: a daemon is one of them. */
-void keeper_signal(pid_t pid, int number);
-/* In the new process. words: those behind KEEPER_WORD. Gives the command's exit
- * status, or 128 and the signal's number. */
+/* Converts a status from waitpid() to the exit code, or to 128 plus the number
+ * of the fatal signal. */
+int keeper_status(int how);
+/* Runs the keeper in its new process. words are the arguments after
+ * KEEPER_WORD. */
 int keeper_main(char *const *words);
 
 /* ---- for the starter (keeper_start.c) ---- */
@@ -49,35 +49,58 @@ struct keeper_options {
 struct keeper {
     pid_t pid;     /* 0: it was not started */
     pid_t command; /* 0: it was not executed, or that is not known */
-    int fd;        /* to the keeper of a bound command */
+    int fd;        /* the socket to the keeper, or -1 */
+};
+
+enum keeper_event {
+    KEEPER_STARTED,   /* value: the command's PID, or a negative errno */
+    KEEPER_EXITED,    /* value: the command's status from waitpid() */
+    KEEPER_TREE_EMPTY /* the last process has exited */
+};
+
+/* A message from the keeper. */
+struct keeper_report {
+    enum keeper_event event;
+    int value;
+    int stop_signal; /* the forwarded signal that stopped the command, or 0 */
 };
 
 /* How to execute this program again: static, or in path. */
 const char *keeper_program(char path[PATH_MAX]);
 /* Waits until the command runs. 0, or an errno; if there is a keeper then, it
- * is that of the command's exec, and the keeper ends. If the keeper is killed
- * before it has answered, a command that is not bound may run: 0. Else ECHILD.
+ * is that of the command's exec, and keeper_finish() must follow. If the keeper
+ * is killed before it has answered, a command that is not bound may run: 0.
+ * Else ECHILD.
  */
 int keeper_start(const struct keeper_options *options, struct keeper *keeper);
 
-/* The rest is for a bound command. */
-
+/* Extends the time for which a bound command may run. */
 void keeper_live_until(const struct keeper *keeper, int64_t ms);
-/* Has the command stopped or ended? *how is as of waitpid(). The starter gets a
- * CHLD when there is news. */
-bool keeper_news(const struct keeper *keeper, int *how);
-/* After the command has ended. kill_rest: kills all that it has started, and
- * waits until that is gone. Else that lives on without a keeper. False: the
- * keeper was killed. */
-bool keeper_finish(struct keeper *keeper, bool kill_rest);
+/* Forwards a signal, as forwarder.h describes. */
+void keeper_forward(const struct keeper *keeper,
+                    struct forwarded_signal signal);
+/* Reads a report without waiting. Returns 1 if there was one, 0 if there was
+ * none, and -1 if the keeper has exited. The starter receives SIGCHLD whenever
+ * the result may have changed. */
+int keeper_read_report(const struct keeper *keeper,
+                       struct keeper_report *report);
+/* Dismisses the keeper and waits for it to exit. With kill_rest, the keeper
+ * first kills all remaining processes; otherwise they keep running. Returns the
+ * keeper's status from waitpid(). */
+int keeper_finish(struct keeper *keeper, bool kill_rest);
 
 /* ---- between the two ---- */
 
-/* To the keeper: a time until which the command may live, or one of these. */
-#define KEEPER_LEAVE_REST INT64_C(-1)
-#define KEEPER_KILL_REST INT64_C(-2)
-
-/* From the keeper: first the command's pid, or minus an errno; then what
- * waitpid() says of it. Each is an int. */
+/* A message to the keeper. */
+struct keeper_order {
+    enum {
+        KEEPER_LIVE_UNTIL,
+        KEEPER_FORWARD,
+        KEEPER_LEAVE_REST,
+        KEEPER_KILL_REST
+    } type;
+    struct forwarded_signal signal;
+    int64_t until_ms;
+};
 
 #endif

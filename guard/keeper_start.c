@@ -83,25 +83,41 @@ static int spawn(const struct keeper_options *options, int socket_fd,
     return err;
 }
 
-static ssize_t receive(const struct keeper *keeper, int *number, int flags)
+static ssize_t receive(const struct keeper *keeper,
+                       struct keeper_report *report, int flags)
 {
     ssize_t n;
 
+    /* ECONNRESET means that the keeper exited with unread orders. The kernel
+     * reports it once, before the reports that are still queued. */
     do {
-        n = recv(keeper->fd, number, sizeof(*number), flags);
-    } while (n < 0 && errno == EINTR);
+        n = recv(keeper->fd, report, sizeof(*report), flags);
+    } while (n < 0 && (errno == EINTR || errno == ECONNRESET));
     return n;
+}
+
+/* Ignores errors, because keeper_read_report() detects a dead keeper. */
+static void send_order(const struct keeper *keeper, struct keeper_order order)
+{
+    (void)send(keeper->fd, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 void keeper_live_until(const struct keeper *keeper, int64_t ms)
 {
-    /* If somebody has killed the keeper, keeper_news() says it. */
-    (void)send(keeper->fd, &ms, sizeof(ms), MSG_NOSIGNAL | MSG_DONTWAIT);
+    send_order(keeper, (struct keeper_order){.type = KEEPER_LIVE_UNTIL,
+                                             .until_ms = ms});
+}
+
+void keeper_forward(const struct keeper *keeper, struct forwarded_signal signal)
+{
+    send_order(keeper,
+               (struct keeper_order){.type = KEEPER_FORWARD, .signal = signal});
 }
 
 int keeper_start(const struct keeper_options *options, struct keeper *keeper)
 {
-    int fds[2], err, answer = options->bound ? -ECHILD : 0;
+    struct keeper_report started = {.value = options->bound ? -ECHILD : 0};
+    int fds[2], err;
 
     *keeper = (struct keeper){.fd = -1};
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
@@ -113,41 +129,35 @@ int keeper_start(const struct keeper_options *options, struct keeper *keeper)
     }
     err = spawn(options, fds[1], &keeper->pid);
     (void)close(fds[1]);
-    if (err == 0) {
-        (void)receive(keeper, &answer, 0);
-        keeper->command = answer > 0 ? answer : 0;
-        err = answer >= 0 ? 0 : -answer;
-    } else {
-        keeper->pid = 0;
-    }
-    if (keeper->pid == 0 || !options->bound) {
+    if (err != 0) {
         (void)close(keeper->fd);
-        keeper->fd = -1;
+        *keeper = (struct keeper){.fd = -1};
+        return err;
     }
-    return err;
+    (void)receive(keeper, &started, 0);
+    keeper->command = started.value > 0 ? started.value : 0;
+    return started.value >= 0 ? 0 : -started.value;
 }
 
-bool keeper_news(const struct keeper *keeper, int *how)
+int keeper_read_report(const struct keeper *keeper,
+                       struct keeper_report *report)
 {
-    ssize_t n = receive(keeper, how, MSG_DONTWAIT);
+    ssize_t n = receive(keeper, report, MSG_DONTWAIT);
 
     if (n < 0 && errno == EAGAIN) {
-        return false;
+        return 0;
     }
-    if (n != sizeof(*how)) {
-        /* The keeper was killed, and the kernel has killed its command. */
-        (void)kill(-keeper->command, SIGKILL);
-        *how = W_EXITCODE(0, SIGKILL);
-    }
-    return true;
+    return n == sizeof(*report) ? 1 : -1;
 }
 
-bool keeper_finish(struct keeper *keeper, bool kill_rest)
+int keeper_finish(struct keeper *keeper, bool kill_rest)
 {
     struct pollfd end = {.fd = keeper->fd}; /* only POLLHUP */
     int ready, how = 0;
 
-    keeper_live_until(keeper, kill_rest ? KEEPER_KILL_REST : KEEPER_LEAVE_REST);
+    send_order(keeper,
+               (struct keeper_order){.type = kill_rest ? KEEPER_KILL_REST
+                                                       : KEEPER_LEAVE_REST});
     do {
         ready = poll(&end, 1, KILLED_MS);
     } while (ready < 0 && errno == EINTR);
@@ -155,5 +165,5 @@ bool keeper_finish(struct keeper *keeper, bool kill_rest)
     keeper->fd = -1;
     while (ready > 0 && waitpid(keeper->pid, &how, 0) < 0 && errno == EINTR) {
     }
-    return !WIFSIGNALED(how);
+    return how;
 }

@@ -1,6 +1,7 @@
 noinst_LIBRARIES += guard/libguard.a
 guard_libguard_a_SOURCES = \
 	guard/dial.c guard/dial.h \
+	guard/forwarder.c guard/forwarder.h \
 	guard/frames.c guard/frames.h \
 	guard/half.c guard/half.h \
 	guard/helper_main.c guard/helper_main.h \
@@ -8,6 +9,7 @@ guard_libguard_a_SOURCES = \
 	guard/link.c guard/link.h \
 	guard/login.c guard/login.h \
 	guard/peer_user.c guard/peer_user.h \
+	guard/process_tree.c guard/process_tree.h \
 	guard/relay.c guard/relay.h \
 	guard/timer.h
 guard_libguard_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS)

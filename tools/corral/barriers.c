@@ -89,9 +89,10 @@ static bool is_connected(const void *client)
 static int inside(struct cli *cli, const struct cli_args *args,
                   struct corral_double_barrier *barrier)
 {
-    const struct cli_holding holding = {
-        .client = cli->client, .held = is_connected, .arg = cli->client};
-    struct cli_run_options options = {.command = args->command, .stdin_fd = -1};
+    const struct cli_holding holding = {.held = is_connected,
+                                        .arg = cli->client};
+    const struct job_options options = {.command = args->command,
+                                        .stdin_fd = -1};
     int status = CLI_OK;
     int left;
 
@@ -100,6 +101,10 @@ static int inside(struct cli *cli, const struct cli_args *args,
     }
     if (status == CLI_LOST) {
         return status;
+    }
+    if (cli->signal != 0) {
+        /* Do not wait for the other members after a request to terminate. */
+        return status == CLI_OK ? cli_signalled(cli, cli->signal) : status;
     }
     left = waited(cli, args, "barrier leave",
                   corral_double_barrier_leave(barrier, args->wait_ms,

@@ -181,12 +181,11 @@ static int run_held(struct hold *hold)
     char node[400];
     char *env[4] = {0};
     const struct cli_holding holding = {
-        .client = hold->client,
         .held = is_held,
         .arg = hold->claim,
         .revocable = cli_has(hold->args, CLI_OPTION_REVOCABLE),
     };
-    struct cli_run_options options = {
+    const struct job_options options = {
         .command = hold->args->command, .extra_env = env, .stdin_fd = -1};
     int status;
 

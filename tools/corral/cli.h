@@ -84,9 +84,8 @@ struct cli {
      */
     bool wants_helper;
     int release_delay_ms;
-    int helper_fd;  /* its socket then, for keepers; -1: it did not start */
-    bool alone;     /* we have no children but keepers and the helper */
-    size_t keepers; /* of commands that run */
+    int helper_fd; /* its socket then, for keepers; -1: it did not start */
+    bool alone;    /* we have no children but keepers and the helper */
     struct corral_result *answer; /* cli_answer() */
     struct cli_barrier *barriers;
     _Atomic bool connected; /* has the last client ever been? */
@@ -111,6 +110,9 @@ struct corral *cli_client(struct cli *cli, int *status);
 struct corral *cli_root_client(struct cli *cli, int *status);
 /* The same without waiting for the connection. */
 struct corral *cli_client_opened(struct cli *cli);
+/* Replaces a client whose session has expired while a command runs, without
+ * waiting for the connection. Returns NULL after reporting an error. */
+struct corral *cli_client_renew(struct cli *cli);
 /* Where a blocking call puts its answer, cli->answer: until the next one, or
  * the end of the command. */
 struct corral_result **cli_answer(struct cli *cli);
@@ -319,21 +321,22 @@ void cli_forget_mail(struct cli *cli);
 
 /* ---- signals and waiting ------------------------------------------------- */
 
-/* From now on cli_wait() reads INT, TERM, HUP, QUIT, CHLD and WINCH. */
+/* Makes cli_wait() read SIGINT, SIGTERM, SIGHUP, SIGQUIT and SIGWINCH, unless
+ * they are ignored. If one of the first four stays unread for three seconds, it
+ * terminates the process. */
 void cli_signals_take(struct cli *cli);
 void cli_signals_give(struct cli *cli); /* signals as before */
 /* At the end of a command that took them: the shell keeps them. */
 void cli_signals_end(struct cli *cli);
-/* Whether cli_wait() takes TSTP, TTIN and TTOU, too. It ignores TSTP. */
-void cli_signals_stop(bool take);
+/* Removes the signals that this process ignores, such as SIGHUP under nohup(1).
+ * A blocked signal is queued even if it is ignored. */
+void cli_signals_omit_ignored(sigset_t *set);
 
 enum cli_wake {
     CLI_WAKE_MAIL = 1,
     CLI_WAKE_FD = 2,
-    CLI_WAKE_CHILD = 4,
-    CLI_WAKE_SIGNAL = 8, /* cli->signal says which */
-    CLI_WAKE_WINDOW = 16,
-    CLI_WAKE_TERMINAL = 32 /* a process of our group was refused the terminal */
+    CLI_WAKE_SIGNAL = 4, /* cli->signal says which */
+    CLI_WAKE_WINDOW = 8
 };
 /* Waits for events; fd and timeout_ms may be -1. 0: the time is over. */
 int cli_wait(struct cli *cli, int fd, int timeout_ms);

@@ -319,6 +319,22 @@ struct corral *cli_client_opened(struct cli *cli)
     return cli->client;
 }
 
+struct corral *cli_client_renew(struct cli *cli)
+{
+    /* Keep the helper, because the command's keeper is connected to it. */
+    struct helper *helper = atomic_exchange(&cli->client->guarded.helper, NULL);
+
+    cli_client_end(cli);
+    cli->client = open_client(cli, cli->hosts);
+    if (cli->client == NULL) {
+        helper_dismiss(helper);
+        return NULL;
+    }
+    cli->client->guarded.helper = helper;
+    corral_post(cli->client, 0, tell_helper, cli->client);
+    return cli->client;
+}
+
 struct corral *cli_client(struct cli *cli, int *status)
 {
     return connected(cli, cli_client_opened(cli), status);

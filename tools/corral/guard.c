@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,13 +14,12 @@
 #include "base/text_file.h"
 #include "client-lib/sasl.h"
 #include "client-lib/secure.h"
-#include "guard/keeper.h"
 #include "guard/relay.h"
 #include "guard/timer.h"
 #include "proto/client.h"
 #include "tools/corral/output.h"
 #include "tools/corral/own_file.h"
-#include "tools/corral/run.h"
+#include "tools/corral/supervisor.h"
 #include "tools/corral/text.h"
 
 enum {
@@ -53,13 +51,14 @@ struct guard {
     struct state state;
     struct event_base *base;
     struct relay *relay;
-    sigset_t mask; /* of signals, before ours */
+    struct supervisor supervisor;
+    struct job job;
     struct event *signals;
     struct event *timer;
     enum { BEFORE, WHILE, AFTER } phase; /* of the command */
     bool may_stop;                       /* a signal ends what we wait for */
     bool adopted;                        /* another guard has started it */
-    pid_t keeper;                        /* 0: not started, or gone */
+    bool running;                        /* the job has not been finished */
     int status;
     int signal; /* the last one that asked us, or 0 */
 };
@@ -233,21 +232,21 @@ static void stop_loop(void *arg)
     (void)event_base_loopbreak(guard->base);
 }
 
-static void reap(struct guard *guard)
+/* Reaps the children that are not part of the job: the orphans of a container
+ * and those of a killed keeper. Returns false if no child is left. */
+static bool reap_others(const struct guard *guard)
 {
-    int how;
-    pid_t pid;
+    for (;;) {
+        siginfo_t info = {0};
 
-    do {
-        pid = waitpid(-1, &how, WNOHANG);
-        if (pid > 0 && pid == guard->keeper) {
-            guard->keeper = 0;
-            guard->status =
-                WIFSIGNALED(how) ? 128 + WTERMSIG(how) : WEXITSTATUS(how);
+        if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0) {
+            return false;
         }
-    } while (pid > 0 || (pid < 0 && errno == EINTR));
-    if (pid < 0 && !guard->adopted) {
-        stop_loop(guard);
+        if (info.si_pid == 0 ||
+            supervisor_owns(&guard->supervisor, info.si_pid)) {
+            return true;
+        }
+        (void)waitpid(info.si_pid, NULL, 0);
     }
 }
 
@@ -264,51 +263,57 @@ static pid_t adopted_process(const struct guard *guard)
     return -1;
 }
 
-static void on_signal(evutil_socket_t fd, short what, void *arg)
+/* Handles a signal that arrives while the supervisor has no job. */
+static void handle_signal(struct guard *guard, struct forwarded_signal signal)
+{
+    if (signal.number == SIGWINCH &&
+        (signal.from_terminal || guard->phase != WHILE)) {
+        return;
+    }
+    guard->signal = signal.number;
+    if (guard->phase != WHILE) {
+        if (guard->may_stop) {
+            stop_loop(guard);
+        }
+    } else if (guard->adopted) {
+        pid_t process = adopted_process(guard);
+
+        if (process > 0) {
+            (void)kill(process, signal.number);
+        }
+    } else {
+        /* The keeper was killed, so its children are now ours. */
+        forwarder_signal_children(
+            signal.number, signal.from_terminal ? signal.received_by : -1);
+    }
+}
+
+static void supervise(evutil_socket_t fd, short what, void *arg)
 {
     struct guard *guard = arg;
-    struct signalfd_siginfo info;
-    pid_t process;
+    struct forwarded_signal signal = supervisor_poll(&guard->supervisor);
 
+    (void)fd;
     (void)what;
-    while (read(fd, &info, sizeof(info)) == sizeof(info)) {
-        int number = (int)info.ssi_signo;
-
-        if (number == SIGCHLD) {
-            reap(guard);
-        } else if (number == SIGWINCH && info.ssi_code == SI_KERNEL) {
-            /* The terminal's new size. */
-        } else if (guard->phase != WHILE) {
-            guard->signal = number;
-            if (guard->may_stop) {
-                stop_loop(guard);
-            }
-        } else if (info.ssi_code != SI_KERNEL || guard->adopted) {
-            /* A terminal tells the command itself. */
-            guard->signal = number;
-            process = guard->adopted ? adopted_process(guard) : guard->keeper;
-            if (process >= 0) {
-                keeper_signal(process, number);
-            }
-        }
+    if (signal.number != 0 && !guard->running) {
+        handle_signal(guard, signal);
+    }
+    if (guard->running && job_is_done(&guard->supervisor, &guard->job)) {
+        guard->running = false;
+        guard->status = job_finish(&guard->supervisor, &guard->job);
+    }
+    if (!reap_others(guard) && guard->phase == WHILE && !guard->adopted &&
+        !guard->running) {
+        stop_loop(guard);
     }
 }
 
 static void take_signals(struct guard *guard)
 {
-    sigset_t set;
-    int fd;
-
-    (void)signal(SIGCHLD, SIG_DFL);
-    keeper_signals(&set);
-    fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-    CHECK(fd >= 0);
-    /* A notice that nobody reads must not end the relay. */
-    CHECK(sigaddset(&set, SIGPIPE) == 0);
-    CHECK(pthread_sigmask(SIG_BLOCK, &set, &guard->mask) == 0);
-    guard->signals =
-        event_new(guard->base, fd, EV_READ | EV_PERSIST, on_signal, guard);
-    CHECK(event_add(guard->signals, NULL) == 0);
+    supervisor_begin(&guard->supervisor, guard->cli, SUPERVISE_GUARD);
+    guard->signals = event_new(guard->base, guard->supervisor.signal_fd,
+                               EV_READ | EV_PERSIST, supervise, guard);
+    timer_set(guard->signals, SUPERVISOR_POLL_MS);
 }
 
 /* ---- the command --------------------------------------------------------- */
@@ -325,45 +330,30 @@ static char *servers_variable(const struct guard *guard)
 }
 
 /* The command needs no secret of ours, and its way to the relay is plain. */
-static void drop_access(char **env)
+static bool is_access_variable(const char *variable)
 {
-    char **kept = env;
-
-    for (; *env != NULL; env++) {
-        if (!access_is_variable(*env) &&
-            !slice_starts_with(slice_from_text(*env),
-                               SLICE_LITERAL("CORRAL_AUTH="))) {
-            *kept++ = *env;
-        }
-    }
-    *kept = NULL;
+    return access_is_variable(variable) ||
+           slice_starts_with(slice_from_text(variable),
+                             SLICE_LITERAL("CORRAL_AUTH="));
 }
 
 static int start_command(struct guard *guard)
 {
     struct session_file *file = &guard->state.file;
-    char *variable = servers_variable(guard);
-    char **env = cli_run_env((char *[]){variable, NULL});
-    struct keeper keeper;
-    int status;
+    char *env[] = {servers_variable(guard), NULL};
+    const struct job_options options = {.command = guard->args->command,
+                                        .extra_env = env,
+                                        .hides_variable = is_access_variable,
+                                        .stdin_fd = -1,
+                                        .state_fd = guard->state.fd};
+    int status = job_start(&guard->supervisor, &options, &guard->job);
 
-    drop_access(env);
-    status = cli_keeper_start(guard->cli,
-                              &(struct keeper_options){
-                                  .command = guard->args->command,
-                                  .env = env,
-                                  .mask = &guard->mask,
-                                  .stdin_fd = -1,
-                                  .fd = guard->state.fd,
-                              },
-                              &keeper);
     if (status == CLI_OK) {
-        guard->keeper = keeper.pid;
-        file->processes[0] = saved_process_of(keeper.pid);
-        file->processes[1] = saved_process_of(keeper.command);
+        guard->running = true;
+        file->processes[0] = saved_process_of(guard->job.keeper.pid);
+        file->processes[1] = saved_process_of(guard->job.keeper.command);
     }
-    mem_free(env);
-    mem_free(variable);
+    mem_free(env[0]);
     return status;
 }
 
@@ -574,7 +564,6 @@ static int run_guard(struct cli *cli, const struct cli_args *args)
 {
     struct guard guard = {.cli = cli, .args = args, .state = {.fd = -1}};
     int status = take_options(&guard);
-    int signal_fd;
 
     status = status == CLI_OK ? take_access(&guard) : status;
     status = status == CLI_OK ? open_state(&guard) : status;
@@ -586,13 +575,10 @@ static int run_guard(struct cli *cli, const struct cli_args *args)
         take_signals(&guard);
         status = guard_command(&guard);
         relay_destroy(guard.relay);
-        signal_fd = event_get_fd(guard.signals);
         event_free(guard.signals);
-        (void)close(signal_fd);
         event_free(guard.timer);
         event_base_free(guard.base);
-        CHECK(sigaddset(&guard.mask, SIGPIPE) == 0); /* one may be pending */
-        CHECK(pthread_sigmask(SIG_SETMASK, &guard.mask, NULL) == 0);
+        supervisor_end(&guard.supervisor);
     }
     state_close(&guard.state);
     hosts_destroy(guard.hosts);

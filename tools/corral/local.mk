@@ -64,6 +64,8 @@ corral_SOURCES = \
 	tools/corral/sessions.c \
 	tools/corral/shell.c \
 	tools/corral/status.c tools/corral/status.h \
+	tools/corral/supervisor.c tools/corral/supervisor.h \
+	tools/corral/terminal.c tools/corral/terminal.h \
 	tools/corral/top.c tools/corral/top.h \
 	tools/corral/top_screen.c \
 	tools/corral/tree.c \
@@ -73,7 +75,6 @@ corral_SOURCES = \
 	tools/corral/walk.c \
 	tools/corral/watch.c \
 	tools/corral/web.c tools/corral/web.h \
-	tools/corral/while.c \
 	tools/corral/whole_file.c tools/corral/whole_file.h
 corral_CFLAGS = $(AM_CFLAGS) $(EDIT_CFLAGS) $(CJSON_CFLAGS)
 corral_LDADD = $(guard_libs) $(apache_libs) $(gateway_libs) znode/libznode.a $(proto_libs) \

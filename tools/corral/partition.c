@@ -11,11 +11,10 @@
 #include "base/mem.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes.h"
-#include "tools/corral/run.h"
+#include "tools/corral/supervisor.h"
 #include "tools/corral/text.h"
 
 enum {
-    LOOK_EVERY_MS = 500,
     AGAIN_MS = 1000 /* before a command that has ended is started again */
 };
 
@@ -23,10 +22,9 @@ enum {
 struct part {
     bool ours;  /* its command should run */
     bool asked; /* give it up when the command has ended */
-    bool running, killed;
+    bool running;
     int64_t start_at; /* by clock_monotonic_ms() */
-    int64_t kill_at;  /* once it is lost; else INT64_MAX */
-    struct cli_run run;
+    struct job job;
 };
 
 struct parts {
@@ -36,7 +34,7 @@ struct parts {
     struct corral_partition *partition;
     struct part *items;
     int count, running;
-    int64_t live_until;
+    struct supervisor supervisor;
     int null_fd;
     int over;   /* the code that ended it, or CORRAL_OK */
     int status; /* exit status, when stopping */
@@ -50,19 +48,6 @@ static void post_share(void *arg, enum corral_share_change change, int share)
     mail_send(&cli->mailbox, &(struct mail){.type = MAIL_SHARE,
                                             .code = (int)change,
                                             .number = share});
-}
-
-/* As in cli_run_while(): TERM, then KILL before servers can give it away. */
-static void lose(struct parts *parts, struct part *part)
-{
-    int64_t kill_at = clock_monotonic_ms() + cli_grace_ms(parts->client);
-
-    if (part->running && part->kill_at == INT64_MAX) {
-        part->kill_at =
-            kill_at < parts->live_until ? kill_at : parts->live_until;
-        cli_run_live_until(&part->run, part->kill_at);
-        cli_run_signal(&part->run, SIGTERM);
-    }
 }
 
 /* With a command, only its output goes to stdout. */
@@ -100,13 +85,15 @@ static void take_change(struct parts *parts, int change, int number)
             part->ours = false;
             part->asked = true;
             if (part->running) {
-                cli_run_signal(&part->run, SIGTERM);
+                job_stop(&part->job);
             }
             return;
         case CORRAL_SHARE_LOST:
             part->ours = false;
             part->asked = false;
-            lose(parts, part);
+            if (part->running) {
+                job_lose(&parts->supervisor, &part->job);
+            }
             return;
     }
 }
@@ -126,34 +113,13 @@ static void read_mail(struct parts *parts)
     }
 }
 
-/* Tells the keepers until when their commands may live, except those of lost
- * shares. */
-static void watch_clock(struct parts *parts)
-{
-    int64_t now = clock_monotonic_ms(); /* first: see cli_safe_until_ms() */
-    int left = corral_time_left_ms(parts->client);
-
-    if (left > 0) {
-        parts->live_until = now + left + cli_grace_ms(parts->client);
-    }
-    for (int i = 0; i < parts->count; i++) {
-        struct part *part = &parts->items[i];
-
-        if (left <= 0) {
-            lose(parts, part);
-        } else if (part->running && part->kill_at == INT64_MAX) {
-            cli_run_live_until(&part->run, parts->live_until);
-        }
-    }
-}
-
-static void stop_all(struct parts *parts, int number, int status)
+static void stop_all(struct parts *parts, int status)
 {
     parts->stopping = true;
     parts->status = status;
     for (int i = 0; i < parts->count; i++) {
-        if (parts->items[i].running) {
-            cli_run_signal(&parts->items[i].run, number);
+        if (parts->items[i].running && !parts->items[i].job.stopping) {
+            job_stop(&parts->items[i].job);
         }
     }
 }
@@ -163,30 +129,27 @@ static void start(struct parts *parts, int number)
     struct part *part = &parts->items[number];
     int64_t token = corral_partition_token(parts->partition, number);
     char *env[5] = {0};
-    struct cli_run_options options = {.command = parts->args->command,
-                                      .extra_env = env,
-                                      .stdin_fd = parts->null_fd,
-                                      .live_until_ms = parts->live_until};
+    const struct job_options options = {.command = parts->args->command,
+                                        .extra_env = env,
+                                        .stdin_fd = parts->null_fd};
     int status;
 
-    if (token == 0) {
+    if (token == 0 || corral_time_left_ms(parts->client) <= 0) {
         return; /* its mail will come */
     }
     env[0] = text_printf("CORRAL_SHARE=%d", number);
     env[1] = text_printf("CORRAL_SHARES=%d", parts->count);
     env[2] = text_printf("CORRAL_TOKEN=%" PRId64, token);
     env[3] = text_printf("CORRAL_PATH=%s", parts->args->words[0]);
-    status = cli_run_start(parts->cli, &options, &part->run);
+    status = job_start(&parts->supervisor, &options, &part->job);
     for (size_t i = 0; env[i] != NULL; i++) {
         mem_free(env[i]);
     }
     if (status != CLI_OK) {
-        stop_all(parts, SIGTERM, status);
+        stop_all(parts, status);
         return;
     }
     part->running = true;
-    part->killed = false;
-    part->kill_at = INT64_MAX;
     parts->running++;
 }
 
@@ -201,24 +164,18 @@ static void watch_part(struct parts *parts, int number)
 {
     struct part *part = &parts->items[number];
     int64_t now = clock_monotonic_ms();
-    int status;
 
-    if (part->running && cli_run_ended(parts->cli, &part->run, &status)) {
-        bool lost = part->kill_at != INT64_MAX;
+    if (part->running && job_is_done(&parts->supervisor, &part->job)) {
+        int status = job_finish(&parts->supervisor, &part->job);
 
         part->running = false;
         parts->running--;
-        cli_run_finish(parts->cli, &part->run, lost);
         part->start_at = now + AGAIN_MS;
-        if (part->ours && !lost && !parts->stopping) {
+        if (part->ours && !part->job.lost && !parts->stopping) {
             cli_notice(parts->cli,
                        "share %d: the command has ended with status %d: again",
                        number, status);
         }
-    }
-    if (part->running && now >= part->kill_at && !part->killed) {
-        part->killed = true;
-        cli_run_signal(&part->run, SIGKILL);
     }
     if (!part->running && part->asked) {
         give(parts, number);
@@ -233,20 +190,24 @@ static void work(struct parts *parts)
 {
     struct cli *cli = parts->cli;
 
-    while (!parts->stopping || parts->running > 0) {
-        int wake;
-
+    for (;;) {
+        if (parts->args->command != NULL) {
+            (void)supervisor_poll(&parts->supervisor);
+        }
         read_mail(parts);
-        watch_clock(parts);
+        if (cli->signal != 0 && !parts->stopping) {
+            stop_all(parts, CLI_OK);
+        }
         for (int i = 0; i < parts->count; i++) {
             watch_part(parts, i);
         }
         if (parts->stopping && parts->running == 0) {
             return;
         }
-        wake = cli_wait(cli, -1, LOOK_EVERY_MS);
-        if ((wake & CLI_WAKE_SIGNAL) != 0) {
-            stop_all(parts, cli->signal, CLI_OK);
+        if (parts->args->command != NULL) {
+            supervisor_wait(&parts->supervisor);
+        } else {
+            (void)cli_wait(cli, -1, -1);
         }
     }
 }
@@ -282,9 +243,13 @@ int cli_partition(struct cli *cli, const struct cli_args *args)
     } else {
         parts.items = MEM_ARRAY(struct part, (size_t)count);
         parts.null_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
-        cli_signals_stop(true); /* a holder of shares must not be stopped */
+        if (args->command != NULL) {
+            supervisor_begin(&parts.supervisor, cli, SUPERVISE_HOLDER);
+        }
         work(&parts);
-        cli_signals_stop(false);
+        if (args->command != NULL) {
+            supervisor_end(&parts.supervisor);
+        }
         corral_partition_leave(parts.partition);
         (void)close(parts.null_fd);
         mem_free(parts.items);

@@ -160,11 +160,10 @@ static int run_with_item(struct cli *cli, const struct cli_args *args,
                          const struct corral_item *item)
 {
     char *env[] = {text_printf("CORRAL_ITEM=%s", corral_item_name(item)), NULL};
-    const struct cli_holding holding = {
-        .client = cli->client, .held = is_item_held, .arg = item};
-    struct cli_run_options options = {.command = args->command,
-                                      .extra_env = env,
-                                      .stdin_fd = data_file(cli, item)};
+    const struct cli_holding holding = {.held = is_item_held, .arg = item};
+    const struct job_options options = {.command = args->command,
+                                        .extra_env = env,
+                                        .stdin_fd = data_file(cli, item)};
     int status;
 
     if (options.stdin_fd < 0) {
@@ -337,39 +336,97 @@ static int wait_as_member(struct cli *cli, const struct cli_args *args,
     return stop_when_in ? cli_signalled(cli, cli->signal) : CLI_OK;
 }
 
-/* A member's command continues without its membership, which returns when
- * possible: members do not exclude one another. */
-static bool is_always(const void *arg)
+static int join(struct cli *cli, const struct cli_args *args,
+                struct corral_member **member)
 {
-    (void)arg;
-    return true;
+    const char *data = cli_value(args, CLI_OPTION_DATA);
+
+    return cli_fail(cli,
+                    corral_member_join(cli->client, args->words[0],
+                                       args->words[1], data,
+                                       data == NULL ? 0 : strlen(data),
+                                       cli_post_changed, cli, member),
+                    "member join", args->words[0]);
+}
+
+/* Reports changes of the membership while the command runs, and joins again
+ * after the session has expired. Returns an exit status other than CLI_OK if
+ * the membership cannot be restored. */
+static int keep_membership(struct cli *cli, const struct cli_args *args,
+                           struct corral_member **member)
+{
+    struct mail *mail;
+    int status = CLI_OK;
+
+    while (status == CLI_OK && (mail = mail_take(&cli->mailbox)) != NULL) {
+        int code = mail->code;
+
+        if (mail->type != MAIL_CHANGED || code == CORRAL_SESSION_EXPIRED) {
+            /* The client's state is checked below. */
+        } else if (code == CORRAL_OK || code == CORRAL_LOST ||
+                   code == CORRAL_NODE_EXISTS) {
+            put_membership(cli, args, code);
+        } else {
+            reason_set(mail->reason);
+            status = cli_fail(cli, code, "member join", args->words[0]);
+        }
+        mail_free(mail);
+    }
+    if (status != CLI_OK || corral_state(cli->client) != CORRAL_STATE_EXPIRED) {
+        return status;
+    }
+    cli_notice(cli, "the session has expired; joining again in a new session");
+    corral_member_leave(*member);
+    *member = NULL;
+    return cli_client_renew(cli) == NULL ? CLI_UNREACHABLE
+                                         : join(cli, args, member);
+}
+
+/* Runs the command of a member. The command keeps running while the membership
+ * is interrupted, because members do not exclude one another. */
+static int run_as_member(struct cli *cli, const struct cli_args *args,
+                         struct corral_member **member)
+{
+    const struct job_options options = {.command = args->command,
+                                        .stdin_fd = -1};
+    struct supervisor supervisor;
+    struct job job;
+    int status, failure = CLI_OK;
+
+    supervisor_begin(&supervisor, cli, SUPERVISE_MEMBER);
+    status = job_start(&supervisor, &options, &job);
+    if (status == CLI_OK) {
+        while (!job_is_done(&supervisor, &job)) {
+            supervisor_wait(&supervisor);
+            (void)supervisor_poll(&supervisor);
+            if (failure != CLI_OK) {
+                cli_forget_mail(cli);
+            } else if ((failure = keep_membership(cli, args, member)) !=
+                       CLI_OK) {
+                job_stop(&job);
+            }
+        }
+        status = job_finish(&supervisor, &job);
+    }
+    supervisor_end(&supervisor);
+    return failure != CLI_OK ? failure : status;
 }
 
 static int run_join(struct cli *cli, const struct cli_args *args)
 {
-    const char *data = cli_value(args, CLI_OPTION_DATA);
     struct corral_member *member = NULL;
-    struct cli_run_options options = {.command = args->command, .stdin_fd = -1};
-    int status = CLI_OK;
-    int code;
-    struct corral *client = cli->client;
-    const struct cli_holding holding = {
-        .client = client, .held = is_always, .outlives = true};
+    int status;
 
     cli_forget_mail(cli);
     cli_signals_take(cli);
-    code = corral_member_join(client, args->words[0], args->words[1], data,
-                              data == NULL ? 0 : strlen(data), cli_post_changed,
-                              cli, &member);
-    if (code != CORRAL_OK) {
-        status = cli_fail(cli, code, "member join", args->words[0]);
-    } else {
+    status = join(cli, args, &member);
+    if (status == CLI_OK) {
         status = wait_as_member(cli, args, args->command != NULL);
-        if (status == CLI_OK && args->command != NULL) {
-            status = cli_run_while(cli, &holding, &options);
-        }
-        corral_member_leave(member);
     }
+    if (status == CLI_OK && args->command != NULL) {
+        status = run_as_member(cli, args, &member);
+    }
+    corral_member_leave(member);
     cli_signals_end(cli);
     return status;
 }

@@ -5,16 +5,77 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "threads/thread.h"
 #include "tools/corral/cli.h"
 
-static const int taken_signals[] = {SIGINT,  SIGTERM, SIGHUP,
-                                    SIGQUIT, SIGCHLD, SIGWINCH};
-static const int stop_signals[] = {SIGTSTP, SIGTTIN, SIGTTOU};
+static const int taken_signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGWINCH};
 
-static void add_all(sigset_t *set, const int *signals, size_t count)
+enum { WATCHDOG_STEP_MS = 100, WATCHDOG_STEPS = 30 };
+
+void cli_signals_omit_ignored(sigset_t *set)
 {
-    for (size_t i = 0; i < count; i++) {
-        (void)sigaddset(set, signals[i]);
+    struct sigaction action;
+
+    for (int number = 1; number < NSIG; number++) {
+        if (sigismember(set, number) == 1 &&
+            sigaction(number, NULL, &action) == 0 &&
+            action.sa_handler == SIG_IGN) {
+            (void)sigdelset(set, number);
+        }
+    }
+}
+
+/* Terminates the process when a termination signal stays unread for three
+ * seconds. That happens when the main thread is blocked, for example in a write
+ * to a pipe that nobody reads. arg is the set of these signals. */
+static void *watch_unread_signals(void *arg)
+{
+    const sigset_t *set = arg;
+    struct pollfd pending = {.fd = signalfd(-1, set, SFD_CLOEXEC),
+                             .events = POLLIN};
+    int steps = 0, number;
+
+    while (pending.fd >= 0 && poll(&pending, 1, -1) >= 0) {
+        /* Count steps instead of time, because the process may be suspended. */
+        (void)poll(NULL, 0, WATCHDOG_STEP_MS);
+        steps = poll(&pending, 1, 0) > 0 ? steps + 1 : 0;
+        number = steps < WATCHDOG_STEPS
+                     ? -1
+                     : sigtimedwait(set, NULL, &(struct timespec){0});
+        if (number > 0) {
+            (void)raise(number);
+            (void)pthread_sigmask(SIG_UNBLOCK, set, NULL);
+            _exit(128 + number); /* Process 1 survives the signal. */
+        }
+    }
+    return NULL;
+}
+
+/* Starts the watchdog thread once. It runs until the process exits. */
+static void start_watchdog(const struct cli *cli, const sigset_t *taken)
+{
+    static const int terminating[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
+    static sigset_t set;
+    static bool started;
+    pthread_t thread;
+
+    if (started) {
+        return;
+    }
+    (void)sigemptyset(&set);
+    for (size_t i = 0; i < sizeof(terminating) / sizeof(int); i++) {
+        int number = terminating[i];
+
+        /* At a prompt, Ctrl-C only interrupts the current command. */
+        if (sigismember(taken, number) == 1 &&
+            sigismember(&cli->signals_before, number) == 0 &&
+            !(number == SIGINT && cli->prompt)) {
+            (void)sigaddset(&set, number);
+        }
+    }
+    started = thread_try(&thread, watch_unread_signals, &set);
+    if (started) {
+        (void)pthread_detach(thread);
     }
 }
 
@@ -26,12 +87,14 @@ void cli_signals_take(struct cli *cli)
         return;
     }
     (void)sigemptyset(&set);
-    add_all(&set, taken_signals, sizeof(taken_signals) / sizeof(int));
+    for (size_t i = 0; i < sizeof(taken_signals) / sizeof(int); i++) {
+        (void)sigaddset(&set, taken_signals[i]);
+    }
+    cli_signals_omit_ignored(&set);
     (void)pthread_sigmask(SIG_BLOCK, &set, &cli->signals_before);
-    /* These have their usual effect where they are not blocked. */
-    add_all(&set, stop_signals, sizeof(stop_signals) / sizeof(int));
     cli->signal_fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
     CHECK(cli->signal_fd >= 0);
+    start_watchdog(cli, &set);
 }
 
 void cli_signals_give(struct cli *cli)
@@ -51,22 +114,6 @@ void cli_signals_end(struct cli *cli)
     }
 }
 
-void cli_signals_stop(bool take)
-{
-    sigset_t set;
-
-    (void)sigemptyset(&set);
-    add_all(&set, stop_signals, sizeof(stop_signals) / sizeof(int));
-    for (size_t i = 0; !take && i < sizeof(stop_signals) / sizeof(int); i++) {
-        /* Ignoring a signal for a moment removes a pending one, which would
-         * stop us now. */
-        void (*before)(int) = signal(stop_signals[i], SIG_IGN);
-
-        (void)signal(stop_signals[i], before);
-    }
-    (void)pthread_sigmask(take ? SIG_BLOCK : SIG_UNBLOCK, &set, NULL);
-}
-
 /* Reads pending signals. Gives what they mean. */
 static int read_signals(struct cli *cli)
 {
@@ -75,25 +122,12 @@ static int read_signals(struct cli *cli)
 
     while (cli->signal_fd >= 0 &&
            read(cli->signal_fd, &info, sizeof(info)) == sizeof(info)) {
-        switch (info.ssi_signo) {
-            case SIGCHLD:
-                wake |= CLI_WAKE_CHILD;
-                break;
-            case SIGWINCH:
-                wake |= CLI_WAKE_WINDOW;
-                break;
-            case SIGTTIN:
-            case SIGTTOU:
-                wake |= CLI_WAKE_TERMINAL;
-                break;
-            case SIGTSTP:
-                break;
-            default:
-                cli->signal = (int)info.ssi_signo;
-                cli->ctrl_c |= cli->signal == SIGINT;
-                /* One at a time, because each is passed on to the command. */
-                return wake | CLI_WAKE_SIGNAL;
+        if (info.ssi_signo != SIGWINCH) {
+            cli->signal = (int)info.ssi_signo;
+            cli->ctrl_c |= cli->signal == SIGINT;
+            return wake | CLI_WAKE_SIGNAL;
         }
+        wake |= CLI_WAKE_WINDOW;
     }
     return wake;
 }
