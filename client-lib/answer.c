@@ -118,8 +118,9 @@ void client_answer_code(struct corral *client, struct pending *pending,
     /* Apache's servers answer a request that is too long by closing the
      * connection. */
     if (code == CORRAL_CONNECTION_LOSS && pending->size > CLIENT_REQUEST_SIZE) {
-        (void)reason_bad("too big for the server's jute.maxbuffer? %u bytes",
-                         pending->size - 4);
+        reason_maybe_too_big(pending->size - 4);
+    } else if (code == CORRAL_CONNECTION_LOSS || code == CORRAL_AUTH_FAILED) {
+        client_report_failure(client);
     }
     client_answer(client, pending, &result);
 }

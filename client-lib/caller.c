@@ -57,6 +57,13 @@ int client_check(const struct corral *client)
     return process_inherited(client->stamp) ? refuse_inherited() : CORRAL_OK;
 }
 
+void client_warn(const struct corral *client, const char *what,
+                 const char *path, int code)
+{
+    client_log(client, CORRAL_LOG_WARN, "%s %s: %s", what, path,
+               corral_code_text(code));
+}
+
 void cancel_block(void)
 {
     if (cancel_depth++ == 0) {

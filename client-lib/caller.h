@@ -29,6 +29,11 @@ int client_check(const struct corral *client);
 /* Sets the reason for an inherited handle and returns INVALID_STATE. */
 int refuse_inherited(void);
 
+/* Logs the warning "WHAT PATH: CODE" for an error that no callback can report
+ * to the caller. */
+void client_warn(const struct corral *client, const char *what,
+                 const char *path, int code);
+
 /* Postpones the cancellation of this thread until the matching
  * cancel_unblock(). Use these around code that reaches a cancellation point
  * while it holds a lock or owns a resource. The calls may be nested. */

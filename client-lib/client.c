@@ -41,8 +41,9 @@ static int init_shared(struct corral *client)
     client->sleep.fd =
         timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     if (client->wake.fd < 0 || client->sleep.fd < 0) {
-        client_log(client, CORRAL_LOG_ERROR, "no descriptor: %s",
-                   strerrordesc_np(errno));
+        (void)reason_bad("cannot create a file descriptor: %s",
+                         strerrordesc_np(errno));
+        client_log(client, CORRAL_LOG_ERROR, "%s", corral_reason());
         close_fds(client);
         return CORRAL_SYSTEM_ERROR;
     }
@@ -135,7 +136,13 @@ int client_create(const struct corral_options *options, enum driver driver,
         made->stamp = process_stamp();
     }
     made->wake.fd = -1;
-    if (options->hosts == NULL || options->timeout_ms < 0 ||
+    if (options->timeout_ms < 0) {
+        mem_free(made);
+        return reason_bad("invalid session timeout %d: expected a positive "
+                          "number of milliseconds, or 0 for the default",
+                          options->timeout_ms);
+    }
+    if (options->hosts == NULL ||
         hosts_create(options->hosts, options->keep_order, entropy(), &hosts,
                      &reason) != 0) {
         client_log(made, CORRAL_LOG_ERROR, "bad hosts: %s", reason);
@@ -169,6 +176,7 @@ int client_create(const struct corral_options *options, enum driver driver,
     }
     list_init(&made->work.timers);
     list_init(&made->work.due);
+    list_init(&made->audit.watches);
     conn_init(&made->conn, hosts, entropy());
     made->conn.secure = secure;
     made->conn.user = user;
@@ -347,6 +355,27 @@ void client_server(const struct corral *client, char *text, size_t size)
     lock_const(client);
     (void)snprintf(text, size, "%s", client->server);
     unlock_const(client);
+}
+
+void client_set_failure(struct corral *client, const char *what,
+                        const char *cause)
+{
+    (void)pthread_mutex_lock(&client->lock);
+    (void)snprintf(client->failure, sizeof(client->failure), "%s: %s", what,
+                   cause);
+    (void)pthread_mutex_unlock(&client->lock);
+}
+
+void client_report_failure(const struct corral *client)
+{
+    lock_const(client);
+    reason_set(client->failure);
+    unlock_const(client);
+}
+
+struct watch_audit *client_watch_audit(struct corral *client)
+{
+    return &client->audit;
 }
 
 void corral_server(const struct corral *client, char *text, size_t size)

@@ -18,7 +18,9 @@
 #include "client-lib/conn.h"
 #include "client-lib/drive.h"
 #include "client-lib/guarded.h"
+#include "client-lib/reason.h"
 #include "client-lib/sent.h"
+#include "client-lib/watch_audit.h"
 #include "proto/client.h"
 
 /* Work for the client's thread. */
@@ -131,6 +133,8 @@ struct corral {
     struct listeners listeners;
     struct corral_session session;
     char server[64];
+    /* Why the last connection or authentication failed; "" while connected. */
+    char failure[REASON_SIZE];
 
     /* Any thread. */
     _Atomic int state; /* enum corral_state */
@@ -144,6 +148,7 @@ struct corral {
 
     /* The client's thread. */
     struct work work;
+    struct watch_audit audit;
     struct sleep_timer sleep;
     bool closing, closed;
     int64_t close_until_ms;
@@ -191,6 +196,11 @@ static inline bool client_logs(const struct corral *client,
 }
 /* As corral_server(), but also while connecting. */
 void client_server(const struct corral *client, char *text, size_t size);
+/* Records why the client has no connection: "WHAT: CAUSE". */
+void client_set_failure(struct corral *client, const char *what,
+                        const char *cause);
+/* Copies the recorded failure to this thread's corral_reason(). */
+void client_report_failure(const struct corral *client);
 /* With the lock held. */
 int32_t client_next_xid_locked(struct corral *client);
 /* For a request that does not come from the inbox; takes the lock. */

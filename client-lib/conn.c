@@ -483,12 +483,19 @@ void conn_break(struct corral *client, const char *reason)
         client_log(client, client->closing ? CORRAL_LOG_INFO : CORRAL_LOG_WARN,
                    "connection to %s lost: %s", server, reason);
         search->reason = reason;
+        client_set_failure(client, "connection lost", reason);
         break_session(client);
         return;
     }
     client_log(client, CORRAL_LOG_INFO, "no session from %s: %s", server,
                reason);
     search->reason = reason;
+    client_set_failure(
+        client,
+        conn->phase == CONN_HANDSHAKE
+            ? "the server gave no session (it may have no quorum)"
+            : "cannot connect",
+        reason);
     if (conn->phase == CONN_HANDSHAKE && reason != search->reason_text) {
         search->refused = reason;
     }

@@ -97,6 +97,7 @@ static void begin_round(struct corral *client)
                     (search->addresses_count + 1) * sizeof(*search->addresses));
     if (search->addresses_count == 0 && names_reason(search->names) != NULL) {
         search->reason = names_reason(search->names);
+        client_set_failure(client, "cannot resolve the hosts", search->reason);
     }
     hosts_begin_round(search->hosts, search->addresses,
                       search->addresses_count);

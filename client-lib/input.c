@@ -73,6 +73,7 @@ static void on_event(struct corral *client, struct slice frame)
         .path = below_chroot(client, told.path),
         .zxid = (int64_t)header.zxid > 0 ? (int64_t)header.zxid : -1,
     };
+    reason_set(""); /* that of an earlier reply does not apply */
     watches_notify(conn->session.watches, told.path, &event);
 }
 
@@ -138,6 +139,8 @@ static void on_auth(struct corral *client, int32_t code)
     if (code != ZK_OK) {
         client_log(client, CORRAL_LOG_WARN, "credentials were refused: %s",
                    corral_code_text(code));
+        client_set_failure(client, "the server refused the credentials",
+                           corral_code_text(code));
         conn_end(client, CORRAL_STATE_AUTH_FAILED, CORRAL_AUTH_FAILED);
         return;
     }
@@ -154,6 +157,13 @@ static void set_reason(const struct pending *pending, struct slice frame,
         (void)reason_too_big(pending->size - 4,
                              bytes_load32(frame.ptr + ZK_REPLY_HEADER_SIZE),
                              "jute.maxbuffer of the server");
+    } else if (code == CORRAL_QUOTA_EXCEEDED) {
+        reason_set(REASON_NO_ROOM);
+    } else if (code == CORRAL_MARSHALLING_ERROR &&
+               pending->parts > ZK_MULTI_PARTS_MAX) {
+        (void)reason_bad("too many operations in one multi: %u, but the server "
+                         "accepts at most %d",
+                         pending->parts, ZK_MULTI_PARTS_MAX);
     } else if (code == CORRAL_MARSHALLING_ERROR) {
         const struct client_op *op = client_op_find(pending->op);
 

@@ -9,8 +9,21 @@ void client_set_state(struct corral *client, enum corral_state state)
 {
     (void)pthread_mutex_lock(&client->lock);
     atomic_store(&client->state, state);
+    if (state == CORRAL_STATE_CONNECTED || state == CORRAL_STATE_READ_ONLY) {
+        client->failure[0] = '\0';
+    }
     (void)pthread_cond_broadcast(&client->changed);
     (void)pthread_mutex_unlock(&client->lock);
+}
+
+/* Sets the reason for the errors that a listener derives from a state. */
+static void explain_state(const struct corral *client, enum corral_state state)
+{
+    if (state == CORRAL_STATE_AUTH_FAILED) {
+        client_report_failure(client);
+    } else {
+        reason_set(state == CORRAL_STATE_LOST ? REASON_NO_SERVER : "");
+    }
 }
 
 /* A listener may remove itself or others. The client keeps the position, so
@@ -31,6 +44,7 @@ static void notify_listeners(struct corral *client,
         }
         client->listeners.running = listener;
         (void)pthread_mutex_unlock(&client->lock);
+        explain_state(client, event->state);
         listener->fn(listener->arg, event);
         (void)pthread_mutex_lock(&client->lock);
         client->listeners.running = NULL;
@@ -50,6 +64,7 @@ void client_notify_state(struct corral *client)
                corral_state_text(event.state),
                (unsigned long long)corral_session(client).id);
     if (client->options.listener != NULL) {
+        explain_state(client, event.state);
         client->options.listener(client->options.listener_arg, &event);
     }
     notify_listeners(client, &event);
@@ -160,6 +175,7 @@ void client_run_posts(struct corral *client, int64_t now_ms)
         struct post *post = LIST_ENTRY(now.next, struct post, link);
 
         list_remove(&post->link);
+        reason_set(""); /* that of an earlier callback does not apply */
         post->fn(post->arg);
         mem_free(post);
     }

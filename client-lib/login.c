@@ -84,6 +84,7 @@ void login_tick(struct corral *client)
 static void refuse(struct corral *client, const char *reason)
 {
     client_log(client, CORRAL_LOG_WARN, "SASL was refused: %s", reason);
+    client_set_failure(client, "SASL authentication failed", reason);
     conn_end(client, CORRAL_STATE_AUTH_FAILED, CORRAL_AUTH_FAILED);
 }
 

@@ -16,6 +16,7 @@ struct making {
     int steps_left;
     enum corral_kind kind; /* of nodes with longer paths */
     bool looking;          /* the pending request is exists, not create */
+    int refusal;           /* the error of the create before that exists */
     corral_done_fn *done;
     void *arg;
 };
@@ -37,6 +38,7 @@ static int begin(const struct making *given, const char *path)
     making->path = mem_alloc(whole.path.len);
     memcpy(making->path, whole.path.ptr, whole.path.len);
     making->looking = whole.path.len == 1;
+    making->refusal = CORRAL_NO_AUTH;
     making->steps_left = STEPS_MAX;
     full_path_finish(&whole);
     code = ask(making);
@@ -114,10 +116,13 @@ static void on_answer(void *arg, const struct corral_result *result)
     bool again = false;
 
     if (making->looking && code == CORRAL_NO_NODE) {
-        code = CORRAL_NO_AUTH;
-    } else if (code == CORRAL_NO_AUTH && !making->looking) {
-        /* Without permission to create here, that is the answer, not "node
-         * exists". */
+        code = making->refusal;
+        reason_set(code == CORRAL_QUOTA_EXCEEDED ? REASON_NO_ROOM : "");
+    } else if ((code == CORRAL_NO_AUTH || code == CORRAL_QUOTA_EXCEEDED) &&
+               !making->looking) {
+        /* Without permission, or on a full disk, the server refuses the create
+         * even if the znode exists. */
+        making->refusal = code;
         making->looking = again = true;
     } else if (code == CORRAL_UNIMPLEMENTED &&
                making->kind == CORRAL_CONTAINER) {

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #define TOO_BIG "too big: " /* begins the reasons of reason_too_big() */
+#define MAYBE_TOO_BIG "too big for the server's jute.maxbuffer? "
 
 static _Thread_local char reason[REASON_SIZE];
 
@@ -47,7 +48,20 @@ bool reason_is_size(void)
     return strncmp(reason, TOO_BIG, strlen(TOO_BIG)) == 0;
 }
 
+void reason_maybe_too_big(size_t size)
+{
+    (void)reason_bad(MAYBE_TOO_BIG "%zu bytes", size);
+}
+
+bool reason_is_maybe_too_big(void)
+{
+    return strncmp(reason, MAYBE_TOO_BIG, strlen(MAYBE_TOO_BIG)) == 0;
+}
+
 void reason_set(const char *text)
 {
-    (void)snprintf(reason, sizeof(reason), "%s", text);
+    size_t len = strnlen(text, sizeof(reason) - 1);
+
+    memmove(reason, text, len);
+    reason[len] = '\0';
 }

@@ -7,6 +7,10 @@
 #include <stddef.h>
 
 #define REASON_SIZE 160
+#define REASON_NO_SERVER \
+    "no server answered for two thirds of the session timeout"
+/* The servers use one code for both causes. */
+#define REASON_NO_ROOM "over a quota, or a server's disk is full"
 /* The default jute.maxbuffer of servers. */
 #define CLIENT_REQUEST_SIZE 1048575
 
@@ -21,6 +25,10 @@ int reason_null(const char *argument);
 int reason_check_data(const void *data, size_t len);
 /* Is the kept reason one of reason_too_big()? */
 bool reason_is_size(void);
+/* The same for a request that Apache's servers may have refused by closing the
+ * connection. */
+void reason_maybe_too_big(size_t size);
+bool reason_is_maybe_too_big(void);
 /* Keeps text from another thread; "" for none. */
 void reason_set(const char *text);
 

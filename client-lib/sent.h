@@ -15,7 +15,8 @@ struct pending {
     int64_t at_ms;       /* when it was queued; later, when it was sent */
     uint32_t size;       /* of its frame, with the length */
     int32_t xid;
-    int32_t op; /* enum zk_op */
+    int32_t op;     /* enum zk_op */
+    uint32_t parts; /* of a multi */
 };
 
 /* Running numbers: head <= unsent <= tail; capacity is a power of two. */

@@ -23,6 +23,9 @@ static void put_item(struct inbox *inbox, const struct client_request *request,
         .size = (uint32_t)size,
         .xid = request->xid,
         .op = (int32_t)request->op,
+        .parts = request->op == ZK_OP_MULTI || request->op == ZK_OP_MULTI_READ
+                     ? (uint32_t)request->multi.count
+                     : 0,
     };
     if (request->op == ZK_OP_AUTH || asked->extra != NULL) {
         inbox->special = true;
@@ -79,7 +82,7 @@ int client_submit(struct corral *client, struct client_request *request,
     if (code == CORRAL_OK) {
         code = put(client, request, asked);
     } else {
-        reason_set("");
+        reason_set(code == CORRAL_AUTH_FAILED ? client->failure : "");
     }
     if (code == CORRAL_OK) {
         client_wake_locked(client);

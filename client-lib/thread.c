@@ -44,7 +44,8 @@ static int start_thread(struct corral *client)
     started = thread_try(&client->thread, run, client);
     (void)pthread_mutex_unlock(&client->lock);
     if (!started) {
-        client_log(client, CORRAL_LOG_ERROR, "no thread");
+        reason_set("cannot start the client's thread");
+        client_log(client, CORRAL_LOG_ERROR, "%s", corral_reason());
         return CORRAL_SYSTEM_ERROR;
     }
     return CORRAL_OK;

@@ -50,6 +50,12 @@ int corral_connect_wait(struct corral *client, int timeout_ms)
     pthread_cleanup_push(unlock_client, client);
     code = wait_until_connected(client, timeout_ms);
     pthread_cleanup_pop(1);
+    if (code == CORRAL_OPERATION_TIMEOUT || code == CORRAL_AUTH_FAILED) {
+        client_report_failure(client);
+    }
+    if (code == CORRAL_OPERATION_TIMEOUT && corral_reason()[0] == '\0') {
+        reason_set("no server answered within the timeout");
+    }
     return code;
 }
 

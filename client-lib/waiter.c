@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/client.h"
 #include "client-lib/result.h"
@@ -123,6 +124,24 @@ int waiter_end(struct waiter *waiter, int code, void **value)
         *value = waiter->value;
         waiter->value = NULL;
     }
+    unref(waiter);
+    return code;
+}
+
+int waiter_end_within(struct waiter *waiter, int code, int timeout_ms)
+{
+    struct timespec until = clock_after(timeout_ms);
+    int err;
+
+    if (code != CORRAL_OK) {
+        return waiter_end(waiter, code, NULL);
+    }
+    cancel_block();
+    do {
+        err = sem_clockwait(&waiter->done, CLOCK_MONOTONIC, &until);
+    } while (err != 0 && errno == EINTR);
+    cancel_unblock();
+    code = err == 0 ? waiter->code : CORRAL_OPERATION_TIMEOUT;
     unref(waiter);
     return code;
 }

@@ -32,6 +32,14 @@ static void changed(void *arg, int code)
     printf("we are %s\n", code == CORRAL_OK ? "in" : corral_code_text(code));
 }
 
+/* The list of members is no longer updated, so the program exits. */
+static void failed(void *arg, int code)
+{
+    (void)arg;
+    fprintf(stderr, "cannot watch the group: %s\n", corral_code_text(code));
+    kill(getpid(), SIGTERM);
+}
+
 static int run(struct corral *client, char **argv, const sigset_t *signals)
 {
     struct corral_group *group = NULL;
@@ -42,7 +50,8 @@ static int run(struct corral *client, char **argv, const sigset_t *signals)
     if (code == CORRAL_OK)
         code = corral_member_wait(member, 30000);
     if (code == CORRAL_OK)
-        code = corral_group_watch(client, argv[2], seen, NULL, &group);
+        code =
+            corral_group_subscribe(client, argv[2], seen, failed, NULL, &group);
     if (code == CORRAL_OK)
         sigwait(signals, &number);
     corral_group_destroy(group);

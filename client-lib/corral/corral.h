@@ -118,7 +118,7 @@ struct event_base; /* libevent's */
     X(CORRAL_THROTTLED, -127, "throttled")                                   \
     X(CORRAL_BUSY, -1001, "too much is outstanding")                         \
     X(CORRAL_WOULD_DEADLOCK, -1002, "a wait on the client's own thread")     \
-    X(CORRAL_LOST, -1003, "lost: no answer for two thirds of the time-out")  \
+    X(CORRAL_LOST, -1003, "ownership lost")                                  \
     X(CORRAL_REVOKED, -1004, "given up for somebody who asked")              \
     X(CORRAL_HISTORY_UNKNOWN, -1005, "not in the history")                   \
     X(CORRAL_HISTORY_OFF, -1006, "the history is off")
@@ -358,7 +358,8 @@ CORRAL_SIZED int corral_open(const struct corral_options *options,
                              struct corral **client);
 
 /* The short form: opens a client and waits until it is connected, at most
- * timeout_ms. On an error *client is NULL: CONNECTION_LOSS (no server in time),
+ * timeout_ms, which is also the session timeout and must not be negative. On
+ * an error *client is NULL: CONNECTION_LOSS (no server in time),
  * AUTH_FAILED, SESSION_EXPIRED (of a resumed session). */
 CORRAL_API int corral_connect(const char *hosts, int timeout_ms,
                               struct corral **client);
@@ -529,7 +530,8 @@ struct corral_op {
     int32_t version;                     /* DELETE, SET, CHECK */
     struct corral_create_options create; /* CREATE */
 };
-/* Writes are atomic; reads succeed or fail one by one. At most 131,072 parts.
+/* Writes are atomic; reads succeed or fail one by one. Corral's servers accept
+ * at most 10,000 parts, and the client at most 131,072.
  * Gives parts: CREATE path and stat, SET stat, GET data and stat, CHILDREN
  * names, and each a code. When a write fails, the result's code is that of the
  * failing part. */

@@ -20,7 +20,8 @@
  * no server has answered for two thirds of the time-out, so the servers cannot
  * have ended the session yet.) The recipe reports the loss at once. It is
  * final: acquire again. The recipe deletes nodes that are left as soon as a
- * server answers.
+ * server answers. Losing the permission to read the node is a loss, too.
+ * corral_reason() describes the cause of CORRAL_LOST.
  *
  * wait_ms: the longest wait; negative: no limit; 0: try once. A call that fails
  * with CORRAL_OPERATION_TIMEOUT leaves no nodes behind.
@@ -102,7 +103,8 @@ CORRAL_API int corral_claim_release(struct corral_claim *claim,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_release_wait(struct corral_claim *claim);
 
-/* Any thread, at once, without asking the servers. */
+/* Any thread, at once, without asking the servers. After a loss,
+ * corral_reason() describes its cause. */
 CORRAL_API bool corral_claim_held(const struct corral_claim *claim);
 /* The fencing token: the czxid of the holder's node. Each later holder gets a
  * larger token. 0 when not held. */
@@ -271,6 +273,17 @@ enum corral_member_change {
 typedef void corral_member_fn(void *arg, enum corral_member_change change,
                               const char *name, const void *data, size_t len);
 struct corral_group; /* opaque: a watched group */
+/* Starts to watch a group. failed is called once if the group cannot be watched
+ * any more: NO_AUTH, SESSION_EXPIRED, and so on. No change is reported after
+ * that, and the group must still be destroyed. If failed is NULL, errors are
+ * logged, and the watch resumes when the group becomes readable again. */
+CORRAL_API int corral_group_subscribe(struct corral *client, const char *path,
+                                      corral_member_fn *fn,
+                                      corral_code_fn *failed, void *arg,
+                                      struct corral_group **group);
+/* The same with failed set to NULL, except that it returns NO_AUTH if the group
+ * is unreadable. To find that out, it waits up to a second for one reply if the
+ * client is connected and this is not the client's thread. */
 CORRAL_API int corral_group_watch(struct corral *client, const char *path,
                                   corral_member_fn *fn, void *arg,
                                   struct corral_group **group);
@@ -376,12 +389,14 @@ CORRAL_API int corral_cache_create_from(struct corral *client,
                                         corral_cache_fn *fn, void *arg,
                                         struct corral_cache **cache);
 CORRAL_API void corral_cache_destroy(struct corral_cache *cache);
-/* Waits until the whole subtree is in memory. */
+/* Waits until the whole subtree is in memory. NO_AUTH: the client may not read
+ * path. Any other error, such as SESSION_EXPIRED, has ended the cache. */
 CORRAL_API int corral_cache_await(struct corral_cache *cache, int wait_ms,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_cache_wait(struct corral_cache *cache, int wait_ms);
 /* Gives data, stat and names (of children) from memory. NO_NODE; INVALID_STATE:
- * the subtree is not in memory yet. Any thread. */
+ * the subtree is not in memory yet; NO_AUTH: the client may not read its root.
+ * Any thread. */
 CORRAL_API int corral_cache_get(const struct corral_cache *cache,
                                 const char *path,
                                 struct corral_result **result);

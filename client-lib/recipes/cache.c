@@ -145,13 +145,14 @@ static void pause_due(void *arg)
     }
 }
 
-/* Keeps the place of a quiet subtree from getting too old. */
+/* Keeps the place of a quiet subtree from getting too old, and notices when
+ * the root becomes unreadable or readable. */
 static void mark_due(void *arg)
 {
     struct corral_cache *cache = arg;
 
     recipe_timer_set(&cache->mark, MARK_MS);
-    if (cache->known && cache->place.cluster[0] != '\0') {
+    if (cache->known) {
         cache_read_mark(cache);
     }
 }
@@ -231,6 +232,7 @@ static int create(struct corral *client, const char *path,
         cache_copy_nodes(made, earlier);
         made->place = earlier->place;
         made->ever_known = earlier->ever_known;
+        made->denied = earlier->denied;
         recipe_unlock(&earlier->recipe);
     }
     recipe_init(&made->recipe, client, &type);
@@ -326,7 +328,10 @@ int corral_cache_get(const struct corral_cache *cache, const char *path,
     recipe_lock(&locked->recipe);
     node = cache_find(cache, path);
     if (!cache->ever_known) {
-        code = CORRAL_INVALID_STATE;
+        code = recipe_invalid_state(
+            "the cache has not been loaded: see corral_cache_wait()");
+    } else if (cache->denied) {
+        code = CORRAL_NO_AUTH;
     } else if (node == NULL) {
         code = CORRAL_NO_NODE;
     } else if (result != NULL) {

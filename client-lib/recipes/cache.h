@@ -53,6 +53,7 @@ struct corral_cache {
     struct map nodes; /* struct cache_node by path */
     struct list root; /* the node of the path, if it exists */
     bool ever_known;
+    bool denied; /* the client may not read the root */
     struct cache_place place;
 
     /* Reads. Answers to requests of an earlier walk are ignored. */
@@ -68,6 +69,8 @@ struct corral_cache {
 /* ---- cache_nodes.c: functions that report need a reference --------------- */
 
 void cache_set_known(struct corral_cache *cache);
+/* Records whether the last read of the root was refused. */
+void cache_set_denied(struct corral_cache *cache, bool denied);
 void cache_set_stale(struct corral_cache *cache);
 struct cache_node *cache_find(const struct corral_cache *cache,
                               const char *path);

@@ -28,6 +28,28 @@ void cache_set_stale(struct corral_cache *cache)
     }
 }
 
+static void settle(struct corral_cache *cache)
+{
+    settled_set(&cache->settled, cache->denied ? CORRAL_NO_AUTH : CORRAL_OK);
+}
+
+void cache_set_denied(struct corral_cache *cache, bool denied)
+{
+    if (cache->denied == denied) {
+        return;
+    }
+    recipe_lock(&cache->recipe);
+    cache->denied = denied;
+    recipe_unlock(&cache->recipe);
+    if (denied) {
+        client_warn(cache->recipe.client, "cannot cache", cache->path,
+                    CORRAL_NO_AUTH);
+    }
+    if (cache->known) {
+        settle(cache);
+    }
+}
+
 void cache_set_known(struct corral_cache *cache)
 {
     if (cache->known) {
@@ -38,7 +60,7 @@ void cache_set_known(struct corral_cache *cache)
     recipe_lock(&cache->recipe);
     cache->ever_known = true;
     recipe_unlock(&cache->recipe);
-    settled_set(&cache->settled, CORRAL_OK);
+    settle(cache);
     (void)report(cache, CORRAL_CACHE_KNOWN, NULL);
 }
 

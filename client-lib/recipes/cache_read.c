@@ -1,4 +1,6 @@
 /* Reads a cache's nodes from the servers and reports what has changed. */
+#include <string.h>
+
 #include "base/mem.h"
 #include "client-lib/recipes/cache.h"
 
@@ -89,6 +91,9 @@ static void take_node(struct corral_cache *cache, const struct job *job,
     struct cache_node *node;
     enum cache_stored stored;
 
+    if (strcmp(job->path, cache->path) == 0) {
+        cache_set_denied(cache, result->code == CORRAL_NO_AUTH);
+    }
     /* A node that we may not read is treated as missing. */
     if (result->code != CORRAL_OK) {
         (void)cache_remove(cache, cache_find(cache, job->path));
@@ -174,6 +179,9 @@ static void on_answer(void *arg, const struct corral_result *result)
                 take_list(cache, job, result);
             } else if (job->kind == JOB_NODE) {
                 take_node(cache, job, result);
+            } else if (cache->denied != (result->code == CORRAL_NO_AUTH)) {
+                /* A change of the root's permissions has no event. */
+                want(cache, cache->path, job->walks);
             }
             if (!cache->recipe.ended && job->walk == cache->walk) {
                 count_answer(cache, job, result->zxid);

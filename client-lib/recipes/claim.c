@@ -50,7 +50,7 @@ static void remove_node(struct corral_claim *claim, struct recipe_node **node)
 
 /* Shows the claim as free to callers. False if a caller has released it or
  * acquired it again. */
-static bool set_free(struct corral_claim *claim)
+static bool set_free(struct corral_claim *claim, int loss)
 {
     struct claim_shared *shared = &claim->shared;
     bool ours;
@@ -60,6 +60,7 @@ static bool set_free(struct corral_claim *claim)
     if (ours) {
         shared->phase = CLAIM_FREE;
         shared->token = 0;
+        shared->loss = loss;
     }
     mem_free(shared->node);
     shared->node = NULL;
@@ -68,36 +69,66 @@ static bool set_free(struct corral_claim *claim)
 }
 
 /* Back to IDLE: all nodes of the claim are removed. A caller that waits for the
- * claim gets the code. The last thing its callers do. */
-static void lose(struct corral_claim *claim, int code)
+ * claim gets the code. cause explains a loss, as in recipe_lost(). The last
+ * thing its callers do. */
+static void lose_by(struct corral_claim *claim, int code, int cause)
 {
     struct claim_ask ask = claim->ask;
     bool held = claim->state == CLAIM_HELD;
+    char reason[REASON_SIZE];
     bool ours;
 
     if (claim->state == CLAIM_IDLE) {
         return;
     }
-    ours = set_free(claim);
+    /* The requests below may replace the reason. */
+    (void)snprintf(reason, sizeof(reason), "%s", corral_reason());
+    ours = set_free(claim, held ? cause : CORRAL_OK);
     claim->state = CLAIM_IDLE;
     recipe_timer_stop(&claim->timer);
     recipe_unwatch(&claim->own);
     recipe_unwatch(&claim->line_watch);
     recipe_unwatch(&claim->revoke);
     recipe_unwatch(&claim->size);
+    recipe_unwatch(&claim->vacancy);
     remove_node(claim, &claim->lease);
     remove_node(claim, &claim->place);
     if (!held && ask.done != NULL) {
-        ask.done(ask.arg, code);
+        reason_set(reason);
+        ask.done(ask.arg, code == CORRAL_LOST ? recipe_lost(cause) : code);
     } else if (held && ours && !claim->recipe.ended && claim->changed != NULL) {
-        claim->changed(claim->changed_arg, CORRAL_LOST);
+        claim->changed(claim->changed_arg, recipe_lost(cause));
     }
 }
 
-/* For a node that must be there. */
-static void lose_by(struct corral_claim *claim, int code)
+static void lose(struct corral_claim *claim, int code)
 {
-    lose(claim, code == CORRAL_NO_NODE ? CORRAL_LOST : code);
+    lose_by(claim, code, code);
+}
+
+static void on_session_checked(void *arg, const struct corral_result *result)
+{
+    if (recipe_session_ended(result->code)) {
+        lose(arg, result->code);
+    } else {
+        lose_by(arg, CORRAL_LOST, CORRAL_NO_NODE);
+    }
+}
+
+/* Handles an error about a znode that must exist. When a session expires, the
+ * deletion of its znodes is reported first. A waiter can afford one more
+ * request to learn the real cause, but a holder must stop at once. */
+static void lose_node(struct corral_claim *claim, int code)
+{
+    if (code == CORRAL_NO_NODE &&
+        (claim->state == CLAIM_LOOKING || claim->state == CLAIM_COUNTING)) {
+        recipe_unwatch(&claim->line_watch);
+        recipe_unwatch(&claim->vacancy);
+        recipe_read(&claim->own, claim->recipe.client, RECIPE_EXISTS,
+                    claim->line, on_session_checked, claim);
+    } else {
+        lose_by(claim, code == CORRAL_NO_NODE ? CORRAL_LOST : code, code);
+    }
 }
 
 void claim_timeout(void *claim)
@@ -190,7 +221,7 @@ static void on_own(void *arg, const struct corral_result *result)
     struct corral_claim *claim = arg;
 
     if (result->code != CORRAL_OK) {
-        lose_by(claim, result->code);
+        lose_node(claim, result->code);
         return;
     }
     claim->czxid = result->stat->czxid;
@@ -306,6 +337,40 @@ static void on_pool(void *arg, const struct corral_result *result)
     }
 }
 
+static void watch_vacancy(struct corral_claim *claim);
+
+static void on_pool_created(void *arg, const struct corral_result *result)
+{
+    if (result->code == CORRAL_OK) {
+        watch_vacancy(arg);
+    } else if (result->code != CORRAL_NO_NODE) {
+        lose(arg, result->code);
+    }
+}
+
+static void on_vacancy(void *arg, const struct corral_result *result)
+{
+    struct corral_claim *claim = arg;
+
+    if (result->code == CORRAL_NO_NODE) {
+        recipe_watch(&claim->vacancy, claim->recipe.client, RECIPE_EXISTS,
+                     claim->pool, on_pool_created, claim);
+    } else if (result->code != CORRAL_OK) {
+        lose(claim, result->code);
+    } else if (result->names_count >= (size_t)claim->leases) {
+        lose(claim, CORRAL_OPERATION_TIMEOUT);
+    }
+}
+
+/* While a lease is free, the clients ahead of us only pass through the wait
+ * queue. A single try therefore waits for its turn, and fails as soon as all
+ * leases are taken. */
+static void watch_vacancy(struct corral_claim *claim)
+{
+    recipe_watch(&claim->vacancy, claim->recipe.client, RECIPE_CHILDREN,
+                 claim->pool, on_vacancy, claim);
+}
+
 /* ---- the line ------------------------------------------------------------ */
 
 static void read_line(struct corral_claim *claim);
@@ -327,14 +392,15 @@ static void on_line(void *arg, const struct corral_result *result)
     bool found;
 
     if (result->code != CORRAL_OK) {
-        lose_by(claim, result->code);
+        lose_node(claim, result->code);
         return;
     }
     before = line_wait_for(result->names, result->names_count,
                            recipe_node_name(claim->place), &found);
     if (!found) {
-        lose(claim, CORRAL_LOST);
-    } else if (before != NULL && claim->ask.wait_ms == 0) {
+        lose_node(claim, CORRAL_NO_NODE);
+    } else if (before != NULL && claim->ask.wait_ms == 0 &&
+               claim->pool == NULL) {
         lose(claim, CORRAL_OPERATION_TIMEOUT);
     } else if (before != NULL) {
         char *path = recipe_path(claim->line, before);
@@ -342,8 +408,12 @@ static void on_line(void *arg, const struct corral_result *result)
         recipe_watch(&claim->line_watch, client, RECIPE_EXISTS, path, on_before,
                      claim);
         mem_free(path);
+        if (claim->ask.wait_ms == 0 && claim->vacancy == NULL) {
+            watch_vacancy(claim);
+        }
     } else if (claim->pool != NULL) {
         claim->state = CLAIM_COUNTING;
+        recipe_unwatch(&claim->vacancy);
         recipe_watch(&claim->line_watch, client, RECIPE_CHILDREN, claim->pool,
                      on_pool, claim);
     } else {

@@ -34,7 +34,9 @@ struct claim_shared {
     enum { CLAIM_FREE, CLAIM_ASKED, CLAIM_TAKEN } phase;
     uint64_t ticket; /* of the last acquire */
     int64_t token;   /* 0: not held */
-    char *node;      /* its name, or NULL */
+    int loss;   /* why the last hold was lost, for recipe_lost(); OK: it was not
+                 */
+    char *node; /* its name, or NULL */
 };
 
 struct corral_claim {
@@ -57,6 +59,8 @@ struct corral_claim {
     /* Of our own node, of the line and then the node before us or the leases,
      * of the data of our node, of kazoo's number of leases. */
     struct recipe_watch *own, *line_watch, *revoke, *size;
+    struct recipe_watch
+        *vacancy;         /* of the leases, for a single try that waits */
     int64_t czxid;        /* of our node; 0: not known yet */
     int32_t version_seen; /* of our node's data */
     bool revoked;         /* report CORRAL_REVOKED once the claim is held */

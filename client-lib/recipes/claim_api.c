@@ -129,8 +129,9 @@ int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
     if (claim->recipe.ended) {
         code = CORRAL_CLOSING;
     } else if (claim->shared.phase != CLAIM_FREE) {
-        code = CORRAL_INVALID_STATE;
+        code = recipe_invalid_state("the claim is already held or waiting");
     } else {
+        claim->shared.loss = CORRAL_OK;
         claim->shared.phase = CLAIM_ASKED;
         claim->shared.ticket++;
         call(claim, claim_acquire_call, &ask);
@@ -152,7 +153,7 @@ int corral_claim_release(struct corral_claim *claim, corral_code_fn *done,
     if (claim->recipe.ended) {
         code = CORRAL_CLOSING;
     } else if (claim->shared.phase == CLAIM_FREE) {
-        code = CORRAL_INVALID_STATE;
+        code = recipe_invalid_state("the claim is neither held nor waiting");
     } else {
         claim->shared.phase = CLAIM_FREE;
         claim->shared.token = 0;
@@ -205,9 +206,13 @@ int64_t corral_claim_token(const struct corral_claim *claim)
     if (self->shared.token != 0 &&
         corral_time_left_ms(self->recipe.client) <= 0) {
         self->shared.token = 0;
+        self->shared.loss = CORRAL_LOST;
         call(self, claim_lost_call, &(struct claim_ask){.wait_ms = 0});
     }
     token = self->shared.token;
+    if (self->shared.loss != CORRAL_OK) {
+        (void)recipe_lost(self->shared.loss);
+    }
     recipe_unlock(&self->recipe);
     return token;
 }
@@ -265,7 +270,11 @@ static int release_lock(struct corral_claim *lock)
     if (code == CORRAL_WOULD_DEADLOCK) {
         code = corral_claim_release(lock, NULL, NULL);
     }
-    return lost || code == CORRAL_INVALID_STATE ? CORRAL_LOST : code;
+    if (lost || code == CORRAL_INVALID_STATE) {
+        (void)corral_claim_held(lock); /* sets the reason */
+        return CORRAL_LOST;
+    }
+    return code;
 }
 
 int corral_unlock(struct corral_claim *lock)

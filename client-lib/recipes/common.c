@@ -17,6 +17,8 @@
 enum {
     PAUSE_FIRST_MS = 10,
     PAUSE_MAX_MS = 500,
+    DENIED_PAUSE_STEP_MS = 250,
+    DENIED_PAUSE_MAX_MS = 5000,
     BOUND_MS = 10000, /* of a session without a time-out yet */
     EARLY_MS = 50 /* a post that runs so early means that the client closes */
 };
@@ -119,6 +121,39 @@ int recipe_pause_ms(int tries)
         return 0;
     }
     return tries > 6 ? PAUSE_MAX_MS : PAUSE_FIRST_MS << (tries - 1);
+}
+
+int recipe_denied_pause_ms(int refusals)
+{
+    return refusals < DENIED_PAUSE_MAX_MS / DENIED_PAUSE_STEP_MS
+               ? refusals * DENIED_PAUSE_STEP_MS
+               : DENIED_PAUSE_MAX_MS;
+}
+
+int recipe_lost(int cause)
+{
+    switch (cause) {
+        case CORRAL_NO_NODE:
+            reason_set("its znode was deleted, by a client or because the "
+                       "session expired");
+            break;
+        case CORRAL_LOST:
+            reason_set(REASON_NO_SERVER);
+            break;
+        case CORRAL_NO_AUTH:
+            reason_set("not authorised to read its znode any more: an ACL or a "
+                       "subtree ACL (fence) has changed");
+            break;
+        default:
+            reason_set(corral_code_text(cause));
+    }
+    return CORRAL_LOST;
+}
+
+int recipe_invalid_state(const char *reason)
+{
+    reason_set(reason);
+    return CORRAL_INVALID_STATE;
 }
 
 bool recipe_session_ended(int code)

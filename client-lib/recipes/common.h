@@ -41,6 +41,15 @@ bool recipe_may_retry(int code);
 /* The pause before a try; tries: how many there were. It grows, so that a
  * lasting fault does not keep a CPU busy. */
 int recipe_pause_ms(int tries);
+/* The pause before a request is repeated that an ACL has refused, after this
+ * many refusals. */
+int recipe_denied_pause_ms(int refusals);
+/* Returns CORRAL_LOST with a reason that describes its cause: NO_NODE for a
+ * deleted znode, LOST for silent servers, or the error that made the znode
+ * unreadable. */
+int recipe_lost(int cause);
+/* Sets the reason and returns CORRAL_INVALID_STATE. */
+int recipe_invalid_state(const char *reason);
 /* SESSION_EXPIRED, AUTH_FAILED, CLOSING. */
 bool recipe_session_ended(int code);
 /* BAD_ARGUMENTS: not a path. Otherwise OK, or why there is no session. */
@@ -156,7 +165,8 @@ const char *recipe_node_name(const struct recipe_node *node); /* or NULL */
 const char *recipe_node_path(const struct recipe_node *node); /* or NULL */
 /* Takes node, and deletes it on the servers, even if it is still being created;
  * tries again until the session ends. done (may be NULL): OK when the node is
- * deleted or the session has ended; NO_AUTH and the like. */
+ * deleted or the session has ended; NO_AUTH and the like. After NO_AUTH the
+ * attempts continue in the background. */
 void recipe_node_remove(struct recipe_node *node, corral_code_fn *done,
                         void *arg);
 
@@ -180,7 +190,11 @@ struct recipe_watch;
  * deletion is answered with NO_NODE at once, a creation with OK and no stat:
  * these two are the last answers. An error is, too; but RECIPE_EXISTS waits for
  * the creation after NO_NODE. *slot is the watch, in place of the one before
- * it. */
+ * it.
+ *
+ * Servers drop the event of a znode that the client may not read. A quiet watch
+ * is therefore checked every few seconds, and a missed change or a lost
+ * permission leads to a new read. */
 void recipe_watch(struct recipe_watch **slot, struct corral *client,
                   enum recipe_watch_kind kind, const char *path,
                   corral_done_fn *answer, void *arg);
@@ -188,6 +202,9 @@ void recipe_watch(struct recipe_watch **slot, struct corral *client,
 void recipe_read(struct recipe_watch **slot, struct corral *client,
                  enum recipe_watch_kind kind, const char *path,
                  corral_done_fn *answer, void *arg);
+/* Turns the periodic check off for a watch that was just started, and for the
+ * watches that follow it after a change. */
+void recipe_watch_skip_audit(struct recipe_watch *watch);
 /* False while it is read, for the first time or after a change. */
 bool recipe_is_answered(const struct recipe_watch *watch);
 /* No callback follows, and the watch is removed. If *slot is NULL it does

@@ -48,7 +48,8 @@ struct recipe_node {
     enum corral_kind kind;
     struct corral_result *contents;
     int parents_tries;
-    int lost; /* creates under which the connection broke */
+    int refusals; /* of the search for an unwanted znode */
+    int lost;     /* creates under which the connection broke */
     int code;
     corral_code_fn *done; /* of the create, then of the removal */
     void *arg;
@@ -99,6 +100,8 @@ const char *recipe_node_path(const struct recipe_node *node)
     return node->path;
 }
 
+static void search_again(void *arg);
+
 static void failed(struct recipe_node *node, int code)
 {
     corral_code_fn *done = node->done;
@@ -106,7 +109,12 @@ static void failed(struct recipe_node *node, int code)
 
     node->state = NODE_FAILED;
     node->code = code;
-    if (node->unwanted) {
+    if (node->unwanted && node->unsure && code == CORRAL_NO_AUTH) {
+        /* The znode may exist, and would block others for the whole session. */
+        node->done = NULL;
+        corral_post(node->client, recipe_denied_pause_ms(++node->refusals),
+                    search_again, node);
+    } else if (node->unwanted) {
         /* It never existed, unless a create is unanswered. */
         bool gone = code == CORRAL_SESSION_EXPIRED ||
                     (!node->unsure && !recipe_session_ended(code));
@@ -176,6 +184,11 @@ static void begin(struct recipe_node *node, enum node_state state)
     retry_alone(node->client, send_request, on_answer, node);
 }
 
+static void search_again(void *node)
+{
+    begin(node, NODE_SYNCING);
+}
+
 static void remove_node(struct recipe_node *node)
 {
     struct owned_node owned = {.path = node->path};
@@ -233,8 +246,7 @@ static void on_children(struct recipe_node *node,
     if (node->unwanted) {
         failed(node, CORRAL_NO_NODE);
     } else if (is_too_long(node)) {
-        (void)reason_bad("too big for the server's jute.maxbuffer? %zu bytes",
-                         node->contents->data_len);
+        reason_maybe_too_big(node->contents->data_len);
         failed(node, CORRAL_CONNECTION_LOSS);
     } else {
         begin(node, NODE_CREATING);

@@ -2,6 +2,9 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "client-lib/recipes/retry.h"
+#include "client-lib/watch_audit.h"
+
+enum { AUDIT_EVERY_MS = 3000 };
 
 /* Referenced by its owner, by the request and by a watch. */
 struct recipe_watch {
@@ -16,6 +19,13 @@ struct recipe_watch {
     bool answered;
     bool watched; /* a watch is set or being set */
     bool fired;   /* the watch has fired */
+
+    /* The periodic check. */
+    struct list in_audit; /* while the watch is set and has not fired */
+    bool skips_audit;
+    bool audit_due; /* it has been quiet since the last round */
+    bool auditing;  /* a check has no answer yet */
+    int64_t seen;   /* last_change() of the answer */
 };
 
 static void unref(struct recipe_watch *watch)
@@ -24,6 +34,83 @@ static void unref(struct recipe_watch *watch)
     if (--watch->refs == 0) {
         mem_free(watch->path);
         mem_free(watch);
+    }
+}
+
+static void read_again(const struct recipe_watch *watch)
+{
+    struct recipe_watch **slot = watch->slot;
+    bool skips_audit = watch->skips_audit;
+
+    recipe_watch(slot, watch->client, watch->kind, watch->path, watch->answer,
+                 watch->arg);
+    (*slot)->skips_audit = skips_audit;
+}
+
+/* Returns the zxid of the last change that fires this kind of watch, or -1 if
+ * the znode does not exist. */
+static int64_t last_change(const struct recipe_watch *watch,
+                           const struct corral_result *result)
+{
+    if (result->stat == NULL) {
+        return -1;
+    }
+    return watch->kind == RECIPE_CHILDREN ? result->stat->pzxid
+                                          : result->stat->mzxid;
+}
+
+/* An event arrives before any answer that shows its change. If the answer
+ * differs and the watch has not fired, the event was therefore dropped. */
+static void on_audited(void *arg, const struct corral_result *result)
+{
+    struct recipe_watch *watch = arg;
+    int code = result->code;
+
+    watch->auditing = false;
+    if (!list_empty(&watch->in_audit) &&
+        (code == CORRAL_NO_AUTH ||
+         ((code == CORRAL_OK || code == CORRAL_NO_NODE) &&
+          last_change(watch, result) != watch->seen))) {
+        read_again(watch);
+    }
+    unref(watch);
+}
+
+/* One timer serves all watches of a client, because a post cannot be canceled
+ * and most watches fire long before it is due. */
+static void audit_round(void *client)
+{
+    struct watch_audit *audit = client_watch_audit(client);
+
+    LIST_EACH (&audit->watches, at, after) {
+        struct recipe_watch *watch =
+            LIST_ENTRY(at, struct recipe_watch, in_audit);
+
+        if (watch->audit_due && !watch->auditing &&
+            corral_state(client) == CORRAL_STATE_CONNECTED &&
+            corral_exists(client, watch->path, NULL, on_audited, watch) ==
+                CORRAL_OK) {
+            watch->auditing = true;
+            watch->refs++;
+        }
+        watch->audit_due = true;
+    }
+    audit->scheduled = !list_empty(&audit->watches);
+    if (audit->scheduled) {
+        corral_post(client, AUDIT_EVERY_MS, audit_round, client);
+    }
+}
+
+static void audit_add(struct recipe_watch *watch,
+                      const struct corral_result *result)
+{
+    struct watch_audit *audit = client_watch_audit(watch->client);
+
+    watch->seen = last_change(watch, result);
+    list_push_back(&audit->watches, &watch->in_audit);
+    if (!audit->scheduled) {
+        audit->scheduled = true;
+        corral_post(watch->client, AUDIT_EVERY_MS, audit_round, watch->client);
     }
 }
 
@@ -37,11 +124,11 @@ static void on_event(void *arg, const struct corral_event *event)
         return;
     }
     watch->fired = true;
+    list_remove(&watch->in_audit);
     if (event->type == CORRAL_EVENT_DELETED) {
         result.code = CORRAL_NO_NODE;
     } else if (event->type != CORRAL_EVENT_CREATED) {
-        recipe_watch(watch->slot, watch->client, watch->kind, watch->path,
-                     watch->answer, watch->arg);
+        read_again(watch);
         return;
     }
     watch->answer(watch->arg, &result);
@@ -65,6 +152,7 @@ static void on_release(void *arg)
     struct recipe_watch *watch = arg;
 
     watch->watched = false;
+    list_remove(&watch->in_audit);
     if (watch->answered && !watch->fired && watch->slot != NULL &&
         result_of_state(corral_state(watch->client)) == CORRAL_OK) {
         corral_post(watch->client, 0, lost_post, watch);
@@ -93,6 +181,9 @@ static void on_answer(void *arg, const struct corral_result *result)
 
     if (watch->slot != NULL) {
         watch->answered = is_set;
+        if (is_set && watch->watched && !watch->skips_audit) {
+            audit_add(watch, result);
+        }
         watch->answer(watch->arg, result);
     } else if (watch->watched && is_set) {
         remove_watch(watch);
@@ -151,6 +242,7 @@ static struct recipe_watch *create(struct recipe_watch **slot,
     watch->answer = answer;
     watch->arg = arg;
     watch->refs = 2;
+    list_init(&watch->in_audit);
     recipe_unwatch(slot);
     *slot = watch;
     watch->slot = slot;
@@ -175,6 +267,11 @@ void recipe_read(struct recipe_watch **slot, struct corral *client,
     retry_alone(client, send_read, on_answer, watch);
 }
 
+void recipe_watch_skip_audit(struct recipe_watch *watch)
+{
+    watch->skips_audit = true;
+}
+
 bool recipe_is_answered(const struct recipe_watch *watch)
 {
     return watch->answered;
@@ -187,6 +284,7 @@ void recipe_unwatch(struct recipe_watch **slot)
     if (watch != NULL) {
         *slot = NULL;
         watch->slot = NULL;
+        list_remove(&watch->in_audit);
         if (watch->answered && watch->watched && !watch->fired) {
             remove_watch(watch);
         }

@@ -219,6 +219,9 @@ static void on_read(struct counter *counter, const struct corral_result *result)
         counter->version = result->stat->version;
         code = parse(counter, result->data, result->data_len);
     }
+    if (code == CORRAL_DATA_INCONSISTENCY) {
+        reason_set("the znode's data is not a number in the chosen layout");
+    }
     if (counter->step == STEP_JUDGE &&
         (found ? !was_not_done(counter, before) : code == CORRAL_NO_NODE)) {
         finish(counter, CORRAL_CONNECTION_LOSS);
@@ -236,7 +239,7 @@ static void decide(void *arg, const struct corral_result *result)
     struct counter *counter = arg;
     int code = result->code;
     struct corral *client = counter->call.client;
-    struct owned_node mark = {.path = counter->mark};
+    struct owned_node mark = {.path = counter->mark, .harmless = true};
     bool done = code == CORRAL_OK || code == CORRAL_NODE_EXISTS;
     /* Another client changed or deleted it, or we did, by a set whose answer
      * was lost. */

@@ -242,7 +242,7 @@ static enum step after_count(const struct corral_double_barrier *barrier,
     }
     if (!barrier->has_node) {
         /* The session lives: another client deleted our node. */
-        *code = CORRAL_LOST;
+        *code = recipe_lost(CORRAL_NO_NODE);
         return STEP_OUT;
     }
     if (barrier->others_count + 1 >= (size_t)barrier->count) {
@@ -552,7 +552,9 @@ static void move_call(void *arg)
     int code = result_of_state(corral_state(barrier->recipe.client));
 
     if (code == CORRAL_OK && barrier->step != request->from) {
-        code = CORRAL_INVALID_STATE;
+        code = recipe_invalid_state(request->from == STEP_OUT
+                                        ? "the barrier has already been entered"
+                                        : "the barrier has not been entered");
     }
     if (code != CORRAL_OK) {
         if (request->done != NULL) {
@@ -573,8 +575,10 @@ static void move_call(void *arg)
     if (barrier->step == STEP_OUT) {
         barrier->lost = false;
         begin(barrier, STEP_READ, CORRAL_OK);
+    } else if (barrier->lost) {
+        begin(barrier, STEP_OUT, recipe_lost(CORRAL_LOST));
     } else {
-        begin(barrier, barrier->lost ? STEP_OUT : STEP_LIST, CORRAL_LOST);
+        begin(barrier, STEP_LIST, CORRAL_OK);
     }
 }
 

@@ -2,6 +2,9 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "client-lib/recipes/common.h"
+#include "client-lib/wait.h"
+
+enum { FIRST_READ_MS = 1000 /* the longest wait of corral_group_watch() */ };
 
 /* A listed name. It is reported once its data was read. */
 struct entry {
@@ -12,6 +15,7 @@ struct entry {
     int64_t czxid, mzxid;
     bool reported; /* JOINED was */
     bool first;    /* of the first listing, and still to come */
+    bool denied;   /* the last read of its data was refused */
     bool listed;   /* in the listing at hand */
 };
 
@@ -19,7 +23,12 @@ struct corral_group {
     struct recipe recipe;
     char *path;
     corral_member_fn *fn;
+    corral_code_fn
+        *failed; /* NULL: errors are logged, and the reads repeated */
     void *arg;
+    struct recipe_timer retry;
+    int errors; /* failed reads in a row */
+    bool started, over;
     struct recipe_watch *watch; /* of the path's children, or its existence */
     struct map entries;
     size_t first_left; /* entries with first */
@@ -69,7 +78,7 @@ static void take_entry(struct entry *entry, const struct corral_result *result)
     struct corral_group *group = entry->group;
     int64_t czxid = result->stat == NULL ? 0 : result->stat->czxid;
     int64_t mzxid = result->stat == NULL ? 0 : result->stat->mzxid;
-    bool again = entry->reported && entry->czxid != czxid;
+    bool again = entry->reported && entry->czxid != 0 && entry->czxid != czxid;
     bool joined = !entry->reported || again;
     bool changed = joined || entry->mzxid != mzxid;
     char *name = mem_copy_text(entry->name); /* the user may destroy all */
@@ -106,9 +115,10 @@ static void on_entry(void *arg, const struct corral_result *result)
         return;
     }
     recipe_ref(&group->recipe);
+    entry->denied = result->code != CORRAL_OK;
     if (result->code == CORRAL_NO_NODE) {
         remove_entry(entry);
-    } else {
+    } else if (!entry->denied || !entry->reported) {
         take_entry(entry, result);
     }
     check_known(group);
@@ -117,6 +127,14 @@ static void on_entry(void *arg, const struct corral_result *result)
 
 /* ---- the members --------------------------------------------------------- */
 
+/* The check of the group's own watch stands for those of its members. */
+static void watch_entry(struct entry *entry)
+{
+    recipe_watch(&entry->watch, entry->group->recipe.client, RECIPE_GET,
+                 entry->path, on_entry, entry);
+    recipe_watch_skip_audit(entry->watch);
+}
+
 static void list_name(struct corral_group *group, const char *name)
 {
     struct map_link *link =
@@ -124,7 +142,11 @@ static void list_name(struct corral_group *group, const char *name)
     struct entry *entry;
 
     if (link != NULL) {
-        MAP_ENTRY(link, struct entry, link)->listed = true;
+        entry = MAP_ENTRY(link, struct entry, link);
+        entry->listed = true;
+        if (entry->denied || group->errors > 0) { /* its watch may be gone */
+            watch_entry(entry);
+        }
         return;
     }
     entry = MEM_NEW(struct entry);
@@ -135,8 +157,7 @@ static void list_name(struct corral_group *group, const char *name)
     entry->first = !group->listed_once;
     group->first_left += entry->first;
     map_add_bytes(&group->entries, &entry->link, slice_from_text(entry->name));
-    recipe_watch(&entry->watch, group->recipe.client, RECIPE_GET, entry->path,
-                 on_entry, entry);
+    watch_entry(entry);
 }
 
 static void take_list(struct corral_group *group,
@@ -148,6 +169,7 @@ static void take_list(struct corral_group *group,
         list_name(group, result->names[i]);
     }
     group->listed_once = true;
+    group->errors = 0;
     for (struct map_link *link = map_first(&group->entries);
          link != NULL && !group->recipe.ended; link = next) {
         struct entry *entry = MAP_ENTRY(link, struct entry, link);
@@ -162,12 +184,50 @@ static void take_list(struct corral_group *group,
     check_known(group);
 }
 
+static void end(void *recipe)
+{
+    struct corral_group *group = recipe;
+    struct map_link *link;
+
+    group->over = true;
+    recipe_timer_stop(&group->retry);
+    recipe_unwatch(&group->watch);
+    while ((link = map_first(&group->entries)) != NULL) {
+        map_remove(&group->entries, link);
+        entry_free(MAP_ENTRY(link, struct entry, link));
+    }
+}
+
+static void fail(struct corral_group *group, int code)
+{
+    bool final = group->failed != NULL || recipe_session_ended(code);
+
+    if (group->over) {
+        return;
+    }
+    if (group->failed == NULL && group->errors == 0 && code != CORRAL_CLOSING) {
+        client_warn(group->recipe.client, "cannot watch the group", group->path,
+                    code);
+    }
+    if (!final) {
+        recipe_timer_set(&group->retry,
+                         recipe_denied_pause_ms(++group->errors));
+        return;
+    }
+    end(group);
+    if (group->failed != NULL) {
+        group->failed(group->arg, code);
+    }
+}
+
 static void list(void *arg);
 
 static void on_there(void *arg, const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
         list(arg);
+    } else if (result->code != CORRAL_NO_NODE) {
+        fail(arg, result->code);
     }
 }
 
@@ -176,7 +236,8 @@ static void on_list(void *arg, const struct corral_result *result)
     struct corral_group *group = arg;
 
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
-        return; /* the session has ended, or we may not read */
+        fail(group, result->code);
+        return;
     }
     recipe_ref(&group->recipe);
     if (result->code == CORRAL_NO_NODE) {
@@ -197,15 +258,21 @@ static void list(void *arg)
 
 /* ---- its life ------------------------------------------------------------ */
 
-static void end(void *recipe)
+static void start(void *arg)
+{
+    struct corral_group *group = arg;
+
+    group->started = true;
+    list(group);
+}
+
+static void state(void *recipe, enum corral_state state)
 {
     struct corral_group *group = recipe;
-    struct map_link *link;
 
-    recipe_unwatch(&group->watch);
-    while ((link = map_first(&group->entries)) != NULL) {
-        map_remove(&group->entries, link);
-        entry_free(MAP_ENTRY(link, struct entry, link));
+    /* Before start(), the first read reports the state. */
+    if (group->started && result_of_state(state) != CORRAL_OK) {
+        fail(group, result_of_state(state));
     }
 }
 
@@ -219,11 +286,12 @@ static void group_free(void *recipe)
     mem_free(group);
 }
 
-int corral_group_watch(struct corral *client, const char *path,
-                       corral_member_fn *fn, void *arg,
-                       struct corral_group **group)
+int corral_group_subscribe(struct corral *client, const char *path,
+                           corral_member_fn *fn, corral_code_fn *failed,
+                           void *arg, struct corral_group **group)
 {
-    static const struct recipe_type type = {.end = end, .free = group_free};
+    static const struct recipe_type type = {
+        .state = state, .end = end, .free = group_free};
     int code = fn == NULL ? reason_null("fn") : recipe_check(client, path);
 
     if (group == NULL) {
@@ -235,13 +303,46 @@ int corral_group_watch(struct corral *client, const char *path,
 
         made->path = mem_copy_text(path);
         made->fn = fn;
+        made->failed = failed;
         made->arg = arg;
         map_init(&made->entries, recipe_random());
+        recipe_timer_init(&made->retry, &made->recipe, list);
         recipe_init(&made->recipe, client, &type);
-        recipe_call(&made->recipe, list, made);
         *group = made;
+        recipe_call(&made->recipe, start, made);
     }
     return code;
+}
+
+/* Returns true if a server promptly refuses to list the group. The wait is
+ * limited on this thread, because the caller may hold a lock that one of its
+ * callbacks needs. */
+static bool is_denied(struct corral *client, const char *path)
+{
+    struct waiter *waiting;
+
+    if (corral_state(client) != CORRAL_STATE_CONNECTED ||
+        client_may_wait(client) != CORRAL_OK) {
+        return false;
+    }
+    waiting = waiter_create();
+    return waiter_end_within(
+               waiting,
+               corral_children(client, path, NULL, waiter_done, waiting),
+               FIRST_READ_MS) == CORRAL_NO_AUTH;
+}
+
+/* Existing callbacks index arrays with the kind of change, so an error cannot
+ * be a new kind. The return code is the only way to report one. */
+int corral_group_watch(struct corral *client, const char *path,
+                       corral_member_fn *fn, void *arg,
+                       struct corral_group **group)
+{
+    if (fn != NULL && group != NULL && is_denied(client, path)) {
+        *group = NULL;
+        return CORRAL_NO_AUTH;
+    }
+    return corral_group_subscribe(client, path, fn, NULL, arg, group);
 }
 
 void corral_group_destroy(struct corral_group *group)

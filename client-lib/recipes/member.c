@@ -5,6 +5,7 @@
  *     IN      the node is watched: it is ours, or another session's. When it is
  *             deleted: JOIN again
  *     LEFT    left, or an error that stays */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -67,11 +68,11 @@ static void call_user(struct corral_member *member, int code)
     }
 }
 
-static void out(struct corral_member *member)
+static void out(struct corral_member *member, int cause)
 {
     if (is_in(member)) {
         settled_set(&member->settled, CORRAL_BUSY);
-        call_user(member, CORRAL_LOST);
+        call_user(member, recipe_lost(cause));
     }
 }
 
@@ -106,8 +107,12 @@ static void stop(struct corral_member *member, int code)
 
 static void fail(struct corral_member *member, int code)
 {
+    char reason[REASON_SIZE];
+
+    (void)snprintf(reason, sizeof(reason), "%s", corral_reason());
     recipe_ref(&member->recipe);
-    out(member);
+    out(member, code);
+    reason_set(reason);
     stop(member, code);
     call_user(member, code);
     recipe_unref(&member->recipe);
@@ -137,7 +142,8 @@ static void on_written(void *arg, const struct corral_result *result)
     }
     member->written = member->sent; /* a refused set is not repeated */
     answer(member, member->sent, result->code);
-    if (!member->recipe.ended && result->code == CORRAL_OK) {
+    /* Later calls wait for their own answer, also after a refusal. */
+    if (!member->recipe.ended && member->step != MEMBER_LEFT) {
         write_data(member);
     }
 }
@@ -227,7 +233,7 @@ static void on_node(void *arg, const struct corral_result *result)
             write_data(member);
         }
     } else if (result->code == CORRAL_NO_NODE) {
-        out(member);
+        out(member, CORRAL_NO_NODE);
         if (!member->recipe.ended) {
             join(member);
         }
@@ -235,7 +241,7 @@ static void on_node(void *arg, const struct corral_result *result)
         fail(member, result->code);
     } else {
         retry_stop(&member->writing);
-        out(member);
+        out(member, CORRAL_NO_NODE);
         if (!member->others) {
             member->others = true;
             call_user(member, CORRAL_NODE_EXISTS);
@@ -315,7 +321,7 @@ static void state(void *recipe, enum corral_state state)
     if (code != CORRAL_OK) {
         fail(member, code);
     } else if (state == CORRAL_STATE_LOST) {
-        out(member);
+        out(member, CORRAL_LOST);
     } else if (state == CORRAL_STATE_CONNECTED && member->step == MEMBER_IN &&
                !is_in(member)) {
         watch_node(member); /* perhaps the session has outlived it */

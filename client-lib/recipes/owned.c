@@ -20,6 +20,8 @@ struct owned {
     int64_t czxid; /* 0: not known yet */
     enum owned_step step;
     bool sent; /* and not answered */
+    bool harmless;
+    int refusals;
     corral_code_fn *done;
     void *arg;
 };
@@ -80,11 +82,37 @@ static void finish(struct owned *owned, int code)
     }
 }
 
+static void on_answer(void *arg, const struct corral_result *result);
+
+static void send_step(void *arg)
+{
+    struct owned *owned = arg;
+
+    retry_alone(owned->client, send_request, on_answer, owned);
+}
+
+static void repeat_later(struct owned *owned)
+{
+    corral_code_fn *done = owned->done;
+
+    owned->done = NULL;
+    owned->step = OWNED_SYNC;
+    corral_post(owned->client, recipe_denied_pause_ms(++owned->refusals),
+                send_step, owned);
+    if (done != NULL) {
+        done(owned->arg, CORRAL_NO_AUTH);
+    }
+}
+
 static void on_answer(void *arg, const struct corral_result *result)
 {
     struct owned *owned = arg;
 
     owned->sent = false;
+    if (result->code == CORRAL_NO_AUTH && !owned->harmless) {
+        repeat_later(owned);
+        return;
+    }
     if (result->code != CORRAL_OK || owned->step == OWNED_DELETE) {
         finish(owned, result->code);
         return;
@@ -98,7 +126,7 @@ static void on_answer(void *arg, const struct corral_result *result)
         finish(owned, CORRAL_OK);
         return;
     }
-    retry_alone(owned->client, send_request, on_answer, owned);
+    send_step(owned);
 }
 
 void owned_remove(struct corral *client, const struct owned_node *node,
@@ -113,5 +141,6 @@ void owned_remove(struct corral *client, const struct owned_node *node,
     owned->step = sure ? OWNED_DELETE : OWNED_SYNC;
     owned->done = done;
     owned->arg = arg;
-    retry_alone(client, send_request, on_answer, owned);
+    owned->harmless = node->harmless;
+    send_step(owned);
 }

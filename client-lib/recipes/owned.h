@@ -11,11 +11,14 @@
 struct owned_node {
     const char *path, *id;
     int64_t czxid;
+    bool harmless; /* the znode blocks no other client if it stays */
 };
 
 /* sure: our node is known to exist; otherwise it is read first. Tries until the
  * node is deleted or the session has ended. done (may be NULL): OK
- * in both cases; NO_AUTH and the like. The client's thread only. */
+ * in both cases; NO_AUTH and the like. NO_AUTH is reported at once, but unless
+ * the znode is harmless the attempts continue, because the permission may
+ * return while the session lives. The client's thread only. */
 void owned_remove(struct corral *client, const struct owned_node *node,
                   bool sure, corral_code_fn *done, void *arg);
 

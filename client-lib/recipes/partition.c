@@ -51,13 +51,16 @@ static void forget_taken(struct corral_partition *partition)
     recipe_unwatch(&partition->taken);
 }
 
-static void lose_all(void *arg)
+static void lose_shares(struct corral_partition *partition, int cause)
 {
-    struct corral_partition *partition = arg;
-
     for (size_t i = 0; i < partition->count && !partition->recipe.ended; i++) {
-        share_lose(&partition->shares[i]);
+        share_lose(&partition->shares[i], cause);
     }
+}
+
+static void lose_all(void *partition)
+{
+    lose_shares(partition, CORRAL_LOST);
 }
 
 /* A member that takes no shares must not count. */
@@ -76,13 +79,17 @@ void partition_fail(struct corral_partition *partition, int code)
     struct recipe *recipe = recipe_ref(&partition->recipe);
 
     if (!partition->failed && !recipe->ended) {
+        char reason[REASON_SIZE];
+
+        (void)snprintf(reason, sizeof(reason), "%s", corral_reason());
         partition->failed = true;
         leave_members(partition);
-        lose_all(partition);
+        lose_shares(partition, code);
         for (size_t i = 0; i < partition->count && !recipe->ended; i++) {
             share_drop(&partition->shares[i]);
         }
         if (!recipe->ended && partition->ended != NULL) {
+            reason_set(reason);
             partition->ended(partition->arg, code);
         }
     }
@@ -399,7 +406,7 @@ int corral_partition_give(struct corral_partition *partition, int number,
     if (partition->recipe.ended) {
         code = CORRAL_CLOSING;
     } else if (!share->asked) {
-        code = CORRAL_INVALID_STATE;
+        code = recipe_invalid_state("the share was not asked for, or is lost");
     } else {
         share->asked = false;
         share->token = 0;

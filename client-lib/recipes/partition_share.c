@@ -68,6 +68,7 @@ static void on_node(void *arg, const struct corral_result *result)
         set_shared(share, 0, false);
         move(share, SHARE_NONE);
         if (held) {
+            (void)recipe_lost(CORRAL_NO_NODE);
             call_user(share, CORRAL_SHARE_LOST);
         }
         partition_balance(share->partition);
@@ -192,11 +193,12 @@ void share_remove(struct share *share, bool sure)
     remove_node(share, sure, on_removed);
 }
 
-void share_lose(struct share *share)
+void share_lose(struct share *share, int cause)
 {
     if (share->step == SHARE_HELD || share->step == SHARE_ASKED) {
         set_shared(share, 0, false);
         share_remove(share, false);
+        (void)recipe_lost(cause);
         call_user(share, CORRAL_SHARE_LOST);
     }
 }

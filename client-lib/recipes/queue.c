@@ -153,7 +153,11 @@ static void on_made(void *arg, const struct corral_result *result)
 {
     struct corral_queue *queue = arg;
 
-    if (result->code == CORRAL_OK && queue->making < 3) {
+    /* Only producers need the parent of the receipts, and a consumer must not
+     * fail because a quota has no room for it. */
+    int last = list_empty(&queue->puts_sent) ? 2 : 3;
+
+    if (result->code == CORRAL_OK && queue->making < last) {
         queue->making++;
         make_step(queue);
         return;

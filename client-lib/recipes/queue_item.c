@@ -30,6 +30,7 @@ struct corral_item {
     int tries;             /* of the request */
     bool no_parent;        /* the mark's parent does not exist */
     atomic_bool marked;    /* the mark exists and is ours */
+    atomic_int loss;       /* why marked became false, for recipe_lost() */
     struct recipe_watch *mark_watch;
     struct retry *reading;       /* the request for the entry */
     struct corral_result *entry; /* its answer */
@@ -101,10 +102,15 @@ static void on_mark(void *arg, const struct corral_result *mark)
                 memcmp(mark->data, item->id, RECIPE_ID_SIZE - 1) == 0;
 
     if (!ours) {
+        atomic_store(&item->loss,
+                     mark->code == CORRAL_OK ? CORRAL_NO_NODE : mark->code);
         atomic_store(&item->marked, false);
     }
     if (item->step == ITEM_FIND && ours) {
         on_marked(item);
+    } else if (item->step == ITEM_FIND && mark->code == CORRAL_NO_AUTH) {
+        remove_mark(item, false, NULL, NULL); /* the mark may be ours */
+        settle(item, mark->code);
     } else if (item->step == ITEM_FIND) {
         settle(item, CORRAL_NODE_EXISTS);
     }
@@ -186,7 +192,7 @@ static void decide(void *arg, const struct corral_result *result)
             break;
         case ITEM_REMOVE:
             if (code == CORRAL_SESSION_EXPIRED && !repeated) {
-                code = CORRAL_LOST;
+                code = recipe_lost(code);
             } else if (code == CORRAL_NO_NODE || code == CORRAL_BAD_VERSION) {
                 /* If the entry was deleted, our mark may still exist. */
                 remove_mark(item, false, NULL, NULL);
@@ -194,12 +200,15 @@ static void decide(void *arg, const struct corral_result *result)
                     start(item, ITEM_CHECK);
                     break;
                 }
-                code = CORRAL_LOST;
+                code = recipe_lost(CORRAL_NO_NODE);
+            } else if (code == CORRAL_NO_AUTH) {
+                /* Return the item, because its handle is freed. */
+                remove_mark(item, false, NULL, NULL);
             }
             finish(item, code);
             break;
         default: /* ITEM_CHECK: our first try deleted both nodes, or none */
-            code = code == CORRAL_OK ? CORRAL_LOST : code;
+            code = code == CORRAL_OK ? recipe_lost(CORRAL_NO_NODE) : code;
             finish(item, code == CORRAL_NO_NODE ? CORRAL_OK : code);
     }
 }
@@ -211,6 +220,7 @@ static void state(void *recipe, enum corral_state state)
 
     if (item->step == ITEM_HELD && item->marked &&
         (code != CORRAL_OK || state == CORRAL_STATE_LOST)) {
+        atomic_store(&item->loss, code == CORRAL_OK ? CORRAL_LOST : code);
         atomic_store(&item->marked, false);
         if (code == CORRAL_OK) { /* the session may live */
             remove_mark(item, true, NULL, NULL);
@@ -263,8 +273,14 @@ void queue_item_orphan(struct corral_item *item)
 
 bool corral_item_held(const struct corral_item *item)
 {
-    return recipe_check_handle(item) == CORRAL_OK && item->marked &&
-           corral_time_left_ms(item->recipe.client) > 0;
+    if (recipe_check_handle(item) != CORRAL_OK) {
+        return false;
+    }
+    if (item->marked && corral_time_left_ms(item->recipe.client) > 0) {
+        return true;
+    }
+    (void)recipe_lost(item->marked ? CORRAL_LOST : item->loss);
+    return false;
 }
 
 const void *corral_item_data(const struct corral_item *item, size_t *len)
@@ -304,7 +320,7 @@ static void finish_call(void *arg)
         start(item, ITEM_REMOVE);
     } else {
         remove_mark(item, item->marked, NULL, NULL);
-        finish(item, CORRAL_LOST);
+        finish(item, recipe_lost(item->marked ? CORRAL_LOST : item->loss));
     }
 }
 

@@ -120,7 +120,7 @@ static size_t failed_part(const struct corral_result *result)
 
 static void drop_receipt(struct corral_queue *queue)
 {
-    struct owned_node receipt = {.path = queue->receipt};
+    struct owned_node receipt = {.path = queue->receipt, .harmless = true};
 
     if (queue->receipt != NULL) {
         owned_remove(queue->recipe.client, &receipt, true, NULL, NULL);

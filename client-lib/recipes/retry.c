@@ -17,7 +17,8 @@ struct retry {
     void *arg;
     bool in_session; /* until the session counts as lost */
     int tries;
-    int refused; /* why the client did not send it */
+    int refused;  /* why the client did not send it */
+    char *reason; /* of refused, until that is reported */
 };
 
 static void send_try(void *arg);
@@ -78,7 +79,7 @@ void retry_stop(struct retry **slot)
  * corral_reason() distinguishes such a loss from others. */
 static bool is_too_long(const struct retry *retry, int code)
 {
-    return code == CORRAL_CONNECTION_LOSS && corral_reason()[0] != '\0' &&
+    return code == CORRAL_CONNECTION_LOSS && reason_is_maybe_too_big() &&
            retry->tries + 1 >= RETRY_TOO_LONG;
 }
 
@@ -109,6 +110,8 @@ static void on_refused(void *arg)
     struct retry *retry = arg;
     struct corral_result result = {.code = retry->refused};
 
+    reason_set(retry->reason);
+    mem_free(retry->reason);
     on_answer(retry, &result);
 }
 
@@ -121,6 +124,7 @@ static void send_try(void *arg)
                          : retry->send(retry->arg, on_answer, retry);
     if (retry->refused != CORRAL_OK) {
         retry->tries += retry->tries == 0; /* not at once again */
+        retry->reason = mem_copy_text(corral_reason());
         corral_post(retry->client, 0, on_refused, retry);
     }
 }

@@ -1,6 +1,8 @@
 /* Waits until a recipe has come to a result. */
 #include "client-lib/recipes/settled.h"
 
+#include <stdio.h>
+
 #include "base/mem.h"
 #include "client-lib/wait.h"
 
@@ -25,6 +27,7 @@ static void call_back(struct caller *caller, int code)
     corral_code_fn *done = caller->done;
     void *arg = caller->arg;
 
+    reason_set(code == caller->settled->code ? caller->settled->reason : "");
     caller->called = true;
     list_remove(&caller->link);
     if (caller->wait_ms < 0) {
@@ -38,6 +41,7 @@ static void call_back(struct caller *caller, int code)
 void settled_set(struct settled *settled, int code)
 {
     settled->code = code;
+    (void)snprintf(settled->reason, REASON_SIZE, "%s", corral_reason());
     while (settled->code != CORRAL_BUSY && !list_empty(&settled->waiting)) {
         call_back(LIST_ENTRY(settled->waiting.next, struct caller, link),
                   settled->code);

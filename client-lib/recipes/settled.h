@@ -7,7 +7,8 @@
 
 struct settled {
     struct recipe *recipe;
-    int code; /* CORRAL_BUSY: none yet */
+    int code;                 /* CORRAL_BUSY: none yet */
+    char reason[REASON_SIZE]; /* of code */
     struct list waiting;
 };
 
