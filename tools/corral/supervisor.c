@@ -158,7 +158,14 @@ static void resume(struct supervisor *supervisor)
 {
     supervisor->suspended = false;
     LIST_EACH (&supervisor->jobs, at, after) {
-        control_job(job_at(at), SIGCONT);
+        struct job *job = job_at(at);
+
+        /* The shell continues a job in our own group. A late second SIGCONT
+         * could undo the user's next Ctrl-Z. */
+        if (job->group != getpgrp() || job->paused) {
+            control_job(job, SIGCONT);
+        }
+        job->paused = false;
     }
 }
 
@@ -167,6 +174,7 @@ static void suspend_jobs(const struct supervisor *supervisor, pid_t except)
 {
     LIST_EACH (&supervisor->jobs, at, after) {
         if (job_at(at)->group != except) {
+            job_at(at)->paused = true;
             control_job(job_at(at), SIGTSTP);
         }
     }
