@@ -22,6 +22,7 @@
 #define FILE_MAX ((size_t)1024 * 1024)
 /* The user zookeeper of the official image, whose volumes belong to it. */
 #define USER_ID 1000
+#define GENERATED " Generated from the container's variables at each start.\n"
 
 /* A zoo.cfg that begins so is made again at each start. Another one stays. */
 static const char mark[] =
@@ -113,34 +114,78 @@ static int write_file(const char *path, struct slice bytes)
     return err;
 }
 
-/* 0 or an errno. */
-static int write_in(const char *dir, const char *name, const struct buf *bytes)
-{
-    char *path = text_printf("%s/%s", dir, name);
-    int err = bytes->len > 0 ? write_file(path, buf_bytes(bytes)) : 0;
+/* A file with credentials that is generated from the variables. */
+struct secret_file {
+    const char *name;
+    const char *mark; /* its first line, a comment that shows who wrote it */
+    const struct buf *bytes;
+};
 
+/* Returns true if writing the file would destroy a file of the user's. Release
+ * 0.3.0 wrote no mark, but the generated zoo.cfg names its files. */
+static bool is_taken(const char *dir, const struct secret_file *file,
+                     const struct buf *config)
+{
+    char *path = text_printf("%s/%s", dir, file->name);
+    struct buf text = {0};
+    bool taken =
+        file->bytes->len > 0 && read_file(path, &text) && text.len > 0 &&
+        !slice_starts_with(buf_bytes(&text), slice_from_text(file->mark)) &&
+        (config->len == 0 ||
+         memmem(config->data, config->len, path, strlen(path)) == NULL);
+
+    buf_wipe(&text);
+    mem_free(path);
+    return taken;
+}
+
+/* Returns 0 or an errno. */
+static int write_secret(const char *dir, const struct secret_file *file)
+{
+    char *path = text_printf("%s/%s", dir, file->name);
+    struct buf text = {0}, before = {0};
+    int err = 0;
+
+    buf_append_text(&text, file->mark);
+    buf_append(&text, buf_bytes(file->bytes));
+    /* Do not rewrite a file only to add the mark, as the disk may be full. */
+    if (file->bytes->len > 0 &&
+        !(read_file(path, &before) &&
+          slice_equal(buf_bytes(&before), buf_bytes(file->bytes)))) {
+        err = write_file(path, buf_bytes(&text));
+    }
+    buf_wipe(&before);
+    buf_wipe(&text);
     mem_free(path);
     return err;
 }
 
-/* 0 or an errno. */
+/* Returns 0 or an errno. EEXIST means that dir contains a file of the user's
+ * with one of the names. */
 static int write_config(const struct settings *settings, const char *dir)
 {
+    const struct secret_file secrets[] = {
+        {SETTINGS_JAAS_FILE, "//" GENERATED, &settings->jaas},
+        {SETTINGS_SECRET_FILE, "#" GENERATED, &settings->secrets}};
     char *path = text_printf("%s/zoo.cfg", dir);
     struct buf before = {0}, text = {0};
-    int err;
+    int err = 0;
 
-    if (!read_file(path, &before) || !is_made(&before)) {
+    if (!read_file(path, &before)) {
         buf_clear(&before);
     }
-    buf_append_text(&text, mark);
-    settings_print(settings, dir, buf_bytes(&before), &text);
-    err = write_file(path, buf_bytes(&text));
-    if (err == 0) {
-        err = write_in(dir, SETTINGS_JAAS_FILE, &settings->jaas);
+    if ((before.len > 0 && !is_made(&before)) ||
+        is_taken(dir, &secrets[0], &before) ||
+        is_taken(dir, &secrets[1], &before)) {
+        err = EEXIST;
     }
     if (err == 0) {
-        err = write_in(dir, SETTINGS_SECRET_FILE, &settings->secrets);
+        buf_append_text(&text, mark);
+        settings_print(settings, dir, buf_bytes(&before), &text);
+        err = write_file(path, buf_bytes(&text));
+    }
+    for (size_t i = 0; i < 2 && err == 0; i++) {
+        err = write_secret(dir, &secrets[i]);
     }
     buf_wipe(&before);
     buf_wipe(&text);
@@ -194,7 +239,11 @@ static char *make_config(const struct settings *settings)
         }
     }
     (void)fprintf(stderr, "corral-container: %s/zoo.cfg: %s\n", dirs[1],
-                  strerrordesc_np(err));
+                  err == EEXIST
+                      ? "cannot generate the configuration because it would "
+                        "replace your zoo.cfg, " SETTINGS_JAAS_FILE
+                        " or " SETTINGS_SECRET_FILE " (move that file away)"
+                      : strerrordesc_np(err));
     return NULL;
 }
 
