@@ -12,6 +12,7 @@
 #include "apache/snapshot.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text_file.h"
 #include "import/as_owner.h"
 #include "import/corral_data.h"
 #include "import/fences.h"
@@ -149,6 +150,20 @@ static int make_snapshot(struct exporting *exporting, const char *path,
     return err != 0 ? fail(exporting, path) : 0;
 }
 
+/* Returns true if the myid file is neither empty nor that of this server. */
+static bool has_other_id(const char *path, uint32_t server)
+{
+    struct buf bytes = {0};
+    char id[16];
+    bool other;
+
+    (void)snprintf(id, sizeof(id), "%" PRIu32, server);
+    other = text_file_bytes(path, 1024, &bytes) == 0 && bytes.len > 0 &&
+            !slice_equal_text(slice_trim(buf_bytes(&bytes)), id);
+    buf_finish(&bytes);
+    return other;
+}
+
 static int write_id(struct exporting *exporting, const char *dir,
                     uint32_t server)
 {
@@ -162,6 +177,13 @@ static int write_id(struct exporting *exporting, const char *dir,
     path = text_printf("%s/myid", dir);
     if (access(path, F_OK) != 0) {
         note_made(exporting, path);
+    } else if (has_other_id(path, server)) {
+        (void)snprintf(exporting->text, sizeof(exporting->text),
+                       "cannot write %s: it identifies another server (remove "
+                       "it, or export to a new directory)",
+                       path);
+        mem_free(path);
+        return ERR_IO;
     }
     file = fopen(path, "we");
     if (file == NULL || fprintf(file, "%" PRIu32 "\n", server) < 0 ||

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
@@ -252,6 +253,28 @@ static int go_live(struct saving *saving)
     return err;
 }
 
+/* Refuses to import if the import, or the server after it, would remove files
+ * that Corral did not create. */
+static int check_foreign(struct saving *saving)
+{
+    const struct save_options *options = saving->options;
+    char path[PATH_MAX];
+    bool found;
+
+    if (access(saving->dir, F_OK) == 0) { /* An import was interrupted. */
+        (void)snprintf(path, sizeof(path), "%s", saving->dir);
+        found = !store_owns_directory(saving->dir);
+    } else {
+        found = store_find_foreign(options->data_dir, path, sizeof(path)) ||
+                store_find_foreign(options->log_dir, path, sizeof(path));
+    }
+    if (found) {
+        (void)snprintf(saving->text, APACHE_TEXT_SIZE,
+                       "%.300s: " STORE_FOREIGN_TEXT, path);
+    }
+    return found ? ERR_IO : 0;
+}
+
 /* fail() writes into text. */
 int save(const struct loaded *loaded, const struct save_options *options,
          /* NOLINTNEXTLINE(readability-non-const-parameter) */
@@ -264,6 +287,10 @@ int save(const struct loaded *loaded, const struct save_options *options,
         return fail(&saving, options->data_dir);
     }
     saving.dir = text_printf("%s/" IMPORT_DIR, options->data_dir);
+    if (check_foreign(&saving) != 0) {
+        mem_free(saving.dir);
+        return ERR_IO;
+    }
     /* Another import has it locked. */
     err = access(saving.dir, F_OK) == 0 ? open_store(&saving) : 0;
     store_close(saving.store);

@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "server/config/config.h"
 #include "store/remove_tree.h"
+#include "store/store.h"
 #include "threads/thread.h"
 
 #define PREFIX "corral-ephemeral."
@@ -43,6 +44,18 @@ static int lock_dir(const char *path)
     return -1;
 }
 
+/* Returns true if the directory has a name from mkdtemp() and was used by a
+ * server. A copy that a user has saved under a similar name must stay. */
+static bool is_left_by_server(const char *path, const char *name)
+{
+    char *lock = text_printf("%s/lock", path);
+    bool left = strlen(name) == strlen(PREFIX "XXXXXX") &&
+                (access(lock, F_OK) == 0 || store_owns_directory(path));
+
+    mem_free(lock);
+    return left;
+}
+
 static void remove_left(const char *place)
 {
     DIR *dir = opendir(place);
@@ -52,7 +65,8 @@ static void remove_left(const char *place)
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
         if (strncmp(entry->d_name, PREFIX, strlen(PREFIX)) == 0) {
             char *path = text_printf("%s/%s", place, entry->d_name);
-            int fd = lock_dir(path);
+            int fd =
+                is_left_by_server(path, entry->d_name) ? lock_dir(path) : -1;
 
             if (fd >= 0) {
                 remove_tree(path);

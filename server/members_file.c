@@ -73,7 +73,7 @@ static int write_all(int fd, const struct buf *bytes)
 static int replace(const char *path, const struct buf *bytes,
                    const struct stat *like)
 {
-    char *temporary = text_printf("%s.tmp", path);
+    char *temporary = text_printf("%s.corral-tmp", path);
     int fd, err;
 
     (void)unlink(temporary); /* of a process that was killed */
@@ -149,6 +149,19 @@ static int write_files(const struct job *job, const char *config_file,
     return err;
 }
 
+/* Returns true if the file exists and write_beside_data() did not write it. */
+static bool is_foreign(const char *kept_file)
+{
+    struct buf bytes = {0};
+    bool foreign =
+        text_file_bytes(kept_file, CONFIG_SIZE_MAX, &bytes) == 0 &&
+        bytes.len > 0 &&
+        !slice_starts_with(buf_bytes(&bytes), SLICE_LITERAL("version="));
+
+    buf_finish(&bytes);
+    return foreign;
+}
+
 /* Where zoo.cfg cannot be written, the data directory has them: so the next
  * start knows the others even if the data are damaged. */
 static int write_beside_data(const struct job *job)
@@ -193,7 +206,9 @@ static void do_job(const struct job *job)
     if (err != 0) {
         log_text(&line, "reason", strerrordesc_np(err));
     }
-    if (err == 0) {
+    if (is_foreign(job->kept_file)) {
+        log_text(&line, "foreign_file", job->kept_file);
+    } else if (err == 0) {
         (void)unlink(job->kept_file); /* there may be none */
     } else if (write_beside_data(job) == 0) {
         log_text(&line, "instead", job->kept_file);

@@ -1,9 +1,15 @@
 /* Recognises a store's files by their names. */
 #include <dirent.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
+#include "base/buf.h"
+#include "base/text_file.h"
 #include "store/checkpoint.h"
 #include "store/store.h"
+
+#define PID_SIZE_MAX 24
 
 static bool begins(const char *name, const char *prefix)
 {
@@ -32,4 +38,71 @@ bool store_is_in(const char *dir)
                 is_segment(name);
     }
     return found;
+}
+
+/* Returns true if the file is empty or contains only a process ID. A power
+ * failure can leave zero bytes in it. */
+static bool is_lock_file(const char *path, const struct stat *status)
+{
+    struct buf bytes = {0};
+    bool valid = S_ISREG(status->st_mode) && status->st_size <= PID_SIZE_MAX;
+
+    /* If the file is unreadable, taking the lock reports the error. */
+    if (valid && text_file_bytes(path, PID_SIZE_MAX, &bytes) == 0) {
+        for (size_t i = 0; i < bytes.len; i++) {
+            valid &= strchr("0123456789\n", bytes.data[i]) != NULL;
+        }
+    }
+    buf_finish(&bytes);
+    return valid;
+}
+
+static bool is_state(const char *name)
+{
+    return strcmp(name, "state.0") == 0 || strcmp(name, "state.1") == 0;
+}
+
+/* Returns true for a name that a store overwrites or removes by itself. */
+static bool is_reserved(const char *name)
+{
+    return strcmp(name, "lock") == 0 || strcmp(name, "reserve") == 0 ||
+           strcmp(name, "log.next") == 0 ||
+           strcmp(name, "checkpoint.copy") == 0 || checkpoint_is_name(name);
+}
+
+bool store_find_foreign(const char *dir, char *path, size_t size)
+{
+    struct stat status;
+    bool found = false, used = false;
+    const char *name;
+    DIR *listing;
+
+    /* A store creates its lock before any other file and never removes it. */
+    (void)snprintf(path, size, "%s/lock", dir);
+    if (lstat(path, &status) == 0 && is_lock_file(path, &status)) {
+        return false;
+    }
+    listing = opendir(dir);
+    while ((name = file_next(&listing)) != NULL) {
+        used |= is_state(name) || is_segment(name);
+        if (is_reserved(name)) {
+            (void)snprintf(path, size, "%s/%s", dir, name);
+            found = true;
+        }
+    }
+    return found && !used;
+}
+
+bool store_owns_directory(const char *dir)
+{
+    DIR *listing = opendir(dir);
+    bool owned = listing != NULL;
+    char path[VOLUME_PATH_SIZE];
+    const char *name;
+
+    while ((name = file_next(&listing)) != NULL) {
+        owned &= strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
+                 is_reserved(name) || is_state(name) || is_segment(name);
+    }
+    return owned && !store_find_foreign(dir, path, sizeof(path));
 }

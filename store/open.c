@@ -209,6 +209,19 @@ static bool same_dir(const char *a, const char *b)
            left.st_dev == right.st_dev && left.st_ino == right.st_ino;
 }
 
+/* Refuses to start a new store in a directory where it would destroy files. */
+static int check_foreign(struct volume *volume)
+{
+    char path[VOLUME_PATH_SIZE];
+
+    if (store_find_foreign(volume->data_dir, path, sizeof(path)) ||
+        (!store_is_in(volume->data_dir) &&
+         store_find_foreign(volume->log_dir, path, sizeof(path)))) {
+        return volume_fail_text(volume, path, STORE_FOREIGN_TEXT);
+    }
+    return 0;
+}
+
 int store_enter(struct store *store)
 {
     struct volume *volume = &store->volume;
@@ -225,6 +238,9 @@ int store_enter(struct store *store)
         err = file_make_dir(volume, volume->data_dir);
         if (err == 0) {
             err = file_make_dir(volume, volume->log_dir);
+        }
+        if (err == 0) {
+            err = check_foreign(volume);
         }
         if (err != 0) {
             return err;

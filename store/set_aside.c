@@ -25,8 +25,11 @@ enum { KEPT_MAX = 3 };
 /* Only files of store/: the directory may hold myid and others. */
 static bool belongs_aside(const char *name)
 {
+    uint32_t generation;
+    zxid_t first;
+
     return checkpoint_is_name(name) ||
-           (strncmp(name, "log.", 4) == 0 && name[4] >= '0' && name[4] <= '9');
+           log_parse_name(name, &generation, &first);
 }
 
 static void kept_path(const char *dir, uint64_t number, char *path)

@@ -51,6 +51,14 @@ int store_move_away(const struct store_options *options, uint64_t *number,
 /* Has the directory any file of a store, but for lock and reserve, which a
  * failed start leaves? */
 bool store_is_in(const char *dir);
+/* Returns true if no store has used dir, but dir contains a file that a store
+ * would overwrite or remove. The file's path is then written to path. */
+bool store_find_foreign(const char *dir, char *path, size_t size);
+#define STORE_FOREIGN_TEXT                                                  \
+    "Corral needs this name but did not create the file (move it away, or " \
+    "use a directory of its own for Corral)"
+/* Returns true if dir is empty or contains only the files of a store. */
+bool store_owns_directory(const char *dir);
 
 /* Borrowed until the store is closed. */
 const struct durable_state *store_durable(const struct store *store);

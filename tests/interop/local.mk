@@ -11,6 +11,7 @@ EXTRA_DIST += tests/interop/test_http_consistency.py
 EXTRA_DIST += tests/interop/test_corral_json.py
 EXTRA_DIST += tests/interop/test_corral_safety.py
 EXTRA_DIST += tests/interop/test_corral_sizes.py
+EXTRA_DIST += tests/interop/test_foreign_files.py
 EXTRA_DIST += tests/interop/test_import.py
 EXTRA_DIST += tests/interop/test_status.py
 EXTRA_DIST += tests/interop/test_quickstart.py
