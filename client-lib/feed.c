@@ -2,7 +2,9 @@
  * there if that is wanted, and then reads changes. A node that appears with
  * children interrupts their page for the state of its subtree.
  *
- * An id is CLUSTER-ZXID in hexadecimal. */
+ * An id is CLUSTER[TAG]-ZXID in hexadecimal. CLUSTER has a multiple of eight
+ * digits. TAG is the sum of the tags of the subscriber's credentials, has four
+ * digits, and is omitted if it is 0. */
 #include "client-lib/feed.h"
 
 #include <inttypes.h>
@@ -15,7 +17,7 @@
 #include "proto/history.h"
 
 #define HEX "0123456789abcdef"
-enum { CLUSTER_DIGITS_MIN = 16, CLUSTER_DIGITS_MAX = 64 };
+enum { CLUSTER_DIGITS_MIN = 16, CLUSTER_DIGITS_MAX = 64, TAG_DIGITS = 4 };
 
 /* The pages of one question. */
 struct pages {
@@ -33,6 +35,7 @@ struct feed {
     char cluster[CLUSTER_DIGITS_MAX + 1]; /* "": not known yet */
     int64_t zxid; /* all events up to this transaction were given */
     int64_t open; /* a later one of which some were given; 0: none */
+    uint16_t tag; /* Of the credentials that the events were filtered for. */
     struct pages changes;
 
     const char *subtree;                 /* whose state is read; NULL: none */
@@ -98,8 +101,12 @@ struct feed *feed_create(const char *path,
     feed->with_state = options->with_state != 0;
     if (options->id != NULL) {
         size_t len = strspn(options->id, HEX);
+        size_t tag_at = len % 8 == TAG_DIGITS ? len - TAG_DIGITS : len;
 
-        memcpy(feed->cluster, options->id, len);
+        memcpy(feed->cluster, options->id, tag_at);
+        if (tag_at < len) {
+            feed->tag = (uint16_t)strtoul(options->id + tag_at, NULL, 16);
+        }
         feed->moment = CORRAL_AT_ZXID;
         feed->at = strtoll(options->id + len + 1, NULL, 16);
     }
@@ -140,11 +147,16 @@ static const struct corral_feed_event *give_id(struct feed *feed,
                                                const struct corral_entry *entry,
                                                int64_t zxid)
 {
+    char tag[TAG_DIGITS + 1] = "";
+
+    if (feed->tag != 0) {
+        (void)snprintf(tag, sizeof(tag), "%04x", (unsigned)feed->tag);
+    }
     feed->zxid = zxid;
     feed->open = 0;
     feed->begun = true;
-    (void)snprintf(feed->id, sizeof(feed->id), "%s-%016" PRIx64, feed->cluster,
-                   (uint64_t)zxid);
+    (void)snprintf(feed->id, sizeof(feed->id), "%s%s-%016" PRIx64,
+                   feed->cluster, tag, (uint64_t)zxid);
     (void)give(feed, type, entry);
     feed->event.id = feed->id;
     return &feed->event;
@@ -367,6 +379,25 @@ static bool has_no_state(const struct feed *feed, int code)
     return feed->subtree != NULL &&
            (code == CORRAL_NO_NODE ||
             (code == CORRAL_NO_AUTH && feed->appeared != NULL));
+}
+
+/* Additional credentials are accepted, because they hide no change. */
+bool feed_use_credentials(struct feed *feed, const uint16_t *tags, size_t count)
+{
+    bool included = feed->tag == 0;
+    uint16_t all = 0;
+
+    for (size_t first = 0; first < count; first++) {
+        uint16_t sum = 0;
+
+        for (size_t i = first; i < count; i++) {
+            sum = (uint16_t)(sum + tags[i]);
+            included = included || sum == feed->tag;
+        }
+        all = (uint16_t)(all + tags[first]);
+    }
+    feed->tag = included ? all : feed->tag;
+    return included;
 }
 
 enum feed_outcome feed_take(struct feed *feed, const struct corral_page *page)

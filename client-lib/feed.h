@@ -30,6 +30,12 @@ bool feed_is_at_end(const struct feed *feed);
 const char *feed_question(const struct feed *feed,
                           struct corral_history_options *options);
 
+/* Call this before feed_take() with client_history_credentials(). Returns false
+ * if earlier events were read with credentials that the client lacks, because
+ * the server would then omit changes of znodes that the subscriber knows. */
+bool feed_use_credentials(struct feed *feed, const uint16_t *tags,
+                          size_t count);
+
 enum feed_outcome {
     FEED_TAKEN,
     FEED_AHEAD,  /* the server has not come to the place to begin at */

@@ -11,6 +11,8 @@
 #include "client-lib/history_page.h"
 #include "client-lib/reason.h"
 #include "client-lib/result.h"
+#include "client-lib/sasl.h"
+#include "client-lib/secure.h"
 #include "client-lib/sized.h"
 #include "client-lib/wait.h"
 
@@ -142,11 +144,64 @@ uint64_t client_history_viewpoint(const struct corral *client)
 {
     uint64_t hash = hash_bytes(0, slice_from_text(client->chroot));
 
+    hash = hash_bytes(hash,
+                      slice_from_text(secure_cert_path(client->conn.secure)));
+    if (client->conn.user != NULL) {
+        hash =
+            1 + hash_bytes(hash,
+                           slice_from_text(sasl_user_name(client->conn.user)));
+    }
     LIST_EACH (&client->conn.session.auths, at, after) {
         hash = hash_bytes(hash,
                           buf_bytes(&LIST_ENTRY(at, struct auth, link)->frame));
     }
     return hash;
+}
+
+/* FNV-1a. Stored cursors depend on this function, so it must not change. */
+static uint32_t stable_hash(uint32_t hash, struct slice bytes)
+{
+    for (size_t i = 0; i < bytes.len; i++) {
+        hash = (hash ^ bytes.ptr[i]) * UINT32_C(16777619);
+    }
+    return hash;
+}
+
+static uint16_t tag_of(struct slice scheme, struct slice credential)
+{
+    uint32_t hash = stable_hash(UINT32_C(2166136261), scheme);
+
+    /* The operator's password changes at every start of the server. */
+    if (slice_starts_with(credential, SLICE_LITERAL("super:"))) {
+        credential = SLICE_LITERAL("super");
+    }
+    return (uint16_t)(1 + stable_hash(hash, credential) % UINT16_MAX);
+}
+
+size_t client_history_credentials(const struct corral *client, uint16_t *tags,
+                                  size_t max)
+{
+    struct arena *arena = arena_create(FIRST_CHUNK);
+    size_t count = 0;
+
+    if (client->conn.user != NULL && count < max) {
+        tags[count++] =
+            tag_of(SLICE_LITERAL("sasl"),
+                   slice_from_text(sasl_user_name(client->conn.user)));
+    }
+    LIST_EACH (&client->conn.session.auths, at, after) {
+        struct slice frame =
+            buf_bytes(&LIST_ENTRY(at, struct auth, link)->frame);
+        struct client_request request;
+
+        if (count < max &&
+            client_request_decode(slice_after(frame, sizeof(int32_t)), arena,
+                                  &request) == 0) {
+            tags[count++] = tag_of(request.auth.scheme, request.auth.auth);
+        }
+    }
+    arena_destroy(arena);
+    return count;
 }
 
 /* ---- on any thread ------------------------------------------------------- */

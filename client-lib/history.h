@@ -34,5 +34,10 @@ const char *client_history_cluster(const struct corral *client);
 /* Changes when the client gets other credentials, and differs for another
  * chroot. The client's thread. */
 uint64_t client_history_viewpoint(const struct corral *client);
+/* Writes a tag for each of the client's first `max` credentials, and returns
+ * their number. Call this on the client's thread. Tags become part of change
+ * feed cursors, so they are stable and too short to identify a password. */
+size_t client_history_credentials(const struct corral *client, uint16_t *tags,
+                                  size_t max);
 
 #endif

@@ -137,6 +137,11 @@ int sasl_user_create(const struct corral_options *options,
     return CORRAL_OK;
 }
 
+const char *sasl_user_name(const struct sasl_user *user)
+{
+    return user->name != NULL ? user->name : "";
+}
+
 void sasl_user_destroy(struct sasl_user *user)
 {
     if (user == NULL) {

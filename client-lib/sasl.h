@@ -17,6 +17,8 @@ struct sasl;      /* one exchange; one thread at a time */
 int sasl_user_create(const struct corral_options *options,
                      struct sasl_user **user);
 void sasl_user_destroy(struct sasl_user *user); /* NULL is fine */
+/* Returns the configured user name, or "" if Kerberos chooses the principal. */
+const char *sasl_user_name(const struct sasl_user *user);
 
 /* Begins an exchange with the server of this name or address. */
 struct sasl *sasl_create(const struct sasl_user *user, const char *host);

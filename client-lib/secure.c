@@ -129,6 +129,13 @@ int secure_create(const struct corral_options *options, struct secure **secure)
     return CORRAL_OK;
 }
 
+const char *secure_cert_path(const struct secure *secure)
+{
+    return secure != NULL && secure->files[FILE_CERT] != NULL
+               ? secure->files[FILE_CERT]
+               : "";
+}
+
 int secure_renew(struct secure **secure)
 {
     struct secure *old = *secure;

@@ -14,6 +14,9 @@ int secure_create(const struct corral_options *options, struct secure **secure);
 struct secure *secure_ref(struct secure *secure); /* NULL is fine */
 void secure_release(struct secure *secure);       /* NULL is fine */
 
+/* Returns the path of the client certificate, or "". secure may be NULL. */
+const char *secure_cert_path(const struct secure *secure);
+
 /* Replaces *secure if its files have changed. SYSTEM_ERROR: the new ones cannot
  * be used, see corral_reason(); *secure stays. */
 int secure_renew(struct secure **secure);

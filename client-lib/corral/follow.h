@@ -28,8 +28,9 @@ enum corral_feed_type {
     CORRAL_FEED_CURRENT,
     CORRAL_FEED_STALE, /* no connection: changes may be late */
     /* The last event. Its code is one of history.h, or says that the session
-     * has ended. HISTORY_UNKNOWN: the place is too old for this server, or the
-     * data were restored; read the state again. */
+     * has ended. HISTORY_UNKNOWN: the place is too old for this server, the
+     * data were restored, or the id was issued for credentials that the client
+     * lacks; read the state again. */
     CORRAL_FEED_END
 };
 

@@ -153,6 +153,10 @@ void cache_catch_up(struct corral_cache *cache)
         return;
     }
     cache_read_none(cache);
+    /* A new session may be on a server that is behind the cache, which would
+     * report changes again. The server answers the query after the sync. If the
+     * sync fails, the query fails too, or the server is read-only. */
+    (void)corral_sync(client, "/", NULL, NULL);
     catch_up = MEM_NEW(struct catch_up);
     *catch_up = (struct catch_up){
         .cache = cache, .walk = cache->walk, .from = cache->place};

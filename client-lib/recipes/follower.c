@@ -22,6 +22,7 @@ enum {
     MARK_MS = 15000,
     MARK_MAX_MS = 30000, /* each mark renews the server's watch */
     POLL_MS = 250,       /* if the server does not watch for us */
+    CREDENTIALS_MAX = 32,
 };
 _Static_assert(MARK_MAX_MS < ZK_HISTORY_WATCH_MS, "the watch must not end");
 
@@ -36,7 +37,12 @@ struct corral_follower {
     struct recipe_timer pause, mark;
     struct corral_page *answer; /* that the feed has not taken yet */
     bool started, asking, synced;
-    bool watched; /* the server will ring */
+    /* A server omits the changes of znodes that are unreadable in its current
+     * state. A server that lags behind the previous one would not yet report
+     * that those znodes are gone, so it must catch up first. */
+    bool must_sync;
+    bool answered; /* A server has sent a page. */
+    bool watched;  /* the server will ring */
     bool rung, broke, mark_due;
     int tries;
 
@@ -105,7 +111,10 @@ static void on_synced(void *arg, const struct corral_result *result)
 
     follower->asking = false;
     follower->synced = result->code == CORRAL_OK;
-    if (!follower->synced && !is_over(follower)) {
+    if (follower->must_sync &&
+        (follower->synced || result->code == CORRAL_NOT_READ_ONLY)) {
+        follower->must_sync = false;
+    } else if (!follower->synced && !is_over(follower)) {
         try_again(follower);
     }
     step(follower);
@@ -130,6 +139,11 @@ static void ask(struct corral_follower *follower)
     struct corral_history_options options;
     const char *path = feed_question(follower->feed, &options);
 
+    if (follower->must_sync) {
+        asked(follower,
+              corral_sync(follower->recipe.client, "/", on_synced, follower));
+        return;
+    }
     options.wait_ms = follower->options.wait_ms;
     follower->rung = false;
     asked(follower, client_history_ask(follower->recipe.client, path, &options,
@@ -139,9 +153,22 @@ static void ask(struct corral_follower *follower)
 static void take_answer(struct corral_follower *follower,
                         const struct corral_page *page)
 {
+    uint16_t tags[CREDENTIALS_MAX];
+    size_t count = client_history_credentials(follower->recipe.client, tags,
+                                              CREDENTIALS_MAX);
+
+    if (page->code == CORRAL_OK &&
+        !feed_use_credentials(follower->feed, tags, count)) {
+        finish(follower, CORRAL_HISTORY_UNKNOWN,
+               "the cursor was issued for other credentials, so changes could "
+               "be missed; read the state again, or also use those "
+               "credentials");
+        return;
+    }
     switch (feed_take(follower->feed, page)) {
         case FEED_TAKEN:
             follower->tries = 0;
+            follower->answered = true;
             follower->watched = (page->notes & ZK_HISTORY_WATCHING) != 0;
             return;
         case FEED_AHEAD: /* a new session may be on a server that lags */
@@ -288,6 +315,7 @@ static void on_state(void *recipe, enum corral_state state)
         recipe_timer_stop(&follower->pause);
     } else {
         follower->broke = true;
+        follower->must_sync = follower->answered || follower->must_sync;
     }
     on_rung(follower);
 }
@@ -329,7 +357,8 @@ static int check_client(const struct corral *client, const char *path)
 /* Takes feed. */
 static void create(struct corral *client, const char *path,
                    const struct corral_follow_options *options,
-                   struct feed *feed, struct corral_follower **follower)
+                   struct feed *feed, bool resumes,
+                   struct corral_follower **follower)
 {
     static const struct recipe_type type = {
         .state = on_state, .end = let_go, .free = follower_free};
@@ -339,6 +368,7 @@ static void create(struct corral *client, const char *path,
     made->options.id = NULL;
     made->path = mem_copy_text(path);
     made->feed = feed;
+    made->must_sync = resumes;
     made->broke = true; /* a continued feed is no longer current */
     made->bell =
         (struct history_bell){.path = made->path, .fn = on_bell, .arg = made};
@@ -392,7 +422,8 @@ int corral_follow_sized(struct corral *client, const char *path,
     if (options.mark_ms == 0) {
         options.mark_ms = MARK_MS;
     }
-    create(client, path, &options, feed_create(path, &options), follower);
+    create(client, path, &options, feed_create(path, &options),
+           options.id != NULL, follower);
     return CORRAL_OK;
 }
 
@@ -509,6 +540,6 @@ int corral_follow_continue(struct corral *client, struct corral_follower *ended,
     if (feed == NULL) {
         return CORRAL_INVALID_STATE;
     }
-    create(client, ended->path, &ended->options, feed, follower);
+    create(client, ended->path, &ended->options, feed, true, follower);
     return CORRAL_OK;
 }

@@ -287,6 +287,41 @@ def test_a_subtree_goes_and_appears() -> None:
         follower.end()
 
 
+def test_a_cursor_needs_the_credentials_that_it_was_issued_for() -> None:
+    """The parent is open, so no event would reveal the missed deletion."""
+    with server() as own:
+        old = Cli(own.hosts, CORRAL_AUTH='digest:' + SHOP)
+        new = Cli(own.hosts, CORRAL_AUTH='digest:shop:new')
+        old('create', '/s')
+        old('create', '/s/a')
+        old('setacl', '/s/a', SHOP_ACL)
+        cursor = last_id(once(old, '--state', '/s'))
+        anonymous = last_id(once(Cli(own.hosts), '/s'))
+        old('delete', '/s/a')
+        for other in new, Cli(own.hosts):
+            status, _, error = other.result('follow', '--once', '--from',
+                                            cursor, '/s')
+            equal(status, UNKNOWN)
+            assert b'other credentials' in error, error
+        both = ('-a', 'digest:shop:new', '-a', 'digest:' + SHOP)
+        for events in (once(old, '--from', cursor, '/s'),
+                       once(old, '--from', anonymous, '/s'),
+                       Cli(own.hosts).json(*both, 'follow', '--once', '--from',
+                                           cursor, '/s')):
+            equal([change[:2] for change in changes(events)],
+                  [('deleted', '/s/a')])
+
+
+def test_the_operators_cursor_survives_a_new_operator_password() -> None:
+    with server() as own:
+        login = ('--auth-file', own.data_dir + '/operator.auth')
+        cursor = last_id(Cli(own.hosts).json(*login, 'follow', '--once'))
+        cli = Cli(own.restart().hosts)
+        cli('create', '/a', 'new')
+        equal(changes(cli.json(*login, 'follow', '--once', '--from', cursor,
+                               '/a')), [('created', '/a', 'new')])
+
+
 def test_where_it_begins() -> None:
     with server() as own, writer(own.hosts) as zk:
         cli = Cli(own.hosts)

@@ -6,6 +6,7 @@
 #include "tests/unit/client/fake.h"
 
 #define CLUSTER "\1\2\3\4\5\6\7\10"
+#define ID_3 "0102030405060708-0000000000000003"
 #define ID_9 "0102030405060708-0000000000000009"
 
 struct scene {
@@ -56,6 +57,15 @@ static struct zk_history_response quiet(uint64_t zxid)
                                         .notes = ZK_HISTORY_WATCHING};
 }
 
+static void answer_sync(struct scene *scene)
+{
+    fake_reply(
+        &scene->fake,
+        &(struct client_reply){.op = ZK_OP_SYNC,
+                               .xid = fake_expect(&scene->fake, ZK_OP_SYNC).xid,
+                               .path.path = slice_from_text("/")});
+}
+
 /* Up to the server's answer that its last zxid is 5. */
 static void begin(struct scene *scene, struct corral_follow_options options)
 {
@@ -66,6 +76,9 @@ static void begin(struct scene *scene, struct corral_follow_options options)
     cr_assert_eq(
         corral_follow(scene->fake.client, "/", &options, &scene->follower),
         CORRAL_OK);
+    if (options.id != NULL) {
+        answer_sync(scene);
+    }
     fake_reply(&scene->fake,
                &(struct client_reply){
                    .op = ZK_OP_EXISTS,
@@ -150,24 +163,24 @@ Test(follower, a_transaction_whose_end_is_hidden_gets_a_mark)
     finish(&scene);
 }
 
-static void answer_sync(struct scene *scene)
+/* The earlier server may have omitted events because of an ACL change that this
+ * server has not applied yet, even though this server has reached the id. */
+Test(follower, a_server_catches_up_before_a_cursor_is_used)
 {
-    fake_reply(
-        &scene->fake,
-        &(struct client_reply){.op = ZK_OP_SYNC,
-                               .xid = fake_expect(&scene->fake, ZK_OP_SYNC).xid,
-                               .path.path = slice_from_text("/")});
+    struct scene scene;
+
+    begin(&scene, (struct corral_follow_options){.id = ID_3});
+    cr_assert_eq(answer(&scene, quiet(5)).zxid, 3);
+    hears(&scene, "mark@3 current@5 ");
+    finish(&scene);
 }
 
-Test(follower, a_server_that_lags_behind_the_id_catches_up_first)
+Test(follower, a_cursor_that_is_ahead_even_after_the_sync_is_rejected)
 {
     struct scene scene;
 
     begin(&scene, (struct corral_follow_options){.id = ID_9});
-    answer_sync(&scene);
-    answer(&scene, quiet(9));
-    cr_assert_eq(answer(&scene, quiet(9)).zxid, 9);
-    hears(&scene, "mark@9 current@9 ");
+    hears(&scene, "end ");
     finish(&scene);
 }
 
