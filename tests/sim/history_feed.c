@@ -1,5 +1,7 @@
 /* Followers, which change servers with each step. One that has caught up must
- * have what its identity can read by walking the tree. */
+ * have what its identity can read by walking the tree. The client library syncs
+ * when it changes servers, so a follower has not caught up on a server that is
+ * behind one that answered it earlier. */
 #include "base/mem.h"
 #include "proto/path.h"
 #include "tests/sim/history_internal.h"
@@ -95,6 +97,7 @@ static void begin(struct histories *all, struct server *server,
         q.request.question = ZK_HISTORY_LOG;
     }
     drop(follower, SLICE_LITERAL("/"));
+    follower->seen = q.now->zxid;
     if (question_next_page(&q)) {
         follower->place = q.page.zxid;
         memcpy(follower->cluster_id, q.page.cluster.ptr, q.page.cluster.len);
@@ -207,6 +210,10 @@ void follower_step(struct histories *all, struct server *server,
             break;
         }
     }
+    if (q.count > 0 || place > follower->place) {
+        follower->seen =
+            q.now->zxid > follower->seen ? q.now->zxid : follower->seen;
+    }
     if (place < follower->place) {
         question_fail(&q, "the place goes back");
     } else if (place > follower->place) {
@@ -216,7 +223,8 @@ void follower_step(struct histories *all, struct server *server,
         sim_count(all->sim, "followers that were told to read anew");
         follower->has_state = false;
     } else if (follower->has_state && q.code == ZK_OK &&
-               q.page.outcome == ZK_HISTORY_ANSWERED && place == q.now->zxid) {
+               q.page.outcome == ZK_HISTORY_ANSWERED && place == q.now->zxid &&
+               place >= follower->seen) {
         compare(&q, follower);
     }
 }

@@ -29,6 +29,7 @@ struct follower {
     int32_t depth;
     bool has_state;
     zxid_t place;
+    zxid_t seen; /* The newest state of any server that has answered it. */
     uint8_t cluster_id[16];
     struct map copies;
 };
