@@ -9,6 +9,9 @@
 /* Changes wait in memory until they are this share of what is on disk. */
 #define DELTA_SHARE 64
 #define DELTA_BYTES_MIN ((uint64_t)1 << 20)
+#define DELTA_BYTES_MAX ((uint64_t)32 << 20)
+/* This is more than a checkpoint has under the heaviest ordinary load. */
+#define SPILL_BYTES ((size_t)40 << 20)
 /* A restart applies the log's transactions again, a microsecond each. So even
  * if few znodes change, a delta is written after this number of transactions,
  * or after this share of the number of znodes. */
@@ -25,7 +28,11 @@ int checkpoint_open(struct checkpoint *checkpoint, struct volume *volume,
     int err;
 
     *checkpoint = (struct checkpoint){
-        .volume = volume, .live.generation = generation, .garbage = true};
+        .volume = volume,
+        .live.generation = generation,
+        .spill_bytes = SPILL_BYTES,
+        .garbage = true,
+    };
     memcpy(checkpoint->live.dir, dir, strlen(dir) + 1);
     err = checkpoint_open_part(&checkpoint->live, volume);
     checkpoint->marker = checkpoint->live.marker;
@@ -40,15 +47,15 @@ void checkpoint_close(struct checkpoint *checkpoint)
     }
     checkpoint_merge_drop(checkpoint);
     checkpoint_stage_drop(checkpoint);
+    checkpoint_incoming_drop(checkpoint);
     checkpoint_close_part(&checkpoint->live);
     changes_clear(&checkpoint->changes);
     mem_free(checkpoint->readers);
     *checkpoint = (struct checkpoint){0};
 }
 
-/* All of the list or nothing. */
-static int take(struct checkpoint *checkpoint, struct slice records,
-                struct marker_record *marker)
+/* Verifies the records, and fills in the marker if it is among them. */
+static int verify(struct slice records, struct marker_record *marker)
 {
     struct slice list = records;
     struct record_entry entry;
@@ -65,11 +72,7 @@ static int take(struct checkpoint *checkpoint, struct slice records,
             return ERR_MALFORMED;
         }
     }
-    if (err != ERR_NOT_FOUND || marker->zxid == 0) {
-        return ERR_MALFORMED;
-    }
-    changes_add(&checkpoint->changes, records);
-    return 0;
+    return err == ERR_NOT_FOUND ? 0 : ERR_MALFORMED;
 }
 
 /* Flush above this many bytes of changes. */
@@ -80,6 +83,7 @@ static uint64_t delta_bytes(const struct checkpoint *checkpoint)
     for (size_t i = 0; i < checkpoint->live.count; i++) {
         bytes += checkpoint->live.runs[i]->size / DELTA_SHARE;
     }
+    bytes = bytes < DELTA_BYTES_MAX ? bytes : DELTA_BYTES_MAX;
     return bytes > DELTA_BYTES_MIN ? bytes : DELTA_BYTES_MIN;
 }
 
@@ -135,22 +139,32 @@ static int take_back(struct checkpoint *checkpoint, struct run *delta)
     return err;
 }
 
-int checkpoint_flush(struct checkpoint *checkpoint)
+static int write_changes(struct checkpoint *checkpoint)
 {
     struct checkpoint_part *live = &checkpoint->live;
     uint64_t last = live->count == 0 ? 0 : live->runs[live->count - 1]->number;
     int err = 0;
 
-    if (checkpoint->changes.list.len == 0) {
-        return 0;
-    }
     if (has_small_delta(checkpoint)) {
         err = take_back(checkpoint, live->runs[live->count - 1]);
         last--;
     }
-    if (err == 0) {
-        err = checkpoint_write_run(live, checkpoint->volume, last + 1,
-                                   &checkpoint->changes);
+    return err != 0 ? err
+                    : checkpoint_write_run(live, checkpoint->volume, last + 1,
+                                           &checkpoint->changes);
+}
+
+int checkpoint_flush(struct checkpoint *checkpoint)
+{
+    struct checkpoint_part *live = &checkpoint->live;
+    int err = 0;
+
+    if (checkpoint->incoming.complete) {
+        err = checkpoint_write_spilled(checkpoint);
+    } else if (checkpoint->changes.list.len == 0) {
+        return 0;
+    } else {
+        err = write_changes(checkpoint);
     }
     if (err == 0) {
         live->marker = checkpoint->marker;
@@ -160,22 +174,64 @@ int checkpoint_flush(struct checkpoint *checkpoint)
     return err;
 }
 
+int checkpoint_write_part(struct checkpoint *checkpoint, struct slice records)
+{
+    struct checkpoint_incoming *incoming = &checkpoint->incoming;
+    struct marker_record marker = {0};
+    int err;
+
+    if (verify(records, &marker) != 0 || marker.zxid != 0) {
+        return ERR_MALFORMED;
+    }
+    changes_add(&incoming->changes, records);
+    incoming->bytes += records.len;
+    if (incoming->changes.list.len < checkpoint->spill_bytes) {
+        return 0;
+    }
+    /* The spilled records will get a run of their own, which must be newer than
+     * the records of all earlier checkpoints. */
+    err = checkpoint_flush(checkpoint);
+    return err != 0 ? err : checkpoint_spill(checkpoint);
+}
+
+/* Adds the last part of a checkpoint to the parts that came before it. */
+static void complete(struct checkpoint *checkpoint, struct slice records)
+{
+    struct checkpoint_incoming *incoming = &checkpoint->incoming;
+
+    if (incoming->spills_count > 0) {
+        changes_add(&incoming->changes, records);
+        incoming->complete = true;
+        return;
+    }
+    if (checkpoint->changes.list.len == 0) {
+        changes_clear(&checkpoint->changes);
+        checkpoint->changes = incoming->changes;
+        incoming->changes = (struct changes){0};
+    } else {
+        changes_add(&checkpoint->changes, buf_bytes(&incoming->changes.list));
+    }
+    changes_add(&checkpoint->changes, records);
+    checkpoint_incoming_drop(checkpoint);
+}
+
 int checkpoint_write(struct checkpoint *checkpoint, zxid_t zxid,
                      struct slice records)
 {
+    uint64_t bytes = MERGE_FACTOR * (checkpoint->incoming.bytes + records.len);
     struct marker_record marker = {0};
-    int err = take(checkpoint, records, &marker);
+    int err = 0;
 
-    if (err != 0 || marker.zxid != zxid) {
+    if (verify(records, &marker) != 0 || marker.zxid == 0 ||
+        marker.zxid != zxid) {
         return ERR_MALFORMED;
     }
+    complete(checkpoint, records);
     checkpoint->marker = marker;
-    if (is_worth_a_file(checkpoint)) {
+    if (checkpoint->incoming.complete || is_worth_a_file(checkpoint)) {
         err = checkpoint_flush(checkpoint);
     }
     if (err == 0) {
-        uint64_t bytes = MERGE_FACTOR * records.len;
-
         err = checkpoint_merge(
             checkpoint, bytes > MERGE_BYTES_MIN ? bytes : MERGE_BYTES_MIN);
     }

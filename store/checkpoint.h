@@ -51,12 +51,23 @@ struct checkpoint_merge {
     bool at_once;      /* it may take its space only for a moment */
 };
 
+/* A checkpoint that arrives in several parts. */
+struct checkpoint_incoming {
+    struct changes changes; /* the records that are not in a spill file */
+    struct run **spills;    /* temporary runs, oldest first */
+    size_t spills_count, spills_capacity;
+    uint64_t bytes; /* of all parts so far */
+    bool complete;  /* the last part has arrived, and a flush is due */
+};
+
 struct checkpoint {
     struct volume *volume;
     struct checkpoint_part live;
     struct checkpoint_part next; /* open while a snapshot is received */
     struct checkpoint_stage stage;
     struct checkpoint_merge merge;
+    struct checkpoint_incoming incoming;
+    size_t spill_bytes; /* the size from which incoming records are spilled */
     struct changes changes;      /* since the last run of the live part */
     struct marker_record marker; /* with the changes; zxid 0: none yet */
     bool file_wanted;            /* by the log or the history: write changes */
@@ -78,8 +89,19 @@ void checkpoint_close(struct checkpoint *checkpoint);
  * parse. After ERR_BUSY they are taken: checkpoint_flush() may follow. */
 int checkpoint_write(struct checkpoint *checkpoint, zxid_t zxid,
                      struct slice records);
+/* Accepts records without a marker. They belong to the checkpoint of the next
+ * checkpoint_write(), and are invisible until then. They are also accepted if
+ * the result is ERR_BUSY. */
+int checkpoint_write_part(struct checkpoint *checkpoint, struct slice records);
 /* Writes what is only in memory. */
 int checkpoint_flush(struct checkpoint *checkpoint);
+
+/* ---- checkpoint_spill.c */
+/* Moves the incoming records from memory to a spill file. */
+int checkpoint_spill(struct checkpoint *checkpoint);
+/* Merges the incoming records into a new run of the live part. */
+int checkpoint_write_spilled(struct checkpoint *checkpoint);
+void checkpoint_incoming_drop(struct checkpoint *checkpoint);
 
 /* ---- checkpoint_part.c */
 int checkpoint_open_part(struct checkpoint_part *part, struct volume *volume);

@@ -217,6 +217,7 @@ void checkpoint_go_live(struct checkpoint *checkpoint)
     checkpoint_read_lose_all(checkpoint);
     checkpoint_merge_drop(checkpoint);
     changes_clear(&checkpoint->changes);
+    checkpoint_incoming_drop(checkpoint);
     checkpoint_close_part(&checkpoint->live);
     checkpoint->live = checkpoint->next;
     checkpoint->next = (struct checkpoint_part){0};

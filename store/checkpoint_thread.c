@@ -53,7 +53,10 @@ void store_run_checkpoint(struct store *store, const struct store_op *op,
         case STORE_CHECKPOINT:
             checkpoint->tree_bytes = op->tree_bytes;
             result->err =
-                checkpoint_write(checkpoint, op->zxid, blob_bytes(op->payload));
+                op->more
+                    ? checkpoint_write_part(checkpoint, blob_bytes(op->payload))
+                    : checkpoint_write(checkpoint, op->zxid,
+                                       blob_bytes(op->payload));
             break;
         case STORE_SNAP_CHUNK:
             result->err = checkpoint_stage(checkpoint, blob_bytes(op->payload));

@@ -8,6 +8,7 @@ store_libstore_a_SOURCES = \
 	store/checkpoint_merge.c \
 	store/checkpoint_part.c \
 	store/checkpoint_read.c \
+	store/checkpoint_spill.c \
 	store/checkpoint_stage.c \
 	store/checkpoint_thread.c \
 	store/old/downgrade.c store/old/downgrade.h \

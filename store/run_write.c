@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "store/run_format.h"
 
 /* Written out in pieces, each while the next one is filled: the log's syncs
@@ -124,6 +125,29 @@ int run_write_end(struct run_writer *writer, struct run **run)
     writer->fd = -1;
     buf_finish(&writer->block);
     return run_open(volume, writer->dir, writer->kind, writer->number, run);
+}
+
+int run_write_end_temporary(struct run_writer *writer, struct run **run)
+{
+    int err = write_block(writer);
+    int fd = -1;
+
+    *run = NULL;
+    if (err == 0) {
+        err = file_open(writer->volume, writer->path, O_RDONLY, &fd);
+    }
+    if (err != 0) {
+        return err;
+    }
+    *run = MEM_NEW(struct run);
+    **run = (struct run){.refs = 1,
+                         .fd = fd,
+                         .kind = writer->kind,
+                         .size = writer->at,
+                         .records = writer->records,
+                         .path = mem_copy_text(writer->path)};
+    run_write_drop(writer);
+    return 0;
 }
 
 void run_write_drop(struct run_writer *writer)

@@ -72,7 +72,7 @@ bool mirror_take(struct mirror *mirror, const struct store_op *op,
     } else if (op->type == STORE_EPOCHS) {
         memcpy(mirror->cluster_id, op->cluster_id, sizeof(op->cluster_id));
     }
-    if (mirror->held_count > 0 &&
+    if (mirror->held_count > 0 && !mirror->held[mirror->held_count - 1].more &&
         mirror->held[mirror->held_count - 1].zxid == checkpoint) {
         for (size_t i = 0; i < mirror->held_count && fine; i++) {
             fine = run(mirror, &mirror->held[i]);

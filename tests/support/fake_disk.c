@@ -62,7 +62,7 @@ static void carry_out(struct fake_disk *disk, struct store_result *result)
         disk->fail_next = 0;
     } else {
         CHECK(platter_do(disk->platter, op, result) == NULL);
-        disk->checkpoints += op->type == STORE_CHECKPOINT;
+        disk->checkpoints += op->type == STORE_CHECKPOINT && !op->more;
     }
     lanes_pop(&disk->lanes, lane);
 }

@@ -43,6 +43,7 @@ struct platter {
     uint32_t epoch_accepted, epoch_current;
     uint8_t cluster_id[16];
     zxid_t checkpoint, floor; /* the log begins behind floor */
+    struct buf parts;         /* of a checkpoint that is not complete yet */
     struct buf changes;       /* of later checkpoints: only in memory, */
     zxid_t changed;           /* as of this one; 0: nothing */
     struct log_record *log;   /* first .. count */
@@ -114,6 +115,7 @@ void platter_wipe(struct platter *platter)
     platter->records = records_create();
     platter->staging = NULL;
     forget_changes(platter);
+    buf_finish(&platter->parts);
 }
 
 static void forget_members(struct platter *platter)
@@ -245,6 +247,7 @@ zxid_t platter_checkpoint(const struct platter *platter)
 void platter_process_ends(struct platter *platter)
 {
     forget_changes(platter);
+    buf_finish(&platter->parts);
     records_destroy(platter->staging);
     platter->staging = NULL;
     for (size_t i = 0; i < READERS_MAX; i++) {
@@ -400,9 +403,15 @@ static int write_checkpoint(struct platter *platter, const struct store_op *op)
     zxid_t marker = 0;
     int err = records_check(blob_bytes(op->payload), &marker);
 
-    if (err != 0 || marker != op->zxid) {
+    if (err != 0 || marker != (op->more ? 0 : op->zxid)) {
         return ERR_MALFORMED;
     }
+    if (op->more) {
+        buf_append(&platter->parts, blob_bytes(op->payload));
+        return 0;
+    }
+    buf_append(&platter->changes, buf_bytes(&platter->parts));
+    buf_finish(&platter->parts);
     buf_append(&platter->changes, blob_bytes(op->payload));
     platter->changed = op->zxid;
     if (platter->changed - platter->checkpoint >= platter->segment) {
@@ -445,6 +454,7 @@ static int stage_end(struct platter *platter, zxid_t zxid)
     platter->checkpoint = zxid;
     platter->floor = zxid;
     forget_changes(platter);
+    buf_finish(&platter->parts);
     return 0;
 }
 

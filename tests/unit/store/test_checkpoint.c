@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "base/prng.h"
+#include "store/store_internal.h"
 
 static struct bench bench;
 
@@ -542,4 +543,100 @@ Test(store_checkpoint, a_start_syncs_the_names_that_it_finds)
         cr_assert_str_empty(bench_watched);
         bench_close(&bench);
     }
+}
+
+/* Sends the records of the znodes with these numbers, or their deletions, as a
+ * part of a checkpoint. */
+static void send_part(unsigned from, unsigned to, bool deleted)
+{
+    struct store_op op = {.type = STORE_CHECKPOINT, .more = true};
+    struct store_result result;
+    struct buf list = {0};
+
+    for (unsigned i = from; i < to; i++) {
+        char path[32];
+        struct znode_record record = {.data = SLICE_LITERAL("in parts")};
+
+        (void)snprintf(path, sizeof(path), "/%06u", i);
+        record.path = slice_from_text(path);
+        if (deleted) {
+            record_delete_znode(&list, record.path);
+        } else {
+            record_put_znode(&list, &record);
+        }
+    }
+    op.payload = blob_copy(buf_bytes(&list));
+    store_run(bench.store, &op, 1, &result);
+    cr_assert_eq(result.err, 0);
+    blob_unref(op.payload);
+    buf_finish(&list);
+}
+
+/* Sends parts that leave 3,500 znodes. */
+static void send_parts(void)
+{
+    for (unsigned i = 4000; i > 0; i -= 50) {
+        send_part(i - 50, i, false);
+    }
+    send_part(0, 1000, true);
+    send_part(0, 500, false);
+}
+
+static void expect_parts_apply_together(size_t spill_bytes, bool has_base)
+{
+    struct buf last = {0};
+    zxid_t zxid;
+
+    bench_open(&bench);
+    bench.store->checkpoint.spill_bytes = spill_bytes;
+    put_range(&bench, E1 + 1, E1 + 9);
+    if (has_base) {
+        cr_assert_eq(checkpoint(&bench, E1 + 5, 600), 0);
+    }
+    send_parts();
+    cr_assert_eq(read_checkpoint(&bench, 1, 1 << 20, &zxid), has_base * 600U);
+    cr_assert_eq(zxid, has_base ? E1 + 5 : 0);
+    record_put_marker(&last,
+                      &(struct marker_record){.zxid = E1 + 6,
+                                              .znode_count = 3500,
+                                              .session_count = has_base});
+    cr_assert_eq(run_list(&bench, STORE_CHECKPOINT, E1 + 6, &last), 0);
+    cr_assert_eq(read_checkpoint(&bench, 2, 1 << 20, &zxid), 3500);
+    bench_close(&bench);
+    cr_assert_eq(verify(&bench), 0);
+    bench_open(&bench);
+    cr_assert_eq(read_checkpoint(&bench, 3, 1 << 20, &zxid), 3500);
+    cr_assert_eq(zxid, E1 + 6);
+}
+
+Test(store_checkpoint, parts_in_memory_apply_together)
+{
+    expect_parts_apply_together(SIZE_MAX, true);
+}
+
+Test(store_checkpoint, spilled_parts_become_a_delta)
+{
+    expect_parts_apply_together(1000, true);
+}
+
+Test(store_checkpoint, spilled_parts_become_the_first_base)
+{
+    expect_parts_apply_together(1000, false);
+}
+
+Test(store_checkpoint, an_incomplete_checkpoint_leaves_nothing_behind)
+{
+    char name[256];
+    zxid_t zxid;
+
+    bench_open(&bench);
+    bench.store->checkpoint.spill_bytes = 1000;
+    put_range(&bench, E1 + 1, E1 + 9);
+    cr_assert_eq(checkpoint(&bench, E1 + 5, 600), 0);
+    send_parts();
+    cr_assert(!find_file(&bench, "checkpoint", "delta", "", name));
+    bench_close(&bench);
+    bench_open(&bench);
+    cr_assert_eq(read_checkpoint(&bench, 1, 1 << 20, &zxid), 600);
+    cr_assert_eq(zxid, E1 + 5);
 }

@@ -1,0 +1,128 @@
+/* Writes a checkpoint that is too large for memory, by an external merge sort.
+ *
+ * The records of a checkpoint must become durable together, in one sorted run.
+ * While they arrive, they are sorted in batches and moved to spill files, which
+ * are temporary runs without a name. At the end, the spill files are merged. A
+ * crash before that leaves nothing behind, and the log still has the data. */
+#include "base/mem.h"
+#include "store/checkpoint.h"
+
+/* Each spill file needs a descriptor, and a buffer while it is merged. */
+#define SPILLS_MAX 32
+/* No run has this number. */
+#define SPILL_NUMBER 0
+
+static void drop_spills(struct checkpoint_incoming *incoming)
+{
+    while (incoming->spills_count > 0) {
+        run_unref(incoming->spills[--incoming->spills_count]);
+    }
+}
+
+void checkpoint_incoming_drop(struct checkpoint *checkpoint)
+{
+    struct checkpoint_incoming *incoming = &checkpoint->incoming;
+
+    drop_spills(incoming);
+    mem_free(incoming->spills);
+    changes_clear(&incoming->changes);
+    *incoming = (struct checkpoint_incoming){0};
+}
+
+/* Begins a run and writes the newest entry of each key in the spill files. */
+static int merge_spills(struct checkpoint *checkpoint, uint64_t number,
+                        struct run_writer *writer)
+{
+    const struct checkpoint_incoming *incoming = &checkpoint->incoming;
+    enum run_kind kind = number == 1 ? RUN_BASE : RUN_DELTA;
+    struct run_merge merge = {0};
+    const struct run_entry *entry;
+    int err = run_write_begin(writer, checkpoint->volume, checkpoint->live.dir,
+                              kind, number, 0);
+
+    if (err == 0) {
+        err = run_merge_open(&merge, checkpoint->volume, incoming->spills,
+                             incoming->spills_count);
+    }
+    while (err == 0 && (entry = run_merge_entry(&merge)) != NULL) {
+        if (kind == RUN_DELTA || !entry->deleted) {
+            err = run_write(writer, entry->raw);
+        }
+        err = err != 0 ? err : run_merge_next(&merge);
+    }
+    run_merge_close(&merge);
+    return err;
+}
+
+static int combine_spills(struct checkpoint *checkpoint)
+{
+    struct checkpoint_incoming *incoming = &checkpoint->incoming;
+    struct run_writer writer;
+    struct run *run;
+    int err = merge_spills(checkpoint, SPILL_NUMBER, &writer);
+
+    if (err == 0) {
+        err = run_write_end_temporary(&writer, &run);
+    }
+    run_write_drop(&writer);
+    if (err == 0) {
+        drop_spills(incoming);
+        incoming->spills[incoming->spills_count++] = run;
+    }
+    return err;
+}
+
+int checkpoint_spill(struct checkpoint *checkpoint)
+{
+    struct checkpoint_incoming *incoming = &checkpoint->incoming;
+    struct changes *changes = &incoming->changes;
+    struct run_writer writer;
+    struct run *run;
+    int err = run_write_begin(&writer, checkpoint->volume, checkpoint->live.dir,
+                              RUN_DELTA, SPILL_NUMBER, 0);
+
+    changes_sort(changes);
+    for (size_t i = 0; i < changes->count && err == 0; i++) {
+        err = run_write(&writer, changes->entries[i].raw);
+    }
+    if (err == 0) {
+        err = run_write_end_temporary(&writer, &run);
+    }
+    run_write_drop(&writer);
+    if (err != 0) {
+        return err;
+    }
+    changes_clear(changes);
+    incoming->spills =
+        mem_grow(incoming->spills, &incoming->spills_capacity,
+                 incoming->spills_count + 1, sizeof(struct run *));
+    incoming->spills[incoming->spills_count++] = run;
+    return incoming->spills_count < SPILLS_MAX ? 0 : combine_spills(checkpoint);
+}
+
+int checkpoint_write_spilled(struct checkpoint *checkpoint)
+{
+    struct checkpoint_part *live = &checkpoint->live;
+    uint64_t last = live->count == 0 ? 0 : live->runs[live->count - 1]->number;
+    struct run_writer writer = {0};
+    struct run *run;
+    int err = checkpoint->incoming.changes.list.len == 0
+                  ? 0
+                  : checkpoint_spill(checkpoint);
+
+    if (err == 0) {
+        err = merge_spills(checkpoint, last + 1, &writer);
+    }
+    if (err == 0) {
+        err = run_write_end(&writer, &run);
+    }
+    run_write_drop(&writer);
+    if (err != 0) {
+        return err;
+    }
+    live->runs = mem_grow(live->runs, &live->capacity, live->count + 1,
+                          sizeof(struct run *));
+    live->runs[live->count++] = run;
+    checkpoint_incoming_drop(checkpoint);
+    return 0;
+}
