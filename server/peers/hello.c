@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -46,7 +47,7 @@ static void send_hello(struct peer_conn *conn, const struct hello *hello)
 
     buf_clear(out);
     hello_encode(hello, out);
-    (void)evbuffer_add(conn->output, out->data, out->len);
+    CHECK(evbuffer_add(conn->output, out->data, out->len) == 0);
 }
 
 void peer_hello_send(struct peer_conn *conn)

@@ -45,7 +45,7 @@ static void sweep_link(struct peer_conn *conn, int64_t now_ms, int64_t late_ms)
         peer_link_unsent(conn) == 0) {
         static const uint8_t keepalive[4];
 
-        (void)evbuffer_add(conn->output, keepalive, sizeof(keepalive));
+        CHECK(evbuffer_add(conn->output, keepalive, sizeof(keepalive)) == 0);
         (void)peer_link_write(conn);
     }
     if (conn->begin == conn->end && conn->capacity > IDLE_INPUT_MAX) {
@@ -252,7 +252,7 @@ static void append(struct net_peer *net, enum peer_link link, uint64_t peers,
         struct peer_conn *conn = link_of(net, i, link);
 
         if (peer_is_among(&net->members[i], peers) && conn != NULL) {
-            (void)evbuffer_add(conn->output, bytes->data, bytes->len);
+            CHECK(evbuffer_add(conn->output, bytes->data, bytes->len) == 0);
         }
     }
     buf_clear(bytes);
