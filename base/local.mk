@@ -3,6 +3,7 @@ base_libbase_a_SOURCES = \
 	base/arena.c base/arena.h \
 	base/base64.c base/base64.h \
 	base/blob.c base/blob.h \
+	base/budget.h \
 	base/buf.c base/buf.h \
 	base/bytes.h \
 	base/check.c base/check.h \

@@ -9,14 +9,19 @@
 /* Each access check may read the whole list, so its length is limited.
  * ZooKeeper's only limit is the frame. */
 #define ENTRIES_MAX ((size_t)1000)
+/* Approximate size of a stored entry without its scheme and id. */
+#define ENTRY_OVERHEAD 8
+/* One unit of the budget pays for comparing this many bytes. Each comparison
+ * also has a fixed cost, which is expressed in bytes as well. */
+#define COMPARED_BYTES_PER_UNIT 4096
+#define COMPARISON_BYTES 256
 
 static bool is_scheme(struct slice scheme, const char *name)
 {
     return slice_equal(scheme, slice_from_text(name));
 }
 
-/* As in ZooKeeper, a SASL user of this name is a super user. */
-static bool is_sasl_super(const struct zk_auth *auth)
+bool acl_is_sasl_super(const struct zk_auth *auth)
 {
     return is_scheme(auth->id, "super") && is_scheme(auth->scheme, "sasl");
 }
@@ -39,7 +44,7 @@ static bool ip_matches(struct slice id, const struct zk_auth *auth,
     return false;
 }
 
-static bool is_world(const struct zk_id *id)
+bool acl_id_is_world(const struct zk_id *id)
 {
     return is_scheme(id->scheme, "world") && is_scheme(id->id, "anyone");
 }
@@ -47,7 +52,7 @@ static bool is_world(const struct zk_id *id)
 static bool grants(const struct zk_id *id, const struct zk_auth *auth,
                    size_t auth_count)
 {
-    if (is_world(id)) {
+    if (acl_id_is_world(id)) {
         return true;
     }
     if (is_scheme(id->scheme, "ip")) {
@@ -55,7 +60,7 @@ static bool grants(const struct zk_id *id, const struct zk_auth *auth,
     }
     for (size_t i = 0; i < auth_count; i++) {
         if (slice_equal(auth[i].scheme, id->scheme) &&
-            (slice_equal(auth[i].id, id->id) || is_sasl_super(&auth[i]))) {
+            (slice_equal(auth[i].id, id->id) || acl_is_sasl_super(&auth[i]))) {
             return true;
         }
     }
@@ -108,6 +113,25 @@ bool acl_allows(const struct zk_acl *acl, size_t count, enum zk_perm perm,
     return acl_is_super(auth, auth_count);
 }
 
+size_t acl_stored_bytes(const struct zk_acl *acl, size_t count)
+{
+    size_t bytes = 0;
+
+    if (count == 1 && acl_id_is_world(&acl[0].id)) {
+        return 0;
+    }
+    for (size_t i = 0; i < count; i++) {
+        bytes += ENTRY_OVERHEAD + acl[i].id.scheme.len + acl[i].id.id.len;
+    }
+    return bytes;
+}
+
+uint64_t acl_allows_cost(size_t count, size_t stored_bytes, size_t auth_count)
+{
+    return (uint64_t)auth_count * (count * COMPARISON_BYTES + stored_bytes) /
+           COMPARED_BYTES_PER_UNIT;
+}
+
 /* Like Java's id.split(":"), which must give two parts. It drops empty parts at
  * the end, so "a:b:" is valid and "a:" is not. */
 static bool digest_id_is_valid(struct slice id)
@@ -150,7 +174,7 @@ static bool id_is_valid(const struct zk_id *id, unsigned schemes)
 {
     struct address_prefix prefix;
 
-    if (is_world(id)) {
+    if (acl_id_is_world(id)) {
         return true;
     }
     if (is_scheme(id->scheme, "digest")) {
@@ -179,6 +203,7 @@ static size_t without_duplicates(const struct zk_acl *acl, size_t count,
 {
     size_t slots = 4, made = 0;
     uint16_t *table; /* index in to + 1; 0: free */
+    uint64_t *hashes = ARENA_NEW(arena, uint64_t, count); /* of to */
 
     while (slots < count * 2) {
         slots *= 2;
@@ -187,12 +212,15 @@ static size_t without_duplicates(const struct zk_acl *acl, size_t count,
     memset(table, 0, slots * sizeof(*table));
     for (size_t i = 0; i < count; i++) {
         uint64_t seed = hash_bytes((uint32_t)acl[i].perms, acl[i].id.scheme);
-        size_t at = hash_bytes(seed, acl[i].id.id) & (slots - 1);
+        uint64_t hash = hash_bytes(seed, acl[i].id.id);
+        size_t at = hash & (slots - 1);
 
-        while (table[at] != 0 && !acl_equal(&to[table[at] - 1], &acl[i])) {
+        while (table[at] != 0 && (hashes[table[at] - 1] != hash ||
+                                  !acl_equal(&to[table[at] - 1], &acl[i]))) {
             at = (at + 1) & (slots - 1);
         }
         if (table[at] == 0) {
+            hashes[made] = hash;
             to[made++] = acl[i];
             table[at] = (uint16_t)made;
         }
@@ -238,7 +266,7 @@ enum zk_code acl_fix(const struct zk_acl *acl, size_t count,
     if (count == 0 || count > ENTRIES_MAX) {
         return ZK_INVALID_ACL;
     }
-    if (count == 1 && is_world(&acl[0].id)) {
+    if (count == 1 && acl_id_is_world(&acl[0].id)) {
         *fixed = acl; /* nearly every request has one entry */
         *fixed_count = 1;
         return ZK_OK;

@@ -12,6 +12,16 @@
 bool acl_allows(const struct zk_acl *acl, size_t count, enum zk_perm perm,
                 const struct zk_auth *auth, size_t auth_count);
 
+/* Returns an upper estimate of what acl_allows() costs, in the units of
+ * base/budget.h. */
+uint64_t acl_allows_cost(size_t count, size_t stored_bytes, size_t auth_count);
+/* Returns the approximate number of bytes that the ACL adds to the record of a
+ * znode. An ACL that names only world:anyone counts as 0. */
+size_t acl_stored_bytes(const struct zk_acl *acl, size_t count);
+
+bool acl_id_is_world(const struct zk_id *id);
+/* Returns true for the SASL user "super", who matches every sasl entry. */
+bool acl_is_sasl_super(const struct zk_auth *auth);
 bool acl_is_super(const struct zk_auth *auth, size_t auth_count);
 /* True for the super user, and for the ids that names has: a line
  * "scheme:id\n" for each, which matches as an entry of an ACL does. */

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "znode/acl.h"
+#include "znode/acl_index.h"
 #include "znode/digest.h"
 
 #define DIGEST_SEED UINT64_C(0x452821e638d01377)
@@ -13,6 +14,8 @@ struct acl_entry {
     struct map_link link; /* key: the list as bytes, behind the array */
     uint64_t refs;
     uint64_t digest;
+    struct acl_index *index; /* NULL if the list has at most one entry */
+    size_t stored_bytes;     /* see acl_stored_bytes() */
     uint32_t id;
     size_t count;
     struct zk_acl list[];
@@ -24,10 +27,18 @@ void acl_table_init(struct acl_table *table, uint64_t hash_seed)
     map_init(&table->by_list, hash_seed);
 }
 
+static void entry_destroy(struct acl_entry *entry)
+{
+    if (entry != NULL) {
+        mem_free(entry->index);
+        mem_free(entry);
+    }
+}
+
 void acl_table_finish(struct acl_table *table)
 {
     for (size_t i = 0; i < table->entries_count; i++) {
-        mem_free(table->entries[i]);
+        entry_destroy(table->entries[i]);
     }
     map_finish(&table->by_list);
     mem_free(table->entries);
@@ -109,6 +120,10 @@ static struct acl_entry *entry_create(struct acl_table *table,
         own->id.id = slice_make(at, acl[i].id.id.len);
         at += own->id.id.len;
     }
+    entry->stored_bytes = acl_stored_bytes(acl, count);
+    if (count > 1) {
+        entry->index = acl_index_create(entry->list, count);
+    }
     return entry;
 }
 
@@ -128,6 +143,7 @@ uint32_t acl_table_ref(struct acl_table *table, const struct zk_acl *acl,
         table->recent = entry;
     }
     entry->refs++;
+    table->stored_bytes += entry->stored_bytes;
     return entry->id;
 }
 
@@ -147,6 +163,7 @@ static void release(struct acl_table *table, uint32_t id)
     struct acl_entry *entry = table->entries[id];
 
     CHECK(entry->refs > 0);
+    table->stored_bytes -= entry->stored_bytes;
     if (--entry->refs > 0) {
         return;
     }
@@ -155,7 +172,7 @@ static void release(struct acl_table *table, uint32_t id)
     }
     map_remove(&table->by_list, &entry->link);
     table->entries[id] = NULL;
-    mem_free(entry);
+    entry_destroy(entry);
     push(&table->free_ids, &table->free_count, &table->free_capacity, id);
 }
 
@@ -181,14 +198,39 @@ uint64_t acl_table_digest(const struct acl_table *table, uint32_t id)
     return table->entries[id]->digest;
 }
 
-bool acl_table_all_allow(const struct acl_table *table, enum zk_perm perm,
-                         const struct zk_auth *auth, size_t auth_count)
+size_t acl_table_stored_bytes(const struct acl_table *table, uint32_t id)
 {
+    return table->entries[id]->stored_bytes;
+}
+
+bool acl_table_allows(const struct acl_table *table, uint32_t id,
+                      enum zk_perm perm, const struct zk_auth *auth,
+                      size_t auth_count, struct budget *budget)
+{
+    const struct acl_entry *entry;
+
+    CHECK(id < table->entries_count);
+    entry = table->entries[id];
+    CHECK(entry != NULL);
+    if (entry->index != NULL) {
+        return acl_index_allows(entry->index, perm, auth, auth_count, budget);
+    }
+    budget_charge(
+        budget, acl_allows_cost(entry->count, entry->stored_bytes, auth_count));
+    return acl_allows(entry->list, entry->count, perm, auth, auth_count);
+}
+
+bool acl_table_all_allow(const struct acl_table *table, enum zk_perm perm,
+                         const struct zk_auth *auth, size_t auth_count,
+                         struct budget *budget)
+{
+    budget_charge(budget, table->entries_count / 4);
     for (size_t i = 0; i < table->entries_count; i++) {
         const struct acl_entry *entry = table->entries[i];
 
         if (entry != NULL && entry->refs > 0 &&
-            !acl_allows(entry->list, entry->count, perm, auth, auth_count)) {
+            !acl_table_allows(table, entry->id, perm, auth, auth_count,
+                              budget)) {
             return false;
         }
     }

@@ -4,6 +4,7 @@
 #ifndef CORRAL_ZNODE_ACL_TABLE_H
 #define CORRAL_ZNODE_ACL_TABLE_H
 
+#include "base/budget.h"
 #include "base/buf.h"
 #include "base/map.h"
 #include "proto/client.h"
@@ -19,6 +20,7 @@ struct acl_table {
     uint32_t *dropped; /* ids to free at the next flush */
     size_t dropped_count, dropped_capacity;
     struct buf key;
+    uint64_t stored_bytes; /* acl_stored_bytes(), summed over all references */
     /* The last one found, which is often needed again. */
     struct acl_entry *recent;
 };
@@ -34,7 +36,12 @@ void acl_table_flush(struct acl_table *table);
 const struct zk_acl *acl_table_get(const struct acl_table *table, uint32_t id,
                                    size_t *count);
 uint64_t acl_table_digest(const struct acl_table *table, uint32_t id);
+size_t acl_table_stored_bytes(const struct acl_table *table, uint32_t id);
+bool acl_table_allows(const struct acl_table *table, uint32_t id,
+                      enum zk_perm perm, const struct zk_auth *auth,
+                      size_t auth_count, struct budget *budget);
 bool acl_table_all_allow(const struct acl_table *table, enum zk_perm perm,
-                         const struct zk_auth *auth, size_t auth_count);
+                         const struct zk_auth *auth, size_t auth_count,
+                         struct budget *budget);
 
 #endif

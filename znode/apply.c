@@ -5,12 +5,11 @@
 #include "proto/path.h"
 #include "znode/tree_internal.h"
 
-/* Work of one slice, about 1 ms with a cold cache. One unit is a node touched,
- * or BYTES_PER_UNIT bytes. */
-#define UNITS_PER_SLICE 800
-#define BYTES_PER_UNIT 4096
-#define COUNTED_PER_UNIT 8
-#define ACCOUNTS_PER_UNIT 8
+/* Costs in the units of base/budget.h, measured with a cold cache. */
+#define UNITS_PER_SLICE 4000
+#define COST_CHANGE 5        /* of one znode */
+#define COUNTED_PER_CHANGE 8 /* znodes counted for a quota at the same cost */
+#define ACCOUNTS_PER_UNIT 2
 #define FREED_PER_TXN 16
 /* How many ephemeral nodes ahead of their deletion to prefetch: each costs a
  * cache miss for the node and one for its place in the table. */
@@ -20,7 +19,6 @@ struct applying {
     struct tree *tree;
     struct arena *arena;
     int64_t time_ms;
-    size_t units;
 };
 
 static void begin(struct tree *tree, zxid_t zxid, const struct txn *txn,
@@ -88,6 +86,14 @@ static void add_event(struct tree *tree, enum zk_event_type type,
         (struct tree_event){type, path, acl_id};
 }
 
+static void use_quotas(struct tree *tree, struct slice path,
+                       int64_t count_change, int64_t bytes_change)
+{
+    size_t accounts = quota_use(tree, path, count_change, bytes_change);
+
+    budget_charge(tree->budget, accounts / ACCOUNTS_PER_UNIT);
+}
+
 static void apply_create(struct applying *applying, const struct txn *op,
                          struct apply_result *result)
 {
@@ -112,20 +118,19 @@ static void apply_create(struct applying *applying, const struct txn *op,
     tree_insert(tree, parent, node, path);
     parent_gains(tree, parent, parent_path, op->create.parent_sequence);
     if (node_is_ephemeral(node)) {
-        ephemerals_add(&tree->ephemerals, node);
+        ephemerals_add(&tree->ephemerals, node, path.len);
     }
     collect_update(&tree->collect, node);
-    dirty_mark(&tree->dirty, node);
+    dirty_mark(tree, node, path.len);
     result->path = path;
     znode_stat(node, &result->stat);
     add_event(tree, ZK_EVENT_CREATED, path, node->acl_id);
     add_event(tree, ZK_EVENT_CHILDREN_CHANGED, parent_path, parent->acl_id);
-    applying->units += op->create.data.len / BYTES_PER_UNIT;
+    budget_charge_bytes(tree->budget, op->create.data.len);
     if ((node->flags & (ZNODE_LIMITS | ZNODE_USAGE)) != 0) {
         quota_node_added(tree, node, path);
     } else {
-        applying->units +=
-            quota_use(tree, path, 1, node->data_len) / ACCOUNTS_PER_UNIT;
+        use_quotas(tree, path, 1, node->data_len);
     }
 }
 
@@ -154,18 +159,17 @@ static void apply_delete(struct applying *applying, struct znode *node,
     add_event(tree, ZK_EVENT_CHILDREN_CHANGED, path_parent(path),
               parent->acl_id);
     if (node_is_ephemeral(node)) {
-        ephemerals_remove(&tree->ephemerals, node);
+        ephemerals_remove(&tree->ephemerals, node, path.len);
     }
     collect_remove(&tree->collect, node);
     if ((node->flags & (ZNODE_LIMITS | ZNODE_USAGE)) != 0) {
         quota_node_removed(tree, node);
     } else {
-        applying->units +=
-            quota_use(tree, path, -1, -bytes) / ACCOUNTS_PER_UNIT;
+        use_quotas(tree, path, -1, -bytes);
     }
     dirty_deleted(&tree->dirty, node, path);
     acl_table_drop(&tree->acls, node->acl_id);
-    applying->units += (size_t)bytes / BYTES_PER_UNIT;
+    budget_charge_bytes(tree->budget, (size_t)bytes);
     tree_remove(tree, node, path);
     parent_loses(tree, parent, path_parent(path));
 }
@@ -181,8 +185,7 @@ static void apply_set_data(struct applying *applying, const struct txn *op,
 
     CHECK(node != NULL);
     bytes = (int64_t)op->set_data.data.len - node->data_len;
-    applying->units +=
-        (op->set_data.data.len + node->data_len) / BYTES_PER_UNIT;
+    budget_charge_bytes(tree->budget, op->set_data.data.len + node->data_len);
     tree->digest -= digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
     node_set_data(node, op->set_data.data);
@@ -193,13 +196,13 @@ static void apply_set_data(struct applying *applying, const struct txn *op,
                     tree_stat_digest(tree, node, path_digest);
     tree->data_size += (uint64_t)bytes;
     collect_update(&tree->collect, node);
-    dirty_mark(&tree->dirty, node);
+    dirty_mark(tree, node, path.len);
     znode_stat(node, &result->stat);
     add_event(tree, ZK_EVENT_DATA_CHANGED, path, node->acl_id);
     if ((node->flags & (ZNODE_LIMITS | ZNODE_USAGE)) != 0) {
         quota_node_changed(tree, node);
     } else {
-        applying->units += quota_use(tree, path, 0, bytes) / ACCOUNTS_PER_UNIT;
+        use_quotas(tree, path, 0, bytes);
     }
 }
 
@@ -217,7 +220,7 @@ static void apply_set_acl(struct tree *tree, const struct txn *op,
         acl_table_ref(&tree->acls, op->set_acl.acl, op->set_acl.acl_count);
     node->aversion = op->set_acl.version;
     tree->digest += tree_stat_digest(tree, node, path_digest);
-    dirty_mark(&tree->dirty, node);
+    dirty_mark(tree, node, path.len);
     znode_stat(node, &result->stat);
 }
 
@@ -257,13 +260,13 @@ static void step(struct applying *applying, struct apply_result *result)
     struct apply_work *work = &tree->work;
     const struct txn *txn = work->txn;
 
-    applying->units++;
+    budget_charge(tree->budget, COST_CHANGE);
     if (txn->op == ZK_OP_CLOSE_SESSION) {
         struct znode *node =
             ephemerals_first(&tree->ephemerals, txn->session_id);
 
         expect_next(tree, node);
-        apply_delete(applying, node, znode_path(node, applying->arena));
+        apply_delete(applying, node, tree_path(tree, node, applying->arena));
         return;
     }
     if (txn->op == ZK_OP_MULTI) {
@@ -296,7 +299,8 @@ bool tree_apply(struct tree *tree, zxid_t zxid, const struct txn *txn,
                 struct arena *arena, struct apply_result *result)
 {
     struct apply_work *work = &tree->work;
-    struct applying applying = {tree, arena, txn->time_ms, 0};
+    struct applying applying = {tree, arena, txn->time_ms};
+    uint64_t slice_end = budget_spent(tree->budget) + UNITS_PER_SLICE;
 
     if (work->txn == NULL) {
         begin(tree, zxid, txn, arena);
@@ -305,12 +309,12 @@ bool tree_apply(struct tree *tree, zxid_t zxid, const struct txn *txn,
     CHECK(work->txn == txn);
     CHECK(work->zxid == zxid);
     while (!is_done(work, tree)) {
-        if (applying.units >= UNITS_PER_SLICE) {
+        if (budget_spent(tree->budget) >= slice_end) {
             return false;
         }
         if (quota_is_counting(&tree->quotas)) {
-            quota_count_some(tree, COUNTED_PER_UNIT);
-            applying.units++;
+            quota_count_some(tree, COUNTED_PER_CHANGE);
+            budget_charge(tree->budget, COST_CHANGE);
         } else {
             step(&applying, result);
         }

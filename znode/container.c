@@ -5,6 +5,9 @@
 #include "base/mem.h"
 #include "znode/tree_internal.h"
 
+/* Limits the time and memory of one search for znodes that are due. */
+#define PATH_BYTES_MAX ((size_t)1024 * 1024)
+
 void collect_finish(struct collect *collect)
 {
     mem_free(collect->due.items);
@@ -175,19 +178,20 @@ static size_t find_due(const struct collect_heap *heap, int64_t before_ms,
 {
     size_t *frontier = ARENA_NEW(arena, size_t, max + 2);
     size_t waiting = 0;
-    size_t count = 0;
+    size_t count = 0, path_bytes = 0;
 
     if (heap->count > 0) {
         frontier[waiting++] = 0;
     }
-    while (waiting > 0 && count < max) {
+    while (waiting > 0 && count < max && path_bytes < PATH_BYTES_MAX) {
         size_t at = frontier_take(heap, frontier, waiting--);
 
         if (heap->items[at].time_ms >= before_ms &&
             heap->items[at].time_ms != INT64_MIN) {
             break;
         }
-        paths[count++] = znode_path(heap->items[at].node, arena);
+        paths[count] = znode_path(heap->items[at].node, arena);
+        path_bytes += paths[count++].len;
         for (size_t child = 2 * at + 1; child <= 2 * at + 2; child++) {
             if (child < heap->count) {
                 frontier_add(heap, frontier, waiting++, child);

@@ -11,6 +11,7 @@
  * several of data. */
 #define TAKE_BYTES_MAX ((size_t)1024 * 1024)
 #define PATH_BYTE_COST 8
+#define ACL_BYTE_COST 4 /* entries are encoded one by one */
 
 /* Approximate size of a record without path and data. */
 #define RECORD_FIXED 64
@@ -37,8 +38,9 @@ static struct dirty_entry *push(struct dirty *dirty)
     return entry;
 }
 
-void dirty_mark(struct dirty *dirty, struct znode *node)
+void dirty_mark(struct tree *tree, struct znode *node, size_t path_len)
 {
+    struct dirty *dirty = &tree->dirty;
     struct dirty_entry *entry;
 
     if (node->dirty == 0) {
@@ -50,7 +52,8 @@ void dirty_mark(struct dirty *dirty, struct znode *node)
         entry = &dirty->entries[node->dirty - 1];
     }
     dirty->bytes -= entry->bytes;
-    entry->bytes = RECORD_FIXED + node->link.len + node->data_len;
+    entry->bytes = (uint32_t)(RECORD_FIXED + path_len + node->data_len +
+                              tree_acl_bytes(tree, node->acl_id));
     dirty->bytes += entry->bytes;
 }
 
@@ -95,7 +98,8 @@ static size_t put_node(struct tree *tree, struct znode *node, struct buf *list)
 
     tree_record(tree, node, &tree->scratch, &record);
     record_put_znode(list, &record);
-    return record.data.len + record.path.len * PATH_BYTE_COST;
+    return record.data.len + record.path.len * PATH_BYTE_COST +
+           tree_acl_bytes(tree, node->acl_id) * ACL_BYTE_COST;
 }
 
 /* Returns the bytes copied. */

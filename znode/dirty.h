@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 
+struct tree;
 struct znode;
 
 struct dirty_entry {
@@ -26,7 +27,9 @@ struct dirty {
 
 /* dirty may be zeroed; leaves it empty. */
 void dirty_finish(struct dirty *dirty);
-void dirty_mark(struct dirty *dirty, struct znode *node);
+/* Records that the znode has changed. Its path and its ACL count toward the
+ * size of the next checkpoint, because every record contains both. */
+void dirty_mark(struct tree *tree, struct znode *node, size_t path_len);
 /* The node on disk is up to date. */
 void dirty_unmark(struct dirty *dirty, struct znode *node);
 /* Called before the node is destroyed. */

@@ -11,6 +11,7 @@ struct owner {
     struct map_link link; /* key: session id */
     struct znode *first, *last;
     size_t count;
+    size_t path_bytes;
 };
 
 struct sort_item {
@@ -60,7 +61,8 @@ static void append(struct owner *owner, struct znode *node)
     owner->last = node;
 }
 
-void ephemerals_add(struct ephemerals *ephemerals, struct znode *node)
+void ephemerals_add(struct ephemerals *ephemerals, struct znode *node,
+                    size_t path_len)
 {
     struct owner *owner = find(ephemerals, node->owner);
 
@@ -70,10 +72,12 @@ void ephemerals_add(struct ephemerals *ephemerals, struct znode *node)
     }
     append(owner, node);
     owner->count++;
+    owner->path_bytes += path_len;
     ephemerals->count++;
 }
 
-void ephemerals_remove(struct ephemerals *ephemerals, struct znode *node)
+void ephemerals_remove(struct ephemerals *ephemerals, struct znode *node,
+                       size_t path_len)
 {
     struct owner *owner = find(ephemerals, node->owner);
 
@@ -89,6 +93,7 @@ void ephemerals_remove(struct ephemerals *ephemerals, struct znode *node)
         node->ephemeral_next->ephemeral_prev = node->ephemeral_prev;
     }
     ephemerals->count--;
+    owner->path_bytes -= path_len;
     if (--owner->count == 0) {
         map_remove(&ephemerals->by_session, &owner->link);
         mem_free(owner);
@@ -161,6 +166,13 @@ size_t tree_ephemeral_count(const struct tree *tree, uint64_t session_id)
     struct owner *owner = find(&tree->ephemerals, session_id);
 
     return owner == NULL ? 0 : owner->count;
+}
+
+size_t tree_ephemeral_bytes(const struct tree *tree, uint64_t session_id)
+{
+    struct owner *owner = find(&tree->ephemerals, session_id);
+
+    return owner == NULL ? 0 : owner->path_bytes;
 }
 
 uint64_t tree_ephemeral_session_next(const struct tree *tree, uint64_t after)

@@ -14,8 +14,10 @@ struct ephemerals {
 
 void ephemerals_init(struct ephemerals *ephemerals, uint64_t hash_seed);
 void ephemerals_finish(struct ephemerals *ephemerals); /* the nodes stay */
-void ephemerals_add(struct ephemerals *ephemerals, struct znode *node);
-void ephemerals_remove(struct ephemerals *ephemerals, struct znode *node);
+void ephemerals_add(struct ephemerals *ephemerals, struct znode *node,
+                    size_t path_len);
+void ephemerals_remove(struct ephemerals *ephemerals, struct znode *node,
+                       size_t path_len);
 struct znode *ephemerals_first(const struct ephemerals *ephemerals,
                                uint64_t session_id); /* NULL: none */
 /* Called after a load, in which nodes are sorted by path. */

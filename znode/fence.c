@@ -221,19 +221,18 @@ bool fence_allows(const struct tree *tree, const struct fence *fence,
                   enum fence_kind kind, const struct fence_request *request)
 {
     const struct znode *node = fence->nodes[kind];
-    const struct zk_acl *acl;
     size_t count;
 
     if (node == NULL) {
         return true;
     }
-    acl = tree_acl(tree, node->acl_id, &count);
+    (void)tree_acl(tree, node->acl_id, &count);
     /* Data are rules of a later release, which may refuse anybody. */
     if (node->data_len > 0 || count == 0) {
         return acl_is_super(request->auth, request->auth_count);
     }
-    return acl_allows(acl, count, request->perm, request->auth,
-                      request->auth_count);
+    return tree_acl_allows(tree, node->acl_id, request->perm, request->auth,
+                           request->auth_count);
 }
 
 static enum fence_verdict check(const struct tree *tree,

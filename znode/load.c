@@ -126,7 +126,7 @@ static struct znode *find_parent(struct tree *tree, struct slice parent_path)
 static void link_new(struct tree *tree, struct znode *node, struct slice path)
 {
     if (node_is_ephemeral(node)) {
-        ephemerals_add(&tree->ephemerals, node);
+        ephemerals_add(&tree->ephemerals, node, path.len);
     }
     collect_update(&tree->collect, node);
     if (node->parent->children_count == 1) {

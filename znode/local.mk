@@ -1,6 +1,7 @@
 noinst_LIBRARIES += znode/libznode.a
 znode_libznode_a_SOURCES = \
 	znode/acl.c znode/acl.h \
+	znode/acl_index.c znode/acl_index.h \
 	znode/acl_table.c znode/acl_table.h \
 	znode/apply.c \
 	znode/container.c znode/container.h \

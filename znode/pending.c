@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "proto/path.h"
+#include "znode/acl.h"
 
 static struct pending_entry *make(struct pending *pending, struct slice path,
                                   const struct znode *node);
@@ -70,6 +71,21 @@ const struct zk_acl *pending_acl(const struct pending *pending,
     return view->acl->items;
 }
 
+bool pending_allows(const struct pending *pending,
+                    const struct pending_view *view, enum zk_perm perm,
+                    const struct zk_auth *auth, size_t auth_count)
+{
+    const struct pending_acl *acl = view->acl;
+
+    if (acl == NULL) {
+        return tree_acl_allows(pending->tree, view->acl_id, perm, auth,
+                               auth_count);
+    }
+    budget_charge(tree_budget(pending->tree),
+                  acl_allows_cost(acl->count, acl->stored_bytes, auth_count));
+    return acl_allows(acl->items, acl->count, perm, auth, auth_count);
+}
+
 /* node is path's node in the tree, or NULL. */
 static size_t children_of(const struct pending *pending, struct slice path,
                           const struct znode *node)
@@ -97,6 +113,8 @@ static bool children_all_gone(const struct pending *pending, struct slice path,
     /* Number of children in the tree whose session is not closing. */
     size_t left = 0;
 
+    budget_charge(tree_budget(pending->tree),
+                  (entries + znode_children_count(node)) / 4);
     for (const struct znode *child = NULL;
          left <= entries && (child = znode_child_next(node, child)) != NULL;) {
         left += closes(pending, znode_owner(child)) ? 0 : 1;
@@ -175,6 +193,19 @@ static void save(struct pending *pending, struct pending_entry *entry)
     }
 }
 
+/* Counts the ACL of a changed znode, once in each savepoint. */
+static void count_rewrite(struct pending *pending, struct pending_entry *entry)
+{
+    const struct pending_view *view = &entry->view;
+
+    if (entry->exists && entry->rewritten_in != pending->savepoint) {
+        entry->rewritten_in = pending->savepoint;
+        pending->rewritten_acl_bytes +=
+            view->acl != NULL ? view->acl->stored_bytes
+                              : tree_acl_bytes(pending->tree, view->acl_id);
+    }
+}
+
 struct pending_entry *pending_open(struct pending *pending, struct slice path)
 {
     struct pending_entry *entry = find(pending, path);
@@ -189,6 +220,7 @@ struct pending_entry *pending_open(struct pending *pending, struct slice path)
         }
         entry = make(pending, path, node);
     }
+    count_rewrite(pending, entry);
     return entry->exists ? entry : NULL;
 }
 
@@ -259,6 +291,7 @@ static struct pending_acl *acl_copy(const struct zk_acl *acl, size_t count)
     copy = mem_alloc(size);
     copy->refs = 1;
     copy->count = count;
+    copy->stored_bytes = acl_stored_bytes(acl, count);
     at = (uint8_t *)&copy->items[count];
     for (size_t i = 0; i < count; i++) {
         struct slice scheme = acl[i].id.scheme, id = acl[i].id.id;
@@ -329,12 +362,14 @@ void pending_create(struct pending *pending, struct pending_entry *parent,
 static void take_off(struct pending *pending, struct pending_entry *entry)
 {
     uint64_t owner = entry->view.owner;
+    struct pending_entry *parent;
 
     entry->exists = false;
     entry->detached = true;
     /* Count while the entry is still in the owner's list. */
-    count(pending, touch(pending, path_parent(entry->link.key.bytes)), owner,
-          -1);
+    parent = touch(pending, path_parent(entry->link.key.bytes));
+    count_rewrite(pending, parent);
+    count(pending, parent, owner, -1);
     pending_set_owner(pending, entry);
 }
 

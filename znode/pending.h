@@ -54,6 +54,9 @@ struct pending {
     uint64_t savepoint; /* number of the savepoint, which rises */
     struct pending_undo *undo;
     size_t undo_count, undo_capacity, changes_kept;
+    /* Total size of the ACLs of the existing znodes that the savepoint has
+     * changed. The next checkpoint writes each of these ACLs again. */
+    uint64_t rewritten_acl_bytes;
 };
 
 void pending_init(struct pending *pending, const struct tree *tree,
@@ -66,6 +69,10 @@ bool pending_find(const struct pending *pending, struct slice path,
 const struct zk_acl *pending_acl(const struct pending *pending,
                                  const struct pending_view *view,
                                  size_t *count);
+/* Returns true if the znode's ACL grants the permission to these ids. */
+bool pending_allows(const struct pending *pending,
+                    const struct pending_view *view, enum zk_perm perm,
+                    const struct zk_auth *auth, size_t auth_count);
 /* Includes ephemerals of a closing session until the close is committed. */
 size_t pending_children(const struct pending *pending, struct slice path);
 bool pending_has_children(const struct pending *pending, struct slice path);

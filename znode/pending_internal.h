@@ -6,6 +6,7 @@
 
 struct pending_acl {
     size_t refs, count;
+    size_t stored_bytes;   /* see acl_stored_bytes() */
     struct zk_acl items[]; /* followed by their bytes */
 };
 
@@ -32,7 +33,8 @@ struct pending_entry {
     struct list owned;           /* in owner's list */
     struct pending_owner *owner; /* set for an existing ephemeral, else NULL */
     zxid_t zxid;
-    uint64_t savepoint; /* the last savepoint that saved it for an undo */
+    uint64_t savepoint;    /* the last savepoint that saved it for an undo */
+    uint64_t rewritten_in; /* the last savepoint that counted its ACL */
     int64_t children_change;
     bool exists;
     /* A queued change, or the close, subtracts the tree's node at this path

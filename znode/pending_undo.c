@@ -168,6 +168,7 @@ void pending_begin(struct pending *pending, zxid_t zxid)
     CHECK(zxid >= pending->zxid);
     pending->zxid = zxid;
     pending->savepoint++;
+    pending->rewritten_acl_bytes = 0;
     pending->changes_kept = pending->changes_count;
 }
 

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 
 #define NO_PART SIZE_MAX
+#define ACCOUNTS_PER_UNIT 4
 
 struct account {
     struct map_link link;
@@ -79,6 +80,7 @@ void pending_usage_add(struct pending_usage *usage, struct slice path,
                        struct tree_usage change)
 {
     struct tree_limit limit = {0};
+    size_t accounts = 0;
 
     while (tree_limit_next(usage->tree, path, &limit)) {
         struct account *account = touch(usage, &limit);
@@ -90,7 +92,9 @@ void pending_usage_add(struct pending_usage *usage, struct slice path,
         } else if (account->over_since == NO_PART) {
             account->over_since = usage->part;
         }
+        accounts++;
     }
+    budget_charge(tree_budget(usage->tree), accounts / ACCOUNTS_PER_UNIT);
 }
 
 struct usage_excess pending_usage_excess(const struct pending_usage *usage)

@@ -11,6 +11,11 @@
 #define TXN_OVERHEAD ((size_t)128)
 #define PART_OVERHEAD ((size_t)96)
 #define ACL_OVERHEAD ((size_t)32)
+/* Closing a session holds the paths of all of its ephemeral znodes in memory,
+ * so their total length is limited: to this many bytes for each znode that
+ * ephemerals_max allows, or to the minimum if that is greater. */
+#define EPHEMERAL_PATH_BYTES ((size_t)320)
+#define EPHEMERAL_BYTES_MIN ((size_t)32 * 1024 * 1024)
 #define LENGTH_SIZE ((size_t)4) /* written before each name in a list */
 
 struct prep *prep_create(const struct tree *tree, uint64_t hash_seed)
@@ -29,6 +34,7 @@ void prep_destroy(struct prep *prep)
     if (prep == NULL) {
         return;
     }
+    prep_cancel(prep);
     pending_finish(&prep->pending);
     pending_usage_finish(&prep->usage);
     mem_free(prep);
@@ -154,6 +160,22 @@ static enum zk_code quota(const struct prep_work *work, struct slice path,
     return work->nested ? ZK_OK : check_quotas(work, &part);
 }
 
+static bool may_add_ephemeral(const struct prep_work *work, uint64_t owner,
+                              struct slice path)
+{
+    size_t count_max = work->context->ephemerals_max;
+    size_t bytes = tree_ephemeral_bytes(work->prep->tree, owner) + path.len;
+
+    if (bytes > EPHEMERAL_BYTES_MIN &&
+        bytes / EPHEMERAL_PATH_BYTES > count_max) {
+        work->context->over_budget =
+            "the paths of the session's ephemeral znodes are too long in "
+            "total; use shorter paths or raise ephemeralsMax";
+        return false;
+    }
+    return pending_ephemerals(&work->prep->pending, owner) < count_max;
+}
+
 static enum zk_code create_limits(const struct prep_work *work,
                                   struct slice path, uint64_t owner,
                                   size_t data_len)
@@ -161,8 +183,7 @@ static enum zk_code create_limits(const struct prep_work *work,
     struct slice parent = path_parent(path);
 
     if (zk_owner_kind(owner) == ZK_NODE_EPHEMERAL &&
-        pending_ephemerals(&work->prep->pending, owner) >=
-            work->context->ephemerals_max) {
+        !may_add_ephemeral(work, owner, path)) {
         return ZK_QUOTA_EXCEEDED;
     }
     if (!has_room(work, parent, path_name(path).len)) {
@@ -175,20 +196,18 @@ static enum zk_code create_limits(const struct prep_work *work,
 static bool allowed(const struct prep_work *work,
                     const struct pending_view *view, enum zk_perm perm)
 {
-    const struct zk_acl *acl;
-    size_t count;
+    const struct acl_author *author = &work->context->author;
 
-    if (work->context->skip_acl) {
-        return true;
-    }
-    acl = pending_acl(&work->prep->pending, view, &count);
-    return acl_allows(acl, count, perm, work->context->author.auth,
-                      work->context->author.auth_count);
+    return work->context->skip_acl ||
+           pending_allows(&work->prep->pending, view, perm, author->auth,
+                          author->auth_count);
 }
 
 static void add_size(struct prep_work *work, size_t texts,
                      const struct zk_acl *acl, size_t acl_count)
 {
+    size_t size_before = work->size_max;
+
     work->size_min += texts;
     work->size_max += texts + PART_OVERHEAD;
     for (size_t i = 0; i < acl_count; i++) {
@@ -198,6 +217,9 @@ static void add_size(struct prep_work *work, size_t texts,
         work->size_min += acl_count > 1 ? len : 0;
         work->size_max += len + ACL_OVERHEAD;
     }
+    budget_charge(tree_budget(work->prep->tree), acl_count / 2);
+    budget_charge_bytes(tree_budget(work->prep->tree),
+                        work->size_max - size_before);
 }
 
 /* Follows PrepRequestProcessor.pRequest2TxnCreate(). */
@@ -470,6 +492,7 @@ bool prep_fits(const struct prep_work *work, const struct txn *txn)
 static void begin(struct prep *prep, const struct prep_context *context,
                   struct txn *txn)
 {
+    CHECK(prep->work.request == NULL);
     *txn = (struct txn){.session_id = context->session_id,
                         .origin_id = context->origin_id,
                         .origin_request = context->origin_request,
@@ -480,6 +503,7 @@ static void begin(struct prep *prep, const struct prep_context *context,
 
 static enum zk_code end(struct prep *prep, enum zk_code code)
 {
+    prep->work.request = NULL;
     if (code == ZK_OK) {
         pending_usage_keep(&prep->usage, prep->pending.zxid);
         pending_keep(&prep->pending);
@@ -499,43 +523,74 @@ void prep_close_session(struct prep *prep, struct prep_context *context,
     (void)end(prep, ZK_OK);
 }
 
+void prep_begin(struct prep *prep, const struct client_request *request,
+                struct prep_context *context, struct arena *arena,
+                struct txn *txn)
+{
+    context->quota_path = (struct slice){NULL, 0};
+    context->over_budget = NULL;
+    context->fence_verdict = FENCE_PASSES;
+    begin(prep, context, txn);
+    prep->work = (struct prep_work){.prep = prep,
+                                    .context = context,
+                                    .arena = arena,
+                                    .request = request,
+                                    .txn = txn,
+                                    .size_max = TXN_OVERHEAD};
+}
+
+bool prep_continue(struct prep *prep, uint64_t units,
+                   struct prep_result *result)
+{
+    struct prep_work *work = &prep->work;
+    const struct client_request *request = work->request;
+
+    *result = (struct prep_result){ZK_OK, SIZE_MAX};
+    if (request->op == ZK_OP_MULTI) {
+        if (!prep_multi(work, units, result)) {
+            return false;
+        }
+        if (result->code == ZK_OK) {
+            result->code = check_quotas(work, &result->failed_index);
+        }
+    } else if (request->op == ZK_OP_CHECK || request->op == ZK_OP_CHECK_STAT) {
+        /* These are valid only inside a multi: ZOOKEEPER-2623. */
+        result->code = ZK_UNIMPLEMENTED;
+    } else {
+        result->code = prep_part(work, request, work->txn);
+    }
+    if (result->code == ZK_OK && !prep_fits(work, work->txn)) {
+        result->code = ZK_MARSHALLING_ERROR;
+    }
+    if (result->code == ZK_OK && prep_changes_rules(request)) {
+        prep->rules_zxid = work->context->zxid;
+    }
+    (void)end(prep, result->code);
+    return true;
+}
+
+void prep_cancel(struct prep *prep)
+{
+    if (prep->work.request != NULL) {
+        (void)end(prep, ZK_CONNECTION_LOSS);
+    }
+}
+
 enum zk_code prep_request(struct prep *prep,
                           const struct client_request *request,
                           struct prep_context *context, struct arena *arena,
                           struct txn *txn, size_t *failed_index)
 {
-    struct prep_work work = {.prep = prep,
-                             .context = context,
-                             .arena = arena,
-                             .size_min = 0,
-                             .size_max = TXN_OVERHEAD};
-    enum zk_code code;
+    struct prep_result result = {ZK_OK, SIZE_MAX};
 
-    *failed_index = SIZE_MAX;
-    context->quota_path = (struct slice){NULL, 0};
-    context->fence_verdict = FENCE_PASSES;
     if (request->op == ZK_OP_CLOSE_SESSION) {
         prep_close_session(prep, context, txn);
-        return ZK_OK;
-    }
-    begin(prep, context, txn);
-    if (request->op == ZK_OP_MULTI) {
-        code = prep_multi(&work, request, txn, failed_index);
-        if (code == ZK_OK) {
-            code = check_quotas(&work, failed_index);
-        }
-    } else if (request->op == ZK_OP_CHECK || request->op == ZK_OP_CHECK_STAT) {
-        code = ZK_UNIMPLEMENTED; /* only inside a multi: ZOOKEEPER-2623 */
     } else {
-        code = prep_part(&work, request, txn);
+        prep_begin(prep, request, context, arena, txn);
+        CHECK(prep_continue(prep, UINT64_MAX, &result));
     }
-    if (code == ZK_OK && !prep_fits(&work, txn)) {
-        code = ZK_MARSHALLING_ERROR;
-    }
-    if (code == ZK_OK && prep_changes_rules(request)) {
-        prep->rules_zxid = context->zxid;
-    }
-    return end(prep, code);
+    *failed_index = result.failed_index;
+    return result.code;
 }
 
 bool prep_is_ready(const struct prep *prep)
@@ -625,6 +680,7 @@ enum zk_code prep_delete_container(struct prep *prep,
 
 void prep_committed(struct prep *prep, zxid_t zxid)
 {
+    CHECK(prep->work.request == NULL);
     pending_committed(&prep->pending, zxid);
     pending_usage_committed(&prep->usage, zxid);
     if (zxid >= prep->rules_zxid) {
@@ -634,6 +690,7 @@ void prep_committed(struct prep *prep, zxid_t zxid)
 
 void prep_abandon(struct prep *prep)
 {
+    prep_cancel(prep);
     pending_finish(&prep->pending);
     pending_init(&prep->pending, prep->tree, prep->hash_seed);
     pending_usage_committed(&prep->usage, UINT64_MAX);

@@ -41,6 +41,7 @@ struct prep_context {
     /* Results, for the log. A path with ptr NULL: none. */
     struct slice quota_path; /* the quota whose limit the request passes */
     struct slice full_path;  /* the parent that is full */
+    const char *over_budget; /* why the request is too expensive, or NULL */
     enum fence_verdict fence_verdict; /* the worst of its parts */
     struct fence_request fenced;      /* that part, unless it passes */
 };
@@ -50,6 +51,12 @@ void prep_destroy(struct prep *prep); /* prep may be NULL */
 
 /* True if the request changes fences or limits, should it succeed. */
 bool prep_changes_rules(const struct client_request *request);
+/* Returns true if the request changes subtree ACLs or quotas, and the author is
+ * one of the clients who are allowed to do so. */
+bool prep_may_change_rules(const struct tree *tree,
+                           const struct client_request *request,
+                           struct slice administrators,
+                           const struct zk_auth *auth, size_t auth_count);
 /* False while such a change is in flight: prep_request() must not be called,
  * because the tree alone says which rules there are. */
 bool prep_is_ready(const struct prep *prep);
@@ -60,11 +67,30 @@ bool prep_limits_are_open(const struct tree *tree, struct slice administrators);
 /* ZK_OK with a txn to propose (its slices borrow from request and arena), or
  * the code of the refusal. Only ZK_OK leaves pending changes. *failed_index:
  * the part of a multi that failed, whose code is returned; SIZE_MAX: the multi
- * as a whole was refused. A txn over txn_size_max is ZK_MARSHALLING_ERROR. */
+ * as a whole was refused. A txn over txn_size_max is ZK_MARSHALLING_ERROR, and
+ * a multi that would cause too much work for its size is ZK_BAD_ARGUMENTS. */
 enum zk_code prep_request(struct prep *prep,
                           const struct client_request *request,
                           struct prep_context *context, struct arena *arena,
                           struct txn *txn, size_t *failed_index);
+
+/* A large multi is prepared in several calls instead, so that it does not block
+ * the event loop. Call prep_begin(), and then prep_continue() until it returns
+ * true, or until you call prep_cancel(). In the meantime, the arguments must
+ * remain valid, the tree must not change, and no other request may be prepared.
+ *
+ * Each call of prep_continue() spends about the given number of units of the
+ * tree's budget. The result is the same as that of prep_request(). */
+struct prep_result {
+    enum zk_code code;
+    size_t failed_index;
+};
+void prep_begin(struct prep *prep, const struct client_request *request,
+                struct prep_context *context, struct arena *arena,
+                struct txn *txn);
+bool prep_continue(struct prep *prep, uint64_t units,
+                   struct prep_result *result);
+void prep_cancel(struct prep *prep);
 
 /* True if the context's author may change the data of this node. */
 bool prep_may_write(struct prep *prep, struct prep_context *context,

@@ -6,22 +6,30 @@
 #include "znode/pending_usage.h"
 #include "znode/prep.h"
 
-struct prep {
-    struct pending pending;
-    struct pending_usage usage;
-    zxid_t rules_zxid; /* of a change of fences or limits in flight, or 0 */
-    const struct tree *tree;
-    uint64_t hash_seed;
-};
-
 /* The request being prepared. */
 struct prep_work {
     struct prep *prep;
     struct prep_context *context;
     struct arena *arena;
+    const struct client_request *request;
+    struct txn *txn;
     bool nested; /* a part of a multi */
     /* Encoded bytes of the txn so far: a lower and an upper limit. */
     size_t size_min, size_max;
+    /* The remaining fields are used only for a multi. */
+    struct txn *parts;
+    size_t parts_done;
+    size_t quotas_created;
+    uint64_t units; /* the work that preparing the finished parts has cost */
+};
+
+struct prep {
+    struct pending pending;
+    struct pending_usage usage;
+    struct prep_work work; /* work.request is NULL between requests */
+    zxid_t rules_zxid;     /* of a change of fences or limits in flight, or 0 */
+    const struct tree *tree;
+    uint64_t hash_seed;
 };
 
 /* Prepares any op but a multi, or one part of a multi: checks, the txn's op,
@@ -29,9 +37,10 @@ struct prep_work {
  */
 enum zk_code prep_part(struct prep_work *work,
                        const struct client_request *request, struct txn *txn);
-enum zk_code prep_multi(struct prep_work *work,
-                        const struct client_request *request, struct txn *txn,
-                        size_t *failed_index);
+/* Continues a multi in the manner of prep_continue(), within the caller's
+ * savepoint. */
+bool prep_multi(struct prep_work *work, uint64_t units,
+                struct prep_result *result);
 /* True if the txn is within its limit. Its exact size is computed only near the
  * limit. */
 bool prep_fits(const struct prep_work *work, const struct txn *txn);

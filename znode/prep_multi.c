@@ -1,34 +1,108 @@
-/* On a leader: prepares a multi. */
+/* Prepares a multi on the leader, in as many slices as the caller wants.
+ *
+ * A multi is rejected if the work that it causes is out of proportion to its
+ * size. Otherwise a small request could keep every server busy for minutes, for
+ * example by changing thousands of znodes that share one very large ACL. */
 #include "znode/prep_internal.h"
+#include "znode/quota.h"
 
-/* Prepares all parts or none. Each part sees the pending changes of those
- * before it, within the caller's savepoint. */
-enum zk_code prep_multi(struct prep_work *work,
-                        const struct client_request *request, struct txn *txn,
-                        size_t *failed_index)
+/* Costs in the units of base/budget.h. */
+#define COST_PART 8
+/* Writing a checkpoint takes about this long for each byte of an ACL. */
+#define REWRITTEN_BYTES_PER_UNIT 64
+#define COUNTED_ZNODES_PER_UNIT 4
+
+/* A multi may cause a fixed amount of work (5 ms), and one more unit for every
+ * few bytes of its transaction. An ordinary part uses about a fifth of the
+ * allowance that it adds. */
+#define ALLOWANCE_UNITS 20000
+#define TXN_BYTES_PER_UNIT 2
+/* Every server counts the znodes below a new quota, which may be the whole
+ * tree. This many quota znodes in one multi are not charged for that. */
+#define QUOTAS_FREE 8
+/* Likewise, a multi may rewrite as many bytes of ACLs as a few single requests
+ * can. */
+#define REWRITTEN_BYTES_FREE ((uint64_t)4 * 1024 * 1024)
+
+/* Returns why the parts that have been prepared are too expensive, or NULL. */
+static const char *check_cost(const struct prep_work *work)
 {
-    size_t count = request->multi.count;
-    struct txn *parts = ARENA_NEW(work->arena, struct txn, count);
+    const struct prep *prep = work->prep;
+    uint64_t allowance = ALLOWANCE_UNITS + work->size_max / TXN_BYTES_PER_UNIT;
+    uint64_t znodes = tree_count(prep->tree) + pending_count(&prep->pending);
 
-    work->nested = true;
-    for (size_t i = 0; i < count; i++) {
-        enum zk_code code;
+    if (work->units > allowance) {
+        return "checking the operations of the multi takes too long; split it "
+               "into smaller requests";
+    }
+    if (prep->pending.rewritten_acl_bytes >
+        REWRITTEN_BYTES_FREE + allowance * REWRITTEN_BYTES_PER_UNIT) {
+        return "the multi changes too many znodes that have large ACLs; split "
+               "it into smaller requests";
+    }
+    if (work->quotas_created > QUOTAS_FREE &&
+        (work->quotas_created - QUOTAS_FREE) * znodes >
+            allowance * COUNTED_ZNODES_PER_UNIT) {
+        return "the multi creates too many quotas; split it into smaller "
+               "requests";
+    }
+    return NULL;
+}
 
-        parts[i] = (struct txn){0};
-        work->prep->usage.part = i;
-        code = prep_part(work, &request->multi.ops[i], &parts[i]);
-        if (code != ZK_OK) {
-            *failed_index = i;
-            return code;
+/* Prepares the next part, which sees the pending changes of the parts before
+ * it. */
+static void prepare_next(struct prep_work *work, struct prep_result *result)
+{
+    struct budget *budget = tree_budget(work->prep->tree);
+    uint64_t before = budget_spent(budget);
+    size_t index = work->parts_done++;
+    struct txn *part = &work->parts[index];
+
+    *part = (struct txn){0};
+    work->prep->usage.part = index;
+    result->code = prep_part(work, &work->request->multi.ops[index], part);
+    budget_charge(budget, COST_PART);
+    work->units += budget_spent(budget) - before;
+    if (result->code != ZK_OK) {
+        result->failed_index = index;
+        return;
+    }
+    /* Stop early: "auth" in an ACL expands to all ids of the connection, so
+     * that a part may become many times as long as its request. */
+    if (work->size_min > work->context->txn_size_max) {
+        result->code = ZK_MARSHALLING_ERROR;
+        return;
+    }
+    if (part->op == ZK_OP_CREATE && quota_flags(part->create.path) != 0) {
+        work->quotas_created++;
+    }
+    work->context->over_budget = check_cost(work);
+    if (work->context->over_budget != NULL) {
+        result->code = ZK_BAD_ARGUMENTS;
+    }
+}
+
+bool prep_multi(struct prep_work *work, uint64_t units,
+                struct prep_result *result)
+{
+    size_t count = work->request->multi.count;
+    uint64_t before = work->units;
+
+    if (!work->nested) {
+        work->nested = true;
+        work->parts = ARENA_NEW(work->arena, struct txn, count);
+    }
+    while (work->parts_done < count) {
+        if (work->units - before >= units) {
+            return false;
         }
-        /* Stop early: "auth" in an ACL expands to all ids of the connection, so
-         * that a part may become many times as long as its request. */
-        if (work->size_min > work->context->txn_size_max) {
-            return ZK_MARSHALLING_ERROR;
+        prepare_next(work, result);
+        if (result->code != ZK_OK) {
+            return true;
         }
     }
-    txn->op = txn->request_op = ZK_OP_MULTI;
-    txn->multi.ops = parts;
-    txn->multi.count = count;
-    return ZK_OK;
+    work->txn->op = work->txn->request_op = ZK_OP_MULTI;
+    work->txn->multi.ops = work->parts;
+    work->txn->multi.count = count;
+    return true;
 }

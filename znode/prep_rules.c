@@ -20,35 +20,67 @@ static bool passes(struct prep_work *work, struct slice path, enum zk_perm perm)
     return verdict != FENCE_REFUSES;
 }
 
-bool prep_changes_rules(const struct client_request *request)
-{
-    struct slice path;
+enum rules { RULES_QUOTAS = 1, RULES_FENCES = 2 };
 
+/* Creating either znode of a quota makes every server count a subtree. */
+static unsigned rules_at(struct slice path, bool creates)
+{
+    if (!slice_starts_with(path, SLICE_LITERAL("/zookeeper/"))) {
+        return 0;
+    }
+    if (creates ? quota_flags(path) != 0 : quota_is_limits(path)) {
+        return RULES_QUOTAS;
+    }
+    return path_is_within(path, FENCES) ? RULES_FENCES : 0;
+}
+
+/* Returns the kinds of rules that the request changes, as bits. */
+static unsigned rules_changed(const struct client_request *request)
+{
+    unsigned rules = 0;
+
+    /* The records of all of these operations begin with the path. */
     switch ((int)request->op) {
         case ZK_OP_MULTI:
             for (size_t i = 0; i < request->multi.count; i++) {
-                if (prep_changes_rules(&request->multi.ops[i])) {
-                    return true;
-                }
+                rules |= rules_changed(&request->multi.ops[i]);
             }
-            return false;
+            return rules;
         case ZK_OP_CREATE:
         case ZK_OP_CREATE2:
         case ZK_OP_CREATE_CONTAINER:
         case ZK_OP_CREATE_TTL:
+            return rules_at(request->path.path, true);
         case ZK_OP_DELETE:
         case ZK_OP_SET_DATA:
-            path = request->path.path; /* all of their records begin with it */
-            return slice_starts_with(path, SLICE_LITERAL("/zookeeper/")) &&
-                   (quota_is_limits(path) || path_is_within(path, FENCES));
+            return rules_at(request->path.path, false);
         default:
-            return false;
+            return 0;
     }
+}
+
+bool prep_changes_rules(const struct client_request *request)
+{
+    return rules_changed(request) != 0;
 }
 
 bool prep_limits_are_open(const struct tree *tree, struct slice administrators)
 {
     return administrators.len == 0 && tree_fences(tree)->enforced == 0;
+}
+
+bool prep_may_change_rules(const struct tree *tree,
+                           const struct client_request *request,
+                           struct slice administrators,
+                           const struct zk_auth *auth, size_t auth_count)
+{
+    unsigned rules = rules_changed(request);
+
+    if ((rules & RULES_FENCES) != 0) {
+        return acl_is_super(auth, auth_count);
+    }
+    return rules != 0 && (prep_limits_are_open(tree, administrators) ||
+                          acl_is_named(administrators, auth, auth_count));
 }
 
 static enum zk_code admit_to_quotas(struct prep_work *work, struct slice path,

@@ -34,6 +34,7 @@ static struct znode *node_of(struct hash_link *link)
 static struct znode *find(const struct tree *tree, struct slice path,
                           uint32_t hash)
 {
+    budget_charge_path(tree->budget, path.len);
     for (struct hash_link *link = hash_table_first(&tree->nodes, hash);
          link != NULL; link = link->chain) {
         struct znode *node = node_of(link);
@@ -99,7 +100,7 @@ static void create_one(struct tree *tree, struct slice path,
     if (parent == NULL) {
         tree->root = node;
     }
-    dirty_mark(&tree->dirty, node);
+    dirty_mark(tree, node, path.len);
 }
 
 /* Stats as in ZooKeeper's fresh tree, where these nodes exist without a create.
@@ -118,6 +119,7 @@ struct tree *tree_create(uint64_t hash_seed)
     struct tree *tree = MEM_NEW(struct tree);
 
     tree->hash_seed = hash_seed;
+    tree->budget = &tree->own_budget;
     tree->pool = pool_create();
     hash_table_init(&tree->nodes);
     acl_table_init(&tree->acls, hash_seed);
@@ -128,6 +130,16 @@ struct tree *tree_create(uint64_t hash_seed)
     list_init(&tree->cursors);
     tree_create_builtin(tree);
     return tree;
+}
+
+void tree_set_budget(struct tree *tree, struct budget *budget)
+{
+    tree->budget = budget;
+}
+
+struct budget *tree_budget(const struct tree *tree)
+{
+    return tree->budget;
 }
 
 static void free_nodes(struct pool *pool, struct hash_table *nodes, size_t *at,
@@ -253,7 +265,35 @@ size_t tree_long_lists(const struct tree *tree)
 bool tree_all_allow(const struct tree *tree, enum zk_perm perm,
                     const struct zk_auth *auth, size_t auth_count)
 {
-    return acl_table_all_allow(&tree->acls, perm, auth, auth_count);
+    return acl_table_all_allow(&tree->acls, perm, auth, auth_count,
+                               tree->budget);
+}
+
+bool tree_acl_allows(const struct tree *tree, uint32_t acl_id,
+                     enum zk_perm perm, const struct zk_auth *auth,
+                     size_t auth_count)
+{
+    return acl_table_allows(&tree->acls, acl_id, perm, auth, auth_count,
+                            tree->budget);
+}
+
+size_t tree_acl_bytes(const struct tree *tree, uint32_t acl_id)
+{
+    return acl_table_stored_bytes(&tree->acls, acl_id);
+}
+
+uint64_t tree_acls_size(const struct tree *tree)
+{
+    return tree->acls.stored_bytes;
+}
+
+struct slice tree_path(const struct tree *tree, const struct znode *node,
+                       struct arena *arena)
+{
+    struct slice path = znode_path(node, arena);
+
+    budget_charge_path(tree->budget, path.len);
+    return path;
 }
 
 const struct zk_acl *tree_acl(const struct tree *tree, uint32_t acl_id,
@@ -308,7 +348,7 @@ void tree_raise(struct tree *tree, struct znode *node, struct slice path,
 {
     uint64_t path_digest;
 
-    dirty_mark(&tree->dirty, node);
+    dirty_mark(tree, node, path.len);
     if (sequence <= node->sequence && pzxid <= node->pzxid) {
         return; /* another part of the same transaction has raised them */
     }

@@ -7,6 +7,7 @@
 #define CORRAL_ZNODE_TREE_H
 
 #include "base/arena.h"
+#include "base/budget.h"
 #include "base/buf.h"
 #include "proto/client.h"
 #include "proto/record.h"
@@ -22,6 +23,12 @@ struct znode;
 struct tree *tree_create(uint64_t hash_seed);
 void tree_destroy(struct tree *tree); /* tree may be NULL */
 
+/* Makes the tree charge lookups, permission checks and changes to this budget,
+ * which must remain valid while the tree is used. A new tree has a budget of
+ * its own. */
+void tree_set_budget(struct tree *tree, struct budget *budget);
+struct budget *tree_budget(const struct tree *tree);
+
 /* ---- Reads. Returned pointers and slices are valid until the next change. */
 
 const struct znode *tree_find(const struct tree *tree, struct slice path);
@@ -35,6 +42,8 @@ size_t tree_count(const struct tree *tree);
 size_t tree_ephemerals_count(const struct tree *tree);
 uint64_t tree_data_size(const struct tree *tree); /* bytes of paths and data */
 uint64_t tree_digest(const struct tree *tree);    /* equal for equal trees */
+/* Returns the approximate size of the ACLs in the records of all znodes. */
+uint64_t tree_acls_size(const struct tree *tree);
 
 struct slice znode_data(const struct znode *node); /* ptr NULL: data are null */
 struct slice znode_name(const struct znode *node); /* "" for the root */
@@ -62,6 +71,9 @@ const struct znode *znode_walk_next(const struct znode *root,
 const struct znode *znode_walk_past(const struct znode *root,
                                     const struct znode *at);
 struct slice znode_path(const struct znode *node, struct arena *arena);
+/* Returns znode_path() and charges the work to the tree's budget. */
+struct slice tree_path(const struct tree *tree, const struct znode *node,
+                       struct arena *arena);
 /* Everything that a checkpoint stores of a node. Its path is written into the
  * buffer. */
 void tree_record(const struct tree *tree, const struct znode *node,
@@ -81,6 +93,13 @@ const struct znode *tree_long_list_next(struct tree *tree);
 const struct zk_acl *tree_acl(const struct tree *tree, uint32_t acl_id,
                               size_t *count);
 
+/* Returns true if the ACL grants the permission to a client with these ids. */
+bool tree_acl_allows(const struct tree *tree, uint32_t acl_id,
+                     enum zk_perm perm, const struct zk_auth *auth,
+                     size_t auth_count);
+/* Returns acl_stored_bytes() of the ACL. */
+size_t tree_acl_bytes(const struct tree *tree, uint32_t acl_id);
+
 /* True if the ACLs of all znodes grant this permission. */
 bool tree_all_allow(const struct tree *tree, enum zk_perm perm,
                     const struct zk_auth *auth, size_t auth_count);
@@ -90,13 +109,15 @@ const struct znode *tree_ephemeral_next(const struct tree *tree,
                                         uint64_t session_id,
                                         const struct znode *after);
 size_t tree_ephemeral_count(const struct tree *tree, uint64_t session_id);
+/* Returns the total length of the paths of a session's ephemeral znodes. */
+size_t tree_ephemeral_bytes(const struct tree *tree, uint64_t session_id);
 /* The next session that owns ephemerals, in no particular order; 0 for the
  * first and at the end. */
 uint64_t tree_ephemeral_session_next(const struct tree *tree, uint64_t after);
 
 /* Container and TTL nodes that may be deleted now: at most max, longest due
- * first. never_used_ms: the age from which containers that never had a child
- * may be; 0: never. */
+ * first, and fewer if their paths exceed a megabyte. never_used_ms: the age
+ * from which containers that never had a child may be; 0: never. */
 size_t tree_container_candidates(const struct tree *tree, int64_t wall_ms,
                                  int64_t never_used_ms, size_t max,
                                  struct arena *arena, struct slice **paths);

@@ -34,6 +34,8 @@ struct retired_nodes {
 
 struct tree {
     uint64_t hash_seed;
+    struct budget *budget; /* own_budget, unless tree_set_budget() was called */
+    struct budget own_budget;
     struct pool *pool;       /* for its nodes and the retired ones */
     struct hash_table nodes; /* by path; the root too */
     struct znode *root, *quota_root;

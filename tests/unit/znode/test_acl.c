@@ -4,7 +4,9 @@
 #include "leader.h"
 
 #include "base/mem.h"
+#include "base/prng.h"
 #include "znode/acl.h"
+#include "znode/acl_index.h"
 
 static const struct acl_author nobody;
 
@@ -294,4 +296,50 @@ Test(znode_acl, masking_hides_hashes_and_nothing_else)
     cr_assert(slice_equal(masked[1].id.id, text("anyone")));
     cr_assert(slice_equal(masked[2].id.id, text("fe80::1")));
     arena_destroy(arena);
+}
+
+Test(znode_acl, the_index_agrees_with_the_list)
+{
+    static const char *const ids[][2] = {
+        {"world", "anyone"},   {"world", "other"},
+        {"digest", "a:same="}, {"digest", "long-name:same-suffix="},
+        {"digest", ""},        {"digest", "else-name:same-suffix="},
+        {"sasl", "a:same="},   {"sasl", "super"},
+        {"sasl", "bob"},       {"x509", "CN=bob"},
+        {"ip", "10.0.0.1"},    {"ip", "10.0.0.0/8"},
+        {"ip", "10.1.2.3"},    {"ip", "::/0"},
+        {"ip", "fe80::1"},     {"ip", "malformed"},
+    };
+    enum { IDS = sizeof(ids) / sizeof(ids[0]) };
+    struct budget budget = {0};
+    struct prng prng;
+
+    prng_init(&prng, 1);
+    for (int round = 0; round < 20000; round++) {
+        size_t count = 1 + prng_below(&prng, 8);
+        size_t auth_count = prng_below(&prng, 4);
+        struct zk_acl acl[8];
+        struct zk_auth auth[3];
+        struct acl_index *index;
+
+        for (size_t i = 0; i < count; i++) {
+            const char *const *id = ids[prng_below(&prng, IDS)];
+
+            acl[i] = make_acl((int32_t)prng_below(&prng, 80) - 8, id[0], id[1]);
+        }
+        for (size_t i = 0; i < auth_count; i++) {
+            const char *const *id = ids[prng_below(&prng, IDS)];
+
+            auth[i] = make_auth(id[0], id[1]);
+            auth[i].super = prng_below(&prng, 50) == 0;
+        }
+        index = acl_index_create(acl, count);
+        for (enum zk_perm perm = 1; perm <= ZK_PERM_ALL; perm++) {
+            if (acl_index_allows(index, perm, auth, auth_count, &budget) !=
+                acl_allows(acl, count, perm, auth, auth_count)) {
+                cr_assert_fail("round %d, permissions %d", round, (int)perm);
+            }
+        }
+        mem_free(index);
+    }
 }

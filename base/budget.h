@@ -1,0 +1,72 @@
+/* A work budget, which limits how long one step of the event loop takes.
+ *
+ * Work is counted instead of timed, so that the same inputs always produce the
+ * same effects. One unit stands for about a quarter of a microsecond. The code
+ * that does the work charges for it, and loops whose length depends on a client
+ * check the budget before they continue.
+ *
+ * The total only ever grows. To measure or limit one piece of work, remember
+ * budget_spent() before the work and compare it afterward. */
+#ifndef CORRAL_BASE_BUDGET_H
+#define CORRAL_BASE_BUDGET_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Bytes that can be copied, compared or hashed for one unit. */
+#define BUDGET_BYTES_PER_UNIT 512
+/* Bytes of a path that can be processed for one unit. A path costs more than
+ * other bytes, because every second byte may name another ancestor. */
+#define BUDGET_PATH_BYTES_PER_UNIT 32
+
+/* A zeroed budget is valid and exhausted. */
+struct budget {
+    uint64_t spent; /* units charged since the budget was created */
+    uint64_t limit; /* the value of spent at which the current step ends */
+};
+
+/* Begins a step that may spend the given number of units. */
+static inline void budget_grant(struct budget *budget, uint64_t units)
+{
+    budget->limit = budget->spent + units;
+}
+
+/* Ends the current step without charging for any work. */
+static inline void budget_yield(struct budget *budget)
+{
+    budget->limit = budget->spent;
+}
+
+static inline void budget_charge(struct budget *budget, uint64_t units)
+{
+    budget->spent += units;
+}
+
+static inline void budget_charge_bytes(struct budget *budget, size_t bytes)
+{
+    budget->spent += bytes / BUDGET_BYTES_PER_UNIT;
+}
+
+static inline void budget_charge_path(struct budget *budget, size_t path_len)
+{
+    budget->spent += path_len / BUDGET_PATH_BYTES_PER_UNIT;
+}
+
+static inline uint64_t budget_spent(const struct budget *budget)
+{
+    return budget->spent;
+}
+
+static inline bool budget_exhausted(const struct budget *budget)
+{
+    return budget->spent >= budget->limit;
+}
+
+/* Returns the units that the current step may still spend. */
+static inline uint64_t budget_left(const struct budget *budget)
+{
+    return budget_exhausted(budget) ? 0 : budget->limit - budget->spent;
+}
+
+#endif
