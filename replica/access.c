@@ -29,15 +29,14 @@ static bool owns_root(const struct replica *r, const struct zk_auth *auth,
          .id = {(const uint8_t *)"::", 2}},
     };
     const struct znode *root = tree_find(r->tree, SLICE_LITERAL("/"));
-    const struct zk_acl *acl;
-    size_t count;
+    uint32_t acl_id;
 
     if (r->config.skip_acl || root == NULL || r->fences.table->enforced > 0) {
         return false;
     }
-    acl = tree_acl(r->tree, znode_acl_id(root), &count);
-    return !acl_allows(acl, count, ZK_PERM_ADMIN, anybody, 2) &&
-           acl_allows(acl, count, ZK_PERM_ALL, auth, auth_count);
+    acl_id = znode_acl_id(root);
+    return !tree_acl_allows(r->tree, acl_id, ZK_PERM_ADMIN, anybody, 2) &&
+           tree_acl_allows(r->tree, acl_id, ZK_PERM_ALL, auth, auth_count);
 }
 
 /* The superuser, the operator, and those of config.administrators. */

@@ -252,7 +252,7 @@ enum zk_code activity_report(struct replica *r, const struct conn *conn,
         put_history(r, &json);
     }
     json_close(&json, '}');
-    r->budget -= (int)r->config.slice_units / (history ? 1 : 4);
+    budget_charge(&r->budget, r->config.slice_units / (history ? 1 : 4));
     buf_append_text(&text, "\n");
     response->lines = arena_copy(r->arena, buf_bytes(&text));
     response->next = (struct slice){NULL, 0};

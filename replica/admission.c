@@ -7,6 +7,9 @@
  * inbox, so that its pings are answered. */
 #define INBOX_BYTES_MAX ((size_t)64 * 1024)
 
+/* The work that the remaining frames of a closed connection may cause. */
+#define LAST_FRAMES_UNITS ((uint64_t)8 * SLICE_UNITS)
+
 /* The local session is being upgraded to a global one: local_sessions.c. */
 static bool is_upgrading(const struct conn *conn)
 {
@@ -117,16 +120,19 @@ void admit_frame(struct replica *r, const struct replica_input *input)
 
 void admit_last_frames(struct replica *r, struct conn *conn)
 {
+    uint64_t end = budget_spent(&r->budget) + LAST_FRAMES_UNITS;
     bool taken = true;
 
     /* No frame may pass one that is not taken. */
     while (taken && conn->state == CONN_OPEN && !list_empty(&conn->inbox) &&
-           !frames_wait(r) && conn->output < r->config.output_mark) {
+           !frames_wait(r) && conn->output < r->config.output_mark &&
+           budget_spent(&r->budget) < end) {
         struct held_frame *held =
             LIST_ENTRY(conn->inbox.next, struct held_frame, link);
 
         list_remove(&held->link);
         (void)identity_active(r, conn);
+        conn->long_reads = 0; /* they end with the connection */
         taken = is_served(r, conn, &held->frame) &&
                 client_take(r, conn, &held->frame) == FRAME_TAKEN;
         inbox_free(r, conn, held);
@@ -138,11 +144,10 @@ void admit_last_frames(struct replica *r, struct conn *conn)
 static bool take_inbox(struct replica *r, struct conn *conn)
 {
     while (conn->state != CONN_GONE && !list_empty(&conn->inbox) &&
-           !frames_wait(r) && r->budget > 0 &&
+           !frames_wait(r) && !budget_exhausted(&r->budget) &&
            conn->output < r->config.output_mark) {
         struct held_frame *held =
             LIST_ENTRY(conn->inbox.next, struct held_frame, link);
-        uint64_t output = conn->output;
         enum frame_outcome outcome;
 
         list_remove(&held->link);
@@ -162,7 +167,7 @@ static bool take_inbox(struct replica *r, struct conn *conn)
                    held->frame.header.type == ZK_OP_HISTORY ||
                    to_leader_possible(r);
         }
-        r->budget -= cost_of_request(conn, output);
+        budget_charge(&r->budget, COST_FRAME);
         inbox_free(r, conn, held);
     }
     if (conn->state != CONN_GONE && list_empty(&conn->inbox)) {
@@ -185,10 +190,10 @@ static void take_conn(struct replica *r, struct conn *conn)
 
 static void take_turns(struct replica *r, enum turn_kind kind)
 {
-    while (r->budget > 0 && turn_begin(r, kind)) {
+    while (!budget_exhausted(&r->budget) && turn_begin(r, kind)) {
         struct conn *conn;
 
-        while (r->budget > 0 && (conn = turn_next(r)) != NULL) {
+        while (!budget_exhausted(&r->budget) && (conn = turn_next(r)) != NULL) {
             take_conn(r, conn);
         }
         turn_end(r);
@@ -196,20 +201,15 @@ static void take_turns(struct replica *r, enum turn_kind kind)
 }
 
 /* Stops when no write can be proposed: many connections may wait, and there is
- * room for few writes. */
+ * room for few writes. A connection that has written goes to the back. */
 static void take_writers(struct replica *r)
 {
-    while (!list_empty(&r->conns.writers) && r->budget > 0 && !frames_wait(r) &&
-           to_leader_possible(r)) {
+    while (!list_empty(&r->conns.writers) && !budget_exhausted(&r->budget) &&
+           !frames_wait(r) && to_leader_possible(r)) {
         struct conn *conn =
             LIST_ENTRY(r->conns.writers.next, struct conn, in_inboxes);
 
-        list_remove(&conn->in_inboxes);
-        list_push_back(&r->conns.inboxes, &conn->in_inboxes);
-        if (!take_inbox(r, conn)) {
-            list_remove(&conn->in_inboxes);
-            list_push_front(&r->conns.writers, &conn->in_inboxes);
-        }
+        take_conn(r, conn);
     }
 }
 
@@ -225,11 +225,8 @@ static void take_inboxes(struct replica *r)
     list_init(&todo);
     list_push_back(&r->conns.inboxes, &todo);
     list_remove(&r->conns.inboxes);
-    while (!list_empty(&todo)) {
+    while (!list_empty(&todo) && !budget_exhausted(&r->budget)) {
         take_conn(r, LIST_ENTRY(todo.next, struct conn, in_inboxes));
-        if (r->budget <= 0) {
-            break;
-        }
     }
     /* Connections that the budget did not reach stay at the front. */
     while (!list_empty(&todo)) {
@@ -250,7 +247,7 @@ void admit_inboxes(struct replica *r)
     take_inboxes(r);
     take_turns(r, TURN_WRITES);
     /* The budget may have ended in the middle of an inbox. */
-    if (r->budget <= 0 && inboxes_hold(r)) {
+    if (budget_exhausted(&r->budget) && inboxes_hold(r)) {
         r->conns.inboxes_wake = true;
     }
 }
@@ -258,11 +255,12 @@ void admit_inboxes(struct replica *r)
 /* Reads do not wait for deliveries or jobs, which may go on for long. */
 void admit_turns(struct replica *r)
 {
-    int budget = r->budget;
+    uint64_t left = budget_left(&r->budget);
 
     take_turns(r, TURN_READS);
-    if (r->budget <= 0 || !list_empty(&r->turns.lanes[TURN_WRITES])) {
+    if (budget_exhausted(&r->budget) ||
+        !list_empty(&r->turns.lanes[TURN_WRITES])) {
         r->conns.inboxes_wake = true;
     }
-    r->budget = budget;
+    budget_grant(&r->budget, left);
 }

@@ -38,6 +38,16 @@ static struct client_frame held_frame(const struct blob *held)
                         (int64_t)bytes_load64(bytes.ptr));
 }
 
+/* A connection that has not waited may begin a job only if nothing else is
+ * waiting for the job to end. */
+static bool may_begin_job(const struct replica *r, const struct conn *conn)
+{
+    return job_may_begin(r) &&
+           (r->conns.resumed == conn ||
+            (list_empty(&r->conns.job_waiters) && r->route.queue.count == 0 &&
+             r->ordered_replies.count == 0));
+}
+
 /* Returns false if the read has to wait longer. */
 static bool run_held(struct replica *r, struct conn *conn, struct blob *held)
 {
@@ -54,7 +64,10 @@ static bool run_held(struct replica *r, struct conn *conn, struct blob *held)
         linear_wait(r, conn);
         return false;
     }
-    if (r->budget <= 0) {
+    /* A reply from the disk can arrive at any time, but the reads after it must
+     * not see half of a transaction or disturb an inspection. */
+    if (budget_exhausted(&r->budget) || r->delivery.active ||
+        r->server.inspections > 0) {
         conn_wait_turn(r, conn);
         return false;
     }
@@ -66,17 +79,15 @@ static bool run_held(struct replica *r, struct conn *conn, struct blob *held)
         r->questions.turn = false;
         frame.taken_ms = r->now_ms; /* the wait says nothing of the server */
     }
-    r->budget -= COST_FRAME;
+    budget_charge(&r->budget, COST_FRAME);
     if (read_run(r, conn, &frame)) {
         conn_answered(r, conn);
         return true;
     }
-    /* A long read becomes a job. Queued deliveries go first, else long reads
-     * could delay them for ever. */
-    if (r->job.type != JOB_NONE || r->route.queue.count > 0) {
-        conn_wait_turn(r, conn);
-    } else {
+    if (may_begin_job(r, conn)) {
         read_job_begin(r, conn, &frame, held);
+    } else {
+        conn_wait_turn(r, conn);
     }
     return false;
 }
@@ -97,12 +108,27 @@ void answers_send(struct replica *r, struct conn *conn)
         }
         reply_queue_pop(conn->replies);
     }
+    if (conn->long_reads > 0 && reply_queue_frames(conn->replies) == 0) {
+        conn->long_reads = 0;
+        r->conns.inboxes_wake |= !list_empty(&conn->inbox);
+    }
     if (reply_queue_frames(conn->replies) <= r->config.reads_held_max / 2) {
         conn_resume(r, conn, PAUSE_READS);
     }
     if (conn->state == CONN_CLOSING && reply_queue_empty(conn->replies)) {
         conn_close(r, conn, "session closed by its client");
     }
+}
+
+void answers_resume_next(struct replica *r)
+{
+    struct conn *conn =
+        LIST_ENTRY(r->conns.job_waiters.next, struct conn, in_waiters);
+
+    list_remove(&conn->in_waiters);
+    r->conns.resumed = conn;
+    answers_send(r, conn);
+    r->conns.resumed = NULL;
 }
 
 void answer_waiting(struct replica *r, uint64_t origin_request,
@@ -159,6 +185,9 @@ static void hold_read(struct replica *r, struct conn *conn,
     memcpy(bytes + HELD_PREFIX, frame->bytes.ptr, frame->bytes.len);
     reply_queue_push_frame(conn_order(r, conn), held);
     conn_outstanding(r, conn);
+    if (conn->long_reads < LONG_READS_MAX && read_may_be_long(r, frame)) {
+        conn->long_reads++;
+    }
     if (reply_queue_frames(conn->replies) >= r->config.reads_held_max) {
         conn_pause(r, conn, PAUSE_READS);
     }
@@ -176,14 +205,41 @@ void answer_read(struct replica *r, struct conn *conn,
     }
 }
 
+static void read_answered(struct replica *r, struct conn *conn)
+{
+    conn_answered(r, conn);
+    reply_queue_pop(conn->replies);
+    answers_send(r, conn);
+}
+
+/* Runs the read of the job again from the beginning. The second attempt is
+ * exclusive, so that writes cannot keep the read from finishing. */
+static void restart_job(struct replica *r, struct conn *conn)
+{
+    struct reply_queue_head head;
+    struct client_frame frame;
+
+    job_cancel(r);
+    CHECK(reply_queue_head(conn->replies, &head));
+    frame = held_frame(head.bytes);
+    if (read_run(r, conn, &frame)) {
+        read_answered(r, conn);
+    } else {
+        read_job_begin(r, conn, &frame, head.bytes);
+        r->job.exclusive = true;
+    }
+}
+
 void answer_job(struct replica *r)
 {
     struct conn *conn = r->job.conn; /* NULL: the job is a checkpoint */
 
-    if (job_slice(r) && conn != NULL) {
-        conn_answered(r, conn);
-        reply_queue_pop(conn->replies);
-        answers_send(r, conn);
+    if (conn == NULL) {
+        (void)job_slice(r);
+    } else if (!job_is_current(r)) {
+        restart_job(r, conn);
+    } else if (job_slice(r)) {
+        read_answered(r, conn);
     }
 }
 
@@ -220,11 +276,10 @@ bool answers_run_reads(struct replica *r, struct conn *conn)
            head.type != REPLY_QUEUE_WAITING) {
         if (head.type == REPLY_QUEUE_REPLY) {
             reply_send_packet(r, conn, blob_bytes(head.bytes));
-        } else if (r->budget <= 0) {
+        } else if (budget_exhausted(&r->budget)) {
             return false;
         } else {
             struct client_frame frame = held_frame(head.bytes);
-            uint64_t output = conn->output;
 
             if (!read_run(r, conn, &frame)) {
                 if (r->job.type == JOB_NONE) {
@@ -236,7 +291,7 @@ bool answers_run_reads(struct replica *r, struct conn *conn)
                 }
                 return false;
             }
-            r->budget -= cost_of_request(conn, output);
+            budget_charge(&r->budget, COST_FRAME);
             conn_answered(r, conn);
         }
         reply_queue_pop(conn->replies);

@@ -9,11 +9,35 @@
 /* A kept request consists of the length of the user's name in LENGTH_SIZE
  * bytes, the name, and the request's frame. */
 #define LENGTH_SIZE 4
+/* A client chooses its digest user names freely, and they are repeated in the
+ * line of every part of a multi. Beyond this total length they are cut off. */
+#define DIGEST_NAMES_MAX ((size_t)512)
 
 static void put(struct buf *line, const char *key, struct slice text)
 {
     buf_printf(line, "\t%s=", key);
     text_append_escaped(line, text);
+}
+
+static void put_users(struct buf *line, const struct auth_list *auth)
+{
+    size_t room = DIGEST_NAMES_MAX, shown = 0;
+    bool cut = false;
+
+    for (size_t i = 0; i < auth->count; i++) {
+        struct slice user = auth_user(&auth->items[i]);
+
+        if (slice_equal_text(auth->items[i].scheme, "digest")) {
+            cut |= user.len > room;
+            user.len = min_size(user.len, room);
+            room -= user.len;
+        }
+        if (user.len > 0) {
+            buf_append_text(line, shown++ == 0 ? "" : ",");
+            text_append_escaped(line, user);
+        }
+    }
+    buf_append_text(line, cut ? ",..." : "");
 }
 
 struct blob *audit_keep(struct replica *r, const struct conn *conn,
@@ -26,14 +50,7 @@ struct blob *audit_keep(struct replica *r, const struct conn *conn,
     buf_clear(who);
     buf_printf(who,
                "session=0x%llx\tuser=", (unsigned long long)conn->session_id);
-    for (size_t i = 0, shown = 0; i < conn->auth.count; i++) {
-        struct slice user = auth_user(&conn->auth.items[i]);
-
-        if (user.len > 0) {
-            buf_append_text(who, shown++ == 0 ? "" : ",");
-            text_append_escaped(who, user);
-        }
-    }
+    put_users(who, &conn->auth);
     for (size_t i = 0; i < conn->auth.count; i++) {
         if (slice_equal_text(conn->auth.items[i].scheme, "ip")) {
             put(who, "ip", conn->auth.items[i].id);
@@ -107,6 +124,7 @@ static void put_acl(struct replica *r, const struct zk_set_acl_request *set)
 static void emit_line(struct replica *r, const char *result)
 {
     buf_printf(&r->scratch, "\tresult=%s", result);
+    budget_charge_path(&r->budget, r->scratch.len);
     effect_push(r, REPLICA_AUDIT)->frame =
         arena_copy(r->out->bytes, buf_bytes(&r->scratch));
 }

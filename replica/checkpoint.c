@@ -1,8 +1,8 @@
-/* Checkpoints: changed znodes and sessions are collected in slices, between two
- * deliveries. One checkpoint is written at a time; then the log before it is
- * purged. */
+/* Collects checkpoints. The changed znodes and sessions are encoded in slices
+ * between two deliveries, and are streamed to the disk thread in parts, so that
+ * memory use does not depend on the size of a checkpoint. One checkpoint is
+ * written at a time, and then the log before it is purged. */
 #include "base/check.h"
-#include "base/mem.h"
 #include "replica/replica_internal.h"
 
 /* A checkpoint costs by its records, a restart without one by the transactions
@@ -15,9 +15,11 @@
 #define DIRTY_BYTES_MAX ((size_t)32 * 1024 * 1024)
 /* What a record has besides path and data, about. */
 #define RECORD_BYTES 64
-/* Records are collected in parts of at least this size. One growing buffer
- * would be copied again and again. */
-#define PART_BYTES ((size_t)512 * 1024)
+/* A part is sent when it has reached this many bytes for each unit of a step's
+ * budget, which is 1 MB by default. */
+#define PART_BYTES_PER_UNIT 256
+/* The collection pauses while the disk thread has this many parts. */
+#define PARTS_UNWRITTEN_MAX 16
 
 /* The log grows until a checkpoint covers it, and would fill a small disk. */
 static bool log_is_long(const struct replica *r)
@@ -60,7 +62,7 @@ void checkpoint_start(struct replica *r)
 
     CHECK(job->type == JOB_NONE);
     job->type = JOB_CHECKPOINT;
-    job->failed = false;
+    job->exclusive = true;
     buf_clear(&job->bytes);
     r->checkpoint.taking = r->zxid_delivered;
     r->checkpoint.txns = 0;
@@ -68,36 +70,10 @@ void checkpoint_start(struct replica *r)
     r->checkpoint.dirty_since_ms = 0;
 }
 
-static void keep_part(struct job *job)
+bool checkpoint_waits_for_disk(const struct replica *r)
 {
-    job->parts = mem_grow(job->parts, &job->parts_capacity,
-                          job->parts_count + 1, sizeof(*job->parts));
-    job->parts[job->parts_count++] = job->bytes;
-    buf_init(&job->bytes);
-}
-
-/* All records are collected: appends the marker, and joins the parts to one
- * blob for the disk thread. */
-static void complete(struct replica *r, struct job *job)
-{
-    struct marker_record marker = {
-        .zxid = r->zxid_delivered,
-        .tree_digest = tree_digest(r->tree),
-        .session_digest = session_digest(r->sessions),
-        .znode_count = tree_count(r->tree) - 1, /* the root is counted twice */
-        .session_count = session_count(r->sessions),
-    };
-    size_t size = 0;
-
-    CHECK(r->checkpoint.taking == r->zxid_delivered);
-    members_record_store(r, &job->bytes);
-    record_put_marker(&job->bytes, &marker);
-    keep_part(job);
-    for (size_t i = 0; i < job->parts_count; i++) {
-        size += job->parts[i].len;
-    }
-    job->frame = blob_create(size, &job->copy_to);
-    job->index = 0;
+    return r->job.type == JOB_CHECKPOINT &&
+           r->checkpoint.parts_unwritten >= PARTS_UNWRITTEN_MAX;
 }
 
 void disk_ask(struct replica *r, struct store_op *op)
@@ -107,53 +83,59 @@ void disk_ask(struct replica *r, struct store_op *op)
     effect_push(r, REPLICA_STORE)->store = *op;
 }
 
-bool checkpoint_slice(struct replica *r, struct job *job)
+static void put_marker(struct replica *r, struct buf *list)
 {
-    struct store_op op = {.type = STORE_CHECKPOINT};
-    struct buf *part;
+    struct marker_record marker = {
+        .zxid = r->zxid_delivered,
+        .tree_digest = tree_digest(r->tree),
+        .session_digest = session_digest(r->sessions),
+        .znode_count = tree_count(r->tree) - 1, /* the root is counted twice */
+        .session_count = session_count(r->sessions),
+    };
 
-    if (job->frame == NULL) {
-        if (!session_dirty_take(r->sessions, nodes_per_slice(r), &job->bytes) ||
-            !tree_dirty_take(r->tree, nodes_per_slice(r), &job->bytes)) {
-            if (job->bytes.len >= PART_BYTES) {
-                keep_part(job);
-            }
-            return false;
-        }
-        complete(r, job);
-    }
-    part = &job->parts[job->index++];
-    memcpy(job->copy_to, part->data, part->len);
-    job->copy_to += part->len;
-    buf_finish(part);
-    if (job->index < job->parts_count) {
-        return false;
-    }
-    /* The received snapshot is on the disk by now, and this checkpoint is of
-     * the old tree. */
-    if (r->load.tree_outdated) {
-        return true; /* job_end() frees it */
-    }
-    op.zxid = r->zxid_delivered;
-    op.tree_bytes =
-        tree_data_size(r->tree) +
-        RECORD_BYTES * (tree_count(r->tree) + session_count(r->sessions));
-    op.payload = job->frame;
-    job->frame = NULL; /* the store op owns it now */
-    disk_ask(r, &op);
-    r->checkpoint.seq = r->checkpoint.store_seq;
-    return true;
+    members_record_store(r, list);
+    record_put_marker(list, &marker);
 }
 
-void checkpoint_drop(struct job *job)
+static void send_part(struct replica *r, struct slice records, bool last)
 {
-    for (size_t i = 0; i < job->parts_count; i++) {
-        buf_finish(&job->parts[i]);
+    struct store_op op = {
+        .type = STORE_CHECKPOINT,
+        .zxid = r->zxid_delivered,
+        .more = !last,
+        .payload = blob_copy(records),
+        .tree_bytes =
+            tree_data_size(r->tree) + tree_acls_size(r->tree) +
+            RECORD_BYTES * (tree_count(r->tree) + session_count(r->sessions)),
+    };
+
+    disk_ask(r, &op);
+    r->checkpoint.parts_unwritten++;
+    if (last) {
+        r->checkpoint.seq = r->checkpoint.store_seq;
     }
-    mem_free(job->parts);
-    job->parts = NULL;
-    job->parts_count = 0;
-    job->parts_capacity = 0;
+}
+
+bool checkpoint_slice(struct replica *r, struct job *job)
+{
+    bool last =
+        session_dirty_take(r->sessions, nodes_per_slice(r), &job->bytes) &&
+        tree_dirty_take(r->tree, nodes_per_slice(r), &job->bytes);
+
+    CHECK(r->checkpoint.taking == r->zxid_delivered);
+    if (last) {
+        put_marker(r, &job->bytes);
+    } else if (job->bytes.len <
+               (size_t)r->config.slice_units * PART_BYTES_PER_UNIT) {
+        return false;
+    }
+    /* If a received snapshot is on the disk by now, this checkpoint is of the
+     * old tree. The store has discarded the parts that it already had. */
+    if (!r->load.tree_outdated) {
+        send_part(r, buf_bytes(&job->bytes), last);
+    }
+    buf_clear(&job->bytes);
+    return last;
 }
 
 static void report_to_zab(struct replica *r, const struct zab_input *input)
@@ -172,7 +154,11 @@ void checkpoint_result(struct replica *r, const struct store_result *result)
                                              .purged = result->zxid});
         return;
     }
-    if (result->type != STORE_CHECKPOINT || result->seq != r->checkpoint.seq) {
+    if (result->type != STORE_CHECKPOINT) {
+        return;
+    }
+    r->checkpoint.parts_unwritten -= r->checkpoint.parts_unwritten > 0;
+    if (result->seq != r->checkpoint.seq) {
         return;
     }
     r->checkpoint.seq = 0;

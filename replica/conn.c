@@ -95,6 +95,8 @@ static void unwatch(struct replica *r, uint64_t id)
         return;
     }
     watch_conn_left(r->watches, id);
+    budget_charge(&r->budget, min_size(watch_conn_count(r->watches, id),
+                                       unwatched_per_slice(r)));
     if (r->server.inspections == 0 &&
         watch_remove_conn(r->watches, id, unwatched_per_slice(r))) {
         return;
@@ -241,10 +243,10 @@ void conns_reset_counts(struct replica *r)
 
 void conns_unwatch(struct replica *r)
 {
-    while (r->conns.unwatched.count > 0 && r->budget > 0) {
+    while (r->conns.unwatched.count > 0 && !budget_exhausted(&r->budget)) {
         uint64_t id = *(uint64_t *)ring_at(&r->conns.unwatched, 0);
 
-        r->budget -= (int)unwatched_per_slice(r);
+        budget_charge(&r->budget, unwatched_per_slice(r));
         if (watch_remove_conn(r->watches, id, unwatched_per_slice(r))) {
             ring_pop(&r->conns.unwatched);
         }

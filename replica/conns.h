@@ -70,6 +70,11 @@ struct conn_counts {
     int32_t last_cxid;
 };
 
+/* The whole server waits while a client's earlier reads are run before its
+ * write is applied. A connection that has queued this many long reads may
+ * therefore not write until they have been answered. */
+#define LONG_READS_MAX 2
+
 /* Keep this struct small: a server may have very many idle connections. */
 struct conn {
     struct map_link by_id;
@@ -109,6 +114,9 @@ struct conn {
     uint16_t port;       /* the client's */
     uint8_t sasl_tokens; /* tokens received */
     uint8_t pauses;
+    /* The number of potentially long reads that were queued since it last had
+     * no queued reads, up to LONG_READS_MAX. */
+    uint8_t long_reads;
     bool internal; /* from our own HTTP API: a leader always accepts it */
     bool guarded;  /* auth_admits() must check its frames */
     /* Its ConnectRequest has the readOnly field, so the reply has it, too. */
@@ -191,6 +199,7 @@ struct questions {
     bool turn;           /* the next read may be one */
     int64_t budget;      /* what was left at that time; below 0: overdrawn */
     int64_t counted_ms;
+    uint64_t spent_before; /* budget_spent() when the turn began */
 };
 
 /* ---- handshake.c */
@@ -206,8 +215,10 @@ struct conns {
     struct list inboxes; /* connections with waiting frames */
     /* Likewise; the first frame waits until a write is possible. */
     struct list writers;
-    struct list paused; /* connections with PAUSE_OUTSTANDING */
-    struct list job_waiters;
+    struct list paused;      /* connections with PAUSE_OUTSTANDING */
+    struct list job_waiters; /* connections whose next read had to wait */
+    /* The former head of job_waiters, while its reads are being resumed. */
+    const struct conn *resumed;
     /* Freed at the end of the step; linked by in_inboxes. */
     struct list gone;
     /* Ids of closed connections whose watches are not removed yet. */
@@ -216,8 +227,7 @@ struct conns {
     /* Bytes of inboxes, queued replies and auth ids, freed with their
      * connections. */
     size_t held;
-    bool inboxes_wake;  /* waiting frames may be processable now */
-    bool inboxes_first; /* serve inboxes before more requests of learners */
+    bool inboxes_wake; /* waiting frames may be processable now */
     struct handshakes handshakes;
 };
 
@@ -362,6 +372,8 @@ void answer_job(struct replica *r); /* runs one slice of the current job */
 /* Sends what is ready at the head of the connection's queue, and runs held
  * reads. */
 void answers_send(struct replica *r, struct conn *conn);
+/* Resumes the reads of the first connection in job_waiters. */
+void answers_resume_next(struct replica *r);
 void answers_drained(struct replica *r, struct conn *conn);
 /* Before a client's write is applied: runs the reads that it sent earlier. The
  * committed write proves that this server is current, so they need no round

@@ -62,9 +62,7 @@ static void propose(struct replica *r, struct slice path)
 
 void containers_tick(struct replica *r)
 {
-    /* While half a txn is applied the tree cannot be read. */
-    if (!r->role.leading || r->config.container_check_ms <= 0 ||
-        r->delivery.active) {
+    if (!r->role.leading || r->config.container_check_ms <= 0) {
         return;
     }
     if (r->containers->next_ms == 0) {

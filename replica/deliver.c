@@ -5,10 +5,7 @@
 
 #define ARENA_SIZE ((size_t)16 * 1024)
 #define DIGEST_INTERVAL 128
-#define COST_DELIVERY 8 /* a small txn */
-/* Of a txn, which is copied and hashed for the digest. */
-#define BYTES_PER_UNIT 512
-#define PATH_BYTES_PER_UNIT 32 /* of an event: all ancestors are looked up */
+#define COST_DELIVERY 3 /* in addition to what the tree charges */
 
 void deliver_init(struct replica *r)
 {
@@ -88,31 +85,27 @@ static void create_session(struct replica *r, const struct txn *txn)
 static bool notify_conns(struct replica *r, const struct tree_event *event)
 {
     struct delivery *d = &r->delivery;
-    size_t size, acl_count;
-    const struct zk_acl *acl;
+    size_t size;
     uint8_t *packet;
     bool open;
 
     if (d->conn_at == d->conns_count) {
         return true;
     }
-    acl = tree_acl(r->tree, event->acl_id, &acl_count);
-    open =
-        r->config.skip_acl || acl_allows(acl, acl_count, ZK_PERM_READ, NULL, 0);
+    open = tree_acl_allows(r->tree, event->acl_id, ZK_PERM_READ, NULL, 0);
     size = client_event_size(event->path);
     packet = packet_alloc(r, size);
     client_event_write(event->type, d->zxid, event->path, packet);
     while (d->conn_at < d->conns_count) {
         struct conn *conn;
 
-        if (r->budget <= 0) {
+        if (budget_exhausted(&r->budget)) {
             return false;
         }
-        r->budget -= COST_EVENT;
+        budget_charge(&r->budget, COST_EVENT);
         conn = conn_find(r, d->conn_ids[d->conn_at++]);
         if (conn != NULL &&
-            (open || acl_allows(acl, acl_count, ZK_PERM_READ, conn->auth.items,
-                                conn->auth.count)) &&
+            (open || read_allowed(r, conn, event->acl_id, ZK_PERM_READ)) &&
             fence_admits_read(r, conn, event->path)) {
             /* A ping reply may be sent before the rest of this txn's events. */
             if (d->zxid > conn->zxid_sent) {
@@ -144,10 +137,10 @@ static bool notify_events(struct replica *r)
                            r->delivery.arena, &d->conn_ids);
             d->conn_at = 0;
             d->fired = true;
-            r->budget -=
-                COST_EVENT + (int)(event->path.len / PATH_BYTES_PER_UNIT);
+            budget_charge(&r->budget, COST_EVENT);
+            budget_charge_path(&r->budget, event->path.len);
             if (d->more) { /* this batch of watches was large */
-                r->budget -= (int)r->config.slice_units / 4;
+                budget_charge(&r->budget, r->config.slice_units / 4);
             }
         }
         if (!notify_conns(r, event)) {
@@ -155,7 +148,8 @@ static bool notify_events(struct replica *r)
         }
         d->fired = false;
         d->event_at += d->more ? 0 : 1;
-        if (r->budget <= 0 && d->event_at < d->result.events_count) {
+        if (budget_exhausted(&r->budget) &&
+            d->event_at < d->result.events_count) {
             return false;
         }
     }
@@ -175,13 +169,13 @@ static bool audit_events(struct replica *r)
     while (d->audit_at < d->result.events_count) {
         const struct tree_event *event = &d->result.events[d->audit_at];
 
-        if (r->budget <= 0) {
+        if (budget_exhausted(&r->budget)) {
             return false;
         }
         d->audit_at++;
         if (event->type == ZK_EVENT_DELETED) {
             audit_ephemeral(r, d->txn.session_id, event->path);
-            r->budget -= COST_EVENT;
+            budget_charge(&r->budget, COST_EVENT);
         }
     }
     return true;
@@ -355,12 +349,12 @@ bool deliver_slice(struct replica *r)
             d->result = (struct apply_result){.op = ZK_OP_MOVE_SESSION};
         } else if (!tree_apply(r->tree, d->zxid, &d->txn, r->delivery.arena,
                                &d->result)) {
-            r->budget = 0;
+            budget_yield(&r->budget);
             return false;
         }
         d->applied = true;
-        r->budget -=
-            COST_DELIVERY + (int)(blob_bytes(d->payload).len / BYTES_PER_UNIT);
+        budget_charge(&r->budget, COST_DELIVERY);
+        budget_charge_bytes(&r->budget, blob_bytes(d->payload).len);
     }
     if (!audit_events(r)) {
         return false;

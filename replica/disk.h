@@ -9,8 +9,9 @@ struct checkpoint {
     uint64_t store_seq; /* sequence number of the last store op */
     /* Sequence number of the op that writes it; 0: none. */
     uint64_t seq;
-    zxid_t taking;          /* zxid of the checkpoint being collected */
-    zxid_t zxid;            /* zxid of the last durable checkpoint */
+    unsigned parts_unwritten; /* ops for which the disk has no result yet */
+    zxid_t taking;            /* zxid of the checkpoint being collected */
+    zxid_t zxid;              /* zxid of the last durable checkpoint */
     int64_t wall_ms;        /* when that became durable; 0: before the start */
     uint64_t txns;          /* delivered since the last checkpoint began */
     uint64_t txn_bytes;     /* their bytes */
@@ -22,7 +23,8 @@ bool checkpoint_due(const struct replica *r);
 bool checkpoint_behind(const struct replica *r); /* deliveries have to wait */
 void checkpoint_start(struct replica *r);
 bool checkpoint_slice(struct replica *r, struct job *job);
-void checkpoint_drop(struct job *job); /* frees what the job has collected */
+/* Returns true if the job is a checkpoint that cannot continue yet. */
+bool checkpoint_waits_for_disk(const struct replica *r);
 void checkpoint_result(struct replica *r, const struct store_result *result);
 /* Starts a store op of replica/'s own, numbered by checkpoint.store_seq. */
 void disk_ask(struct replica *r, struct store_op *op);

@@ -24,21 +24,21 @@ void expire_by_request(struct replica *r, const struct origin *origin,
     }
 }
 
-void expire_tick(struct replica *r, uint32_t ticks_late)
+/* No client could reach this server while its process was suspended, so that
+ * time does not count. */
+void expire_extend(struct replica *r, uint32_t ticks_late)
+{
+    if (r->role.leading && ticks_late > 0) {
+        session_extend_all(r->sessions, (int64_t)ticks_late * TICK_MS);
+    }
+}
+
+void expire_sessions(struct replica *r)
 {
     uint64_t *ids;
     size_t count;
 
     if (!r->role.leading) {
-        return;
-    }
-    /* No client could reach this server while its process was suspended, so
-     * that time does not count. */
-    if (ticks_late > 0) {
-        session_extend_all(r->sessions, (int64_t)ticks_late * TICK_MS);
-    }
-    /* While half a txn is applied prep cannot read the tree. */
-    if (r->delivery.active) {
         return;
     }
     count = session_expired(r->sessions, r->now_ms, EXPIRED_PER_TICK, r->arena,

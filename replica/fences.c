@@ -208,7 +208,8 @@ bool fence_lets_into(const struct replica *r, const struct conn *conn,
                      const struct znode *node)
 {
     return !fences_exist(r->fences.table) || !znode_may_be_fenced(node) ||
-           fence_lets(r, conn, znode_path(node, r->arena), ZK_PERM_READ);
+           fence_lets(r, conn, tree_path(r->tree, node, r->arena),
+                      ZK_PERM_READ);
 }
 
 bool fence_check_read(struct replica *r, struct conn *conn, struct slice path)
@@ -286,7 +287,7 @@ enum zk_code fences_report(struct replica *r, const struct conn *conn,
             }
         }
     }
-    r->budget -= (int)r->config.slice_units / 4;
+    budget_charge(&r->budget, r->config.slice_units / 4);
     response->lines = buf_bytes(lines);
     response->next = link == NULL
                          ? (struct slice){NULL, 0}

@@ -233,7 +233,7 @@ static enum search search_data(struct finding *finding,
 static struct zk_found *add(struct finding *finding, const struct znode *node)
 {
     size_t max = min_size(REPLY_MAX, finding->r->config.reply_size_max / 2);
-    struct slice path = znode_path(node, finding->r->arena);
+    struct slice path = tree_path(finding->r->tree, node, finding->r->arena);
     struct zk_found *found = &finding->found[finding->count];
 
     if (finding->count == FOUND_MAX ||
@@ -303,6 +303,8 @@ static bool visit(struct finding *finding)
 static void walk(struct finding *finding)
 {
     struct tree_cursor *cursor = &finding->walk->cursor;
+    const struct budget *budget = &finding->r->budget;
+    uint64_t end;
 
     check_parents(finding);
     if (cursor->next != NULL && finding->request->depth >= 0) {
@@ -312,7 +314,9 @@ static void walk(struct finding *finding)
             finding->group = znode_parent(finding->group);
         }
     }
-    while (cursor->next != NULL && finding->units > 0 && visit(finding)) {
+    end = budget_spent(budget) + finding->r->config.slice_units;
+    while (cursor->next != NULL && finding->units > 0 &&
+           budget_spent(budget) < end && visit(finding)) {
     }
 }
 
@@ -348,9 +352,9 @@ enum zk_code read_found(struct replica *r, struct conn *conn,
     finding.walk->used_ms = r->now_ms;
     finding.found = ARENA_NEW(r->arena, struct zk_found, FOUND_MAX);
     walk(&finding);
-    r->budget -= (int)((nodes_per_slice(r) - finding.units +
-                        finding.count * FOUND_COST) /
-                       NODES_PER_BUDGET);
+    budget_charge(&r->budget, (nodes_per_slice(r) - finding.units +
+                               finding.count * FOUND_COST) /
+                                  NODES_PER_BUDGET);
     *reply = (struct zk_find_response){.walk = finding.walk->id,
                                        .visited = finding.visited,
                                        .unreadable = finding.unreadable,

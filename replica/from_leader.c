@@ -179,7 +179,7 @@ void from_leader_take(struct replica *r)
         *(struct ordered_reply *)ring_at(&r->ordered_replies, 0);
 
     ring_pop(&r->ordered_replies);
-    r->budget -= COST_FRAME;
+    budget_charge(&r->budget, COST_FRAME);
     if (placed.place < r->zxid_delivered) {
         broken(r, "the answer arrived after its zxid was applied");
     } else if (placed.msg.observer != 0) {
@@ -203,7 +203,7 @@ void from_leader_barriers(struct replica *r, uint64_t number)
             return;
         }
         ring_pop(&r->proposals.barriers);
-        r->budget -= COST_FRAME;
+        budget_charge(&r->budget, COST_FRAME);
         barrier_answer(r, &barrier);
     }
 }

@@ -125,7 +125,7 @@ static bool decode(struct replica *r, const struct peer_msg *msg,
     }
     op = client_op_find(header.type);
     return op != NULL && op->kind == ZK_OP_WRITE &&
-           client_request_decode(frame, r->arena, request) == 0;
+           request_decode(r, frame, request) == 0;
 }
 
 /* Checks that this connection owns the session. If not, the request is refused
@@ -165,7 +165,7 @@ static void take_request(struct replica *r, uint64_t server_id,
     }
     origin.cxid = request.xid;
     if (check_owner(r, &origin)) {
-        leader_take_request(r, &origin, &request);
+        leader_take_request(r, &origin, &request, blob_bytes(msg->payloads[0]));
     }
 }
 
@@ -244,12 +244,12 @@ bool from_learners_due(const struct replica *r)
 
 void from_learners_take(struct replica *r)
 {
-    while (r->budget > 0 && from_learners_due(r)) {
+    while (!budget_exhausted(&r->budget) && from_learners_due(r)) {
         struct learner_request remote;
 
         learner_queue_take(r, &remote);
         if (remote.server_id != 0) {
-            r->budget -= COST_FRAME;
+            budget_charge(&r->budget, COST_FRAME);
             if (remote.payload != NULL) {
                 remote.msg.payloads = &remote.payload;
                 remote.msg.payloads_count = 1;

@@ -176,13 +176,12 @@ bool spent_has_room(const struct replica *r, const struct turn_spent *spent)
 }
 
 void spent_add(const struct replica *r, struct turn_spent *spent,
-               uint64_t conn_id, enum turn_kind kind, size_t bytes)
+               uint64_t conn_id, enum turn_kind kind, size_t units)
 {
     if (spent->round != r->turns.round) {
         *spent = (struct turn_spent){.round = r->turns.round};
     }
-    spent->units += (kind == TURN_READS ? COST_READ : COST_WRITE) +
-                    bytes / BYTES_PER_UNIT +
+    spent->units += (kind == TURN_READS ? COST_READ : COST_WRITE) + units +
                     (conn_id != spent->conn_id ? COST_SOCKET : 0);
     spent->conn_id = conn_id;
 }
@@ -234,9 +233,10 @@ void identity_write_ended(struct replica *r, const struct wait *wait)
         list_push_back(&r->turns.lanes[TURN_WRITES], &lane->link);
         r->conns.inboxes_wake = true;
     }
-    spent_add(r, &identity->answers, wait->conn_id, TURN_WRITES, wait->bytes);
+    spent_add(r, &identity->answers, wait->conn_id, TURN_WRITES,
+              wait->bytes / BYTES_PER_UNIT);
     if (!spent_has_room(r, &identity->answers)) {
-        r->budget = 0;
+        budget_yield(&r->budget);
     }
     identity_unref(r, identity);
 }

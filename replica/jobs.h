@@ -56,21 +56,28 @@ struct job_page {
     size_t behind; /* children after the given name */
     bool full;     /* some names were dropped from the heap */
 };
+/* Identifies the state that a list of children was read from. */
+struct list_version {
+    zxid_t czxid, pzxid;
+    int32_t aversion;
+    uint64_t fence_changes;
+};
 struct job {
     struct arena *arena;
     enum job_type type;
     struct conn *conn;  /* the connection that sent this read */
-    struct blob *frame; /* request of a read, or payload of a checkpoint */
-    uint8_t *copy_to;   /* where the next part is copied to */
+    struct blob *frame; /* the request of a read */
     int64_t taken_ms;
     struct client_request request; /* decoded from frame, in arena */
+    /* The pointers to znodes in a job are valid only while job_is_current()
+     * returns true, which is checked before each slice. */
     const struct znode *root, *at;
+    zxid_t zxid;                 /* the last applied zxid when the job began */
+    struct list_version version; /* of root, for JOB_NAMES and JOB_PAGE */
+    bool exclusive;              /* no transaction is applied until it ends */
     size_t index, count;
     struct buf bytes; /* the reply, or a part of the checkpoint's records */
     bool failed;      /* the reply is too large */
-    /* Parts of a checkpoint in order; index: copied so far. */
-    struct buf *parts;
-    size_t parts_count, parts_capacity;
     struct job_page page;
 };
 
@@ -89,8 +96,12 @@ struct load {
 /* ---- route.c */
 struct route {
     struct zab_effects effects;
-    struct ring queue; /* struct queued_effect */
-    zxid_t zxid;       /* last delivery that zab has emitted */
+    struct ring queue;   /* struct queued_effect */
+    size_t queued_bytes; /* the total size of the payloads in the queue */
+    /* The number of queued effects that must be processed before another long
+     * read may begin. */
+    size_t before_next_job;
+    zxid_t zxid; /* last delivery that zab has emitted */
     /* Ends of roles in the queue: zab has left a role that this replica still
      * has. */
     unsigned ends_queued;
@@ -99,6 +110,8 @@ struct route {
 /* ---- route.c */
 void route_init(struct replica *r);
 void route_finish(struct replica *r);
+/* Removes and returns the oldest queued effect. The caller owns its payload. */
+struct queued_effect route_take(struct replica *r);
 void replica_zab(struct replica *r, const struct zab_input *input);
 /* The peer has violated the protocol: drops its link, if it is still up. */
 void peer_broken(struct replica *r, enum peer_link link, uint64_t peer_id,
@@ -159,11 +172,9 @@ bool read_list_slice(struct replica *r, struct job *job);
 bool read_page_slice(struct replica *r, struct job *job);
 bool read_count_slice(struct replica *r, struct job *job);
 bool read_multi_slice(struct replica *r, struct job *job);
-/* Sets watches from path index on, at most max of them. False: there are
- * more. */
-bool read_set_watches_some(struct replica *r, struct conn *conn,
-                           const struct zk_set_watches2_request *request,
-                           size_t *index, size_t max);
+bool read_set_watches_slice(struct replica *r, struct job *job);
+/* Returns true if a list of these children is too long for one step. */
+bool read_list_is_long(const struct replica *r, const struct znode *node);
 
 /* ---- find.c */
 void find_init(struct replica *r);
@@ -177,6 +188,8 @@ enum zk_code read_found(struct replica *r, struct conn *conn,
 /* Answers a read. False: it is long and must become a job; nothing was done. */
 bool read_run(struct replica *r, struct conn *conn,
               const struct client_frame *frame);
+/* Returns true if read_run() might find the read to be long. */
+bool read_may_be_long(struct replica *r, const struct client_frame *frame);
 
 /* ---- read_job.c */
 void job_init(struct replica *r);
@@ -185,8 +198,14 @@ void job_finish(struct replica *r);
 void read_job_begin(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, struct blob *held);
 bool job_slice(struct replica *r); /* false: the job is not complete */
-/* True if the next delivery may run before the job ends. */
-bool job_allows_delivery(struct replica *r);
+/* Returns true if transactions may be applied, which is the case when there is
+ * no job or the job is not exclusive. */
+bool job_allows_delivery(const struct replica *r);
+/* Returns false if a transaction has changed what the job has read so far. The
+ * job must then be cancelled. */
+bool job_is_current(const struct replica *r);
+/* Returns true if a long read may begin now. */
+bool job_may_begin(const struct replica *r);
 void job_cancel(struct replica *r);
 
 /* ---- deliver.c, load.c */

@@ -8,6 +8,7 @@
 #include "proto/server_id.h"
 #include "proto/store_op.h"
 #include "replica/conns.h"
+#include "znode/prep.h"
 
 /* ---- propose.c: a barrier gives a place in the leader's order to a reply
  * without a log record: to a refusal, a sync or a resume. It is sent when
@@ -56,7 +57,8 @@ struct role {
     int64_t leading_since_ms;
     /* Server that leads when the change of members is complete; 0: any. */
     uint64_t successor;
-    bool left_full_disk; /* handed over because its disk is nearly full */
+    /* The last attempt to hand over because of a nearly full disk, or 0. */
+    int64_t left_full_disk_ms;
 };
 
 /* ---- role.c: the service that clients get */
@@ -98,8 +100,22 @@ struct proposals {
     struct ring barriers; /* struct barrier: for the leader's own clients */
     uint64_t barrier_last;
     int64_t quota_logged_ms[2]; /* a write that passed, one that was refused */
+    int64_t expensive_logged_ms;
     int64_t last_ms;
     bool frequent; /* the last two came within commit_wait_ms */
+};
+
+/* ---- multi.c: the multi that is being prepared over several steps */
+struct large_multi {
+    bool active;         /* nothing else may be proposed */
+    bool preparing;      /* nothing may be applied, either */
+    bool abandoned;      /* the link that the request came on was closed */
+    uint64_t via;        /* the learner of that link; 0 for our own client */
+    struct arena *arena; /* holds everything that the fields below point to */
+    struct origin origin;
+    struct client_request request;
+    struct prep_context context;
+    struct txn txn;
 };
 
 /* ---- learner_queue.c */
@@ -138,9 +154,15 @@ bool propose_possible(const struct replica *r);
 bool propose_takes_requests(const struct replica *r);
 void propose_context(const struct replica *r, const struct origin *origin,
                      struct prep_context *context);
-/* Checks a request, and proposes its transaction or refuses it. */
-void propose_request(struct replica *r, const struct origin *origin,
+/* Checks a request, and proposes its transaction or refuses it. Returns false,
+ * without any effect, for a multi that cannot be prepared in one step. */
+bool propose_request(struct replica *r, const struct origin *origin,
                      const struct client_request *request);
+/* Proposes the transaction that prep has produced, or refuses the request. */
+void propose_prepared(struct replica *r, const struct origin *origin,
+                      const struct client_request *request,
+                      const struct prep_context *context, struct txn *txn,
+                      const struct prep_result *result);
 void propose_txn(struct replica *r, const struct txn *txn);
 /* Proposes a transaction that changes the members. */
 void propose_members(struct replica *r, const struct members *members,
@@ -154,6 +176,17 @@ void propose_close(struct replica *r, struct session *session,
                    const struct origin *by);
 /* Gives the barrier its place in the leader's order. */
 void propose_barrier(struct replica *r, const struct barrier *barrier);
+
+/* ---- multi.c */
+void multi_init(struct replica *r);
+void multi_finish(struct replica *r);
+/* Proposes or refuses a multi, which was decoded from frame. If the multi is
+ * large, the scheduler completes it by calling multi_continue() whenever
+ * multi_due() returns true. */
+void multi_propose(struct replica *r, const struct origin *origin,
+                   const struct client_request *request, struct slice frame);
+bool multi_due(const struct replica *r);
+void multi_continue(struct replica *r);
 
 /* ---- members.c */
 /* Updates /zookeeper/config when a leadership begins and proposals are
@@ -244,7 +277,8 @@ bool from_learners_due(const struct replica *r);
 void from_learners_take(struct replica *r);
 
 /* ---- expire.c, containers.c, long_lists.c */
-void expire_tick(struct replica *r, uint32_t ticks_late);
+void expire_extend(struct replica *r, uint32_t ticks_late);
+void expire_sessions(struct replica *r);
 /* endSession: ends the session in place of its client. */
 void expire_by_request(struct replica *r, const struct origin *origin,
                        uint64_t id);

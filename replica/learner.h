@@ -101,7 +101,8 @@ bool status_disk_low(const struct replica *r);
 /* ---- to_leader.c */
 /* On a leader: proposes the request, or refuses it. */
 void leader_take_request(struct replica *r, const struct origin *origin,
-                         const struct client_request *request);
+                         const struct client_request *request,
+                         struct slice frame);
 /* True on a leader that can propose, and on a learner that can send to its
  * leader. */
 bool to_leader_possible(const struct replica *r);

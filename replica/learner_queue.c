@@ -102,6 +102,7 @@ void learner_queue_take(struct replica *r, struct learner_request *remote)
 
 void learner_queue_forget(struct replica *r, uint64_t via)
 {
+    r->multi.abandoned |= r->multi.active && r->multi.via == via;
     for (size_t i = 0; i < r->learners.requests.count; i++) {
         struct learner_request *remote = ring_at(&r->learners.requests, i);
 

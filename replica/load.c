@@ -108,7 +108,7 @@ void load_chunk(struct replica *r, struct blob *payload)
     }
     blob_unref(payload);
     if (r->route.queue.count < CHUNKS_WAITING_MAX) {
-        r->budget = 0; /* one chunk for each slice */
+        budget_yield(&r->budget); /* one chunk for each slice */
     }
 }
 

@@ -42,6 +42,7 @@ replica_libreplica_a_SOURCES = \
 	replica/long_lists.c \
 	replica/members.c \
 	replica/members_change.c \
+	replica/multi.c \
 	replica/operators.c \
 	replica/owner.c \
 	replica/propose.c \
@@ -59,6 +60,7 @@ replica_libreplica_a_SOURCES = \
 	replica/restore.c \
 	replica/role.c \
 	replica/route.c \
+	replica/scheduler.c replica/scheduler.h \
 	replica/slow.c \
 	replica/status.c \
 	replica/to_clients.c \

@@ -6,6 +6,31 @@
 #include "proto/members_text.h"
 #include "replica/replica_internal.h"
 
+/* Limits for the lists of servers in a request. They are checked before a list
+ * is parsed, because each server is compared with all others. A complete list
+ * has up to three items for each server: its line, its group and its weight. */
+#define LIST_ITEMS_MAX (4 * MEMBERS_MAX)
+#define LIST_BYTES_MAX ((size_t)64 * 1024)
+
+static bool is_too_long(struct replica *r, struct slice list)
+{
+    size_t items = 1;
+
+    for (size_t i = 0; i < min_size(list.len, LIST_BYTES_MAX); i++) {
+        items += list.ptr[i] == ',' || list.ptr[i] == '\n';
+    }
+    if (list.len <= LIST_BYTES_MAX && items <= LIST_ITEMS_MAX) {
+        budget_charge(&r->budget, items * items / 4);
+        budget_charge_path(&r->budget, list.len);
+        return false;
+    }
+    replica_log(r, REPLICA_INFO, "members_refused",
+                "reason=\"a list of servers has more than %d items or %zu "
+                "bytes\"",
+                (int)LIST_ITEMS_MAX, LIST_BYTES_MAX);
+    return true;
+}
+
 /* Takes the next part up to a comma, and trims blanks around it. */
 static struct slice take_part(struct slice *rest)
 {
@@ -138,6 +163,10 @@ static enum zk_code read_reconfig(struct replica *r,
 {
     const char *wrong;
 
+    if (is_too_long(r, request->joining) || is_too_long(r, request->leaving) ||
+        is_too_long(r, request->members)) {
+        return ZK_BAD_ARGUMENTS;
+    }
     if (slice_is_absent(request->members)) {
         return read_some(r, request, now, next);
     }
@@ -338,7 +367,8 @@ static enum zk_code read_servers(struct replica *r,
     if (request->action == ZK_MEMBERS_UPGRADE) {
         return ZK_OK;
     }
-    if (!names_lines(request) && request->action != ZK_MEMBERS_REMOVE) {
+    if ((!names_lines(request) && request->action != ZK_MEMBERS_REMOVE) ||
+        is_too_long(r, request->servers)) {
         return ZK_BAD_ARGUMENTS;
     }
     while (rest.len > 0) {

@@ -264,7 +264,7 @@ void owner_on_reclaim(struct replica *r, uint64_t server_id,
 
         while (next_claim(&claims, &origin, &timeout_ms)) {
             reclaim(r, &origin, timeout_ms);
-            r->budget -= COST_EVENT;
+            budget_charge(&r->budget, COST_EVENT);
         }
     }
 }

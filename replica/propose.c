@@ -4,16 +4,25 @@
 
 #define TXN_SIZE_EXTRA (64 * 1024) /* above jute.maxbuffer */
 #define QUOTA_LOG_MS 10000
+#define EXPENSIVE_LOG_MS 1000
+/* The leader accepts no requests while this many bytes of committed
+ * transactions wait to be applied. A transaction can be far larger than its
+ * request, so the limits on requests do not bound them. */
+#define UNAPPLIED_BYTES_MAX ((size_t)32 * 1024 * 1024)
 
 bool propose_possible(const struct replica *r)
 {
-    return r->role.leading && r->route.ends_queued == 0 &&
+    return r->role.leading && r->route.ends_queued == 0 && !r->multi.active &&
            zab_can_propose(r->zab);
 }
 
+/* A membership change is completed when every committed transaction has been
+ * applied, which might never happen if requests were still accepted. */
 bool propose_takes_requests(const struct replica *r)
 {
-    return propose_possible(r) && prep_is_ready(r->prep);
+    return propose_possible(r) && prep_is_ready(r->prep) &&
+           r->route.queued_bytes < UNAPPLIED_BYTES_MAX &&
+           !(r->members.joint && zab_must_end_change(r->zab));
 }
 
 static unsigned acl_schemes(const struct replica_config *config)
@@ -74,6 +83,7 @@ void propose_members(struct replica *r, const struct members *members,
     }
     txn_encode(txn, &r->proposals.txn_bytes);
     proposal = blob_copy(buf_bytes(&r->proposals.txn_bytes));
+    budget_charge_bytes(&r->budget, r->proposals.txn_bytes.len);
     if (txn->origin_id != r->self_id) {
         waits = r->learners.paths[txn->origin_id];
     }
@@ -202,55 +212,84 @@ static bool changes_nodes(const struct txn *txn)
     return false;
 }
 
-void propose_request(struct replica *r, const struct origin *origin,
+static void log_expensive(struct replica *r, const struct origin *origin,
+                          const char *reason)
+{
+    int64_t *logged_ms = &r->proposals.expensive_logged_ms;
+
+    if (*logged_ms != 0 && r->now_ms - *logged_ms < EXPENSIVE_LOG_MS) {
+        return;
+    }
+    *logged_ms = r->now_ms;
+    replica_log(r, REPLICA_WARN, "request_too_expensive",
+                "session=0x%llx reason=\"%s\"",
+                (unsigned long long)origin->session_id, reason);
+}
+
+void propose_prepared(struct replica *r, const struct origin *origin,
+                      const struct client_request *request,
+                      const struct prep_context *context, struct txn *txn,
+                      const struct prep_result *result)
+{
+    if (!slice_is_absent(context->quota_path)) {
+        log_quota(r, context->quota_path, result->code == ZK_QUOTA_EXCEEDED);
+    }
+    if (context->fence_verdict != FENCE_PASSES) {
+        fences_count(r, &context->fenced);
+    }
+    if (!slice_is_absent(context->full_path)) {
+        replica_log(r, REPLICA_WARN, "children_refused",
+                    "children_max=%u children_bytes_max=%u path=%s",
+                    r->config.children_max, r->config.children_bytes_max,
+                    quoted(r, context->full_path));
+    }
+    if (context->over_budget != NULL) {
+        log_expensive(r, origin, context->over_budget);
+    }
+    if (result->code != ZK_OK) {
+        refuse_part(r, origin, request, result->code, result->failed_index);
+        return;
+    }
+    if (changes_nodes(txn) &&
+        (origin->session_local ||
+         session_who_due(origin->session, context->zxid, origin->auth_count))) {
+        txn->who = propose_who(r, origin);
+    }
+    propose_txn(r, txn);
+}
+
+bool propose_request(struct replica *r, const struct origin *origin,
                      const struct client_request *request)
 {
     struct prep_context context;
+    struct prep_result result;
     struct txn txn;
-    enum zk_code code;
-    size_t failed;
 
     /* closeSession was proposed: no request may follow it. */
     if (origin->session_closing) {
         propose_refusal(r, origin, ZK_SESSION_EXPIRED);
-        return;
+        return true;
     }
     if (request->op == ZK_OP_CLOSE_SESSION) {
         close_session(r, origin, origin);
-        return;
+        return true;
     }
     if (status_disk_low(r)) {
-        failed = first_that_adds(request);
+        size_t failed = first_that_adds(request);
+
         if (failed != SIZE_MAX) {
             refuse_part(r, origin, request, ZK_QUOTA_EXCEEDED, failed);
-            return;
+            return true;
         }
     }
     propose_context(r, origin, &context);
-    failed = SIZE_MAX;
-    code = prep_request(r->prep, request, &context, r->arena, &txn, &failed);
-    if (!slice_is_absent(context.quota_path)) {
-        log_quota(r, context.quota_path, code == ZK_QUOTA_EXCEEDED);
+    prep_begin(r->prep, request, &context, r->arena, &txn);
+    if (!prep_continue(r->prep, r->config.slice_units, &result)) {
+        prep_cancel(r->prep);
+        return false;
     }
-    if (context.fence_verdict != FENCE_PASSES) {
-        fences_count(r, &context.fenced);
-    }
-    if (!slice_is_absent(context.full_path)) {
-        replica_log(r, REPLICA_WARN, "children_refused",
-                    "children_max=%u children_bytes_max=%u path=%s",
-                    r->config.children_max, r->config.children_bytes_max,
-                    quoted(r, context.full_path));
-    }
-    if (code != ZK_OK) {
-        refuse_part(r, origin, request, code, failed);
-        return;
-    }
-    if (changes_nodes(&txn) &&
-        (origin->session_local ||
-         session_who_due(origin->session, context.zxid, origin->auth_count))) {
-        txn.who = propose_who(r, origin);
-    }
-    propose_txn(r, &txn);
+    propose_prepared(r, origin, request, &context, &txn, &result);
+    return true;
 }
 
 void propose_close(struct replica *r, struct session *session,

@@ -50,7 +50,8 @@ struct conn *questions_begin(struct replica *r)
         LIST_ENTRY(r->questions.waiters.next, struct conn, in_waiters);
 
     list_remove(&conn->in_waiters);
-    r->questions.budget = budget_now(r) - r->budget;
+    r->questions.budget = budget_now(r);
+    r->questions.spent_before = budget_spent(&r->budget);
     r->questions.counted_ms = r->now_ms;
     r->questions.turn = true;
     return conn;
@@ -58,8 +59,9 @@ struct conn *questions_begin(struct replica *r)
 
 void questions_end(struct replica *r)
 {
-    r->questions.budget += r->budget;
+    r->questions.budget -=
+        (int64_t)(budget_spent(&r->budget) - r->questions.spent_before);
     r->questions.budget -= 1 + r->config.slice_units / COST_PART;
     r->questions.turn = false;
-    r->budget = 0;
+    budget_yield(&r->budget);
 }

@@ -77,6 +77,7 @@ static enum zk_code get_acl(struct replica *r, struct conn *conn,
     }
     reply->acl.acl = tree_acl(r->tree, acl_id, &reply->acl.acl_count);
     if (!admin || !fence_lets(r, conn, request->path.path, ZK_PERM_ADMIN)) {
+        budget_charge(&r->budget, reply->acl.acl_count / 4);
         reply->acl.acl =
             acl_mask_digests(reply->acl.acl, reply->acl.acl_count, r->arena);
     }
@@ -168,6 +169,29 @@ static enum read_status read_op(struct replica *r, struct conn *conn,
     return READ_ANSWER;
 }
 
+bool read_may_be_long(struct replica *r, const struct client_frame *frame)
+{
+    struct client_request request;
+    const struct znode *node;
+
+    switch (frame->header.type) {
+        case ZK_OP_GET_CHILDREN:
+        case ZK_OP_GET_CHILDREN2:
+            return request_decode(r, frame->bytes, &request) == 0 &&
+                   read_find(r, request.path_watch.path, &node) == ZK_OK &&
+                   read_list_is_long(r, node);
+        case ZK_OP_CHILDREN_PAGE:
+        case ZK_OP_GET_EPHEMERALS:
+        case ZK_OP_GET_ALL_CHILDREN_NUMBER:
+        case ZK_OP_MULTI_READ:
+        case ZK_OP_SET_WATCHES:
+        case ZK_OP_SET_WATCHES2:
+            return true;
+        default:
+            return false;
+    }
+}
+
 bool read_run(struct replica *r, struct conn *conn,
               const struct client_frame *frame)
 {
@@ -175,7 +199,7 @@ bool read_run(struct replica *r, struct conn *conn,
     struct client_reply reply;
 
     reply.code = ZK_OK;
-    if (client_request_decode(frame->bytes, r->arena, &request) != 0) {
+    if (request_decode(r, frame->bytes, &request) != 0) {
         reply.code = ZK_MARSHALLING_ERROR;
     }
     reply.xid = request.xid;

@@ -1,11 +1,14 @@
-/* The job: work that takes many steps, one job at a time. Deliveries wait until
- * it ends, except those that leave a list of children unchanged. A second long
- * read waits for the job, and then for the deliveries. */
+/* Runs the job, which is a long read or the collection of a checkpoint. There
+ * is at most one job at a time.
+ *
+ * Most jobs are exclusive: no transaction is applied until they end. A list of
+ * children is read optimistically instead, because most transactions do not
+ * affect it. Each slice checks that the list is unchanged, and otherwise the
+ * read starts again as an exclusive job. */
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "proto/jute.h"
-#include "proto/path.h"
 #include "replica/activity.h"
 #include "replica/replica_internal.h"
 
@@ -25,7 +28,10 @@ static void job_end(struct replica *r)
 {
     struct job *job = &r->job;
 
-    checkpoint_drop(job);
+    /* The transactions that have waited for a read go before the next read. */
+    if (job->conn != NULL) {
+        r->route.before_next_job = r->route.queue.count;
+    }
     blob_unref(job->frame);
     job->frame = NULL;
     job->conn = NULL;
@@ -72,6 +78,49 @@ static enum job_type type_of(enum zk_op op)
     }
 }
 
+static struct list_version version_of(const struct replica *r,
+                                      const struct znode *node)
+{
+    return (struct list_version){znode_czxid(node), znode_pzxid(node),
+                                 znode_aversion(node),
+                                 r->fences.table->changes};
+}
+
+static bool lists_children(const struct job *job)
+{
+    return job->type == JOB_NAMES || job->type == JOB_PAGE;
+}
+
+bool job_may_begin(const struct replica *r)
+{
+    return r->job.type == JOB_NONE && r->route.before_next_job == 0 &&
+           !checkpoint_due(r);
+}
+
+bool job_allows_delivery(const struct replica *r)
+{
+    return r->job.type == JOB_NONE || !r->job.exclusive;
+}
+
+bool job_is_current(const struct replica *r)
+{
+    const struct job *job = &r->job;
+    const struct znode *node;
+    struct list_version now;
+
+    if (job->zxid == r->zxid_delivered) {
+        return true;
+    }
+    if (!lists_children(job) ||
+        read_find(r, read_path(&job->request), &node) != ZK_OK) {
+        return false;
+    }
+    now = version_of(r, node);
+    return now.czxid == job->version.czxid && now.pzxid == job->version.pzxid &&
+           now.aversion == job->version.aversion &&
+           now.fence_changes == job->version.fence_changes;
+}
+
 void read_job_begin(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, struct blob *held)
 {
@@ -88,6 +137,8 @@ void read_job_begin(struct replica *r, struct conn *conn,
     err = client_request_decode(frame->bytes, r->job.arena, &job->request);
     CHECK(err == 0); /* it was decoded when it was found to be long */
     job->type = type_of(job->request.op);
+    job->zxid = r->zxid_delivered;
+    job->exclusive = !lists_children(job);
     job->root = NULL;
     job->at = NULL;
     job->index = 0;
@@ -98,6 +149,7 @@ void read_job_begin(struct replica *r, struct conn *conn,
         job->type == JOB_PAGE) {
         CHECK(read_find(r, read_path(&job->request), &node) == ZK_OK);
         job->root = node;
+        job->version = version_of(r, node);
         job->at = job->type == JOB_COUNT ? node : NULL;
     }
     if (job->type == JOB_NAMES || job->type == JOB_EPHEMERALS ||
@@ -122,9 +174,7 @@ static bool slice(struct replica *r, struct job *job)
         case JOB_MULTI_READ:
             return read_multi_slice(r, job);
         case JOB_SET_WATCHES:
-            return read_set_watches_some(r, job->conn,
-                                         &job->request.set_watches, &job->index,
-                                         nodes_per_slice(r));
+            return read_set_watches_slice(r, job);
         case JOB_NONE:
             break;
     }
@@ -215,67 +265,13 @@ bool job_slice(struct replica *r)
     struct job *job = &r->job;
 
     if (!slice(r, job)) {
-        r->budget = 0;
+        budget_yield(&r->budget);
         return false;
     }
-    r->budget -= (int)r->config.slice_units / 4;
+    budget_charge(&r->budget, r->config.slice_units / 4);
     if (job->type != JOB_CHECKPOINT) {
         answer(r, job);
     }
     job_end(r);
     return true;
-}
-
-static bool leaves_alone(const struct replica *r, struct slice parent,
-                         const struct txn *txn)
-{
-    if (path_is_within(txn_path(txn), SLICE_LITERAL(FENCES_PATH))) {
-        return false;
-    }
-    switch ((int)txn->op) {
-        case ZK_OP_CREATE:
-            return !slice_equal(path_parent(txn->create.path), parent);
-        case ZK_OP_DELETE: /* a parent without children may go itself */
-            return !slice_equal(txn->remove.path, parent) &&
-                   !slice_equal(path_parent(txn->remove.path), parent);
-        case ZK_OP_SET_ACL:
-            return !slice_equal(txn->set_acl.path, parent);
-        case ZK_OP_CLOSE_SESSION:
-            return tree_ephemeral_count(r->tree, txn->session_id) == 0;
-        case ZK_OP_MULTI:
-            for (size_t i = 0; i < txn->multi.count; i++) {
-                if (!leaves_alone(r, parent, &txn->multi.ops[i])) {
-                    return false;
-                }
-            }
-            return true;
-        case ZK_OP_SET_DATA:
-        case ZK_OP_CHECK:
-        case ZK_OP_CREATE_SESSION:
-        case ZK_OP_MOVE_SESSION:
-            return true;
-        default:
-            UNREACHABLE();
-    }
-}
-
-/* Allows deliveries that change neither the names of a long list nor the
- * permission to read it: the list is the same at their zxids. They get up to
- * half of each step. */
-bool job_allows_delivery(struct replica *r)
-{
-    const struct job *job = &r->job;
-    const struct queued_effect *next;
-    struct txn txn;
-
-    if ((job->type != JOB_NAMES && job->type != JOB_PAGE) ||
-        r->route.queue.count == 0 ||
-        r->budget <= (int)r->config.slice_units / 2 || checkpoint_behind(r)) {
-        return false;
-    }
-    next = ring_at(&r->route.queue, 0);
-    return next->type == ZAB_BARRIER_DONE ||
-           (next->type == ZAB_DELIVER &&
-            txn_decode(blob_bytes(next->payload), r->arena, &txn) == 0 &&
-            leaves_alone(r, read_path(&job->request), &txn));
 }

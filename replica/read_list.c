@@ -9,22 +9,32 @@
 #define MULTI_AROUND ((size_t)(4 + ZK_REPLY_HEADER_SIZE + 9))
 /* Nodes touched per unit of budget: about 100 ns each. */
 #define NAMES_PER_UNIT 2
+#define COST_PART 4 /* of a multiRead */
 
-static void fill_names(struct replica *r, const struct znode *node,
-                       struct zk_strings_response *list)
+bool read_list_is_long(const struct replica *r, const struct znode *node)
+{
+    return znode_children_count(node) > names_at_once(r) ||
+           tree_list_bytes(r->tree, node) > bytes_at_once(r);
+}
+
+/* Returns the total length of the names. */
+static size_t fill_names(struct replica *r, const struct znode *node,
+                         struct zk_strings_response *list)
 {
     size_t count = znode_children_count(node);
     struct slice *names = ARENA_NEW(r->arena, struct slice, count + 1);
     const struct znode *child = NULL;
-    size_t at = 0;
+    size_t at = 0, bytes = 0;
 
     while ((child = znode_child_next(node, child)) != NULL) {
-        names[at++] = znode_name(child);
+        names[at] = znode_name(child);
+        bytes += names[at++].len;
     }
     CHECK(at == count);
     list->names = names;
     list->names_count = count;
-    r->budget -= (int)(count / NAMES_PER_UNIT);
+    budget_charge(&r->budget, count / NAMES_PER_UNIT);
+    return bytes;
 }
 
 enum read_status read_names(struct replica *r, struct conn *conn,
@@ -39,13 +49,13 @@ enum read_status read_names(struct replica *r, struct conn *conn,
     if (reply->code != ZK_OK) {
         return READ_ANSWER;
     }
-    if (znode_children_count(node) > names_at_once(r)) {
+    if (znode_children_count(node) > names_at_once(r) ||
+        fill_names(r, node, &list) > bytes_at_once(r)) {
         return READ_LONG;
     }
     if (request->path_watch.watch) {
         watch_add(r->watches, WATCH_CHILD, path, conn_id(conn));
     }
-    fill_names(r, node, &list);
     if (request->op == ZK_OP_GET_CHILDREN) {
         reply->names = list;
     } else {
@@ -57,13 +67,19 @@ enum read_status read_names(struct replica *r, struct conn *conn,
 }
 
 /* As in ZooKeeper, an empty prefix, blanks and "/" mean all. */
+static struct slice prefix_of(const struct client_request *request)
+{
+    struct slice trimmed = slice_trim(request->path.path);
+
+    return trimmed.len == 0 || slice_equal_text(trimmed, "/")
+               ? SLICE_LITERAL("/")
+               : request->path.path;
+}
+
 static bool is_listed(const struct replica *r, const struct conn *conn,
                       struct slice path, struct slice prefix)
 {
-    struct slice trimmed = slice_trim(prefix);
-
-    return (trimmed.len == 0 || slice_equal_text(trimmed, "/") ||
-            slice_starts_with(path, prefix)) &&
+    return slice_starts_with(path, prefix) &&
            fence_lets(r, conn, path, ZK_PERM_READ);
 }
 
@@ -71,20 +87,23 @@ enum read_status read_ephemerals(struct replica *r, struct conn *conn,
                                  const struct client_request *request,
                                  struct client_reply *reply)
 {
-    struct slice prefix = request->path.path;
+    struct slice prefix = prefix_of(request);
     size_t count = tree_ephemeral_count(r->tree, conn->session_id);
     const struct znode *node = NULL;
     struct slice *paths;
 
-    if (count > nodes_per_slice(r)) {
+    if (count > nodes_per_slice(r) ||
+        tree_ephemeral_bytes(r->tree, conn->session_id) >
+            (size_t)r->config.slice_units * BUDGET_PATH_BYTES_PER_UNIT) {
         return READ_LONG;
     }
+    budget_charge(&r->budget, count);
     paths = ARENA_NEW(r->arena, struct slice, count + 1);
     reply->names.names = paths;
     reply->names.names_count = 0;
     while ((node = tree_ephemeral_next(r->tree, conn->session_id, node)) !=
            NULL) {
-        struct slice path = znode_path(node, r->arena);
+        struct slice path = tree_path(r->tree, node, r->arena);
 
         if (is_listed(r, conn, path, prefix)) {
             paths[reply->names.names_count++] = path;
@@ -108,6 +127,7 @@ enum read_status read_count(struct replica *r, struct conn *conn,
                             struct client_reply *reply)
 {
     const struct znode *root, *node;
+    uint64_t end = budget_spent(&r->budget) + r->config.slice_units;
     size_t count = 0;
 
     reply->code = read_find_readable(r, conn, request->path.path, &root);
@@ -121,7 +141,8 @@ enum read_status read_count(struct replica *r, struct conn *conn,
     }
     node = root;
     while ((node = count_next(r, conn, root, node)) != NULL) {
-        if (++count > nodes_per_slice(r)) {
+        budget_charge(&r->budget, ++count % NAMES_PER_UNIT == 0);
+        if (count > nodes_per_slice(r) || budget_spent(&r->budget) > end) {
             return READ_LONG;
         }
     }
@@ -129,24 +150,27 @@ enum read_status read_count(struct replica *r, struct conn *conn,
     return READ_ANSWER;
 }
 
-static void part_run(struct replica *r, struct conn *conn,
-                     const struct client_request *op, struct client_reply *part)
+/* Returns the number of bytes of data or names in the part. */
+static size_t part_run(struct replica *r, struct conn *conn,
+                       const struct client_request *op,
+                       struct client_reply *part)
 {
     const struct znode *node;
 
+    budget_charge(&r->budget, COST_PART);
     *part = (struct client_reply){.op = op->op};
     part->code = fence_admits_read(r, conn, op->path_watch.path)
                      ? read_find_readable(r, conn, op->path_watch.path, &node)
                      : ZK_NO_AUTH;
     if (part->code != ZK_OK) {
-        return;
+        return 0;
     }
-    if (op->op == ZK_OP_GET_DATA) {
-        part->data.data = znode_data(node);
-        znode_stat(node, &part->data.stat);
-    } else {
-        fill_names(r, node, &part->names);
+    if (op->op != ZK_OP_GET_DATA) {
+        return fill_names(r, node, &part->names);
     }
+    part->data.data = znode_data(node);
+    znode_stat(node, &part->data.stat);
+    return part->data.data.len;
 }
 
 enum read_status read_multi(struct replica *r, struct conn *conn,
@@ -155,7 +179,8 @@ enum read_status read_multi(struct replica *r, struct conn *conn,
 {
     size_t count = request->multi.count;
     struct client_reply *parts;
-    size_t names = 0;
+    size_t names = 0, bytes = 0;
+    uint64_t end;
 
     for (size_t i = 0; i < count; i++) {
         const struct client_request *op = &request->multi.ops[i];
@@ -170,8 +195,13 @@ enum read_status read_multi(struct replica *r, struct conn *conn,
         }
     }
     parts = ARENA_NEW(r->arena, struct client_reply, count + 1);
+    /* The parts and their names may each take about one slice. */
+    end = budget_spent(&r->budget) + (uint64_t)3 * r->config.slice_units;
     for (size_t i = 0; i < count; i++) {
-        part_run(r, conn, &request->multi.ops[i], &parts[i]);
+        bytes += part_run(r, conn, &request->multi.ops[i], &parts[i]);
+        if (bytes > bytes_at_once(r) || budget_spent(&r->budget) > end) {
+            return READ_LONG;
+        }
     }
     reply->multi.parts = parts;
     reply->multi.count = count;
@@ -185,59 +215,60 @@ static void append_name(struct replica *r, struct job *job, struct slice name)
 
     jute_write_bytes(&writer, name);
     job->count++;
+    budget_charge(&r->budget, job->count % NAMES_PER_UNIT == 0);
+    budget_charge_bytes(&r->budget, name.len);
     job->failed = job->bytes.len > r->config.reply_size_max;
 }
 
-/* Appends at most max children of job->root. True: the list is complete, or too
- * large. */
-static bool names_some(struct replica *r, struct job *job, size_t max)
+/* Appends children of job->root until the budget is exhausted. Returns true if
+ * the list is complete or too large. */
+static bool names_some(struct replica *r, struct job *job)
 {
-    for (size_t i = 0; i < max && !job->failed; i++) {
+    do {
         job->at = znode_child_next(job->root, job->at);
         if (job->at == NULL) {
             return true;
         }
         append_name(r, job, znode_name(job->at));
-    }
+    } while (!job->failed && !budget_exhausted(&r->budget));
     return job->failed;
 }
 
-static bool ephemerals_some(struct replica *r, struct job *job, size_t max)
+static bool ephemerals_some(struct replica *r, struct job *job)
 {
-    struct slice prefix = job->request.path.path;
+    struct slice prefix = prefix_of(&job->request);
 
-    for (size_t i = 0; i < max && !job->failed; i++) {
+    do {
         struct slice path;
 
         job->at = tree_ephemeral_next(r->tree, job->conn->session_id, job->at);
         if (job->at == NULL) {
             return true;
         }
-        path = znode_path(job->at, r->arena);
+        budget_charge(&r->budget, 1);
+        path = tree_path(r->tree, job->at, r->arena);
         if (is_listed(r, job->conn, path, prefix)) {
             append_name(r, job, path);
         }
-    }
+    } while (!job->failed && !budget_exhausted(&r->budget));
     return job->failed;
 }
 
 bool read_list_slice(struct replica *r, struct job *job)
 {
-    if (job->type == JOB_NAMES) {
-        return names_some(r, job, names_per_slice(r));
-    }
-    return ephemerals_some(r, job, names_per_slice(r));
+    return job->type == JOB_NAMES ? names_some(r, job)
+                                  : ephemerals_some(r, job);
 }
 
 bool read_count_slice(struct replica *r, struct job *job)
 {
-    for (size_t i = 0; i < names_per_slice(r); i++) {
+    do {
         job->at = count_next(r, job->conn, job->root, job->at);
         if (job->at == NULL) {
             return true;
         }
-        job->count++;
-    }
+        budget_charge(&r->budget, ++job->count % NAMES_PER_UNIT == 0);
+    } while (!budget_exhausted(&r->budget));
     return false;
 }
 
@@ -256,7 +287,7 @@ static void part_append(struct replica *r, struct job *job,
 
     if (op->op == ZK_OP_GET_CHILDREN &&
         read_find_readable(r, job->conn, op->path_watch.path, &node) == ZK_OK &&
-        znode_children_count(node) > nodes_per_slice(r) &&
+        read_list_is_long(r, node) &&
         fence_lets(r, job->conn, op->path_watch.path, ZK_PERM_READ)) {
         writer.at = buf_extend(&job->bytes, 4 + 1 + 4 + 4);
         jute_write_int(&writer, ZK_OP_GET_CHILDREN);
@@ -267,7 +298,7 @@ static void part_append(struct replica *r, struct job *job,
         job->at = NULL;
         return;
     }
-    part_run(r, job->conn, op, &part);
+    budget_charge_bytes(&r->budget, 2 * part_run(r, job->conn, op, &part));
     size = client_reply_size(&one);
     if (job->bytes.len + size > r->config.reply_size_max) {
         job->failed = true;
@@ -282,9 +313,9 @@ static void part_append(struct replica *r, struct job *job,
 /* Appends the parts of the reply; a long list takes several slices. */
 bool read_multi_slice(struct replica *r, struct job *job)
 {
-    for (size_t i = 0; i < nodes_per_slice(r); i++) {
+    do {
         if (job->root != NULL) {
-            if (!names_some(r, job, names_per_slice(r))) {
+            if (!names_some(r, job)) {
                 return false;
             }
             job->root = NULL;
@@ -299,6 +330,6 @@ bool read_multi_slice(struct replica *r, struct job *job)
         if (job->failed) {
             return true;
         }
-    }
+    } while (!budget_exhausted(&r->budget));
     return false;
 }

@@ -14,6 +14,7 @@
 /* Cost of a heap operation in scanned children, as it makes many
  * comparisons. */
 #define COST_HEAP 20
+#define SCANNED_PER_UNIT 2
 /* Number of children from which the common prefix of all names is estimated. */
 #define SAMPLES 16
 
@@ -116,10 +117,11 @@ static void pop(struct job_page *page)
 }
 
 /* Scans one child; returns the cost. */
-static size_t scan(const struct replica *r, struct job *job)
+static size_t scan(struct replica *r, struct job *job)
 {
     struct job_page *page = &job->page;
     size_t max = r->config.reply_size_max - AROUND;
+    size_t cost = COST_HEAP;
     struct page_child child;
     struct slice name;
 
@@ -134,6 +136,7 @@ static size_t scan(const struct replica *r, struct job *job)
         return 1;
     }
     name = znode_name(job->at);
+    budget_charge_bytes(&r->budget, name.len);
     if (slice_compare(name, job->request.page.after) <= 0) {
         return 1;
     }
@@ -148,21 +151,25 @@ static size_t scan(const struct replica *r, struct job *job)
     while (page->bytes > max && page->heap_count > 1) {
         pop(page);
         page->full = true;
+        cost += COST_HEAP;
     }
-    return COST_HEAP;
+    budget_charge_bytes(&r->budget, COST_HEAP * name.len);
+    return cost;
 }
 
-static size_t sort(struct job_page *page)
+static size_t sort(struct replica *r, struct job_page *page)
 {
     if (page->heap_count == 0) {
         page->phase = PAGE_WRITES;
         return 1;
     }
+    budget_charge_bytes(&r->budget,
+                        COST_HEAP * znode_name(page->items[0].node).len);
     pop(page);
     return COST_HEAP;
 }
 
-static void write_name(struct job *job)
+static void write_name(struct replica *r, struct job *job)
 {
     struct jute_writer writer;
     struct slice name;
@@ -174,14 +181,15 @@ static void write_name(struct job *job)
     name = znode_name(job->page.items[job->count++].node);
     writer.at = buf_extend(&job->bytes, jute_size_bytes(name));
     jute_write_bytes(&writer, name);
+    budget_charge_bytes(&r->budget, name.len);
 }
 
 bool read_page_slice(struct replica *r, struct job *job)
 {
     struct job_page *page = &job->page;
-    size_t left = names_per_slice(r);
+    size_t uncharged = 0; /* in scanned children */
 
-    while (left > 0 && page->phase != PAGE_DONE) {
+    do {
         size_t cost = 1;
 
         switch (page->phase) {
@@ -189,15 +197,17 @@ bool read_page_slice(struct replica *r, struct job *job)
                 cost = scan(r, job);
                 break;
             case PAGE_SORTS:
-                cost = sort(page);
+                cost = sort(r, page);
                 break;
             case PAGE_WRITES:
-                write_name(job);
+                write_name(r, job);
                 break;
             case PAGE_DONE:
                 UNREACHABLE();
         }
-        left -= min_size(cost, left);
-    }
+        uncharged += cost;
+        budget_charge(&r->budget, uncharged / SCANNED_PER_UNIT);
+        uncharged %= SCANNED_PER_UNIT;
+    } while (page->phase != PAGE_DONE && !budget_exhausted(&r->budget));
     return page->phase == PAGE_DONE;
 }

@@ -187,7 +187,7 @@ enum zk_code read_sessions(struct replica *r, const struct conn *asks,
             cost += COST_LINE;
         }
     }
-    r->budget -= (int)r->config.slice_units / 2;
+    budget_charge(&r->budget, r->config.slice_units / 2);
     response->lines = buf_bytes(lines);
     response->next = (struct slice){NULL, 0};
     if (session_next(page.table, page.at) != NULL) {

@@ -237,7 +237,7 @@ static void put_uses(struct page *page, struct buf *out)
             use[1].watches += use->watches;
         } else {
             put_use(use, out);
-            page->r->budget -= COST_LINE;
+            budget_charge(&page->r->budget, COST_LINE);
         }
     }
 }
@@ -304,7 +304,7 @@ enum zk_code read_usage(struct replica *r, const struct conn *asks,
                      : part == 'w' ? add_watches(&page, at)
                                    : put_fences(&page, at, lines);
     put_uses(&page, lines);
-    r->budget -= (int)(units - page.units);
+    budget_charge(&r->budget, units - page.units);
     response->lines = buf_bytes(lines);
     return ZK_OK;
 }

@@ -3,6 +3,10 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
+#define COST_WATCH 4
+/* Ids of this total length make a permission check as expensive as a watch. */
+#define AUTH_BYTES_PER_WATCH 2048
+
 /* The lists of setWatches, in wire order. */
 enum watch_list {
     LIST_DATA,
@@ -83,6 +87,8 @@ static void set_one_shot(struct replica *r, struct conn *conn,
 static void set_one(struct replica *r, struct conn *conn, enum watch_list which,
                     struct slice path, zxid_t zxid_seen)
 {
+    budget_charge(&r->budget, COST_WATCH);
+    budget_charge_path(&r->budget, path.len);
     if (which == LIST_PERSISTENT) {
         watch_add(r->watches, WATCH_PERSISTENT, path, conn_id(conn));
     } else if (which == LIST_RECURSIVE) {
@@ -92,26 +98,32 @@ static void set_one(struct replica *r, struct conn *conn, enum watch_list which,
     }
 }
 
-bool read_set_watches_some(struct replica *r, struct conn *conn,
-                           const struct zk_set_watches2_request *request,
-                           size_t *index, size_t max)
+/* Sets the watch at this position of the concatenated lists. Returns false if
+ * the position is past their end. */
+static bool set_at(struct replica *r, struct conn *conn,
+                   const struct zk_set_watches2_request *request, size_t index)
 {
-    size_t before = 0;
-
     for (int which = 0; which < LISTS_COUNT; which++) {
         size_t count;
         const struct slice *paths =
             list_of(request, (enum watch_list)which, &count);
 
-        while (*index < before + count) {
-            if (max-- == 0) {
-                return false;
-            }
-            set_one(r, conn, (enum watch_list)which, paths[*index - before],
+        if (index < count) {
+            set_one(r, conn, (enum watch_list)which, paths[index],
                     request->relative_zxid);
-            (*index)++;
+            return true;
         }
-        before += count;
+        index -= count;
+    }
+    return false;
+}
+
+bool read_set_watches_slice(struct replica *r, struct job *job)
+{
+    while (set_at(r, job->conn, &job->request.set_watches, job->index++)) {
+        if (budget_exhausted(&r->budget)) {
+            return false;
+        }
     }
     return true;
 }
@@ -143,19 +155,21 @@ enum read_status read_set_watches(struct replica *r, struct conn *conn,
                                   struct client_reply *reply)
 {
     const struct zk_set_watches2_request *set = &request->set_watches;
-    size_t index = 0;
+    size_t count = set->data_count + set->exist_count + set->child_count +
+                   set->persistent_count + set->recursive_count;
 
     /* ZooKeeper returns the same error; here no watch is set before it. */
     if (has_null(request)) {
         reply->code = ZK_MARSHALLING_ERROR;
         return READ_ANSWER;
     }
-    if (set->data_count + set->exist_count + set->child_count +
-            set->persistent_count + set->recursive_count >
+    if (count * (1 + conn->auth_bytes / AUTH_BYTES_PER_WATCH) >
         nodes_per_slice(r)) {
         return READ_LONG;
     }
-    (void)read_set_watches_some(r, conn, set, &index, SIZE_MAX);
+    for (size_t i = 0; i < count; i++) {
+        (void)set_at(r, conn, set, i);
+    }
     return READ_ANSWER;
 }
 
@@ -167,6 +181,7 @@ enum zk_code read_add_watch(struct replica *r, struct conn *conn,
     if (slice_is_absent(path)) {
         return ZK_MARSHALLING_ERROR;
     }
+    budget_charge_path(&r->budget, path.len);
     if (request->path_type.type == ZK_ADD_WATCH_PERSISTENT) {
         watch_add(r->watches, WATCH_PERSISTENT, path, conn_id(conn));
     } else if (request->path_type.type == ZK_ADD_WATCH_PERSISTENT_RECURSIVE) {
@@ -189,6 +204,7 @@ enum zk_code read_check_watches(struct replica *r, struct conn *conn,
         type > ZK_WATCHER_PERSISTENT_RECURSIVE) {
         return ZK_MARSHALLING_ERROR;
     }
+    budget_charge_path(&r->budget, path.len);
     if (request->op == ZK_OP_REMOVE_WATCHES) {
         found = watch_remove(r->watches, path, (enum zk_watcher_type)type,
                              conn_id(conn));

@@ -1,4 +1,4 @@
-/* One step of a server: processes an input, then waiting work by urgency. */
+/* One step of a server: processes an input, and then runs the scheduler. */
 #include "replica/replica.h"
 
 #include "base/bytes.h"
@@ -64,6 +64,7 @@ static struct replica *create(const struct replica_config *config,
     r->standalone = members_are_alone(r, config->zab.members_count);
     r->zab = zab;
     r->tree = tree;
+    tree_set_budget(tree, &r->budget);
     long_lists_init(r);
     r->prep = prep_create(r->tree, seed(config, 1));
     r->sessions = sessions;
@@ -82,6 +83,7 @@ static struct replica *create(const struct replica_config *config,
     restore_init(r);
     deliver_init(r);
     job_init(r);
+    multi_init(r);
     containers_init(r);
     learner_queue_init(r);
     conns_init(r, seed(config, 2));
@@ -130,6 +132,7 @@ replica_create_migrated(const struct replica_config *config,
     }
     r->checkpoint.seq = 0;
     r->checkpoint.store_seq = 0;
+    r->checkpoint.parts_unwritten = 0;
     before->tree = NULL;
     before->sessions = NULL;
     return r;
@@ -141,6 +144,7 @@ void replica_destroy(struct replica *r)
         return;
     }
     job_finish(r);
+    multi_finish(r);
     deliver_finish(r);
     backup_finish(r);
     find_finish(r);
@@ -199,12 +203,11 @@ static void tick(struct replica *r, uint32_t ticks_late)
 {
     replica_zab(
         r, &(struct zab_input){.type = ZAB_IN_TICK, .ticks_late = ticks_late});
-    expire_tick(r, ticks_late);
+    expire_extend(r, ticks_late);
     locals_tick(r, ticks_late);
-    containers_tick(r);
+    scheduler_tick(r);
     role_tick(r);
     status_tick(r);
-    members_tick(r);
     backup_tick(r);
     find_tick(r);
     fences_tick(r);
@@ -414,120 +417,6 @@ static void step(struct replica *r, const struct replica_input *input)
     }
 }
 
-/* Must be cheap, because it runs after every frame. */
-static bool something_waits(const struct replica *r)
-{
-    return r->route.queue.count > 0 || r->delivery.active ||
-           r->job.type != JOB_NONE || r->conns.inboxes_wake ||
-           (r->ordered_replies.count > 0 && from_leader_due(r)) ||
-           (r->learners.requests.count > 0 && from_learners_due(r)) ||
-           role_due(r) || members_end_due(r) || r->conns.unwatched.count > 0 ||
-           !list_empty(&r->conns.job_waiters) || linear_due(r) ||
-           questions_due(r) ||
-           (r->checkpoint.dirty_since_ms != 0 && checkpoint_due(r));
-}
-
-static void take_queued(struct replica *r)
-{
-    struct queued_effect queued =
-        *(struct queued_effect *)ring_at(&r->route.queue, 0);
-
-    ring_pop(&r->route.queue);
-    switch (queued.type) {
-        case ZAB_DELIVER:
-            deliver_begin(r, queued.value, queued.payload);
-            break;
-        case ZAB_TREE_BEGIN:
-            load_begin(r);
-            blob_unref(queued.payload);
-            break;
-        case ZAB_TREE_CHUNK:
-            load_chunk(r, queued.payload);
-            break;
-        case ZAB_TREE_END:
-            load_end(r, queued.value);
-            blob_unref(queued.payload);
-            break;
-        case ZAB_BARRIER_DONE:
-            from_leader_barriers(r, queued.value);
-            break;
-        case ZAB_ROLE:
-            if (queued.value == ZAB_LOOKING) {
-                r->route.ends_queued--;
-                role_end(r);
-            }
-            break;
-        case ZAB_SEND:
-        case ZAB_STORE:
-        case ZAB_CONNECT:
-        case ZAB_DROP_PEER:
-        case ZAB_FATAL:
-        case ZAB_MEMBERS:
-            UNREACHABLE();
-    }
-}
-
-/* Runs the most urgent piece of waiting work. False: none can run. */
-static bool run_one(struct replica *r)
-{
-    if (r->delivery.active) {
-        deliver_slice(r);
-    } else if (r->job.type != JOB_NONE && !job_allows_delivery(r)) {
-        answer_job(r);
-    } else if (checkpoint_due(r)) {
-        checkpoint_start(r);
-    } else if (from_leader_due(r)) {
-        from_leader_take(r);
-    } else if (r->route.queue.count > 0) {
-        if (checkpoint_behind(r)) {
-            return false; /* continues when the checkpoint is written */
-        }
-        take_queued(r);
-    } else if (role_due(r)) {
-        role_begin(r);
-    } else if (members_end_due(r)) {
-        members_end_change(r);
-    } else if (from_learners_due(r) &&
-               !(r->conns.inboxes_first && r->conns.inboxes_wake)) {
-        from_learners_take(r);
-        r->conns.inboxes_first = true;
-    } else if (!list_empty(&r->conns.job_waiters)) {
-        struct conn *conn =
-            LIST_ENTRY(r->conns.job_waiters.next, struct conn, in_waiters);
-
-        list_remove(&conn->in_waiters);
-        answers_send(r, conn);
-    } else if (r->conns.inboxes_wake) {
-        admit_inboxes(r);
-        r->conns.inboxes_first = false;
-    } else if (linear_due(r)) {
-        linear_begin(r);
-    } else if (r->conns.unwatched.count > 0) {
-        conns_unwatch(r);
-    } else if (questions_due(r)) {
-        answers_send(r, questions_begin(r));
-        questions_end(r);
-    } else {
-        return false;
-    }
-    return true;
-}
-
-static void run(struct replica *r)
-{
-    r->server.work_left = false;
-    while (!r->server.fatal && r->server.inspections == 0) {
-        if (r->budget <= 0) {
-            r->server.work_left = true;
-            return;
-        }
-        if (!run_one(r)) {
-            r->server.work_left = turns_due(r);
-            return;
-        }
-    }
-}
-
 /* COMMITs that zab holds back go by themselves after a while, and at once when
  * the next proposal will probably come later still. */
 static void time_commits(struct replica *r)
@@ -571,14 +460,14 @@ void replica_step(struct replica *r, const struct replica_input *input,
     r->out = effects;
     r->now_ms = input->now_ms;
     r->wall_ms = input->wall_ms;
-    r->budget = (int)r->config.slice_units;
+    budget_grant(&r->budget, r->config.slice_units);
     arena_reset(r->arena);
     step(r, input);
     if (input->type == REPLICA_CONTINUE) {
-        run(r);
+        scheduler_run(r);
         r->turns.round++; /* it is the last step of a wake-up */
-    } else if (!r->server.work_left && something_waits(r)) {
-        run(r);
+    } else if (!r->server.work_left && scheduler_has_work(r)) {
+        scheduler_run(r);
     }
     if (status_outdated(r)) {
         status_hurry(r);

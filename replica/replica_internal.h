@@ -3,14 +3,14 @@
  *
  * How it works. A step passes its input to one function. Effects of zab are
  * routed at once (store ops, messages) or queued (deliveries, barriers, tree
- * records). run() in replica.c then takes effects from the queue, one delivery
- * after the other, within the step's budget. Work that is too long for one step
- * becomes the delivery under way or the job, of which there is at most one:
- *   - during a delivery all client frames wait but pings, so that no client
- *     sees half a txn;
- *   - during a job (a long read, the collection of a checkpoint) deliveries
- *     wait, so that the tree does not change; other frames are processed, and
- *     so are deliveries that leave a long list of children unchanged.
+ * records). The scheduler (scheduler.h) then runs the waiting work within the
+ * budget of the step (base/budget.h). Three kinds of work can take many steps,
+ * and at most one of each kind is in progress:
+ *   - The delivery applies a transaction. All client frames except pings wait,
+ *     so that no client sees half of the transaction.
+ *   - The job is a long read or the collection of a checkpoint. Other frames
+ *     are processed, but deliveries usually wait (read_job.c).
+ *   - A large multi is prepared. Writes and deliveries wait (multi.c).
  * A waiting frame is copied to its connection's inbox, and the connection is
  * paused: what waits is bounded by what the server had read. Frames also wait
  * for their turn: turns.h. */
@@ -24,13 +24,13 @@
 #include "replica/jobs.h"
 #include "replica/leader.h"
 #include "replica/learner.h"
+#include "replica/scheduler.h"
 #include "replica/turns.h"
 #include "znode/acl.h"
 #include "znode/watch.h"
 
-/* Budget of one step, in units of about a quarter of a microsecond: a slice
- * takes about a millisecond. Work is counted and not timed, as the same inputs
- * must give the same effects. replica_config's slice_units overrides it. */
+/* The budget of one step, which takes about a millisecond. The field
+ * slice_units of replica_config overrides it. */
 #define SLICE_UNITS 4000
 #define COST_FRAME 4 /* a small request */
 #define COST_EVENT 1
@@ -75,7 +75,7 @@ struct replica {
     struct replica_effects *out;
     struct arena *arena; /* reset when a step begins */
     int64_t now_ms, wall_ms;
-    int budget;
+    struct budget budget;
     struct buf scratch;
     /* Path of the current read, for the log of slow requests. */
     struct slice reading;
@@ -93,10 +93,12 @@ struct replica {
     struct questions questions;
     struct replica_fences fences;
 
-    /* Waiting work: replica.c has the order. */
+    /* Waiting work. */
+    struct scheduler scheduler;
     struct route route;
     struct delivery delivery;
     struct job job;
+    struct large_multi multi;
 
     /* Requests and replies between leader and learner. */
     struct waits waits;
@@ -154,11 +156,19 @@ static inline bool identities_several(const struct replica *r)
     return r->now_ms < r->identities.several_until_ms;
 }
 
-/* Of a request and its reply, which was copied; output is the connection's
- * from before. */
-static inline int cost_of_request(const struct conn *conn, uint64_t output)
+/* Decodes a request into the arena of the step, and charges for the work. */
+static inline int request_decode(struct replica *r, struct slice frame,
+                                 struct client_request *request)
 {
-    return COST_FRAME + (int)((conn->output - output) / 512);
+    int err = client_request_decode(frame, r->arena, request);
+
+    budget_charge_bytes(&r->budget, frame.len);
+    if (err != 0) {
+        budget_charge_path(&r->budget, frame.len);
+    } else if (request->op == ZK_OP_MULTI || request->op == ZK_OP_MULTI_READ) {
+        budget_charge(&r->budget, request->multi.count / 2);
+    }
+    return err;
 }
 
 /* Limits of work that is done at once, and of one slice of longer work. */
@@ -166,9 +176,9 @@ static inline size_t names_at_once(const struct replica *r)
 {
     return (size_t)r->config.slice_units * 5 / 2; /* 10,000 */
 }
-static inline size_t names_per_slice(const struct replica *r)
+static inline size_t bytes_at_once(const struct replica *r)
 {
-    return (size_t)r->config.slice_units * 2;
+    return (size_t)r->config.slice_units * BUDGET_BYTES_PER_UNIT; /* 2 MB */
 }
 /* For lookups by path, records made, watches set. */
 static inline size_t nodes_per_slice(const struct replica *r)
@@ -209,14 +219,9 @@ static inline bool read_allowed(const struct replica *r,
                                 const struct conn *conn, uint32_t acl_id,
                                 enum zk_perm perm)
 {
-    size_t count;
-    const struct zk_acl *acl;
-
-    if (r->config.skip_acl) {
-        return true;
-    }
-    acl = tree_acl(r->tree, acl_id, &count);
-    return acl_allows(acl, count, perm, conn->auth.items, conn->auth.count);
+    return r->config.skip_acl ||
+           tree_acl_allows(r->tree, acl_id, perm, conn->auth.items,
+                           conn->auth.count);
 }
 
 static inline bool fence_admits_read(struct replica *r, struct conn *conn,

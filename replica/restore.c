@@ -152,7 +152,8 @@ static enum zk_code add(struct replica *r, struct slice bytes)
     restore->rest.len -= whole.len;
     memmove(restore->rest.data, restore->rest.data + whole.len,
             restore->rest.len);
-    r->budget = 0; /* one request for each slice, as for the chunks in load.c */
+    budget_yield(&r->budget); /* one request for each slice, as for the chunks
+                                 in load.c */
     return ZK_OK;
 }
 

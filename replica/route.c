@@ -48,6 +48,22 @@ static struct queued_effect *enqueue(struct replica *r,
     return queued;
 }
 
+static size_t payload_size(const struct blob *payload)
+{
+    return payload == NULL ? 0 : blob_bytes(payload).len;
+}
+
+struct queued_effect route_take(struct replica *r)
+{
+    struct queued_effect queued =
+        *(struct queued_effect *)ring_at(&r->route.queue, 0);
+
+    ring_pop(&r->route.queue);
+    r->route.queued_bytes -= payload_size(queued.payload);
+    r->route.before_next_job -= r->route.before_next_job > 0;
+    return queued;
+}
+
 /* The end of a role is queued after its deliveries, but from now on no request
  * is sent to zab or to the leader. */
 static void route_role(struct replica *r, const struct zab_effect *effect)
@@ -104,6 +120,7 @@ static void route(struct replica *r, const struct zab_effect *effect)
             }
             enqueue(r, effect->type, effect->deliver.zxid)->payload =
                 effect->deliver.payload;
+            r->route.queued_bytes += payload_size(effect->deliver.payload);
             break;
         case ZAB_BARRIER_DONE:
             /* Replies to learners are sent between the COMMITs before and after

@@ -141,12 +141,18 @@ static void leave_full_disk(struct replica *r)
     uint64_t roomy = zab_synced_learners(r->zab) & ~r->status.disks_low;
     uint64_t successor = first_voter(r, roomy);
 
-    if (r->role.left_full_disk || r->members.joint || successor == 0 ||
+    /* Try again later, because zab ignores the request while it is changing
+     * the epoch. */
+    if (r->role.left_full_disk_ms != 0 &&
+        r->now_ms - r->role.left_full_disk_ms < FULL_DISK_MS) {
+        return;
+    }
+    if (r->members.joint || successor == 0 ||
         r->now_ms - r->role.leading_since_ms < FULL_DISK_MS ||
         !zab_is_quorum(r->zab, roomy)) {
         return;
     }
-    r->role.left_full_disk = true;
+    r->role.left_full_disk_ms = r->now_ms;
     replica_log(r, REPLICA_WARN, "disk_low_hand_over", "to=%llu",
                 (unsigned long long)server_number(successor));
     replica_zab(

@@ -17,6 +17,7 @@ void packet_send(struct replica *r, struct conn *conn, struct slice packet)
     effect->conn_id = conn_id(conn);
     effect->frame = packet;
     conn->output += packet.len;
+    budget_charge_bytes(&r->budget, packet.len);
     conn->counts.sent++;
     r->counts.sent++;
 }
@@ -122,5 +123,5 @@ void event_send(struct replica *r, struct conn *conn, enum zk_event_type type,
 
     client_event_write(type, zxid, path, packet);
     packet_send(r, conn, slice_make(packet, size));
-    r->budget -= COST_EVENT;
+    budget_charge(&r->budget, COST_EVENT);
 }

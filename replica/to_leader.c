@@ -1,5 +1,6 @@
 /* Sends requests to the leader: over the link, or directly if this server
  * leads. */
+#include "base/check.h"
 #include "replica/replica_internal.h"
 
 /* The leader drops a learner's link when too many bytes are outstanding. */
@@ -21,7 +22,8 @@ bool to_leader_possible(const struct replica *r)
 }
 
 void leader_take_request(struct replica *r, const struct origin *origin,
-                         const struct client_request *request)
+                         const struct client_request *request,
+                         struct slice frame)
 {
     if (request->op == ZK_OP_RECONFIG && !origin->session_closing) {
         members_reconfig(r, origin, &request->reconfig);
@@ -29,26 +31,11 @@ void leader_take_request(struct replica *r, const struct origin *origin,
         members_ask(r, origin, &request->members);
     } else if (request->op == ZK_OP_END_SESSION && !origin->session_closing) {
         expire_by_request(r, origin, request->session.session_id);
+    } else if (request->op == ZK_OP_MULTI) {
+        multi_propose(r, origin, request, frame);
     } else {
-        propose_request(r, origin, request);
+        CHECK(propose_request(r, origin, request));
     }
-}
-
-/* The ids are copied, because the connection may be freed before the message is
- * sent. */
-static void copy_auth(struct replica *r, const struct origin *origin,
-                      struct peer_msg *msg)
-{
-    struct arena *arena = r->out->bytes;
-    struct zk_auth *auth = ARENA_NEW(arena, struct zk_auth, origin->auth_count);
-
-    for (size_t i = 0; i < origin->auth_count; i++) {
-        auth[i].scheme = arena_copy(arena, origin->auth[i].scheme);
-        auth[i].id = arena_copy(arena, origin->auth[i].id);
-        auth[i].super = origin->auth[i].super;
-    }
-    msg->request.auth = auth;
-    msg->request.auth_count = (uint32_t)origin->auth_count;
 }
 
 void to_leader_request(struct replica *r, const struct origin *origin,
@@ -57,14 +44,17 @@ void to_leader_request(struct replica *r, const struct origin *origin,
     struct peer_msg *msg;
 
     if (r->role.leading) {
-        leader_take_request(r, origin, request);
+        leader_take_request(r, origin, request, frame);
         return;
     }
     msg = peer_send(r, r->role.leader_id, PEER_REQUEST);
     msg->request.session_id = origin->session_id;
     msg->request.attachment = origin->attachment;
     msg->request.origin_request = origin->request;
-    copy_auth(r, origin, msg);
+    /* The connection may be freed before the message is sent. */
+    msg->request.auth =
+        auth_copy(origin->auth, origin->auth_count, r->out->bytes);
+    msg->request.auth_count = (uint32_t)origin->auth_count;
     peer_payload(r, msg, blob_copy(frame));
 }
 

@@ -39,7 +39,7 @@ enum frame_outcome turn_take(struct replica *r, struct conn *conn,
                              const struct client_frame *frame)
 {
     enum turn_kind kind = kind_of(frame);
-    uint64_t output = conn->output;
+    uint64_t before = budget_spent(&r->budget);
     enum frame_outcome outcome;
     struct client_identity *identity;
     struct turn_spent *spent;
@@ -60,7 +60,7 @@ enum frame_outcome turn_take(struct replica *r, struct conn *conn,
     }
     outcome = client_take(r, conn, frame);
     spent_add(r, spent, conn_id(conn), kind,
-              frame->bytes.len + (size_t)(conn->output - output));
+              (size_t)(budget_spent(&r->budget) - before));
     return outcome;
 }
 

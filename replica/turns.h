@@ -84,9 +84,9 @@ void identity_unref(struct replica *r,
                     struct client_identity *identity); /* or NULL */
 /* True if the work of this round is below the limit. */
 bool spent_has_room(const struct replica *r, const struct turn_spent *spent);
-/* Counts a request and the bytes that it moved. */
+/* Counts a request that has cost this many units beyond its fixed cost. */
 void spent_add(const struct replica *r, struct turn_spent *spent,
-               uint64_t conn_id, enum turn_kind kind, size_t bytes);
+               uint64_t conn_id, enum turn_kind kind, size_t units);
 bool identity_may_write(const struct replica *r,
                         const struct client_identity *identity);
 /* Count a write as in flight, and no longer. */

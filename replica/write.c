@@ -55,6 +55,11 @@ static void register_wait(struct replica *r, struct conn *conn,
                         .op = frame->op->op,
                         .kind = kind};
 
+    /* A forwarded write carries a copy of the connection's ids. */
+    if (kind == WAIT_WRITE && !r->role.leading) {
+        wait.bytes += (uint32_t)conn->auth_bytes;
+        budget_charge_bytes(&r->budget, conn->auth_bytes);
+    }
     if (kind == WAIT_SYNC) {
         wait.frame = blob_copy(frame->bytes);
     } else if (!slice_is_absent(r->config.audit_user)) {
@@ -75,17 +80,21 @@ enum frame_outcome write_take(struct replica *r, struct conn *conn,
     struct origin origin = conn_origin(r, conn);
     bool changes_rules;
 
-    if (!to_leader_possible(r)) {
+    if (!to_leader_possible(r) || conn->long_reads == LONG_READS_MAX) {
         return FRAME_DEFERRED;
     }
-    if (client_request_decode(frame->bytes, r->arena, &request) != 0 ||
+    if (request_decode(r, frame->bytes, &request) != 0 ||
         (!r->role.leading &&
          frame->bytes.len >
              peer_frame_max(r->status.version) - PEER_HEAD_ROOM)) {
         answer_malformed(r, conn, frame);
         return FRAME_TAKEN;
     }
-    changes_rules = prep_changes_rules(&request);
+    /* A change that the leader will reject does not count toward the rate
+     * limit, or any client could delay the administrators' changes. */
+    changes_rules =
+        prep_may_change_rules(r->tree, &request, r->config.administrators,
+                              conn->auth.items, conn->auth.count);
     if (changes_rules && !wait_rules_possible(r)) {
         return FRAME_DEFERRED;
     }

@@ -74,6 +74,19 @@ void auth_list_add(struct auth_list *list, struct slice scheme, struct slice id,
     };
 }
 
+const struct zk_auth *auth_copy(const struct zk_auth *ids, size_t count,
+                                struct arena *arena)
+{
+    struct zk_auth *copy = ARENA_NEW(arena, struct zk_auth, count);
+
+    for (size_t i = 0; i < count; i++) {
+        copy[i].scheme = arena_copy(arena, ids[i].scheme);
+        copy[i].id = arena_copy(arena, ids[i].id);
+        copy[i].super = ids[i].super;
+    }
+    return copy;
+}
+
 void auth_add_address(struct auth_list *list, struct slice address)
 {
     struct address_prefix parsed;

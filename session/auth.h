@@ -17,6 +17,10 @@ size_t auth_list_bytes(const struct auth_list *list);
 void auth_list_add(struct auth_list *list, struct slice scheme, struct slice id,
                    bool super);
 
+/* Returns a copy of the ids, including their text, in the arena. */
+const struct zk_auth *auth_copy(const struct zk_auth *ids, size_t count,
+                                struct arena *arena);
+
 /* Adds the "ip" id of a peer's address text (v4, v6, v4-mapped v6 as v4). */
 void auth_add_address(struct auth_list *list, struct slice address);
 

@@ -16,6 +16,7 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_authenticate.c \
 	tests/unit/replica/test_audit.c \
 	tests/unit/replica/test_bounds.c \
+	tests/unit/replica/test_budget.c \
 	tests/unit/replica/test_copy.c \
 	tests/unit/replica/test_digests.c \
 	tests/unit/replica/test_ensemble.c \
@@ -44,6 +45,7 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_restore.c \
 	tests/unit/replica/test_role.c \
 	tests/unit/replica/test_samples.c \
+	tests/unit/replica/test_scheduler.c \
 	tests/unit/replica/test_sessions.c \
 	tests/unit/replica/test_slices.c \
 	tests/unit/replica/test_slow.c \

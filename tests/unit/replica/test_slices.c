@@ -165,6 +165,12 @@ Test(replica_slices, a_session_expires_while_another_closes)
     cr_assert_eq(rig_view(&rig).sessions, 0);
 }
 
+static void expect_part(const struct test_client *of, const char *part)
+{
+    cr_assert_not_null(memmem(of->text.data, of->text.len, part, strlen(part)),
+                       "the client did not receive \"%s\"", part);
+}
+
 Test(replica_slices, a_long_list_of_children)
 {
     struct test_client *third = rig_connect(&rig);
@@ -173,53 +179,64 @@ Test(replica_slices, a_long_list_of_children)
     fill("/p", 30000, ZK_PERSISTENT);
     rig_send(&rig, client, request_watch(ZK_OP_GET_CHILDREN2, "/p", true));
     cr_assert(replica_has_work(rig.replica));
-    /* The list stands still: short reads go on, writes to it wait. */
+    /* Short reads and writes continue. A change of the list restarts it. */
     rig_send(&rig, other, request_watch(ZK_OP_EXISTS, "/p", false));
     rig_expect(other, "2 exists z30004 v0 c30000\n");
     rig_send(&rig, other, request_create("/p/late", "", ZK_PERSISTENT));
     while (rig_disk(&rig)) {
     }
     rig_expect(other, "");
-    /* A second one waits for the first and for the write. */
+    /* A second list waits for the first one. */
     third->quiet = true;
     rig_send(&rig, third, request_watch(ZK_OP_GET_CHILDREN, "/p", false));
     client->quiet = false;
     cr_assert_gt(go_on(), 4);
     rig_settle(&rig);
     cr_assert_eq(third->answers, 1);
-    cr_assert_not_null(memmem(client->text.data, client->text.len,
-                              "n029999) v0 c30000\nevent children /p z30005\n",
-                              43));
+    expect_part(client, "getChildren2 z30005 (late n000000 ");
+    expect_part(client, "n029999) v0 c30001\n");
     rig_expect(other, "3 create z30005 /p/late\n");
+    rig_ask(&rig, other, request_delete("/p/late", -1));
+    expect_part(client, "c30001\nevent children /p z30006\n");
 }
 
-/* And in their order: none overtakes one that must wait. */
+static void write_and_commit(struct client_request request)
+{
+    rig_send(&rig, other, request);
+    while (rig_disk(&rig)) {
+    }
+    rig_continue(&rig);
+}
+
+/* Only a list that had to start again makes writes wait, and then all writes
+ * wait in their order. */
 Test(replica_slices, other_writes_go_on_beside_a_long_list)
 {
     rig_make(&rig, other, "/p", "");
     rig_make(&rig, other, "/q", "");
-    fill("/p", 30000, ZK_PERSISTENT);
+    fill("/p", 60000, ZK_PERSISTENT);
+    rig_step(&rig, &(struct replica_input){.type = REPLICA_CLIENT_DRAINED,
+                                           .conn_id = client->conn_id});
+    rig_pass(&rig, 1500);
     rig_send(&rig, client, request_watch(ZK_OP_GET_CHILDREN2, "/p", true));
-    rig_send(&rig, other, request_create("/q/a", "", ZK_PERSISTENT));
-    rig_send(&rig, other, request_set("/p", "x", -1));
-    rig_send(&rig, other, request_delete("/missing", -1));
-    rig_send(&rig, other, request_delete("/p/n000000", -1));
-    rig_send(&rig, other, request_create("/q/b", "", ZK_PERSISTENT));
-    while (rig_disk(&rig)) {
-    }
+    write_and_commit(request_create("/q/a", "", ZK_PERSISTENT));
+    write_and_commit(request_set("/p", "x", -1));
+    write_and_commit(request_delete("/missing", -1));
+    write_and_commit(request_delete("/p/n000000", -1));
+    rig_expect(other, "3 create z60005 /q/a\n"
+                      "4 setData z60006 v1 c60000\n"
+                      "5 delete z60006 -101\n"
+                      "6 delete z60007\n");
+    write_and_commit(request_delete("/p/n000001", -1));
+    write_and_commit(request_create("/q/b", "", ZK_PERSISTENT));
     rig_expect(other, "");
-    rig_continue(&rig);
-    rig_expect(other, "3 create z30005 /q/a\n"
-                      "4 setData z30006 v1 c30000\n"
-                      "5 delete z30006 -101\n");
-    cr_assert(replica_has_work(rig.replica));
+    cr_assert_eq(client->asked_count, 1);
     client->quiet = false;
     rig_settle(&rig);
-    cr_assert_not_null(memmem(client->text.data, client->text.len,
-                              "n029999) v1 c30000\nevent children /p z30007\n",
-                              43));
-    rig_expect(other, "6 delete z30007\n"
-                      "7 create z30008 /q/b\n");
+    expect_part(client, "getChildren2 z60007 (n000001 ");
+    expect_part(client, "n059999) v1 c59999\nevent children /p z60008\n");
+    rig_expect(other, "7 delete z60008\n"
+                      "8 create z60009 /q/b\n");
 }
 
 Test(replica_slices, lists_as_long_as_the_limit_give_the_same_answer)

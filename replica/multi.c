@@ -1,0 +1,90 @@
+/* Prepares a large multi on the leader over several steps.
+ *
+ * The tree and the pending changes must stay as they are until the multi is
+ * complete, so the leader neither applies nor proposes any other transaction in
+ * the meantime. Reads that arrive are answered as usual. */
+#include "base/check.h"
+#include "replica/replica_internal.h"
+
+#define ARENA_SIZE ((size_t)4 * 1024)
+
+void multi_init(struct replica *r)
+{
+    r->multi.arena = arena_create(ARENA_SIZE);
+}
+
+void multi_finish(struct replica *r)
+{
+    prep_cancel(r->prep);
+    arena_destroy(r->multi.arena);
+}
+
+/* Copies the request and its author, because the connection may close. */
+static void begin(struct replica *r, const struct origin *origin,
+                  struct slice frame)
+{
+    struct large_multi *multi = &r->multi;
+
+    CHECK(client_request_decode(arena_copy(multi->arena, frame), multi->arena,
+                                &multi->request) == 0);
+    multi->origin = *origin;
+    multi->origin.auth =
+        auth_copy(origin->auth, origin->auth_count, multi->arena);
+    multi->via = origin->id == r->self_id ? 0 : r->learners.paths[origin->id];
+    multi->abandoned = false;
+    multi->active = true;
+}
+
+void multi_propose(struct replica *r, const struct origin *origin,
+                   const struct client_request *request, struct slice frame)
+{
+    if (!propose_request(r, origin, request)) {
+        begin(r, origin, frame);
+    }
+}
+
+/* The client loses its connection in these cases, as it does with any other
+ * write that is in flight when the link or the leadership ends. */
+static bool is_abandoned(const struct replica *r)
+{
+    return r->multi.abandoned || r->route.ends_queued > 0;
+}
+
+bool multi_due(const struct replica *r)
+{
+    return r->multi.active &&
+           (r->multi.preparing || is_abandoned(r) || zab_can_propose(r->zab));
+}
+
+static void end(struct replica *r)
+{
+    r->multi.active = false;
+    r->multi.preparing = false;
+    arena_reset(r->multi.arena);
+    r->conns.inboxes_wake |= inboxes_hold(r);
+}
+
+void multi_continue(struct replica *r)
+{
+    struct large_multi *multi = &r->multi;
+    struct prep_result result;
+
+    if (is_abandoned(r)) {
+        prep_cancel(r->prep);
+        end(r);
+    } else if (!multi->preparing) {
+        multi->preparing = true;
+        propose_context(r, &multi->origin, &multi->context);
+        prep_begin(r->prep, &multi->request, &multi->context, multi->arena,
+                   &multi->txn);
+    } else if (!zab_can_propose(r->zab) ||
+               multi->context.zxid != zab_next_zxid(r->zab)) {
+        /* The leader is moving to a new epoch. Start again when it is done. */
+        prep_cancel(r->prep);
+        multi->preparing = false;
+    } else if (prep_continue(r->prep, budget_left(&r->budget), &result)) {
+        propose_prepared(r, &multi->origin, &multi->request, &multi->context,
+                         &multi->txn, &result);
+        end(r);
+    }
+}

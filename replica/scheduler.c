@@ -1,0 +1,225 @@
+/* Runs waiting work in round-robin order. scheduler.h describes the design. */
+#include "base/check.h"
+#include "replica/replica_internal.h"
+
+bool scheduler_has_work(const struct replica *r)
+{
+    return r->route.queue.count > 0 || r->delivery.active || r->multi.active ||
+           r->job.type != JOB_NONE || r->conns.inboxes_wake ||
+           (r->ordered_replies.count > 0 && from_leader_due(r)) ||
+           (r->learners.requests.count > 0 && from_learners_due(r)) ||
+           role_due(r) || members_end_due(r) || r->conns.unwatched.count > 0 ||
+           !list_empty(&r->conns.job_waiters) || linear_due(r) ||
+           questions_due(r) || r->scheduler.cleanup_due ||
+           (r->checkpoint.dirty_since_ms != 0 && checkpoint_due(r));
+}
+
+static void take_queued(struct replica *r)
+{
+    struct queued_effect queued = route_take(r);
+
+    switch (queued.type) {
+        case ZAB_DELIVER:
+            deliver_begin(r, queued.value, queued.payload);
+            break;
+        case ZAB_TREE_BEGIN:
+            load_begin(r);
+            blob_unref(queued.payload);
+            break;
+        case ZAB_TREE_CHUNK:
+            load_chunk(r, queued.payload);
+            break;
+        case ZAB_TREE_END:
+            load_end(r, queued.value);
+            blob_unref(queued.payload);
+            break;
+        case ZAB_BARRIER_DONE:
+            from_leader_barriers(r, queued.value);
+            break;
+        case ZAB_ROLE:
+            if (queued.value == ZAB_LOOKING) {
+                r->route.ends_queued--;
+                role_end(r);
+            }
+            break;
+        case ZAB_SEND:
+        case ZAB_STORE:
+        case ZAB_CONNECT:
+        case ZAB_DROP_PEER:
+        case ZAB_FATAL:
+        case ZAB_MEMBERS:
+            UNREACHABLE();
+    }
+}
+
+/* Returns true if the oldest queued effect can be processed. While a job is
+ * running, the tree must not be replaced and the role must not end. */
+static bool may_take_queued(const struct replica *r)
+{
+    const struct queued_effect *next = ring_first(&r->route.queue);
+
+    if (next == NULL || checkpoint_behind(r)) {
+        return false;
+    }
+    return r->job.type == JOB_NONE || next->type == ZAB_DELIVER ||
+           next->type == ZAB_BARRIER_DONE;
+}
+
+static bool committed_due(const struct replica *r)
+{
+    return job_allows_delivery(r) &&
+           (may_take_queued(r) || from_leader_due(r) || checkpoint_due(r));
+}
+
+/* A reply of the leader must be sent before the next transaction is applied,
+ * because it belongs to the current zxid. */
+static void run_committed(struct replica *r)
+{
+    if (checkpoint_due(r)) {
+        checkpoint_start(r);
+    } else if (from_leader_due(r)) {
+        from_leader_take(r);
+    } else {
+        take_queued(r);
+    }
+}
+
+static bool is_caught_up(const struct replica *r)
+{
+    return r->route.queue.count == 0 && !from_leader_due(r);
+}
+
+static void clean_up(struct replica *r)
+{
+    r->scheduler.cleanup_due = false;
+    expire_sessions(r);
+    containers_tick(r);
+    members_tick(r);
+}
+
+void scheduler_tick(struct replica *r)
+{
+    if (r->delivery.active || r->multi.active) {
+        r->scheduler.cleanup_due = true;
+    } else {
+        clean_up(r);
+    }
+}
+
+static bool is_ready(const struct replica *r, enum task task)
+{
+    switch (task) {
+        case TASK_JOB:
+            return r->job.type != JOB_NONE && !checkpoint_waits_for_disk(r);
+        case TASK_COMMITTED:
+            return committed_due(r);
+        case TASK_ROLE:
+            return role_due(r) && is_caught_up(r);
+        case TASK_MEMBERS:
+            return members_end_due(r) && is_caught_up(r);
+        case TASK_CLEANUP:
+            return r->scheduler.cleanup_due;
+        case TASK_LEARNERS:
+            return from_learners_due(r);
+        case TASK_READS:
+            return !list_empty(&r->conns.job_waiters) && job_may_begin(r);
+        case TASK_INBOXES:
+            return r->conns.inboxes_wake;
+        case TASK_LINEAR:
+            return linear_due(r);
+        case TASK_UNWATCH:
+            return r->conns.unwatched.count > 0;
+        case TASK_QUESTIONS:
+            return questions_due(r);
+        case TASKS_COUNT:
+            break;
+    }
+    UNREACHABLE();
+}
+
+static void run_task(struct replica *r, enum task task)
+{
+    switch (task) {
+        case TASK_JOB:
+            answer_job(r);
+            break;
+        case TASK_COMMITTED:
+            run_committed(r);
+            break;
+        case TASK_ROLE:
+            role_begin(r);
+            break;
+        case TASK_MEMBERS:
+            members_end_change(r);
+            break;
+        case TASK_CLEANUP:
+            clean_up(r);
+            break;
+        case TASK_LEARNERS:
+            from_learners_take(r);
+            break;
+        case TASK_READS:
+            answers_resume_next(r);
+            break;
+        case TASK_INBOXES:
+            admit_inboxes(r);
+            break;
+        case TASK_LINEAR:
+            linear_begin(r);
+            break;
+        case TASK_UNWATCH:
+            conns_unwatch(r);
+            break;
+        case TASK_QUESTIONS:
+            answers_send(r, questions_begin(r));
+            questions_end(r);
+            break;
+        case TASKS_COUNT:
+            UNREACHABLE();
+    }
+}
+
+static void pass_turn(struct scheduler *scheduler)
+{
+    scheduler->turn_over = false;
+    scheduler->task =
+        scheduler->task + 1 == TASKS_COUNT ? TASK_JOB : scheduler->task + 1;
+}
+
+/* Passes the turn on until a task is ready. Returns false if none is. */
+static bool find_ready(struct replica *r)
+{
+    if (r->scheduler.turn_over) {
+        pass_turn(&r->scheduler);
+    }
+    for (int i = 0; i < TASKS_COUNT; i++) {
+        if (is_ready(r, r->scheduler.task)) {
+            return true;
+        }
+        pass_turn(&r->scheduler);
+    }
+    r->scheduler.task = TASK_JOB;
+    return false;
+}
+
+void scheduler_run(struct replica *r)
+{
+    r->server.work_left = false;
+    while (!r->server.fatal && r->server.inspections == 0) {
+        if (budget_exhausted(&r->budget)) {
+            r->server.work_left = true;
+            return;
+        }
+        if (r->delivery.active) {
+            deliver_slice(r);
+        } else if (multi_due(r)) {
+            multi_continue(r);
+        } else if (find_ready(r)) {
+            run_task(r, r->scheduler.task);
+        } else {
+            r->server.work_left = turns_due(r);
+            return;
+        }
+        r->scheduler.turn_over |= budget_exhausted(&r->budget);
+    }
+}

@@ -1,0 +1,49 @@
+/* The scheduler, which runs the work that is waiting inside the replica.
+ *
+ * Each kind of work is a task, and the tasks run in round-robin order, so that
+ * no task can starve another. A task keeps its turn until it has nothing more
+ * to do or until the budget of the step is exhausted. In the second case, the
+ * next step begins with the next task.
+ *
+ * Two kinds of work are atomic although they may take many steps: applying a
+ * transaction and preparing a multi. They extend the turn in which they began,
+ * and no other task runs until they are complete. */
+#ifndef CORRAL_REPLICA_SCHEDULER_H
+#define CORRAL_REPLICA_SCHEDULER_H
+
+#include <stdbool.h>
+
+struct replica;
+
+enum task {
+    TASK_JOB,       /* continues a long read or a checkpoint */
+    TASK_COMMITTED, /* applies what zab has committed, and begins checkpoints */
+    TASK_ROLE,      /* begins to lead or to follow */
+    TASK_MEMBERS,   /* completes a membership change */
+    TASK_CLEANUP,   /* expires sessions and deletes containers */
+    TASK_LEARNERS,  /* handles requests that other servers have forwarded */
+    TASK_READS,     /* resumes reads that had to wait */
+    TASK_INBOXES,   /* handles frames that had to wait */
+    TASK_LINEAR,    /* begins a round of linearizable reads */
+    TASK_UNWATCH,   /* removes the watches of closed connections */
+    TASK_QUESTIONS, /* answers an operator's query */
+    TASKS_COUNT
+};
+
+struct scheduler {
+    enum task task; /* the task that has the turn */
+    bool turn_over; /* the task has exhausted the budget of a step */
+    /* A tick arrived during atomic work, so TASK_CLEANUP has to do the part of
+     * the tick that proposes transactions. */
+    bool cleanup_due;
+};
+
+/* Returns true if any task may have work. The check is cheap enough to follow
+ * every client frame. */
+bool scheduler_has_work(const struct replica *r);
+/* Runs tasks until none is ready or the budget of the step is exhausted. */
+void scheduler_run(struct replica *r);
+/* Runs the leader's periodic cleanup, either now or in its next turn. */
+void scheduler_tick(struct replica *r);
+
+#endif

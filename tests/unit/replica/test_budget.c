@@ -1,0 +1,343 @@
+/* Tests that no valid request causes unbounded work or memory use. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "replica/replica_internal.h"
+#include "tests/unit/replica/peers.h"
+
+#define MB ((size_t)1024 * 1024)
+
+static struct peers peers;
+static struct rig *const rig = &peers.rig;
+static struct test_client *client;
+static struct arena *arena;
+static struct client_request parts[ZK_MULTI_PARTS_MAX];
+
+static void begin(void)
+{
+    peers_init(&peers, 1, 3, 0);
+    arena = arena_create(MB);
+}
+
+static void end(void)
+{
+    peers_finish(&peers);
+    arena_destroy(arena);
+}
+
+TestSuite(replica_budget, .init = begin, .fini = end);
+
+static void lead(void)
+{
+    peers_lead(&peers);
+    client = rig_connect(rig);
+    client->quiet = true;
+}
+
+/* Returns the prefix followed by a run of letters and the number. */
+static const char *padded(const char *prefix, size_t letters, int number)
+{
+    size_t len = strlen(prefix);
+    char *text = ARENA_NEW(arena, char, len + letters + 16);
+
+    memcpy(text, prefix, len);
+    memset(text + len, 'x', letters);
+    snprintf(text + len + letters, 16, "%d", number);
+    return text;
+}
+
+static const char *child_of(const char *parent)
+{
+    size_t size = strlen(parent) + sizeof("/c");
+    char *path = ARENA_NEW(arena, char, size);
+
+    snprintf(path, size, "%s/c", parent);
+    return path;
+}
+
+/* Gives the client ids with a total size of about 240 kB. */
+static void authenticate_often(void)
+{
+    for (int i = 0; i < 60; i++) {
+        rig_ask(rig, client, request_auth("digest", padded("", 4000, i)));
+    }
+}
+
+static void create_with_own_acl(const char *path)
+{
+    static const struct zk_acl own = {
+        ZK_PERM_ALL, {{(const uint8_t *)"auth", 4}, {(const uint8_t *)"", 0}}};
+    struct client_request request = request_create(path, "", ZK_PERSISTENT);
+
+    request.create.acl = &own;
+    request.create.acl_count = 1;
+    rig_ask(rig, client, request);
+}
+
+/* Sends the request and returns the text of the reply. */
+static const char *ask(struct client_request request)
+{
+    buf_clear(&client->text);
+    client->quiet = false;
+    rig_ask(rig, client, request);
+    client->quiet = true;
+    *buf_extend(&client->text, 1) = '\0';
+    return (const char *)client->text.data;
+}
+
+static void expect_code(const char *reply, enum zk_code code)
+{
+    const char *last = strrchr(reply, ' ');
+    long found = last[1] == '-' ? strtol(last + 1, NULL, 10) : 0;
+
+    cr_assert_eq(found, code, "the reply was %.100s", reply);
+}
+
+/* Runs all waiting work, and returns the cost of the most expensive step. */
+static uint64_t longest_step(void)
+{
+    const struct budget *budget = &rig->replica->budget;
+    uint64_t longest = 0;
+
+    for (;;) {
+        uint64_t before = budget_spent(budget);
+
+        if (replica_has_work(rig->replica)) {
+            rig_continue(rig);
+        } else if (!rig_disk(rig) && !peers_next(&peers)) {
+            return longest;
+        }
+        longest = max_size(longest, budget_spent(budget) - before);
+    }
+}
+
+Test(replica_budget, the_largest_multi_is_prepared_in_slices)
+{
+    struct test_client *other;
+
+    lead();
+    other = rig_connect(rig);
+    for (int i = 0; i < ZK_MULTI_PARTS_MAX; i++) {
+        parts[i] = request_create(padded("/n", 0, i), "", ZK_PERSISTENT);
+    }
+    rig_send(rig, client,
+             request_multi(ZK_OP_MULTI, parts, ZK_MULTI_PARTS_MAX));
+    cr_assert(replica_has_work(rig->replica));
+    /* A read is answered at once, and a write is ordered after the multi. */
+    rig_send(rig, other, request_watch(ZK_OP_EXISTS, "/n0", false));
+    rig_expect(other, "1 exists z2 -101\n");
+    rig_send(rig, other, request_delete("/n9999", -1));
+    cr_assert_lt(longest_step(), 3 * SLICE_UNITS);
+    rig_expect(other, "2 delete z4\n");
+    cr_assert_eq(client->asked_count, 0);
+}
+
+static void send_large_multi(void)
+{
+    for (int i = 0; i < ZK_MULTI_PARTS_MAX; i++) {
+        parts[i] = request_create(padded("/n", 0, i), "", ZK_PERSISTENT);
+    }
+    rig_send(rig, client,
+             request_multi(ZK_OP_MULTI, parts, ZK_MULTI_PARTS_MAX));
+    rig_continue(rig);
+    cr_assert(rig->replica->multi.preparing);
+}
+
+Test(replica_budget, a_multi_outlives_its_connection)
+{
+    lead();
+    rig_ask(rig, client, request_auth("digest", "user:secret"));
+    send_large_multi();
+    rig_hang_up(rig, client);
+    rig_settle(rig);
+    client = rig_connect(rig);
+    expect_code(ask(request_delete("/n9999", -1)), ZK_OK);
+}
+
+Test(replica_budget, a_multi_is_dropped_with_the_leadership)
+{
+    lead();
+    send_large_multi();
+    rig_step(rig, &(struct replica_input){.type = REPLICA_RESIGN});
+    peers_pass(&peers, 1000);
+    cr_assert(client->closed);
+    cr_assert_eq(prep_pending_count(rig->replica->prep), 0);
+    cr_assert_null(tree_find(rig->replica->tree, SLICE_LITERAL("/n0")));
+}
+
+Test(replica_budget, a_multi_may_check_one_large_acl_many_times)
+{
+    lead();
+    authenticate_often();
+    create_with_own_acl("/a");
+    for (int i = 0; i < ZK_MULTI_PARTS_MAX; i++) {
+        parts[i] = request_set("/a", "", -1);
+    }
+    expect_code(ask(request_multi(ZK_OP_MULTI, parts, ZK_MULTI_PARTS_MAX)),
+                ZK_OK);
+}
+
+Test(replica_budget, a_multi_may_not_rewrite_many_large_acls)
+{
+    lead();
+    authenticate_often();
+    for (int i = 0; i < 100; i++) {
+        parts[i] = request_set(padded("/n", 0, i), "", -1);
+        create_with_own_acl(padded("/n", 0, i));
+    }
+    expect_code(ask(request_multi(ZK_OP_MULTI, parts, 100)), ZK_BAD_ARGUMENTS);
+    rig_expect_log(rig, "request_too_expensive");
+    rig_expect_log(rig, "large ACLs");
+    expect_code(ask(request_multi(ZK_OP_MULTI, parts, 10)), ZK_OK);
+    /* Creating a child also changes its parent. */
+    for (int i = 0; i < 100; i++) {
+        parts[i] =
+            request_create(child_of(padded("/n", 0, i)), "", ZK_PERSISTENT);
+    }
+    expect_code(ask(request_multi(ZK_OP_MULTI, parts, 100)), ZK_BAD_ARGUMENTS);
+}
+
+Test(replica_budget, a_multi_may_not_count_a_large_tree_many_times)
+{
+    static const char stats[] = "/zookeeper/quota/a/zookeeper_stats";
+
+    lead();
+    send_large_multi();
+    rig_settle(rig);
+    rig_ask(rig, client,
+            request_create("/zookeeper/quota/a", "", ZK_PERSISTENT));
+    for (int i = 0; i < 1000; i += 2) {
+        parts[i] = request_create(stats, "", ZK_PERSISTENT);
+        parts[i + 1] = request_delete(stats, -1);
+    }
+    expect_code(ask(request_multi(ZK_OP_MULTI, parts, 1000)), ZK_BAD_ARGUMENTS);
+    rig_expect_log(rig, "too many quotas");
+}
+
+/* The parents of a session's ephemeral znodes all change when the session ends,
+ * and that transaction cannot be rejected. */
+Test(replica_budget, a_large_checkpoint_is_streamed_with_backpressure)
+{
+    char path[32];
+
+    lead();
+    authenticate_often();
+    for (int i = 0; i < 200; i++) {
+        snprintf(path, sizeof(path), "/n%d", i);
+        create_with_own_acl(path);
+        snprintf(path, sizeof(path), "/n%d/e", i);
+        rig_ask(rig, client, request_create(path, "", ZK_EPHEMERAL));
+    }
+    peers_by_hand(&peers);
+    rig_send(rig, client, request_plain(ZK_OP_CLOSE_SESSION));
+    while (rig->replica->job.type != JOB_CHECKPOINT) {
+        if (replica_has_work(rig->replica)) {
+            rig_continue(rig);
+        } else {
+            cr_assert(rig_disk(rig) || peers_next(&peers));
+        }
+    }
+    while (replica_has_work(rig->replica)) {
+        rig_continue(rig);
+    }
+    cr_assert(checkpoint_waits_for_disk(rig->replica));
+    cr_assert_gt(tree_dirty_bytes(rig->replica->tree), 16 * MB);
+    peers_settle(&peers);
+    cr_assert_eq(tree_dirty_bytes(rig->replica->tree), 0);
+    cr_assert_eq(rig->replica->checkpoint.zxid, rig->replica->zxid_delivered);
+}
+
+Test(replica_budget, the_paths_of_ephemeral_znodes_are_limited_in_total)
+{
+    const char *parent = padded("/", MB / 2, 0);
+    const char *child = child_of(parent);
+    int created = 0;
+
+    rig->config.ephemerals_max = 100000;
+    lead();
+    rig_ask(rig, client, request_create(parent, "", ZK_PERSISTENT));
+    while (created < 100 &&
+           !strstr(ask(request_create(child, "", ZK_EPHEMERAL_SEQUENTIAL)),
+                   " -125")) {
+        created++;
+    }
+    cr_assert_eq(created, 63);
+    rig_expect_log(rig, "raise ephemeralsMax");
+    expect_code(ask(request_create("/short", "", ZK_EPHEMERAL)), ZK_OK);
+    rig_send(rig, client, request_plain(ZK_OP_CLOSE_SESSION));
+    rig_settle(rig);
+    cr_assert_eq(rig_view(rig).ephemerals, 0);
+}
+
+Test(replica_budget, few_children_with_long_names_are_listed_in_slices)
+{
+    rig->config.reply_size_max = 64 * MB;
+    lead();
+    for (int i = 0; i < 40; i++) {
+        rig_ask(rig, client,
+                request_create(padded("/", MB / 2, i), "", ZK_PERSISTENT));
+    }
+    client = rig_connect(rig);
+    client->quiet = true;
+    rig_send(rig, client, request_watch(ZK_OP_GET_CHILDREN, "/", false));
+    cr_assert_eq(client->asked_count, 1);
+    rig_settle(rig);
+    cr_assert_eq(client->asked_count, 0);
+}
+
+Test(replica_budget, a_long_list_of_servers_is_rejected_before_it_is_parsed)
+{
+    struct client_request request = {.op = ZK_OP_RECONFIG};
+    struct buf list = {0};
+
+    rig->config.reconfig = true;
+    lead();
+    for (int i = 0; i < 1000; i++) {
+        buf_printf(&list, "%d=h%d:1:2;3,", 4 + i % 250, i % 250);
+    }
+    request.reconfig.config_id = -1;
+    request.reconfig.joining = buf_bytes(&list);
+    expect_code(ask(request), ZK_BAD_ARGUMENTS);
+    rig_expect_log(rig, "a list of servers has more than");
+    buf_finish(&list);
+}
+
+Test(replica_budget, audit_lines_do_not_repeat_long_user_names)
+{
+    rig->config.audit_user = SLICE_LITERAL("corral");
+    lead();
+    authenticate_often();
+    for (int i = 0; i < 100; i++) {
+        parts[i] = request_set("/", "", -1);
+    }
+    buf_clear(&rig->audit);
+    expect_code(ask(request_multi(ZK_OP_MULTI, parts, 100)), ZK_OK);
+    cr_assert_lt(rig->audit.len, 100 * 1024);
+    cr_assert_not_null(memmem(rig->audit.data, rig->audit.len, "x,...\t", 6));
+}
+
+Test(replica_budget, forwarded_ids_count_toward_the_limit_of_a_follower)
+{
+    peers_follow(&peers, 2);
+    client = peers_connect(&peers, 1);
+    client->quiet = true;
+    authenticate_often();
+    for (int i = 0; i < 500; i++) {
+        rig_send(rig, client, request_set("/", "", -1));
+    }
+    cr_assert_lt(rig->replica->waits.entries.count * 240000,
+                 WAITS_BYTES_MAX + MB);
+}
+
+Test(replica_budget, rejected_rule_changes_are_not_rate_limited)
+{
+    lead();
+    for (int i = 0; i < 10; i++) {
+        rig_send(rig, client,
+                 request_create(FENCES_PATH "/x", "", ZK_PERSISTENT));
+    }
+    cr_assert(wait_rules_possible(rig->replica));
+    rig_settle(rig);
+    cr_assert_eq(client->asked_count, 0);
+}

@@ -1,0 +1,215 @@
+/* Tests that no kind of work starves another, and that work which spans several
+ * steps survives whatever happens between them. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "replica/replica_internal.h"
+#include "tests/unit/replica/rig.h"
+
+/* With this budget, a list of CHILDREN names takes about ten steps. */
+#define UNITS 40
+#define CHILDREN 800
+#define STEPS_MAX 2000
+
+static struct rig rig;
+static struct test_client *writer, *readers[4];
+
+static void begin(void)
+{
+    char path[32];
+
+    rig_init(&rig);
+    rig.config.slice_units = UNITS;
+    rig.config.output_mark = UINT32_MAX;
+    rig_serve(&rig);
+    writer = rig_connect(&rig);
+    rig_make(&rig, writer, "/p", "");
+    for (int i = 0; i < CHILDREN; i++) {
+        snprintf(path, sizeof(path), "/p/n%03d", i);
+        rig_make(&rig, writer, path, "");
+        rig_make(&rig, writer, path + 2, "");
+    }
+    rig_pass(&rig, 1500);
+    for (size_t i = 0; i < 4; i++) {
+        readers[i] = rig_connect(&rig);
+    }
+}
+
+static void end(void)
+{
+    rig_finish(&rig);
+}
+
+TestSuite(replica_scheduler, .init = begin, .fini = end);
+
+static struct client_request list(const char *path)
+{
+    return request_watch(ZK_OP_GET_CHILDREN, path, false);
+}
+
+static void one_step(void)
+{
+    while (rig_disk(&rig)) {
+    }
+    rig_continue(&rig);
+}
+
+/* Sends the request until the client has this many outstanding. */
+static void keep_busy(struct test_client *client, size_t outstanding,
+                      struct client_request request)
+{
+    client->quiet = true;
+    while (client->asked_count < outstanding) {
+        rig_send(&rig, client, request);
+    }
+}
+
+static const char *text_of(struct test_client *client)
+{
+    *buf_extend(&client->text, 1) = '\0';
+    client->text.len--;
+    return (const char *)client->text.data;
+}
+
+static struct client_request large_multi(struct client_request part)
+{
+    static struct client_request parts[200];
+
+    for (size_t i = 0; i < 200; i++) {
+        parts[i] = part;
+    }
+    return request_multi(ZK_OP_MULTI, parts, 200);
+}
+
+Test(replica_scheduler, long_reads_do_not_starve_waiting_writes)
+{
+    int steps = 0;
+
+    /* The later writes wait in the inbox while the multi is prepared. */
+    rig_send(&rig, writer, large_multi(request_set("/p", "", -1)));
+    keep_busy(writer, 20, request_set("/p", "", -1));
+    while (writer->asked_count > 0) {
+        for (size_t i = 0; i < 4; i++) {
+            keep_busy(readers[i], 1, list("/p"));
+        }
+        one_step();
+        cr_assert_lt(++steps, STEPS_MAX);
+    }
+}
+
+Test(replica_scheduler, writes_do_not_starve_a_long_read)
+{
+    int steps = 0;
+
+    keep_busy(writer, 200, request_create("/p/s", "", ZK_EPHEMERAL_SEQUENTIAL));
+    one_step();
+    rig_send(&rig, readers[0], list("/p"));
+    while (readers[0]->asked_count > 0) {
+        keep_busy(writer, 200,
+                  request_create("/p/s", "", ZK_EPHEMERAL_SEQUENTIAL));
+        one_step();
+        cr_assert_lt(++steps, STEPS_MAX);
+    }
+}
+
+Test(replica_scheduler, a_pipeline_of_long_reads_lets_others_in)
+{
+    uint64_t checkpoints = rig.replica->counts.checkpoints;
+    int steps = 0;
+
+    keep_busy(readers[0], 4, list("/p"));
+    rig_send(&rig, readers[1], list("/p"));
+    rig_send(&rig, writer, request_set("/n000", "", -1));
+    while (readers[1]->asked_count > 0 ||
+           rig.replica->counts.checkpoints == checkpoints) {
+        keep_busy(readers[0], 4, list("/p"));
+        rig.now_ms += 10;
+        one_step();
+        cr_assert_lt(++steps, STEPS_MAX);
+    }
+}
+
+Test(replica_scheduler, sessions_expire_although_every_tick_meets_a_multi)
+{
+    struct client_request multi = large_multi(request_set("/p", "", -1));
+
+    for (int i = 0; i < 400 && !readers[0]->closed; i++) {
+        keep_busy(writer, 1, multi);
+        cr_assert(rig.replica->multi.active);
+        rig.now_ms += 100;
+        rig_tick(&rig, 0);
+        rig_settle(&rig);
+    }
+    cr_assert(readers[0]->closed);
+    cr_assert(!writer->closed);
+}
+
+Test(replica_scheduler, a_list_of_the_empty_path_notices_deletions)
+{
+    rig_send(&rig, readers[0], list(""));
+    rig_send(&rig, writer, request_delete("/n000", -1));
+    one_step();
+    cr_assert_eq(writer->asked_count, 0);
+    rig_settle(&rig);
+    cr_assert_not_null(strstr(text_of(readers[0]), "(n001 n002 "));
+}
+
+Test(replica_scheduler, a_list_notices_a_new_acl)
+{
+    static const struct zk_acl closed = {
+        ZK_PERM_ADMIN,
+        {{(const uint8_t *)"world", 5}, {(const uint8_t *)"anyone", 6}}};
+    struct client_request request = {.op = ZK_OP_SET_ACL};
+
+    request.set_acl = (struct zk_set_acl_request){.path = SLICE_LITERAL("/p"),
+                                                  .acl = &closed,
+                                                  .acl_count = 1,
+                                                  .version = -1};
+    rig_send(&rig, readers[0], list("/p"));
+    rig_send(&rig, writer, request);
+    one_step();
+    cr_assert_eq(writer->asked_count, 0);
+    rig_settle(&rig);
+    cr_assert_not_null(strstr(text_of(readers[0]), " -102\n"));
+}
+
+/* The writer's deletion waits for its own read, which waits for the lists of
+ * another client. The writer hangs up after every possible number of steps. */
+Test(replica_scheduler, a_writer_may_hang_up_while_its_write_waits)
+{
+    char path[32];
+
+    for (int steps = 0; steps < 60; steps++) {
+        snprintf(path, sizeof(path), "/p/n%03d", steps);
+        buf_clear(&readers[0]->text);
+        rig_send(&rig, readers[0], list("/"));
+        rig_send(&rig, readers[0], list("/p"));
+        rig_send(&rig, writer,
+                 request_path(ZK_OP_GET_ALL_CHILDREN_NUMBER, "/p"));
+        rig_send(&rig, writer, request_delete(path, -1));
+        for (int i = 0; i < steps; i++) {
+            one_step();
+        }
+        rig_hang_up(&rig, writer);
+        rig_settle(&rig);
+        cr_assert_eq(readers[0]->asked_count, 0);
+        cr_assert_not_null(strstr(text_of(readers[0]), "n798 n799)\n"));
+        cr_assert_null(tree_find(rig.replica->tree, slice_from_text(path)));
+        rig_resume(&rig, writer);
+        rig_settle(&rig);
+    }
+}
+
+Test(replica_scheduler, a_write_after_many_long_reads_does_not_block_others)
+{
+    keep_busy(readers[0], 20, list("/p"));
+    rig_send(&rig, readers[0], request_set("/n000", "", -1));
+    one_step();
+    rig_send(&rig, writer, request_set("/n001", "", -1));
+    while (writer->asked_count > 0) {
+        one_step();
+    }
+    cr_assert_gt(readers[0]->asked_count, 15);
+    rig_settle(&rig);
+    cr_assert_eq(readers[0]->asked_count, 0);
+}
