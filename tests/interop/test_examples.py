@@ -24,7 +24,8 @@ from corral_server import CorralServer, wait_for
 EXAMPLES = os.path.join(os.environ['CLIENT_BIN'], '..', 'examples')
 RELEASED = os.path.join(os.environ['CLIENT_BIN'], 'released')
 # Each release, and the scenarios whose programs it did not have yet.
-RELEASES = {'0.1.0': {'shares_go_to_the_members'}, '0.2.0': set()}
+RELEASES = {'0.1.0': {'shares_go_to_the_members'}, '0.2.0': set(),
+            '0.3.0': set()}
 # Sessions end soon after their owner was killed.
 SHORT = 'tickTime=500\nmaxSessionTimeout=4000\n'
 
@@ -334,6 +335,24 @@ def test_structs_that_a_released_program_fills() -> None:
                 [os.path.join(RELEASED, release, 'structs'), server.hosts],
                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=90)
         assert done.returncode == 0, done.stdout.decode()
+
+
+def test_released_programs_that_need_corral() -> None:
+    """Release 0.3.0 added these, and Apache's server has no history."""
+    Program.folder = os.path.join(RELEASED, '0.3.0')
+    try:
+        with CorralServer(SHORT) as server, kazoo(server.hosts) as client:
+            a_switch_is_in_memory(server.hosts, server)
+            with Program('mirror', server.hosts, '/switches') as mirror:
+                mirror.when('^known')
+                client.set('/switches/new', b'again')
+                mirror.when('^changed /switches/new again$')
+            with Program('follow', server.hosts, '/switches/new',
+                         os.path.join(server.directory, 'cursor')) as follow:
+                follow.when('^node /switches/new again$')
+                assert follow.end() == 0, str(follow)
+    finally:
+        Program.folder = EXAMPLES
 
 
 for _scenario in (one_after_the_other, loss_is_noticed, members_come_and_go,

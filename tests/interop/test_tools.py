@@ -285,14 +285,42 @@ def dump():
 def released_data():
     """A server of each release was killed over these data: 400 nodes were made,
     after a restart each third was set and each seventh deleted. Those of 0.2.0
-    are of more kinds, and fill two files of its checkpoint."""
-    for release in '0.1.0', '0.2.0':
+    are of more kinds, and fill two files of its checkpoint. Those of 0.3.0 have
+    a history with a redacted value, a subtree ACL and a quota."""
+    for release in '0.1.0', '0.2.0', '0.3.0':
         archive = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                '../released', release, 'data.tar.xz')
-        with CorralServer(start=False) as server:
+        # The history must not expire as the archive gets older.
+        with CorralServer('historyDays=0', start=False) as server:
             with tarfile.open(archive) as data:
                 data.extractall(server.directory)
             serves_released_data(server, release)
+
+
+def has_history_and_subtree_acl(server):
+    corral = os.environ['CORRAL'], '-s', server.hosts
+    shop = *corral, '--auth', 'digest:shop:secret'
+    operator = *corral, '--auth-file', server.data_dir + '/operator.auth'
+
+    def lines(caller, *words):
+        return [json.loads(line) for line in
+                run(*caller, '--json', *words)[0].splitlines()]
+
+    run(*corral, 'get', '/shop/price', status=6)
+    run(*corral, 'log', '/shop/price', status=6)
+    assert run(*shop, 'get', '/shop/price')[0] == '3'
+    assert len(lines(operator, 'fence', 'list')) == 2
+    assert lines(shop, 'quota', 'list', '/shop')[0]['hard_count'] == 10
+    changes = lines(operator, 'log', '-p', '/shop/price')
+    assert [(change['data'], change['users']) for change in changes] == \
+        [(data, 'digest:shop') for data in '321'], changes
+    assert run(*shop, 'get', '--at', changes[2]['zxid'],
+               '/shop/price')[0] == '1'
+    token = lines(shop, 'log', '-p', '/shop/token')
+    assert token[1]['data_missing'] == 'forgotten', token
+    assert 'leaked' not in json.dumps(token), token
+    assert [change['type'] for change in lines(corral, 'log', '/n7')] == \
+        ['deleted', 'created']
 
 
 def serves_released_data(server, release):
@@ -313,6 +341,9 @@ def serves_released_data(server, release):
         assert conn.handshake()
         reply, _ = conn.call(1, 'getChildren', path='/')
         names = set(reply[3]['names'])
+        if release == '0.3.0':
+            names.remove(b'shop')
+            has_history_and_subtree_acl(server)
         assert names == {name for name in expected if b'/' not in name} | \
             {b'e', b'zookeeper'}, names
         for name, data in expected.items():

@@ -7,6 +7,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#if CORRAL_VERSION >= 3000
+#include <corral/follow.h>
+#include <corral/revert.h>
+#endif
 
 #define MUST(condition)                                             \
     do {                                                            \
@@ -81,6 +85,10 @@ static struct corral *open_client(const char *hosts,
     options->tls_password = options->sasl = options->sasl_user = NULL;
     options->sasl_password = options->sasl_service = NULL;
     options->sasl_keytab = NULL;
+#endif
+#if CORRAL_VERSION >= 3000
+    options->state_file = options->helper = NULL;
+    options->reply_size_max = 2 << 20; /* the minimum for the change feed */
 #endif
     MUST(corral_open(options, &client) == CORRAL_OK);
     MUST(corral_connect_wait(client, 30000) == CORRAL_OK);
@@ -235,6 +243,48 @@ static void take_shares(struct corral *client)
 }
 #endif
 
+#if CORRAL_VERSION >= 3000
+static void read_history(struct corral *client)
+{
+    AMONG_GARBAGE(struct corral_history_options, query, 1);
+    AMONG_GARBAGE(struct corral_diff_options, comparison, 1);
+    AMONG_GARBAGE(struct corral_plan_options, undelete, 1);
+    AMONG_GARBAGE(struct corral_follow_options, feed, 1);
+    const struct corral_feed_event *event;
+    struct corral_follower *follower;
+    struct corral_page *page;
+    struct corral_diff *diff;
+    struct corral_plan *plan;
+
+    MUST(corral_create_wait(client, "/h", "old", 3, NULL, NULL) == CORRAL_OK);
+    MUST(corral_delete_wait(client, "/h", -1) == CORRAL_OK);
+    query.items[0] = (struct corral_history_options){
+        .question = CORRAL_HISTORY_LOG, .wait_ms = 30000};
+    MUST(corral_history_wait(client, "/h", query.items, &page) == CORRAL_OK);
+    MUST(page->entries_count >= 2 &&
+         page->entries[1].kind == CORRAL_ENTRY_CREATED);
+    comparison.items[0] = (struct corral_diff_options){
+        .from_moment = CORRAL_AT_ZXID, .from_at = page->entries[1].zxid};
+    MUST(corral_compare_wait(client, "/h", comparison.items, &diff) ==
+         CORRAL_OK);
+    MUST(diff->count == 1 && diff->items[0].differs == CORRAL_DIFFERS_DELETED);
+    undelete.items[0] =
+        (struct corral_plan_options){.kind = CORRAL_PLAN_UNDELETE};
+    MUST(corral_plan_make_wait(client, "/h", undelete.items, &plan) ==
+         CORRAL_OK);
+    MUST(corral_plan_apply_wait(client, plan) == CORRAL_OK);
+    MUST(plan->steps_count == 1 && plan->steps[0].done);
+    feed.items[0] = (struct corral_follow_options){.with_state = 1};
+    MUST(corral_follow(client, "/h", feed.items, &follower) == CORRAL_OK);
+    MUST(corral_follow_next(follower, 30000, &event) == CORRAL_OK);
+    MUST(event->type == CORRAL_FEED_ENTRY && event->entry->data_len == 3);
+    corral_follow_stop(follower);
+    corral_plan_free(plan);
+    corral_diff_free(diff);
+    corral_page_free(page);
+}
+#endif
+
 int main(int argc, char **argv)
 {
     AMONG_GARBAGE(struct corral_session, session, 1);
@@ -247,6 +297,9 @@ int main(int argc, char **argv)
     claim(client);
 #ifdef CORRAL_VERSION
     take_shares(client);
+#endif
+#if CORRAL_VERSION >= 3000
+    read_history(client);
 #endif
     session.items[0] = corral_session(client);
     corral_leave(client);
