@@ -24,7 +24,7 @@ EACH_TIME = re.compile(
     'build-(gcc|asan)|lint|format|tidy|mutants-record|bench-builds|unit-|'
     'sim-|every-order|asan-|differential|powercut-|recover|chaos-[0-9]|'
     'interop-test_(smoke|members|ensemble|rolling|examples|statefulset|tools|'
-    'lost_quorum)(-[12])?$')
+    'lost_quorum|interface)(-[12])?$')
 # A build is made for all of its tests, or for none.
 TOGETHER = {'build-tsan': 'threads', 'tsan-': 'threads', 'build-fuzz': 'fuzz',
             'fuzz-': 'fuzz', 'build-release': 'release',

@@ -198,4 +198,7 @@ EXTRA_DIST += \
 	tests/released/0.3.0/corral/follow.h \
 	tests/released/0.3.0/corral/history.h \
 	tests/released/0.3.0/corral/recipes.h \
-	tests/released/0.3.0/corral/revert.h
+	tests/released/0.3.0/corral/revert.h \
+	tests/released/0.3.0/data.tar.xz \
+	tests/released/0.3.0/interface.txt \
+	tests/interop/interface.py tests/interop/test_interface.py
