@@ -243,7 +243,9 @@ static int wait_held(struct hold *hold)
 
         if (!corral_claim_held(hold->claim) || left <= 0) {
             put_hold(hold, "lost");
-            return cli_error_about(cli, CLI_LOST, "lost", hold->args->words[0]);
+            (void)corral_claim_held(hold->claim); /* sets the reason */
+            return cli_fail(cli, CORRAL_LOST, hold->args->name,
+                            hold->args->words[0]);
         }
         while ((mail = mail_take(&cli->mailbox)) != NULL) {
             if (mail->type == MAIL_CHANGED && mail->code == CORRAL_REVOKED) {

@@ -317,6 +317,8 @@ int cli_watch_wait(struct cli *cli);
 /* Prints mail until this number of events of watches has come (0: no limit), a
  * signal asks us to end, or the session ends. */
 int cli_follow(struct cli *cli, int64_t events);
+/* The same for the members of a group, until an error ends the watch. */
+int cli_follow_group(struct cli *cli, const char *path);
 void cli_forget_mail(struct cli *cli);
 
 /* ---- signals and waiting ------------------------------------------------- */

@@ -12,7 +12,8 @@ enum mail_type {
     MAIL_CHANGED, /* the state of what is held changed to code */
     MAIL_EVENT,   /* event of a watch: number is its type, text its path */
     MAIL_STATE,   /* the session's state changed to code */
-    MAIL_MEMBER,  /* change of a group: code, text its name, data */
+    MAIL_MEMBER,  /* change of a group: code, text its name, data; a negative
+                     code is the error that ended the watch */
     MAIL_SHARE,   /* change of a share of a partition: code, number */
     MAIL_ITEM,    /* item of a queue: code, pointer */
     MAIL_HOLDER   /* text: who holds a lock, data: the path of its node; NULL:

@@ -69,6 +69,9 @@ static const char *more_about(int code)
     switch (code) {
         case CORRAL_CONNECTION_LOSS:
         case CORRAL_MARSHALLING_ERROR:
+        case CORRAL_LOST:
+        case CORRAL_AUTH_FAILED:
+        case CORRAL_DATA_INCONSISTENCY:
             return corral_reason();
         case CORRAL_SESSION_CLOSED_REQUIRE_SASL:
             return "--sasl, or --auth-file";

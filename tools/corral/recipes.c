@@ -98,9 +98,10 @@ static void post_item(void *arg, int code, struct corral_item *item)
 }
 
 /* *item is NULL if there was none; then the exit status says why. */
-static int take_item(struct cli *cli, struct corral_queue *queue, int wait_ms,
-                     struct corral_item **item)
+static int take_item(struct cli *cli, const struct cli_args *args,
+                     struct corral_queue *queue, struct corral_item **item)
 {
+    int wait_ms = args->wait_ms;
     struct mail *mail;
     int code = corral_queue_take(queue, wait_ms, post_item, cli);
 
@@ -116,7 +117,7 @@ static int take_item(struct cli *cli, struct corral_queue *queue, int wait_ms,
                 return code == CORRAL_OK ? CLI_OK
                        : code == CORRAL_OPERATION_TIMEOUT && wait_ms >= 0
                            ? CLI_TIMED_OUT
-                           : cli_fail(cli, code, "queue take", NULL);
+                           : cli_fail(cli, code, "queue take", args->words[0]);
             }
         }
         if ((cli_wait(cli, -1, -1) & CLI_WAKE_SIGNAL) != 0) {
@@ -124,7 +125,7 @@ static int take_item(struct cli *cli, struct corral_queue *queue, int wait_ms,
             return cli_signalled(cli, cli->signal);
         }
     }
-    return cli_fail(cli, code, "queue take", NULL);
+    return cli_fail(cli, code, "queue take", args->words[0]);
 }
 
 static bool is_item_held(const void *item)
@@ -259,7 +260,7 @@ static int run_take(struct cli *cli, const struct cli_args *args)
     cli_signals_take(cli);
     cli_forget_mail(cli);
     do {
-        status = take_item(cli, queue, args->wait_ms, &item);
+        status = take_item(cli, args, queue, &item);
         if (item != NULL) {
             status = work_on(cli, args, item, &open);
         }
@@ -326,8 +327,11 @@ static int wait_as_member(struct cli *cli, const struct cli_args *args,
             if (changed && code == CORRAL_OK && stop_when_in) {
                 return CLI_OK;
             }
-            if (over || (changed && code != CORRAL_OK && code != CORRAL_LOST &&
-                         code != CORRAL_NODE_EXISTS)) {
+            if (changed && code != CORRAL_OK && code != CORRAL_LOST &&
+                code != CORRAL_NODE_EXISTS) {
+                return cli_fail(cli, code, "member join", args->words[0]);
+            }
+            if (over) {
                 return cli_error(cli, CLI_UNREACHABLE, "the session is over");
             }
         }
@@ -464,23 +468,26 @@ static void post_member(void *arg, enum corral_member_change change,
                              .data_len = len});
 }
 
+static void post_group_error(void *arg, int code)
+{
+    struct cli *cli = arg;
+
+    mail_send(&cli->mailbox, &(struct mail){.type = MAIL_MEMBER, .code = code});
+}
+
 static int run_group_watch(struct cli *cli, const struct cli_args *args)
 {
     struct corral_group *group = NULL;
     int status;
 
-    /* The group would look empty. */
-    if (corral_exists_wait(cli->client, args->words[0], NULL, NULL) ==
-        CORRAL_NO_AUTH) {
-        return cli_fail(cli, CORRAL_NO_AUTH, "member watch", args->words[0]);
-    }
     cli_forget_mail(cli);
     status = cli_fail(cli,
-                      corral_group_watch(cli->client, args->words[0],
-                                         post_member, cli, &group),
+                      corral_group_subscribe(cli->client, args->words[0],
+                                             post_member, post_group_error, cli,
+                                             &group),
                       "member watch", args->words[0]);
     if (status == CLI_OK) {
-        status = cli_follow(cli, 0);
+        status = cli_follow_group(cli, args->words[0]);
         corral_group_destroy(group);
     }
     return status;

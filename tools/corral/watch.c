@@ -134,7 +134,9 @@ void cli_put_mail(struct cli *cli, const struct mail *mail)
             put_state(cli, mail);
             return;
         case MAIL_MEMBER:
-            put_member(cli, mail);
+            if (mail->code >= 0) {
+                put_member(cli, mail);
+            }
             return;
         case MAIL_DONE:
         case MAIL_CHANGED:
@@ -147,7 +149,8 @@ void cli_put_mail(struct cli *cli, const struct mail *mail)
 
 /* ---- waiting ------------------------------------------------------------- */
 
-int cli_follow(struct cli *cli, int64_t events)
+/* group is the path of the watched group, or NULL. */
+static int follow(struct cli *cli, int64_t events, const char *group)
 {
     struct mail *mail;
     int status = CLI_OK;
@@ -167,6 +170,10 @@ int cli_follow(struct cli *cli, int64_t events)
                 status = cli_error(cli, CLI_UNREACHABLE, "the session is over");
                 go_on = false;
             }
+            if (mail->type == MAIL_MEMBER && mail->code < 0) {
+                status = cli_fail(cli, mail->code, "member watch", group);
+                go_on = false;
+            }
             mail_free(mail);
         }
         if (go_on) {
@@ -175,6 +182,16 @@ int cli_follow(struct cli *cli, int64_t events)
     }
     cli->signal = cli->shell ? 0 : cli->signal;
     return status;
+}
+
+int cli_follow(struct cli *cli, int64_t events)
+{
+    return follow(cli, events, NULL);
+}
+
+int cli_follow_group(struct cli *cli, const char *path)
+{
+    return follow(cli, 0, path);
 }
 
 void cli_forget_mail(struct cli *cli)
