@@ -159,6 +159,19 @@ static bool reap(struct keeping *keeping)
 
 /* ---- the command --------------------------------------------------------- */
 
+/* Lets the starter prepare the new process group before the command runs. The
+ * starter's first order ends the wait, and stays queued for the keeper. */
+static void await_starter(const struct keeping *keeping)
+{
+    const struct keeper_report forked = {KEEPER_FORKED, getpid(), 0};
+    struct keeper_order order;
+
+    (void)send(keeping->starter_fd, &forked, sizeof(forked), MSG_NOSIGNAL);
+    if (recv(keeping->starter_fd, &order, sizeof(order), MSG_PEEK) <= 0) {
+        _exit(1);
+    }
+}
+
 static void execute(const struct keeping *keeping, char *const *command,
                     sigset_t mask, int failed_fd)
 {
@@ -168,6 +181,7 @@ static void execute(const struct keeping *keeping, char *const *command,
     if (keeping->bound) {
         (void)setpgid(0, 0);
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+        await_starter(keeping);
         /* The new group is in the background. If the command ignored or blocked
          * these signals, reading from the terminal would fail with EIO instead
          * of making the starter hand the terminal over. */

@@ -44,6 +44,10 @@ struct keeper_options {
     int fd;
     bool bound;
     int64_t live_until_ms; /* if bound; clock_monotonic_ms() */
+    /* For a bound command, this is called when its process group exists, before
+     * the command is executed. */
+    void (*prepare)(void *arg, pid_t group);
+    void *arg;
 };
 
 struct keeper {
@@ -53,8 +57,10 @@ struct keeper {
 };
 
 enum keeper_event {
-    KEEPER_STARTED,   /* value: the command's PID, or a negative errno */
-    KEEPER_EXITED,    /* value: the command's status from waitpid() */
+    KEEPER_FORKED,  /* value: the PID of a bound command, which awaits an order
+                     */
+    KEEPER_STARTED, /* value: the command's PID, or a negative errno */
+    KEEPER_EXITED,  /* value: the command's status from waitpid() */
     KEEPER_TREE_EMPTY /* the last process has exited */
 };
 

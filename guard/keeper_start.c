@@ -116,7 +116,7 @@ void keeper_forward(const struct keeper *keeper, struct forwarded_signal signal)
 
 int keeper_start(const struct keeper_options *options, struct keeper *keeper)
 {
-    struct keeper_report started = {.value = options->bound ? -ECHILD : 0};
+    struct keeper_report report;
     int fds[2], err;
 
     *keeper = (struct keeper){.fd = -1};
@@ -124,9 +124,6 @@ int keeper_start(const struct keeper_options *options, struct keeper *keeper)
         return errno;
     }
     keeper->fd = fds[0];
-    if (options->bound) {
-        keeper_live_until(keeper, options->live_until_ms);
-    }
     err = spawn(options, fds[1], &keeper->pid);
     (void)close(fds[1]);
     if (err != 0) {
@@ -134,9 +131,15 @@ int keeper_start(const struct keeper_options *options, struct keeper *keeper)
         *keeper = (struct keeper){.fd = -1};
         return err;
     }
-    (void)receive(keeper, &started, 0);
-    keeper->command = started.value > 0 ? started.value : 0;
-    return started.value >= 0 ? 0 : -started.value;
+    while (receive(keeper, &report, 0) == sizeof(report)) {
+        if (report.event == KEEPER_STARTED) {
+            keeper->command = report.value > 0 ? report.value : 0;
+            return report.value > 0 ? 0 : -report.value;
+        }
+        options->prepare(options->arg, report.value);
+        keeper_live_until(keeper, options->live_until_ms);
+    }
+    return options->bound ? ECHILD : 0;
 }
 
 int keeper_read_report(const struct keeper *keeper,

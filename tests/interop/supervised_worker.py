@@ -24,6 +24,8 @@ def obey(order: str, argument: str) -> bytes:
         os._exit(int(argument))
     elif order == 'read':
         return os.read(os.open('/dev/tty', os.O_RDONLY), 100).strip()
+    elif order == 'foreground':
+        return b'%d' % (os.tcgetpgrp(1) == os.getpgrp())
     elif order == 'suspend':  # as full-screen editors do
         os.kill(0, int(argument))
     return b'done'

@@ -86,9 +86,10 @@ def check_foreground(case: Case, worker: Worker) -> None:
 
 
 def test_ctrl_z_bg_and_fg() -> None:
-    def check(case: Case, wrapper: str, shell: bool, reads: bool) -> None:
+    def check(case: Case, wrapper: str, script: bool, reads: bool) -> None:
         case.start_shell()
-        case.enter((*case.wrap(wrapper), *SHELL * shell, *case.worker))
+        case.enter((*SHELL * script, *case.wrap(wrapper), *SHELL * script,
+                    *case.worker))
         worker = case.accept()
         if reads:
             check_reads(case, worker)
@@ -103,6 +104,37 @@ def test_ctrl_z_bg_and_fg() -> None:
         worker.expect_signal(signal.SIGTERM)
 
     run_table(check, itertools.product(WITH_FLOCK, BOTH, BOTH))
+
+
+def test_a_simple_job_runs_in_the_foreground() -> None:
+    """Programs such as top(1) fail if they start in the background."""
+    def check(case: Case, wrapper: str) -> None:
+        case.start_shell()
+        case.enter(case.wrap(wrapper) + case.worker)
+        worker = case.accept()
+        worker.tell('foreground')
+        worker.expect('1')
+        suspend(case, worker)
+        worker.tell('foreground')
+        case.type('fg\n')
+        worker.expect('1')
+
+    run_table(check, itertools.product(MAIN))
+
+
+def test_ctrl_c_reaches_what_remains_of_a_stopped_command() -> None:
+    def check(case: Case, wrapper: str) -> None:
+        case.start(*case.wrap(wrapper), 'sh', '-c',
+                   'setsid -f "$@"; exec sleep 1000', 'sh', *case.worker,
+                   terminal=True)
+        worker = case.accept()
+        case.type('\x03')
+        worker.expect_signal(signal.SIGINT)
+        case.see('waiting for the processes')
+        case.type('\x03')
+        worker.expect_signal(signal.SIGINT)
+
+    run_table(check, itertools.product(('lock', 'guard')))
 
 
 def test_job_control_of_nested_wrappers() -> None:

@@ -154,12 +154,40 @@ static void control_job(const struct job *job, int number)
     }
 }
 
+/* Returns true if no other process is likely to need the terminal: corral leads
+ * its process group, so no script runs it, and it is not part of a pipeline. */
+static bool is_alone_at_terminal(void)
+{
+    return getpgrp() == getpid() && isatty(STDIN_FILENO) == 1 &&
+           isatty(STDOUT_FILENO) == 1;
+}
+
+/* Moves a job to the foreground before it asks. Some programs fail in the
+ * background, or hide their progress output. */
+static void offer_terminal(struct supervisor *supervisor, const struct job *job)
+{
+    if (job->foreground && job->monitor != 0 &&
+        terminal_is_ours(&supervisor->terminal)) {
+        (void)terminal_lend(&supervisor->terminal, job->group);
+    }
+}
+
+static void reclaim_terminal(struct supervisor *supervisor,
+                             const struct job *job)
+{
+    if (terminal_is_lent(&supervisor->terminal, job->group)) {
+        supervisor->cli->had_terminal = true;
+        terminal_take_back(&supervisor->terminal);
+    }
+}
+
 static void resume(struct supervisor *supervisor)
 {
     supervisor->suspended = false;
     LIST_EACH (&supervisor->jobs, at, after) {
         struct job *job = job_at(at);
 
+        offer_terminal(supervisor, job);
         /* The shell continues a job in our own group. A late second SIGCONT
          * could undo the user's next Ctrl-Z. */
         if (job->group != getpgrp() || job->paused) {
@@ -261,8 +289,8 @@ static void on_suspend_signal(struct supervisor *supervisor,
 }
 
 /* Handles a job that was suspended because it used the terminal from the
- * background. Jobs get the terminal only on demand, because another process of
- * the same pipeline or script may need it instead. */
+ * background. Most jobs get the terminal only on demand, because another
+ * process of the same pipeline or script may need it instead. */
 static void on_terminal_request(struct supervisor *supervisor,
                                 const struct job *job, int number)
 {
@@ -308,6 +336,9 @@ static void place_monitor(struct supervisor *supervisor, struct job *job)
     if (job->monitor != 0) {
         /* A process that already waits for the terminal now asks again. */
         control_job(job, SIGCONT);
+    } else if (job->exit_ms != 0) {
+        /* The group is empty, so Ctrl-C would no longer reach anyone. */
+        reclaim_terminal(supervisor, job);
     }
 }
 
@@ -506,7 +537,8 @@ static void adopt_orphans(const struct supervisor *supervisor, bool adopt)
     }
 }
 
-/* Removes the job from the list and returns the keeper's wait status. */
+/* Dismisses the job's keeper and monitor, removes the job from the list, and
+ * returns the keeper's wait status. */
 static int dismiss_keeper(struct supervisor *supervisor, struct job *job,
                           bool kill_rest)
 {
@@ -517,6 +549,8 @@ static int dismiss_keeper(struct supervisor *supervisor, struct job *job,
     if (job->keeper.pid != 0) {
         how = keeper_finish(&job->keeper, kill_rest);
     }
+    reclaim_terminal(supervisor, job);
+    (void)monitor_finish(&job->monitor);
     list_remove(&job->link);
     if (WIFSIGNALED(how) && is_bound(supervisor) && supervisor->cli->alone) {
         /* The monitors are children too, and are replaced at the next poll. */
@@ -528,6 +562,17 @@ static int dismiss_keeper(struct supervisor *supervisor, struct job *job,
     }
     adopt_orphans(supervisor, !list_empty(&supervisor->jobs));
     return how;
+}
+
+/* Sets up the terminal for the newest job, whose command is about to run. */
+static void prepare_job(void *arg, pid_t group)
+{
+    struct supervisor *supervisor = arg;
+    struct job *job = job_at(supervisor->jobs.prev);
+
+    job->group = group;
+    place_monitor(supervisor, job);
+    offer_terminal(supervisor, job);
 }
 
 int job_start(struct supervisor *supervisor, const struct job_options *options,
@@ -543,18 +588,22 @@ int job_start(struct supervisor *supervisor, const struct job_options *options,
         .stdin_fd = options->stdin_fd,
         .fd = bound ? cli->helper_fd : options->state_fd,
         .bound = bound,
-        .live_until_ms = deadline_ms(supervisor)};
+        .live_until_ms = deadline_ms(supervisor),
+        .prepare = prepare_job,
+        .arg = supervisor};
     int err;
 
-    *job = (struct job){.kill_ms = keeper.live_until_ms};
+    *job = (struct job){.group = getpgrp(),
+                        .kill_ms = keeper.live_until_ms,
+                        .foreground = bound && options->stdin_fd < 0 &&
+                                      is_alone_at_terminal()};
+    cli->had_terminal = false;
     list_push_back(&supervisor->jobs, &job->link);
     adopt_orphans(supervisor, true);
     (void)fflush(stdout);
     err = keeper_start(&keeper, &job->keeper);
     mem_free(env);
     if (err == 0) {
-        job->group = bound ? job->keeper.command : getpgrp();
-        place_monitor(supervisor, job);
         return CLI_OK;
     }
     (void)dismiss_keeper(supervisor, job, true);
@@ -593,15 +642,10 @@ int job_finish(struct supervisor *supervisor, struct job *job)
     struct cli *cli = supervisor->cli;
     int keeper_how, how;
 
-    cli->had_terminal = terminal_is_lent(&supervisor->terminal, job->group);
-    (void)monitor_finish(&job->monitor);
     if (job->keeper_died && is_bound(supervisor)) {
         (void)kill(-job->group, SIGKILL);
     }
     keeper_how = dismiss_keeper(supervisor, job, must_kill(job));
-    if (cli->had_terminal) {
-        terminal_take_back(&supervisor->terminal);
-    }
     /* The kernel kills a bound command together with its keeper. */
     how = job->exit_ms != 0      ? job->how
           : is_bound(supervisor) ? W_EXITCODE(0, SIGKILL)

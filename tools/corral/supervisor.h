@@ -54,6 +54,7 @@ struct job {
     int64_t exit_ms;  /* when the command exited; 0 while it runs */
     int how;          /* the command's status from waitpid() */
     bool stopping;    /* a signal has asked it to stop */
+    bool foreground;  /* it gets the terminal without asking for it */
     bool paused;      /* the supervisor has sent it SIGTSTP */
     bool lost;        /* it no longer holds what it runs under */
     bool tree_empty;  /* all of its processes have exited */
