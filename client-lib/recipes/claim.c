@@ -257,7 +257,8 @@ static struct recipe_node *make_node(struct corral_claim *claim,
 {
     struct recipe_node_options options = {.parent = parent,
                                           .kind = CORRAL_EPHEMERAL_SEQUENTIAL,
-                                          .contents = claim->contents};
+                                          .contents = claim->contents,
+                                          .optional_data = claim->default_data};
     char id[RECIPE_UUID_SIZE];
     char name[80];
 

@@ -47,6 +47,8 @@ struct corral_claim {
     char *line; /* where the line's nodes are */
     char *pool; /* where a semaphore's leases are; NULL: no semaphore */
     struct corral_result *contents; /* of our nodes */
+    bool default_data; /* contents describes the owner; the caller gave no data
+                        */
     corral_code_fn *changed;
     void *changed_arg;
     struct claim_shared shared;

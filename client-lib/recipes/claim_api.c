@@ -87,6 +87,7 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     cancel_block(); /* the default data is read from a file */
     c->contents = contents_of(&options);
     cancel_unblock();
+    c->default_data = options.data == NULL;
     c->changed = options.changed;
     c->changed_arg = options.changed_arg;
     settled_init(&c->removed, &c->recipe);
@@ -95,6 +96,18 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     recipe_init(&c->recipe, client, &claim_type);
     *claim = c;
     return CORRAL_OK;
+}
+
+void claim_describe_owner(struct corral_claim *claim, const char *description)
+{
+    struct corral_result *old = claim->contents;
+    const struct corral_acl_list acl = {old->acl, old->acl_count};
+
+    if (claim->default_data) {
+        claim->contents = recipe_contents(description, strlen(description),
+                                          old->acl != NULL ? &acl : NULL);
+        corral_result_free(old);
+    }
 }
 
 void corral_claim_destroy(struct corral_claim *claim)

@@ -144,6 +144,7 @@ struct recipe_node_options {
     const char *name; /* without the number of sequential ones; has an id */
     enum corral_kind kind;
     const struct corral_result *contents;
+    bool optional_data; /* Omit the data if it would exceed a quota. */
 };
 /* What a node is made of: gives a copy of its data and its ACL (NULL: open),
  * for corral_result_free(). Any thread. */

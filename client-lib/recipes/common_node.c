@@ -47,6 +47,7 @@ struct recipe_node {
     char *path;            /* once it is there */
     enum corral_kind kind;
     struct corral_result *contents;
+    bool optional_data;
     int parents_tries;
     int refusals; /* of the search for an unwanted znode */
     int lost;     /* creates under which the connection broke */
@@ -264,6 +265,11 @@ static void on_answer(void *arg, const struct corral_result *result)
     } else if (node->state == NODE_CREATING && code == CORRAL_NO_NODE &&
                !node->unwanted && node->parents_tries++ < PARENTS_TRIES) {
         begin(node, NODE_PARENTS);
+    } else if (node->state == NODE_CREATING && code == CORRAL_QUOTA_EXCEEDED &&
+               !node->unwanted && node->optional_data &&
+               node->contents->data_len > 0) {
+        node->contents->data_len = 0;
+        begin(node, NODE_CREATING);
     } else if (node->state == NODE_PARENTS && code == CORRAL_OK &&
                !node->unwanted) {
         begin(node, NODE_CREATING);
@@ -289,6 +295,7 @@ recipe_node_create(struct corral *client,
     node->prefix = mem_copy_text(options->name);
     node->kind = options->kind;
     node->contents = result_copy(options->contents);
+    node->optional_data = options->optional_data;
     node->done = done;
     node->arg = arg;
     begin(node, NODE_CREATING);

@@ -11,4 +11,10 @@ char *recipe_identity(const char *program);
 /* Appends a part of such a line: "?" for bytes that are not text. */
 void recipe_identity_put(struct buf *out, struct slice name);
 
+struct corral_claim;
+/* Replaces the default description of a new claim's owner. It has no effect if
+ * the claim was created with data. Unlike such data, a description is omitted
+ * when it would exceed a quota. */
+void claim_describe_owner(struct corral_claim *claim, const char *description);
+
 #endif

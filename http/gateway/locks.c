@@ -101,13 +101,13 @@ static int create_claim(struct call *call, struct corral_claim **claim)
     struct corral_claim_options options = {.kind = CORRAL_LOCK};
     int code;
 
-    if (data == NULL) {
-        put_caller(call, &caller);
-        data = buf_text(&caller);
-    }
     options.data = data;
-    options.data_len = strlen(data);
+    options.data_len = data == NULL ? 0 : strlen(data);
     code = corral_claim_create(call->client, call->path, &options, claim);
+    if (code == CORRAL_OK) {
+        put_caller(call, &caller);
+        claim_describe_owner(*claim, buf_text(&caller));
+    }
     buf_finish(&caller);
     return code;
 }

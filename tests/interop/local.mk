@@ -13,6 +13,7 @@ EXTRA_DIST += tests/interop/test_corral_safety.py
 EXTRA_DIST += tests/interop/test_corral_sizes.py
 EXTRA_DIST += tests/interop/test_foreign_files.py
 EXTRA_DIST += tests/interop/test_import.py
+EXTRA_DIST += tests/interop/test_lock_quota.py
 EXTRA_DIST += tests/interop/test_status.py
 EXTRA_DIST += tests/interop/test_quickstart.py
 

@@ -261,6 +261,17 @@ static int wait_held(struct hold *hold)
     return CLI_OK;
 }
 
+/* Names the wrapped command, instead of corral, as the owner's program. */
+static void describe_owner(const struct hold *hold)
+{
+    if (hold->args->command != NULL) {
+        char *identity = recipe_identity(hold->args->command[0]);
+
+        claim_describe_owner(hold->claim, identity);
+        mem_free(identity);
+    }
+}
+
 static int run_hold(struct hold *hold, const struct corral_claim_options *given)
 {
     struct cli *cli = hold->cli;
@@ -279,6 +290,7 @@ static int run_hold(struct hold *hold, const struct corral_claim_options *given)
     if (code != CORRAL_OK) {
         return cli_fail(cli, code, hold->args->name, path);
     }
+    describe_owner(hold);
     cli_signals_take(cli);
     status = acquire(hold);
     if (status == CLI_OK) {
@@ -327,17 +339,13 @@ static int claim(struct cli *cli, const struct cli_args *args,
     struct hold hold = {.cli = cli, .args = args};
     const char *data = cli_value(args, CLI_OPTION_DATA);
     int status = cli_layout(cli, args, &options->layout);
-    char *identity;
 
     if (status != CLI_OK) {
         return status;
     }
-    identity = recipe_identity(args->command == NULL ? NULL : args->command[0]);
-    options->data = data == NULL ? identity : data;
-    options->data_len = strlen(options->data);
-    status = run_hold(&hold, options);
-    mem_free(identity);
-    return status;
+    options->data = data;
+    options->data_len = data == NULL ? 0 : strlen(data);
+    return run_hold(&hold, options);
 }
 
 static int run_lock(struct cli *cli, const struct cli_args *args)
