@@ -19,7 +19,7 @@ void find_request_init(struct zk_find_request *request, struct slice path)
 bool find_request_valid(const struct zk_find_request *request)
 {
     return request->depth >= -1 && request->kinds >= 0 &&
-           request->kinds <= ZK_FIND_ALL &&
+           request->kinds <= (ZK_FIND_ALL | ZK_FIND_NAME_BYTES) &&
            request->name.len <= FIND_PATTERN_MAX;
 }
 

@@ -229,19 +229,29 @@ static enum search search_data(struct finding *finding,
     return SEARCH_GOES_ON;
 }
 
+/* Returns true if each sum is followed by an entry for the bytes of names. */
+static bool sums_names(const struct zk_find_request *request)
+{
+    return request->depth >= 0 && (request->kinds & ZK_FIND_NAME_BYTES) != 0;
+}
+
 /* Adds the node to the reply. NULL: there is no room left. */
 static struct zk_found *add(struct finding *finding, const struct znode *node)
 {
     size_t max = min_size(REPLY_MAX, finding->r->config.reply_size_max / 2);
     struct slice path = tree_path(finding->r->tree, node, finding->r->arena);
     struct zk_found *found = &finding->found[finding->count];
+    size_t entries = sums_names(finding->request) ? 2 : 1;
 
-    if (finding->count == FOUND_MAX ||
-        (finding->count > 0 && finding->bytes + path.len > max)) {
+    if (finding->count + entries > FOUND_MAX ||
+        (finding->count > 0 && finding->bytes + entries * path.len > max)) {
         return NULL;
     }
-    finding->count++;
-    finding->bytes += path.len + FOUND_SIZE;
+    finding->count += entries;
+    finding->bytes += entries * (path.len + FOUND_SIZE);
+    if (entries == 2) {
+        found[1] = (struct zk_found){.path = path, .kind = ZK_FIND_NAME_BYTES};
+    }
     spend(finding, finding->walk->cursor.depth / PARENTS_PER_UNIT);
     *found = (struct zk_found){.path = path};
     if (may_read(finding, node)) {
@@ -263,6 +273,9 @@ static bool take(struct finding *finding, const struct znode *node)
             return false;
         }
         finding->sum = sums ? found : NULL;
+    }
+    if (sums_names(finding->request)) {
+        found[1].bytes += (int64_t)znode_name(node).len;
     }
     found->nodes++;
     found->bytes += may_read(finding, node) ? (int64_t)znode_data(node).len : 0;
