@@ -199,7 +199,7 @@ class Build:
             bare = option.lstrip('-')
             unknown = UNKNOWN if option.startswith('--') else '~'
             refusal = self.output(*words, option[:-len(bare)] + unknown,
-                                   '--help', '--help')
+                                  '--help', '--help')
             return self.output(*words, option, '--help', '--help') != \
                 refusal.replace(unknown, bare)
         return set(filter(exists, names))
@@ -207,7 +207,7 @@ class Build:
     def key(self, names: Iterable[str]) -> Set[str]:
         def complaints(key: str) -> str:
             return self.output('corrald', '--check-config', '/dev/stdin',
-                                stdin='dataDir=data\n%s=1\n' % key)
+                               stdin='dataDir=data\n%s=1\n' % key)
         before = re.findall(r'.*(?=%s)' % UNKNOWN, complaints(UNKNOWN))[0]
         return {key for key in names if not re.search(
             re.escape(before + key) + r'(?![\w.])', complaints(key))}
