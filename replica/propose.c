@@ -1,6 +1,7 @@
 /* The leader turns requests into transactions for zab, or refuses them. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
+#include "znode/queue_mark.h"
 
 #define TXN_SIZE_EXTRA (64 * 1024) /* above jute.maxbuffer */
 #define QUOTA_LOG_MS 10000
@@ -258,12 +259,31 @@ void propose_prepared(struct replica *r, const struct origin *origin,
     propose_txn(r, txn);
 }
 
+/* Returns true if neither a hard quota nor a full disk refuses the request. A
+ * client outside a subtree ACL must not learn from the error code which items
+ * exist, so it gets no exemption. */
+static bool is_exempt(struct replica *r, const struct origin *origin,
+                      const struct client_request *request)
+{
+    struct fence_request mark = {.perm = ZK_PERM_CREATE,
+                                 .auth = origin->auth,
+                                 .auth_count = origin->auth_count};
+
+    if (r->config.limit_queue_marks) {
+        return false;
+    }
+    mark.path = queue_mark_path(r->tree, request, r->arena);
+    return !slice_is_absent(mark.path) &&
+           fences_check(r->tree, &mark) != FENCE_REFUSES;
+}
+
 bool propose_request(struct replica *r, const struct origin *origin,
                      const struct client_request *request)
 {
     struct prep_context context;
     struct prep_result result;
     struct txn txn;
+    bool exempt;
 
     /* closeSession was proposed: no request may follow it. */
     if (origin->session_closing) {
@@ -274,7 +294,8 @@ bool propose_request(struct replica *r, const struct origin *origin,
         close_session(r, origin, origin);
         return true;
     }
-    if (status_disk_low(r)) {
+    exempt = is_exempt(r, origin, request);
+    if (status_disk_low(r) && !exempt) {
         size_t failed = first_that_adds(request);
 
         if (failed != SIZE_MAX) {
@@ -283,6 +304,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
         }
     }
     propose_context(r, origin, &context);
+    context.hard_quotas = context.hard_quotas && !exempt;
     prep_begin(r->prep, request, &context, r->arena, &txn);
     if (!prep_continue(r->prep, r->config.slice_units, &result)) {
         prep_cancel(r->prep);

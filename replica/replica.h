@@ -36,6 +36,7 @@ struct replica_config {
     /* From the kernel: for the ensemble's id and hash seeds. */
     uint8_t entropy[32];
     bool ttl_nodes, hard_quotas, skip_acl, digest_enabled;
+    bool limit_queue_marks; /* see znode/queue_mark.h */
     bool local_sessions; /* localSessionsEnabled; ignored by a single server */
     bool local_upgrades; /* localSessionsUpgradingEnabled */
     /* leaderServes=no: a leader of other servers takes no clients. */

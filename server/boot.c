@@ -155,6 +155,7 @@ static void replica_from(const struct config *config,
     fill_random(replica->entropy, sizeof(replica->entropy));
     replica->ttl_nodes = config->ttl_nodes;
     replica->hard_quotas = config->hard_quotas;
+    replica->limit_queue_marks = config->limit_queue_marks;
     replica->skip_acl = config->skip_acl;
     replica->zab.fed = config_is_fed(config);
     replica->zab.observers_fed = config->observer_port != 0;

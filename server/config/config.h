@@ -84,6 +84,7 @@ struct config {
     uint32_t slow_request_ms; /* 0: none is logged */
     uint32_t proposals_inflight_max;
     bool force_sync, ttl_nodes, hard_quotas, skip_acl, digest_enabled;
+    bool limit_queue_marks;
     bool quorum_secret_required; /* false: servers without it are accepted */
     bool tcp_keep_alive;
     bool data_dir_autocreate; /* datadir.autocreate */

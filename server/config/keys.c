@@ -251,6 +251,7 @@ static const struct config_key keys[] = {
     RANGE("znode.container.maxNeverUsedIntervalMs", CONFIG_INT,
           container_never_used_ms, 0, INT64_MAX / 2, 1),
     WORKS("enforceQuota", CONFIG_BOOL, hard_quotas),
+    WORKS("limitQueueMarks", CONFIG_BOOL, limit_queue_marks),
     NOT_YET("request_throttle_max_requests", CONFIG_INT, "0"),
     NOT_YET("request_throttle_stall_time", CONFIG_INT, NULL),
     NOT_YET("request_throttle_drop_stale", CONFIG_BOOL, "true"),
