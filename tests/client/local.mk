@@ -55,3 +55,5 @@ EXTRA_DIST += tests/interop/dropin.py tests/interop/test_dropin.py \
 EXTRA_DIST += tests/interop/test_api_calls.py \
 	tests/client/api_calls.c tests/client/api_calls.h \
 	tests/client/api_corral.c tests/client/api_dropin.c
+
+EXTRA_DIST += tests/interop/libcorral.py tests/interop/test_recipe_errors.py

@@ -1,0 +1,112 @@
+"""Calls libcorral through ctypes, for tests of its codes and reasons."""
+
+import ctypes
+import os
+from typing import Any, List
+
+OK, CONNECTION_LOSS, MARSHALLING_ERROR, TIMEOUT, BAD_ARGUMENTS = \
+    0, -4, -5, -7, -8
+NO_AUTH, EXPIRED, QUOTA, LOST = -102, -112, -125, -1003
+
+Handle = ctypes.c_void_p
+CodeFn = ctypes.CFUNCTYPE(None, Handle, ctypes.c_int)
+ChangeFn = ctypes.CFUNCTYPE(None, Handle, ctypes.c_int)  # ignores the rest
+
+
+class ClaimOptions(ctypes.Structure):
+    _fields_ = [('kind', ctypes.c_int), ('layout', ctypes.c_int),
+                ('leases', ctypes.c_int), ('data', ctypes.c_char_p),
+                ('data_len', ctypes.c_size_t), ('acl', Handle),
+                ('changed', Handle), ('changed_arg', Handle)]
+
+
+class PartitionOptions(ctypes.Structure):
+    _fields_ = [('count', ctypes.c_int), ('names', Handle),
+                ('data', Handle), ('data_len', ctypes.c_size_t),
+                ('acl', Handle), ('changed', ChangeFn), ('ended', CodeFn),
+                ('arg', Handle)]
+
+
+class Operation(ctypes.Structure):
+    _fields_ = [('type', ctypes.c_int), ('path', ctypes.c_char_p),
+                ('data', Handle), ('len', ctypes.c_size_t),
+                ('version', ctypes.c_int32), ('create', ctypes.c_int64 * 3)]
+
+
+class Session(ctypes.Structure):
+    _fields_ = [('id', ctypes.c_int64), ('password', ctypes.c_uint8 * 16)]
+
+
+library = ctypes.CDLL(os.path.join(os.environ['CLIENT_BIN'], '..', '.libs',
+                                   'libcorral.so.0'))
+library.corral_reason.restype = ctypes.c_char_p
+library.corral_code_text.restype = ctypes.c_char_p
+library.corral_session.restype = Session
+library.corral_claim_held.restype = ctypes.c_bool
+
+
+def call(name: str, *args: Any) -> Any:
+    """Calls corral_NAME(). Integers are passed with 64 bits."""
+    return getattr(library, 'corral_' + name)(*(
+        arg.encode() if isinstance(arg, str) else
+        ctypes.c_int64(arg) if isinstance(arg, int) else arg for arg in args))
+
+
+def reason() -> str:
+    return str(call('reason').decode())
+
+
+class Failed(Exception):
+    def __init__(self, code: int) -> None:
+        super().__init__('%d %s' % (code, reason()))
+        self.code = code
+
+
+def check(name: str, *args: Any) -> None:
+    code = call(name, *args)
+    if code < 0:
+        raise Failed(code)
+
+
+def create(name: str, *args: Any) -> Handle:
+    """Calls a function whose last parameter receives a handle."""
+    handle = Handle()
+    check(name, *args, ctypes.byref(handle))
+    return handle
+
+
+class Client:
+    """A session that destroys its recipes before it is closed."""
+
+    def __init__(self, hosts: str, credentials: str = '') -> None:
+        self.handle = create('connect', hosts, 30000)
+        self.recipes: List[Any] = []
+        if credentials:
+            check('add_auth_wait', self.handle, 'digest', credentials,
+                  len(credentials))
+
+    def recipe(self, name: str, destroy: str, *args: Any) -> Handle:
+        """Keeps args alive, because they may include callbacks."""
+        handle = create(name, self.handle, *args)
+        self.recipes.append((destroy, handle, args))
+        return handle
+
+    def claim(self, path: str, kind: int = 0, leases: int = 0,
+              layout: int = 0) -> Handle:
+        return self.recipe('claim_create', 'claim_destroy', path,
+                           ctypes.byref(ClaimOptions(kind, layout, leases)))
+
+    def queue(self, path: str) -> Handle:
+        return self.recipe('queue_create', 'queue_destroy', path)
+
+    @property
+    def session(self) -> str:
+        return hex(call('session', self.handle).id)
+
+    def __enter__(self) -> 'Client':
+        return self
+
+    def __exit__(self, *_: Any) -> None:
+        for destroy, handle, _args in self.recipes:
+            call(destroy, handle)
+        call('close', self.handle)
