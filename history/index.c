@@ -22,6 +22,9 @@
 #define ARENA_SIZE ((size_t)16 << 10)
 /* LevelDB's least. Tables are mapped into memory, and need no descriptor. */
 #define OPEN_FILES 74
+/* See stop_compressing(). */
+#define COMPRESSED_KEY_MAX ((size_t)2048)
+#define UNCOMPRESSED_TABLE_BYTES ((size_t)16 << 20)
 
 static atomic_uint disk_faults;
 
@@ -118,6 +121,7 @@ void index_put(struct index *index, struct slice value)
         index->batch, (const char *)index->key.data, index->key.len,
         value.len == 0 ? "" : (const char *)value.ptr, value.len);
     index->batch_bytes += index->key.len + value.len;
+    index->has_long_key |= index->key.len > COMPRESSED_KEY_MAX;
     index->dirty = true;
 }
 
@@ -125,6 +129,7 @@ void index_delete(struct index *index)
 {
     leveldb_writebatch_delete(index->batch, (const char *)index->key.data,
                               index->key.len);
+    index->batch_bytes += index->key.len;
     index->dirty = true;
 }
 
@@ -241,6 +246,27 @@ static void drop_iterators(struct index *index)
     }
 }
 
+/* LevelDB keeps the index block of every open table in memory, and that block
+ * has a whole key for each data block. Long paths compress so well that the
+ * index block of one table could expand to many times the size of the table.
+ * Without compression, LevelDB uses the block in the mapped file instead.
+ * It also keeps two keys of every table in memory, so the tables are larger. */
+static void stop_compressing(struct index *index)
+{
+    char *error = NULL;
+
+    if (index->err != 0) {
+        return;
+    }
+    drop_iterators(index);
+    leveldb_close(index->db);
+    index->compressed = false;
+    leveldb_options_set_compression(index->options, leveldb_no_compression);
+    leveldb_options_set_max_file_size(index->options, UNCOMPRESSED_TABLE_BYTES);
+    index->db = leveldb_open(index->options, index->dir, &error);
+    check(index, error);
+}
+
 static void write_batch(struct index *index)
 {
     char *error = NULL;
@@ -253,6 +279,11 @@ static void write_batch(struct index *index)
         key_begin(index, KEY_LATEST);
         buf_append(&index->key, node->link.key.bytes);
         index_put(index, slice_make(&node->latest, sizeof(node->latest)));
+    }
+    if (index->has_long_key && index->compressed) {
+        stop_compressing(index);
+        key_begin(index, KEY_UNCOMPRESSED);
+        index_put(index, (struct slice){0});
     }
     key_begin(index, KEY_BATCH);
     key_add_number(index, index->batches++);
@@ -347,6 +378,10 @@ static void read_progress(struct index *index, struct slice head)
     if (index_seek_next(index, 1, &pair)) {
         index_doubt(index, "a batch is missing");
     }
+    key_begin(index, KEY_UNCOMPRESSED);
+    if (index_seek(index, 1, &pair)) {
+        stop_compressing(index);
+    }
 }
 
 struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed)
@@ -357,6 +392,7 @@ struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed)
 
     (void)snprintf(index->dir, sizeof(index->dir), "%s", dir);
     index->hash_seed = hash_seed;
+    index->compressed = true;
     index->disk_faults = atomic_load(&disk_faults);
     caches_init(index);
     index->blocks = leveldb_cache_create_lru(BLOCK_CACHE_BYTES);

@@ -23,6 +23,7 @@ enum key_kind {
     KEY_NODE = 'n',
     KEY_CHILDREN = 'p',
     KEY_CHANGE = 't',
+    KEY_UNCOMPRESSED = 'u',
     KEY_WHO = 'w',
     KEY_JUMP = 'z',
 };
@@ -83,7 +84,9 @@ struct index {
     uint64_t batches;
     bool dirty; /* the batch has something */
     size_t batch_bytes;
-    uint64_t work; /* See index_take_work(). */
+    bool has_long_key; /* in the batch or in the database */
+    bool compressed;   /* the database was opened with compression */
+    uint64_t work;     /* See index_take_work(). */
     struct progress progress;
     struct buf key, value; /* under construction */
     bool missed;           /* a key was not found, since index_check_misses() */

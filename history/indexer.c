@@ -12,6 +12,8 @@
 #include "znode/tree.h"
 
 #define BYTES_PER_UNIT 4096
+/* A change puts its path into about six keys, and a batch is held in memory. */
+#define PATH_BYTES_PER_UNIT 256
 #define ARENA_SIZE ((size_t)16 << 10)
 
 struct base_loader {
@@ -30,6 +32,7 @@ struct adding {
     struct change_listener listener;
     struct slice rest; /* of its payload: stored_value_next() */
     struct position position;
+    size_t path_bytes; /* of the changes so far */
 };
 
 /* in: the file, and the offset of message in it. */
@@ -212,7 +215,8 @@ int base_loader_run(struct base_loader *loader, struct index *index,
             index_progress(index)->zxid = loader->position.zxid;
             break;
         }
-        done += entry->raw.len / BYTES_PER_UNIT;
+        done += entry->raw.len / BYTES_PER_UNIT +
+                entry->key.len / PATH_BYTES_PER_UNIT;
         err = add_entry(loader, index);
         err = err != 0 ? err : run_merge_next(&loader->merge);
     }
@@ -238,6 +242,7 @@ static void finish_change(struct adding *adding, struct slice path,
                              fences ? SLICE_LITERAL("") : path,
                              adding->position.zxid);
     adding->position.part++;
+    adding->path_bytes += path.len;
 }
 
 /* These return false if the change does not fit the index. */
@@ -386,5 +391,6 @@ size_t indexer_add(struct index *index, const struct reader *reader,
     index_add_time(index, walk->zxid, txn.time_ms);
     index_progress(index)->zxid = walk->zxid;
     index_progress(index)->log = reader_place(reader);
-    return 1 + adding.position.part + walk->payload.len / BYTES_PER_UNIT;
+    return 1 + adding.position.part + walk->payload.len / BYTES_PER_UNIT +
+           adding.path_bytes / PATH_BYTES_PER_UNIT;
 }
