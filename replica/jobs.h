@@ -79,6 +79,7 @@ struct job {
     struct buf bytes; /* the reply, or a part of the checkpoint's records */
     bool failed;      /* the reply is too large */
     struct job_page page;
+    struct buf verdicts; /* read_watches.c */
 };
 
 /* ---- load.c */

@@ -36,6 +36,7 @@ static void job_end(struct replica *r)
     job->frame = NULL;
     job->conn = NULL;
     job->type = JOB_NONE;
+    buf_finish(&job->verdicts);
     mem_free(job->page.items);
     job->page = (struct job_page){0};
     if (job->bytes.capacity > KEPT_MAX) {

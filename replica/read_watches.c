@@ -59,11 +59,33 @@ static int missed_event(enum watch_list which, const struct znode *node,
     return (int64_t)znode_pzxid(node) > seen ? ZK_EVENT_CHILDREN_CHANGED : 0;
 }
 
+/* A request can name the same znodes many times, so a job remembers the result
+ * for each ACL. verdicts is indexed by the id of the ACL, or is NULL. */
+static bool may_read(const struct replica *r, const struct conn *conn,
+                     uint32_t acl_id, struct buf *verdicts)
+{
+    enum { UNKNOWN, ALLOWED, DENIED };
+
+    if (verdicts == NULL) {
+        return read_allowed(r, conn, acl_id, ZK_PERM_READ);
+    }
+    if (acl_id >= verdicts->len) {
+        size_t missing = (size_t)acl_id + 1 - verdicts->len;
+
+        memset(buf_extend(verdicts, missing), UNKNOWN, missing);
+    }
+    if (verdicts->data[acl_id] == UNKNOWN) {
+        verdicts->data[acl_id] =
+            read_allowed(r, conn, acl_id, ZK_PERM_READ) ? ALLOWED : DENIED;
+    }
+    return verdicts->data[acl_id] == ALLOWED;
+}
+
 /* Sends the event that the client missed, before the reply, or else sets the
  * watch. Without READ permission on the node no event is sent, as always. */
 static void set_one_shot(struct replica *r, struct conn *conn,
                          enum watch_list which, struct slice path,
-                         zxid_t zxid_seen)
+                         zxid_t zxid_seen, struct buf *verdicts)
 {
     const struct znode *node;
     int event;
@@ -79,13 +101,13 @@ static void set_one_shot(struct replica *r, struct conn *conn,
         watch_add(r->watches, which == LIST_CHILD ? WATCH_CHILD : WATCH_DATA,
                   path, conn_id(conn));
     } else if (node == NULL ||
-               read_allowed(r, conn, znode_acl_id(node), ZK_PERM_READ)) {
+               may_read(r, conn, znode_acl_id(node), verdicts)) {
         event_send(r, conn, (enum zk_event_type)event, UINT64_MAX, path);
     }
 }
 
 static void set_one(struct replica *r, struct conn *conn, enum watch_list which,
-                    struct slice path, zxid_t zxid_seen)
+                    struct slice path, zxid_t zxid_seen, struct buf *verdicts)
 {
     budget_charge(&r->budget, COST_WATCH);
     budget_charge_path(&r->budget, path.len);
@@ -94,14 +116,15 @@ static void set_one(struct replica *r, struct conn *conn, enum watch_list which,
     } else if (which == LIST_RECURSIVE) {
         watch_add(r->watches, WATCH_PERSISTENT_RECURSIVE, path, conn_id(conn));
     } else {
-        set_one_shot(r, conn, which, path, zxid_seen);
+        set_one_shot(r, conn, which, path, zxid_seen, verdicts);
     }
 }
 
 /* Sets the watch at this position of the concatenated lists. Returns false if
  * the position is past their end. */
 static bool set_at(struct replica *r, struct conn *conn,
-                   const struct zk_set_watches2_request *request, size_t index)
+                   const struct zk_set_watches2_request *request, size_t index,
+                   struct buf *verdicts)
 {
     for (int which = 0; which < LISTS_COUNT; which++) {
         size_t count;
@@ -110,7 +133,7 @@ static bool set_at(struct replica *r, struct conn *conn,
 
         if (index < count) {
             set_one(r, conn, (enum watch_list)which, paths[index],
-                    request->relative_zxid);
+                    request->relative_zxid, verdicts);
             return true;
         }
         index -= count;
@@ -120,7 +143,8 @@ static bool set_at(struct replica *r, struct conn *conn,
 
 bool read_set_watches_slice(struct replica *r, struct job *job)
 {
-    while (set_at(r, job->conn, &job->request.set_watches, job->index++)) {
+    while (set_at(r, job->conn, &job->request.set_watches, job->index++,
+                  &job->verdicts)) {
         if (budget_exhausted(&r->budget)) {
             return false;
         }
@@ -168,7 +192,7 @@ enum read_status read_set_watches(struct replica *r, struct conn *conn,
         return READ_LONG;
     }
     for (size_t i = 0; i < count; i++) {
-        (void)set_at(r, conn, set, i);
+        (void)set_at(r, conn, set, i, NULL);
     }
     return READ_ANSWER;
 }
