@@ -8,12 +8,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "proto/jute.h"
-#include "proto/path.h"
 #include "proto/stored_value.h"
 #include "proto/txn.h"
 #include "store/checkpoint.h"
@@ -24,6 +23,8 @@
 #define ARENA_SIZE ((size_t)16 << 10)
 #define RETRY_MS 10000
 #define CRC_SIZE 4
+#define ORDERS_BYTES_MAX (UINT64_C(1) << 30)
+#define PRUNE_COUNT_MIN ((size_t)2 * REDACTIONS_KEPT)
 
 /* One file on its way. */
 struct erasing {
@@ -32,46 +33,78 @@ struct erasing {
     struct arena *arena;
     struct buf copy;
     bool found; /* a value to erase */
+    /* If not NULL, the search marks redactions here instead of finding values.
+     */
+    struct redactions *marks;
 };
 
 /* ---- the orders */
 
-static void remember(struct forgotten *forgotten, struct forget_order order)
+/* Files that may have values from this zxid on are searched again. */
+static void search_again(struct shelf *shelf, zxid_t from)
 {
-    forgotten->orders = mem_grow(forgotten->orders, &forgotten->capacity,
-                                 forgotten->count + 1, sizeof(order));
-    order.path.ptr = (const uint8_t *)text_copy(order.path);
-    forgotten->orders[forgotten->count++] = order;
-}
-
-/* The file has the CRC of the rest, then path, subtree and zxid of each. */
-static bool parse(struct forgotten *forgotten, struct slice bytes)
-{
-    struct jute_reader reader;
-
-    if (bytes.len < CRC_SIZE ||
-        bytes_load32(bytes.ptr) != crc32c(0, slice_after(bytes, CRC_SIZE))) {
-        return false;
+    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+        c->erased = c->erased && c->head.base < from;
     }
-    jute_reader_init(&reader, slice_after(bytes, CRC_SIZE));
-    while (reader.left.len > 0) {
-        struct forget_order order;
-
-        order.path = jute_read_bytes(&reader);
-        order.subtree = jute_read_bool(&reader);
-        order.zxid = (zxid_t)jute_read_long(&reader);
-        if (reader.err == 0) {
-            remember(forgotten, order);
+    for (size_t i = 0; i < shelf->segments.count; i++) {
+        if (shelf->segments.items[i].erased >= from) {
+            shelf->segments.items[i].erased = 0;
         }
     }
-    return true;
+}
+
+static void remember(struct forgotten *forgotten, struct shelf *shelf,
+                     const struct redaction *redaction)
+{
+    zxid_t from;
+
+    if (redactions_add(&forgotten->set, redaction, &from)) {
+        search_again(shelf, from);
+        forgotten->unsaved = true;
+    }
+}
+
+/* If the tree no longer has a redaction that this server has missed, any older
+ * value could be a redacted one. */
+static void apply_replicated(struct forgotten *forgotten, struct shelf *shelf)
+{
+    const struct redaction_list *list = &forgotten->replicated;
+
+    if (forgotten->arena == NULL || forgotten->trouble != NULL) {
+        return;
+    }
+    if (list->first > forgotten->set.next_sequence) {
+        shelf_drop_before(shelf, list->first_czxid);
+    }
+    for (size_t i = 0; i < list->count; i++) {
+        remember(forgotten, shelf, &list->items[i]);
+    }
+    forgotten->unsaved |= forgotten->set.next_sequence != list->next;
+    forgotten->set.next_sequence = list->next;
+}
+
+void forgotten_replicate(struct forgotten *forgotten, struct shelf *shelf,
+                         struct redaction_list list, struct arena *arena)
+{
+    arena_destroy(forgotten->arena);
+    forgotten->arena = arena;
+    forgotten->replicated = list;
+    apply_replicated(forgotten, shelf);
+}
+
+void forgotten_init(struct forgotten *forgotten,
+                    const struct history_options *options)
+{
+    *forgotten = (struct forgotten){.sync = options->sync,
+                                    .prune_count = PRUNE_COUNT_MIN};
+    redactions_init(&forgotten->set, options->hash_seed);
 }
 
 /* Returns what is wrong with the file, or NULL. */
 static const char *read_orders(struct forgotten *forgotten,
                                const struct shelf *shelf, const char *path)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     struct buf bytes = {0};
     uint64_t size = 0;
     bool whole;
@@ -81,20 +114,21 @@ static const char *read_orders(struct forgotten *forgotten,
                    ? NULL
                    : "dataDir/history/forgotten cannot be read";
     }
-    if (file_size(shelf->volume, fd, path, &size) == 0) {
+    if (file_size(shelf->volume, fd, path, &size) == 0 &&
+        size <= ORDERS_BYTES_MAX) {
         /* A short read fails the checksum. */
         (void)file_read(shelf->volume, fd, path, buf_extend(&bytes, size), size,
                         0, &bytes.len);
     }
     (void)close(fd); /* only read */
-    whole = parse(forgotten, buf_bytes(&bytes));
+    whole = redactions_decode(&forgotten->set, buf_bytes(&bytes));
     buf_finish(&bytes);
     return whole ? NULL
                  : "dataDir/history/forgotten is damaged: copy it from another "
                    "member, or delete it and forget the values again";
 }
 
-void forgotten_load(struct forgotten *forgotten, const struct shelf *shelf)
+void forgotten_load(struct forgotten *forgotten, struct shelf *shelf)
 {
     const char *before = forgotten->trouble;
     char path[VOLUME_PATH_SIZE];
@@ -104,30 +138,13 @@ void forgotten_load(struct forgotten *forgotten, const struct shelf *shelf)
     if (forgotten->trouble != NULL && forgotten->trouble != before) {
         log_one(LOG_WARN, "history_orders_damaged", "file", path);
     }
+    apply_replicated(forgotten, shelf);
 }
 
 void forgotten_finish(struct forgotten *forgotten)
 {
-    for (size_t i = 0; i < forgotten->count; i++) {
-        mem_free((void *)(uintptr_t)forgotten->orders[i].path.ptr);
-    }
-    mem_free(forgotten->orders);
-}
-
-bool forgotten_has(const struct forgotten *forgotten, struct slice path,
-                   zxid_t mzxid)
-{
-    for (size_t i = 0; i < forgotten->count; i++) {
-        const struct forget_order *order = &forgotten->orders[i];
-
-        if (mzxid <= order->zxid &&
-            (order->subtree
-                 ? order->path.len == 1 || path_is_within(path, order->path)
-                 : slice_equal(path, order->path))) {
-            return true;
-        }
-    }
-    return false;
+    redactions_finish(&forgotten->set);
+    arena_destroy(forgotten->arena);
 }
 
 /* ---- files */
@@ -187,18 +204,7 @@ static int store_orders(const struct forgotten *forgotten, struct shelf *shelf)
     char path[VOLUME_PATH_SIZE];
     int fd, err;
 
-    (void)buf_extend(bytes, CRC_SIZE);
-    for (size_t i = 0; i < forgotten->count; i++) {
-        const struct forget_order *order = &forgotten->orders[i];
-        struct jute_writer writer = {
-            buf_extend(bytes, jute_size_bytes(order->path) + 1 + 8)};
-
-        jute_write_bytes(&writer, order->path);
-        jute_write_bool(&writer, order->subtree);
-        jute_write_long(&writer, (int64_t)order->zxid);
-    }
-    bytes_store32(bytes->data,
-                  crc32c(0, slice_after(buf_bytes(bytes), CRC_SIZE)));
+    redactions_encode(&forgotten->set, bytes);
     volume_path(path, shelf->store->data_dir, CHAPTERS_TEMPORARY);
     err = file_make_dir(volume, shelf->store->data_dir);
     err = err != 0 ? err : file_create(volume, path, O_WRONLY | O_TRUNC, &fd);
@@ -210,45 +216,29 @@ static int store_orders(const struct forgotten *forgotten, struct shelf *shelf)
     return erasing_destroy(erasing, err);
 }
 
-/* Files that may have values from this zxid on are searched again. */
-static void search_again(struct shelf *shelf, zxid_t from)
+static int save(struct forgotten *forgotten, struct shelf *shelf)
 {
-    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
-        c->erased = c->erased && c->head.base < from;
-    }
-    for (size_t i = 0; i < shelf->segments.count; i++) {
-        if (shelf->segments.items[i].erased >= from) {
-            shelf->segments.items[i].erased = 0;
-        }
-    }
-}
-
-int forgotten_add(struct forgotten *forgotten, struct shelf *shelf,
-                  struct forget_order order)
-{
-    size_t at = 0;
-
-    while (at < forgotten->count &&
-           !(forgotten->orders[at].subtree == order.subtree &&
-             slice_equal(forgotten->orders[at].path, order.path))) {
-        at++;
-    }
-    if (at == FORGET_ORDERS_MAX) {
-        return ERR_TOO_BIG;
-    }
-    if (at == forgotten->count) {
-        search_again(shelf, 0);
-        remember(forgotten, order);
-        forgotten->unsaved = true;
-    } else if (order.zxid > forgotten->orders[at].zxid) {
-        search_again(shelf, forgotten->orders[at].zxid + 1);
-        forgotten->orders[at].zxid = order.zxid;
-        forgotten->unsaved = true;
-    }
-    forgotten->retry_ms = 0;
     forgotten->unsaved =
         forgotten->unsaved && store_orders(forgotten, shelf) != 0;
     return forgotten->unsaved ? ERR_IO : 0;
+}
+
+int forgotten_add(struct forgotten *forgotten, struct shelf *shelf,
+                  const struct redaction *redaction)
+{
+    remember(forgotten, shelf, redaction);
+    forgotten->retry_ms = 0;
+    return save(forgotten, shelf);
+}
+
+static bool is_redacted(struct erasing *erasing, struct slice path,
+                        zxid_t mzxid)
+{
+    if (erasing->marks != NULL) {
+        redactions_mark(erasing->marks, path, mzxid);
+        return false;
+    }
+    return redactions_cover(&erasing->forgotten->set, path, mzxid);
 }
 
 /* copy NULL: only finds. */
@@ -278,9 +268,8 @@ static void erase_txn(struct erasing *erasing, uint8_t *copy)
     for (size_t i = 0; i < (multi ? txn.multi.count : 1); i++) {
         struct stored_value value = stored_value_next(&rest);
 
-        if (forgotten_has(erasing->forgotten,
-                          txn_path(multi ? &txn.multi.ops[i] : &txn),
-                          walk->zxid)) {
+        if (is_redacted(erasing, txn_path(multi ? &txn.multi.ops[i] : &txn),
+                        walk->zxid)) {
             erase_value(erasing, value, walk->payload.ptr, copy);
         }
     }
@@ -382,7 +371,7 @@ static void erase_entry(struct erasing *erasing, struct slice raw)
     copy = erasing->copy.data;
     if (record_next(&rest, &entry) == 0 && !slice_is_absent(entry.value) &&
         record_get_znode(&entry, erasing->arena, &znode) == 0 &&
-        forgotten_has(erasing->forgotten, znode.path, znode.mzxid)) {
+        is_redacted(erasing, znode.path, znode.mzxid)) {
         struct slice value =
             slice_make(copy + (entry.value.ptr - raw.ptr), entry.value.len);
 
@@ -496,17 +485,6 @@ static int erase_segment(const struct forgotten *forgotten, struct shelf *shelf,
     return erasing_destroy(erasing, err);
 }
 
-static bool may_have_values(const struct forgotten *forgotten,
-                            const struct known_segment *segment)
-{
-    for (size_t i = 0; i < forgotten->count; i++) {
-        if (segment->first <= forgotten->orders[i].zxid) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static int erase_next(const struct forgotten *forgotten, struct shelf *shelf)
 {
     for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
@@ -518,7 +496,7 @@ static int erase_next(const struct forgotten *forgotten, struct shelf *shelf)
         struct known_segment *segment = &shelf->segments.items[i];
 
         if (segment->kept && segment->erased == 0 &&
-            may_have_values(forgotten, segment)) {
+            segment->first <= forgotten->set.zxid_max) {
             return erase_segment(forgotten, shelf, segment) != 0 ? ERR_IO
                                                                  : ERR_BUSY;
         }
@@ -530,13 +508,17 @@ int forgotten_erase(struct forgotten *forgotten, struct shelf *shelf)
 {
     int err;
 
-    if (forgotten->count == 0) {
+    if (redactions_count(&forgotten->set) == 0) {
         return 0;
     }
     if (shelf->now.monotonic_ms < forgotten->retry_ms) {
         return ERR_IO;
     }
     err = erase_next(forgotten, shelf);
+    if (err != ERR_BUSY && forgotten->trouble == NULL &&
+        save(forgotten, shelf) != 0) {
+        err = ERR_IO;
+    }
     shelf->changed = shelf->changed || err != 0;
     if (err == ERR_IO) {
         forgotten->retry_ms = shelf->now.monotonic_ms + RETRY_MS;
@@ -544,7 +526,9 @@ int forgotten_erase(struct forgotten *forgotten, struct shelf *shelf)
     return err;
 }
 
-bool forgotten_in_store(const struct forgotten *forgotten, struct shelf *shelf)
+/* Returns true if the search found a value or could not be completed. */
+static bool search_store(const struct forgotten *forgotten, struct shelf *shelf,
+                         struct redactions *marks)
 {
     const struct chapter *live = shelf_live(shelf);
     char dir[VOLUME_PATH_SIZE];
@@ -555,6 +539,7 @@ bool forgotten_in_store(const struct forgotten *forgotten, struct shelf *shelf)
         return true;
     }
     erasing = erasing_create(forgotten, shelf, &live->head);
+    erasing->marks = marks;
     checkpoint_find(shelf->volume, live->head.generation, dir);
     has = erase_runs(erasing, dir, false) != 0 || erasing->found;
     for (size_t i = 0; i < shelf->segments.count && !has; i++) {
@@ -565,4 +550,39 @@ bool forgotten_in_store(const struct forgotten *forgotten, struct shelf *shelf)
     }
     (void)erasing_destroy(erasing, 0);
     return has;
+}
+
+bool forgotten_in_store(const struct forgotten *forgotten, struct shelf *shelf)
+{
+    return search_store(forgotten, shelf, NULL);
+}
+
+/* An erased value stays erased in its file. A redaction is therefore needed
+ * only while the store has a file that it could still give to the history. */
+void forgotten_prune(struct forgotten *forgotten, struct shelf *shelf)
+{
+    const struct redaction_list *list = &forgotten->replicated;
+    struct redactions *set = &forgotten->set;
+    bool complete;
+
+    if (redactions_count(set) < forgotten->prune_count ||
+        forgotten->trouble != NULL ||
+        shelf->now.monotonic_ms < forgotten->prune_ms) {
+        return;
+    }
+    /* These would only be added again, which causes a search of all files. */
+    for (size_t i = 0; i < list->count; i++) {
+        redactions_mark(set, list->items[i].path, list->items[i].zxid);
+    }
+    complete = shelf->segments.count > 0 &&
+               !search_store(forgotten, shelf, set) &&
+               atomic_load(&shelf->store->additions) == shelf->additions;
+    redactions_sweep(set, complete);
+    forgotten->prune_ms = shelf->now.monotonic_ms + RETRY_MS;
+    if (complete) {
+        forgotten->prune_count =
+            max_size(PRUNE_COUNT_MIN, redactions_count(set) / 2 * 3);
+        forgotten->unsaved = true;
+        (void)save(forgotten, shelf); /* The old file is still correct. */
+    }
 }

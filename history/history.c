@@ -25,7 +25,7 @@ struct history *history_open(const struct history_options *options)
     struct sources *sources = &history->sources;
 
     shelf_init(&sources->shelf, options);
-    sources->forgotten.sync = options->sync;
+    forgotten_init(&sources->forgotten, options);
     forgotten_load(&sources->forgotten, &sources->shelf);
     followers_init(&history->followers, options->hash_seed);
     sources->indexing =
@@ -78,6 +78,13 @@ void history_advance(struct history *history, struct history_now now)
     }
 }
 
+void history_redact(struct history *history, struct redaction_list list,
+                    struct arena *arena)
+{
+    forgotten_replicate(&history->sources.forgotten, &history->sources.shelf,
+                        list, arena);
+}
+
 /* The live one is indexed when a segment is finished. */
 static bool is_due(struct history *history, const struct chapter *chapter)
 {
@@ -100,9 +107,13 @@ bool history_work(struct history *history)
 {
     struct sources *sources = &history->sources;
     struct shelf *shelf = &sources->shelf;
+    int err = forgotten_erase(&sources->forgotten, shelf);
 
-    if (forgotten_erase(&sources->forgotten, shelf) == ERR_BUSY) {
+    if (err == ERR_BUSY) {
         return true;
+    }
+    if (err == 0) {
+        forgotten_prune(&sources->forgotten, shelf);
     }
     if (shelf->pause != NULL) {
         return false;
@@ -142,11 +153,11 @@ static void forget(struct history *history, struct asking *asking)
         return;
     }
     err = forgotten_add(forgotten, shelf,
-                        (struct forget_order){asking->request.path,
-                                              asking->request.depth != 0,
-                                              response->zxid});
+                        &(struct redaction){asking->request.path,
+                                            asking->request.depth != 0,
+                                            response->zxid});
     if (err != 0) {
-        asking->code = err == ERR_TOO_BIG ? ZK_QUOTA_EXCEEDED : ZK_SYSTEM_ERROR;
+        asking->code = ZK_SYSTEM_ERROR;
         return;
     }
     err = segments_list(&shelf->segments);

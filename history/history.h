@@ -10,6 +10,7 @@
 #include "base/buf.h"
 #include "history/status.h"
 #include "proto/history.h"
+#include "proto/redaction.h"
 
 struct chapters;
 struct history;
@@ -43,6 +44,11 @@ void history_remove(const char *data_dir, const char *log_dir);
 /* To be called before the functions below, and about once a second. now.zxid
  * must have been read before the call. */
 void history_advance(struct history *history, struct history_now now);
+/* Applies the redactions in the tree, and takes the arena that holds the list.
+ * Call this after history_advance(), before answering queries, if the list has
+ * changed up to now.zxid. */
+void history_redact(struct history *history, struct redaction_list list,
+                    struct arena *arena);
 /* Does some tens of milliseconds of what is due: the index, limits, erasing.
  * True: more is due. */
 bool history_work(struct history *history);

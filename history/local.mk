@@ -17,6 +17,7 @@ history_libhistory_a_SOURCES = \
 	history/leveldb_thread.c history/leveldb_thread.h \
 	history/moment.c \
 	history/page.c \
+	history/redactions.c history/redactions.h \
 	history/rights.c \
 	history/segments.c history/segments.h \
 	history/shelf.c history/shelf.h \

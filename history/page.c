@@ -101,7 +101,8 @@ static void put_data(struct asking *asking, struct sight sight,
         return;
     }
     if (node->data.kind == PLACE_ERASED ||
-        forgotten_has(&asking->sources->forgotten, sight.path, node->mzxid)) {
+        redactions_cover(&asking->sources->forgotten.set, sight.path,
+                         node->mzxid)) {
         entry->flags |= ZK_HISTORY_FORGOTTEN;
         entry->stat.data_length = 0;
     } else if (wants_values(asking)) {

@@ -316,6 +316,9 @@ static const char *why_outdated(const struct shelf *shelf,
     if (chapter->useless) {
         return "the chapter's checkpoint is corrupted";
     }
+    if (chapter->head.base < shelf->base_min) {
+        return "this server has missed redactions that may cover the chapter";
+    }
     if (chapter->reach <= chapter->head.base) {
         return "the chapter contains no transaction";
     }
@@ -358,6 +361,12 @@ static void drop_outdated(struct shelf *shelf)
         }
     }
     atomic_store(&shelf->store->files_open, files_open);
+}
+
+void shelf_drop_before(struct shelf *shelf, zxid_t zxid)
+{
+    shelf->base_min = zxid;
+    drop_outdated(shelf);
 }
 
 bool shelf_is_outdated(const struct shelf *shelf)

@@ -26,6 +26,7 @@ struct shelf {
     uint64_t tree_bytes_max; /* of the checkpoint: more do not fit */
     const char *pause;       /* why it keeps nothing; NULL: it does */
     const char *logged;      /* The reason in the last history_paused event. */
+    zxid_t base_min;         /* See shelf_drop_before(). */
     uint64_t removals;       /* The store's counter, as last seen. */
 };
 
@@ -36,6 +37,9 @@ void shelf_advance(struct shelf *shelf, struct history_now now);
 /* Keeps the limits; cheap if nothing is due. May remove any chapter. */
 void shelf_keep(struct shelf *shelf);
 
+/* Deletes the chapters that begin before this zxid, now and in the future,
+ * because they may contain values whose redactions this server has missed. */
+void shelf_drop_before(struct shelf *shelf, zxid_t zxid);
 /* Returns true if the store has deleted chapters since shelf_keep(). */
 bool shelf_is_outdated(const struct shelf *shelf);
 

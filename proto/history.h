@@ -69,9 +69,8 @@ enum zk_history_note {
     ZK_HISTORY_HAS_ARCHIVE = 8, /* FORGET: archiveDir, which it leaves alone */
     /* No transaction had the moment's zxid, or the one behind it. */
     ZK_HISTORY_NO_SUCH_ZXID = 16,
-    /* FORGET: only this server has the redaction, because the server has no
-     * leader or the leader refused to replicate the redaction. */
-    ZK_HISTORY_NOT_REPLICATED = 32,
+    /* FORGET: the redaction is committed, so every server will apply it. */
+    ZK_HISTORY_REPLICATED = 32,
 };
 
 /* An entry has the node after the change; of DELETED and EXPIRED, before it. */

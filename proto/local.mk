@@ -21,6 +21,7 @@ proto_libproto_a_SOURCES = \
 	proto/pb_quick.c proto/pb_quick.h \
 	proto/peer.c proto/peer.h \
 	proto/peer_bodies.def proto/peer_body.c proto/peer_body.h \
+	proto/redaction.c proto/redaction.h \
 	proto/record.c proto/record.h \
 	proto/server_id.h \
 	proto/server_line.c proto/server_line.h \

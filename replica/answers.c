@@ -131,6 +131,22 @@ void answers_resume_next(struct replica *r)
     r->conns.resumed = NULL;
 }
 
+/* The multi of a redaction is the connection's only request in flight. Its
+ * result is kept for redactions.c instead of being sent to the client. */
+static void keep_redaction_result(struct replica *r, struct conn *conn,
+                                  const struct client_reply *reply)
+{
+    int32_t code = reply->code;
+
+    for (size_t i = 0; code == ZK_OK && i < reply->multi.count; i++) {
+        code = reply->multi.parts[i].code;
+    }
+    conn->redaction->code = code;
+    reply_queue_pop(conn->replies);
+    conn_answered(r, conn);
+    r->conns.inboxes_wake = true;
+}
+
 void answer_waiting(struct replica *r, uint64_t origin_request,
                     const struct wait *wait, struct client_reply *reply)
 {
@@ -142,6 +158,10 @@ void answer_waiting(struct replica *r, uint64_t origin_request,
         blob_unref(wait->audit);
     }
     if (conn == NULL) {
+        return;
+    }
+    if (conn->redaction != NULL) {
+        keep_redaction_result(r, conn, reply);
         return;
     }
     count_answer(r, conn, wait->op, wait->xid, wait->taken_ms);

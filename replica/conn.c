@@ -260,6 +260,10 @@ static void free_conn(struct replica *r, struct conn *conn)
     identity_unref(r, conn->identity);
     reply_queue_destroy(conn->replies);
     auth_list_finish(&conn->auth);
+    if (conn->redaction != NULL) {
+        blob_unref(conn->redaction->reply);
+        mem_free(conn->redaction);
+    }
     mem_free(conn);
 }
 

@@ -100,6 +100,7 @@ struct conn {
     zxid_t zxid_seen; /* likewise, on earlier connections of the session */
     struct auth_list auth;
     struct fence_pass fence_pass;
+    struct conn_redaction *redaction; /* NULL unless one is in progress. */
     struct conn_counts counts;
     int64_t touched_ms;
     uint64_t output; /* bytes sent since the last CLIENT_DRAINED */
@@ -343,6 +344,24 @@ enum frame_outcome history_take(struct replica *r, struct conn *conn,
                                 const struct client_frame *frame);
 void history_answered(struct replica *r, struct conn *conn,
                       struct slice packet);
+
+/* ---- redactions.c */
+/* The state of a ZK_HISTORY_FORGET request, which history.c owns. */
+struct conn_redaction {
+    zxid_t now;         /* The last applied zxid when the request arrived. */
+    struct blob *reply; /* The history's reply, or NULL until it arrives. */
+    unsigned attempts;  /* The number of multis sent to the leader. */
+    int32_t code;       /* The result of the last multi. */
+};
+/* Continues to replicate the redaction that the history has answered with
+ * *reply. Returns true when *reply is ready to be sent. Otherwise the caller
+ * must defer the request and call this function again. */
+bool redaction_replicate(struct replica *r, struct conn *conn,
+                         const struct zk_history_request *request,
+                         struct client_reply *reply);
+/* Appends the redactions' znode records to list, and loads them into tree. */
+void redactions_record(const struct replica *r, struct tree *tree,
+                       struct buf *list);
 
 /* ---- linear.c: with linearizableReads=all */
 /* The round that a read which arrives now has to wait for; 0: none. */

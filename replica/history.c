@@ -3,6 +3,8 @@
  * other request beside it: so the answer shows its earlier writes, and no reply
  * is queued behind a slow disk. */
 #include "base/bytes.h"
+#include "base/check.h"
+#include "base/mem.h"
 #include "replica/replica_internal.h"
 
 static enum zk_code check(struct replica *r, struct conn *conn,
@@ -22,6 +24,30 @@ static enum zk_code check(struct replica *r, struct conn *conn,
     return ZK_OK;
 }
 
+/* Replies to a redaction once it has been replicated. */
+static enum frame_outcome finish_redaction(struct replica *r, struct conn *conn,
+                                           const struct client_frame *frame)
+{
+    struct conn_redaction *state = conn->redaction;
+    struct slice packet = blob_bytes(state->reply);
+    struct client_request request;
+    struct client_reply reply;
+
+    CHECK(client_request_decode(frame->bytes, r->arena, &request) == 0);
+    CHECK(client_reply_decode(slice_after(packet, sizeof(int32_t)),
+                              ZK_OP_HISTORY, r->arena, &reply) == 0);
+    if (!redaction_replicate(r, conn, &request.history, &reply)) {
+        return FRAME_DEFERRED;
+    }
+    conn->redaction = NULL;
+    reply.op = ZK_OP_HISTORY;
+    reply.zxid = r->zxid_delivered;
+    answer_reply(r, conn, &reply, r->now_ms);
+    blob_unref(state->reply);
+    mem_free(state);
+    return FRAME_TAKEN;
+}
+
 enum frame_outcome history_take(struct replica *r, struct conn *conn,
                                 const struct client_frame *frame)
 {
@@ -36,6 +62,9 @@ enum frame_outcome history_take(struct replica *r, struct conn *conn,
 
     if (!conn_idle(conn) || conn->output >= r->config.output_mark) {
         return FRAME_DEFERRED;
+    }
+    if (conn->redaction != NULL) {
+        return finish_redaction(r, conn, frame);
     }
     question.administers =
         access_administers(r, question.auth, question.auth_count);
@@ -58,7 +87,12 @@ enum frame_outcome history_take(struct replica *r, struct conn *conn,
     *copy = history_question_copy(&question, r->out->bytes);
     effect_push(r, REPLICA_ASK_HISTORY)->question = copy;
     conn->asks_history = true;
-    return FRAME_TAKEN;
+    if (request.history.question != ZK_HISTORY_FORGET) {
+        return FRAME_TAKEN;
+    }
+    conn->redaction = MEM_NEW(struct conn_redaction);
+    conn->redaction->now = r->zxid_delivered;
+    return FRAME_DEFERRED;
 }
 
 void history_answered(struct replica *r, struct conn *conn, struct slice packet)
@@ -69,6 +103,10 @@ void history_answered(struct replica *r, struct conn *conn, struct slice packet)
 
     conn->asks_history = false;
     r->conns.inboxes_wake = inboxes_hold(r);
+    if (conn->redaction != NULL) {
+        conn->redaction->reply = blob_copy(packet);
+        return;
+    }
     if (packet.len > r->config.reply_size_max) {
         r->reading = (struct slice){NULL, 0};
         reply_too_big(r, conn, packet.len, &reply);

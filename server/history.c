@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "history/history.h"
+#include "replica/redactions.h"
 #include "replica/replica.h"
 #include "server/config/config.h"
 #include "store/chapters.h"
@@ -65,6 +66,10 @@ struct history_thread {
     atomic_uint_fast64_t zxid;
     pthread_mutex_t mutex;
     struct history_status status; /* under the mutex */
+    /* Under the mutex. The arena is NULL once the thread has taken the list. */
+    struct redaction_list redactions;
+    struct arena *redactions_arena;
+    zxid_t redactions_version; /* Only the loop uses this field. */
 };
 
 static struct message *message_create(enum message_type type)
@@ -125,8 +130,18 @@ static int64_t advance(struct history_thread *thread)
 {
     struct history_now now = {atomic_load(&thread->zxid), clock_monotonic_ms(),
                               clock_wall_ms()};
+    struct redaction_list redactions;
+    struct arena *arena;
 
+    CHECK(pthread_mutex_lock(&thread->mutex) == 0);
+    redactions = thread->redactions;
+    arena = thread->redactions_arena;
+    thread->redactions_arena = NULL;
+    CHECK(pthread_mutex_unlock(&thread->mutex) == 0);
     history_advance(thread->history, now);
+    if (arena != NULL) {
+        history_redact(thread->history, redactions, arena);
+    }
     return now.monotonic_ms;
 }
 
@@ -333,12 +348,41 @@ void history_thread_stop(struct history_thread *thread)
     }
     (void)event_del(&thread->answered);
     empty(&thread->answers);
+    arena_destroy(thread->redactions_arena);
     CHECK(pthread_mutex_destroy(&thread->mutex) == 0);
     mem_free(thread);
 }
 
-void history_thread_advance(struct history_thread *thread, zxid_t zxid)
+static void pass_redactions(struct history_thread *thread,
+                            const struct replica *replica)
 {
+    zxid_t version = replica_redactions_version(replica);
+    struct redaction_list list;
+    struct arena *arena;
+
+    if (version == thread->redactions_version) {
+        return;
+    }
+    thread->redactions_version = version;
+    arena = arena_create(ARENA_SIZE);
+    list = replica_redactions(replica, arena);
+    CHECK(pthread_mutex_lock(&thread->mutex) == 0);
+    arena_destroy(thread->redactions_arena);
+    thread->redactions = list;
+    thread->redactions_arena = arena;
+    CHECK(pthread_mutex_unlock(&thread->mutex) == 0);
+}
+
+/* The thread must have the redactions before it learns of their zxids. */
+void history_thread_advance(struct history_thread *thread,
+                            const struct replica *replica)
+{
+    zxid_t zxid = replica_applied(replica);
+
+    if (zxid != 0 && thread->history != NULL &&
+        zxid != atomic_load_explicit(&thread->zxid, memory_order_relaxed)) {
+        pass_redactions(thread, replica);
+    }
     atomic_store_explicit(&thread->zxid, zxid, memory_order_release);
 }
 

@@ -9,6 +9,7 @@ struct config;
 struct event_base;
 struct history_thread;
 struct loop;
+struct replica;
 struct replica_input;
 struct store;
 
@@ -23,8 +24,10 @@ struct history_thread *history_thread_start(struct event_base *base,
                                             history_input_fn *input,
                                             struct loop *loop);
 void history_thread_stop(struct history_thread *thread); /* NULL is fine */
-/* With replica_applied(), before the disk gets the operations of a step. */
-void history_thread_advance(struct history_thread *thread, zxid_t zxid);
+/* Passes the replica's last applied zxid and its redactions to the thread. Call
+ * this before the disk gets the operations of a step. */
+void history_thread_advance(struct history_thread *thread,
+                            const struct replica *replica);
 /* Copies the question. REPLICA_HISTORY_ANSWER follows once. */
 void history_thread_ask(struct history_thread *thread,
                         const struct history_question *question);

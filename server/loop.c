@@ -642,7 +642,7 @@ static void run_effect(struct loop *loop, struct replica_effect *e)
  * their disks begin, too. */
 void loop_run_effects(struct loop *loop)
 {
-    history_thread_advance(loop->history, replica_applied(loop->replica));
+    history_thread_advance(loop->history, loop->replica);
     if (loop->failure != 0 ||
         (loop->effects.count == 0 && !net_client_has_work(loop->clients))) {
         return;

@@ -1,10 +1,12 @@
 /* On a leader: checks a write against the fences, and guards the nodes that say
  * what fences and quotas there are. */
 #include "proto/path.h"
+#include "proto/redaction.h"
 #include "znode/prep_internal.h"
 #include "znode/quota.h"
 
 #define FENCES SLICE_LITERAL(FENCES_PATH)
+#define REDACTIONS SLICE_LITERAL(REDACTIONS_PATH)
 
 static bool passes(struct prep_work *work, struct slice path, enum zk_perm perm)
 {
@@ -109,7 +111,8 @@ enum zk_code prep_admit(struct prep_work *work, struct slice path,
     if (path_is_within(path, QUOTA_ROOT)) {
         return admit_to_quotas(work, path, perm);
     }
-    if (!path_is_within(path, FENCES)) {
+    if (!path_is_within(path, FENCES) &&
+        (perm == ZK_PERM_READ || !path_is_within(path, REDACTIONS))) {
         return !fences_exist(tree_fences(work->prep->tree)) ||
                        passes(work, path, perm)
                    ? ZK_OK
@@ -119,7 +122,7 @@ enum zk_code prep_admit(struct prep_work *work, struct slice path,
         return ZK_NO_AUTH;
     }
     /* A fence is replaced, not changed: so a recursive setACL, the usual repair
-     * of lost ACLs, opens none. */
+     * of lost ACLs, opens none. It does not alter a redaction either. */
     return perm == ZK_PERM_WRITE || perm == ZK_PERM_ADMIN ? ZK_BAD_ARGUMENTS
                                                           : ZK_OK;
 }
@@ -146,6 +149,30 @@ static enum zk_code check_fence(struct prep_work *work, struct slice path)
                                                           : ZK_QUOTA_EXCEEDED;
 }
 
+/* Accepts only the two kinds of znodes that replica/redactions.c creates. */
+static enum zk_code check_redaction(const struct client_request *request)
+{
+    const struct zk_create_ttl_request *create = &request->create;
+    bool is_parent = create->path.len == REDACTIONS.len;
+    struct redaction redaction;
+
+    if (request->op != ZK_OP_CREATE || create->data.len > 0 ||
+        create->path.len > REDACTIONS.len + 1 ||
+        create->flags !=
+            (is_parent ? ZK_PERSISTENT : ZK_PERSISTENT_SEQUENTIAL)) {
+        return ZK_BAD_ARGUMENTS;
+    }
+    if (is_parent) {
+        return create->acl_count == REDACTION_PARENT_ACL_COUNT &&
+                       redaction_acl_is_genuine(create->acl, create->acl_count)
+                   ? ZK_OK
+                   : ZK_INVALID_ACL;
+    }
+    return redaction_decode(create->acl, create->acl_count, &redaction)
+               ? ZK_OK
+               : ZK_INVALID_ACL;
+}
+
 enum zk_code prep_create_acl(struct prep_work *work,
                              const struct client_request *request,
                              struct txn *txn)
@@ -153,6 +180,11 @@ enum zk_code prep_create_acl(struct prep_work *work,
     const struct zk_create_ttl_request *create = &request->create;
     enum zk_code code = ZK_OK;
 
+    if (path_is_within(create->path, REDACTIONS)) {
+        txn->create.acl = create->acl;
+        txn->create.acl_count = create->acl_count;
+        return check_redaction(request);
+    }
     if (path_is_within(create->path, FENCES)) {
         if (!work->context->fences_known) {
             return ZK_UNIMPLEMENTED;

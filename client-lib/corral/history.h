@@ -154,9 +154,9 @@ enum corral_page_note {
     CORRAL_PAGE_HAS_ARCHIVE = 8, /* FORGET: it leaves archiveDir alone */
     /* No transaction had the zxid, or the one behind it: a slip, probably. */
     CORRAL_PAGE_NO_SUCH_ZXID = 16,
-    /* FORGET: only this server has the redaction. Repeat the request when the
-     * ensemble has a leader of release 0.4.0 or later. */
-    CORRAL_PAGE_NOT_REPLICATED = 32
+    /* FORGET: every server will apply the redaction, including servers that
+     * join later. Without this note, only this server has applied it. */
+    CORRAL_PAGE_REPLICATED = 32
 };
 
 /* code is that of a get, or:

@@ -58,6 +58,17 @@ int forget_everywhere(const struct server_access *access,
     return reports_ask_each(access, forget, request, reports, why);
 }
 
+bool forget_is_replicated(const struct reports *reports)
+{
+    bool replicated = false;
+
+    for (size_t i = 0; i < reports->count; i++) {
+        replicated |= reports->items[i].code == CORRAL_OK &&
+                      (reports->items[i].notes & CORRAL_PAGE_REPLICATED) != 0;
+    }
+    return replicated;
+}
+
 static void put_servers(const struct reports *reports, int note,
                         const char *key, struct json *json)
 {
@@ -79,6 +90,7 @@ void forget_json(const struct reports *reports, struct json *json)
     }
     reports_json(reports, json);
     json_bool(json, "still_in_tree", (notes & FORGET_STILL_IN_TREE) != 0);
+    json_bool(json, "replicated", forget_is_replicated(reports));
     put_servers(reports, CORRAL_PAGE_STILL_ON_DISK, "still_on_disk", json);
     put_servers(reports, CORRAL_PAGE_HAS_ARCHIVE, "archives", json);
     json_text(json, "backups", FORGET_BACKUPS);

@@ -19,8 +19,11 @@ struct forget_request {
 int forget_everywhere(const struct server_access *access,
                       const struct forget_request *request,
                       struct reports *reports, const char **why);
-/* Adds to an object what reports_json() does, "still_in_tree", the servers in
- * the lists "still_on_disk" and "archives", and "backups", a sentence. */
+/* Returns true if any server has replicated the redaction. */
+bool forget_is_replicated(const struct reports *reports);
+/* Adds to an object what reports_json() does, "still_in_tree", "replicated",
+ * the servers in the lists "still_on_disk" and "archives", and "backups", a
+ * sentence. */
 void forget_json(const struct reports *reports, struct json *json);
 
 #define FORGET_BACKUPS                                                   \

@@ -64,6 +64,7 @@ EXTRA_DIST += tests/interop/corral_cli.py \
 	tests/interop/test_corral_copies.py \
 	tests/interop/test_corral_find.py \
 	tests/interop/test_corral_history.py \
+	tests/interop/test_history_redaction.py \
 	tests/interop/test_history_retention.py \
 	tests/interop/test_history_troubles.py \
 	tests/interop/test_corral_recipes.py \

@@ -58,6 +58,13 @@ static void put_forgotten(const struct cli *cli, const struct reports *reports)
         notes |= report->notes;
     }
     (void)puts(FORGET_BACKUPS);
+    if (!forget_is_replicated(reports)) {
+        cli_line(cli, CLI_YELLOW,
+                 "warning: the redaction was not replicated, so servers that "
+                 "are added later may show the values. See "
+                 "history_forget_not_replicated in the servers' logs, and run "
+                 "the command again");
+    }
     if ((notes & FORGET_STILL_IN_TREE) != 0) {
         cli_line(
             cli, CLI_YELLOW,

@@ -518,3 +518,40 @@ Test(history_files, forgetting_takes_steps_and_repeats_none)
     cr_expect_lt(past.tries, 6);
     cr_expect_not(files_contain("history", "hunter"));
 }
+
+static size_t redactions_file_size(void)
+{
+    char path[256];
+    struct stat st;
+
+    (void)snprintf(path, sizeof(path), "%s/history/forgotten", past.dir);
+    cr_assert_eq(stat(path, &st), 0);
+    return (size_t)st.st_size;
+}
+
+Test(history_files, redactions_are_unlimited_and_are_removed_when_not_needed)
+{
+    change("create /erased hunter2; create /s; create /s/live hunter3; "
+           "create /b");
+    change("delete /erased");
+    expect_text(forget("/erased", ZK_HISTORY_NOW), "");
+    expect_text(forget("/s", ZK_HISTORY_NOW), "");
+    fill_segments("/b", 1);
+    for (int i = 0; i < 2000; i++) {
+        char path[32];
+
+        (void)snprintf(path, sizeof(path), "/token%d", i);
+        cr_assert_str_eq(forget(path, 1), "");
+    }
+    cr_expect_gt(redactions_file_size(), 20000);
+    settle();
+    cr_expect_lt(redactions_file_size(), 100);
+
+    /* The checkpoint still has the second value, so its redaction remains. */
+    past_reopen(NULL);
+    begin_chapter();
+    settle();
+    expect_text(state_of("/erased", 1), "/erased forgotten");
+    expect_text(state_of("/s/live", ZK_HISTORY_NOW), "/s/live forgotten");
+    cr_expect_not(files_contain("history", "hunter"));
+}
