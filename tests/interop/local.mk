@@ -104,6 +104,11 @@ tests_guarded_client_LDADD = libcorral.la
 EXTRA_DIST += tests/interop/test_access.py
 EXTRA_DIST += tests/interop/kerberos.py tests/interop/test_sasl.py
 
+# Signals, terminals and job control of the commands that corral runs.
+EXTRA_DIST += tests/interop/supervised.py tests/interop/supervised_worker.py \
+	tests/interop/test_supervisor_signals.py \
+	tests/interop/test_supervisor_terminal.py
+
 # What corral guard promises, at full size.
 EXTRA_DIST += tests/interop/test_killed_commands.py \
 	tests/interop/test_living.py tests/interop/test_relay.py \
