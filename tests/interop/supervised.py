@@ -132,6 +132,7 @@ class Case:
     def start(self, *words: str, terminal: bool = False,
               **streams: Any) -> 'subprocess.Popen[bytes]':
         """Starts a session leader that has the default signal dispositions."""
+        given: Dict[str, Any]
         with contextlib.ExitStack() as stack:
             if terminal:
                 self.terminal, device = pty.openpty()
