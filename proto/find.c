@@ -18,9 +18,11 @@ void find_request_init(struct zk_find_request *request, struct slice path)
 
 bool find_request_valid(const struct zk_find_request *request)
 {
+    int32_t kinds_max =
+        ZK_FIND_ALL | (request->depth >= 0 ? ZK_FIND_NAME_BYTES : 0);
+
     return request->depth >= -1 && request->kinds >= 0 &&
-           request->kinds <= (ZK_FIND_ALL | ZK_FIND_NAME_BYTES) &&
-           request->name.len <= FIND_PATTERN_MAX;
+           request->kinds <= kinds_max && request->name.len <= FIND_PATTERN_MAX;
 }
 
 /* Takes one character; a byte that is not UTF-8 counts as one. */

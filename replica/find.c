@@ -232,7 +232,7 @@ static enum search search_data(struct finding *finding,
 /* Returns true if each sum is followed by an entry for the bytes of names. */
 static bool sums_names(const struct zk_find_request *request)
 {
-    return request->depth >= 0 && (request->kinds & ZK_FIND_NAME_BYTES) != 0;
+    return (request->kinds & ZK_FIND_NAME_BYTES) != 0;
 }
 
 /* Adds the node to the reply. NULL: there is no room left. */

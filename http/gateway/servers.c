@@ -14,6 +14,7 @@
 #include "client-lib/word.h"
 #include "http/gateway/json.h"
 #include "http/gateway/members.h"
+#include "proto/frame.h"
 #include "threads/thread.h"
 
 /* A server that is asked on a thread of its own, because those that are down
@@ -69,7 +70,7 @@ static bool knows_hlth(const struct question *question, const char *srvr)
         return state_knows_hlth(srvr);
     }
     /* A server that does not serve clients reports its version only in envi. */
-    knows = ask(question, "envi", &envi, &ignored) &&
+    knows = ask(question, FRAME_VERSION_QUERY, &envi, &ignored) &&
             state_knows_hlth((char *)envi.data);
     buf_finish(&envi);
     return knows;

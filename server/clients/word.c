@@ -1,8 +1,6 @@
 /* Four-letter words on client connections: asks admin/, sends the answer. */
 #include <config.h>
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "proto/frame.h"
 #include "server/admin_job.h"
@@ -46,9 +44,8 @@ static void refuse_word(struct net_client *net, struct client_conn *conn)
     buf_printf(&net->text,
                "%s is not executed because it is not in the whitelist.\n",
                conn->word->text);
-    /* Without a quorum, srvr does not report a version. This line then tells
-     * "corral status" that it may send hlth. */
-    if (strcmp(conn->word->text, "envi") == 0) {
+    if (slice_starts_with(buf_bytes(&conn->input),
+                          SLICE_LITERAL(FRAME_VERSION_QUERY))) {
         buf_append_text(&net->text, "corral-" PACKAGE_VERSION "\n");
     }
     answer(net, conn);

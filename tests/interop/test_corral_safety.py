@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Checks that corral does not destroy files, overwrite znodes or lock out their
-owners when a command line is ambiguous."""
+"""Checks that corral does not destroy files, overwrite znodes or lock out
+their owners when a command line is ambiguous."""
 
 import atexit
 import base64

@@ -11,7 +11,7 @@ import ssl
 import subprocess
 import sys
 import tempfile
-from typing import Dict, Optional
+from typing import Dict, List, Optional
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import named_tests  # noqa: E402
@@ -41,7 +41,7 @@ def tls_only() -> str:
 class Server(CorralServer):
     """A server whose configuration decides which client ports are open."""
 
-    def command(self):
+    def command(self) -> List[str]:
         path = os.path.join(self.directory, 'zoo.cfg')
         with open(path, 'w') as file:
             file.write('dataDir=%s\n%s' % (self.data_dir, self.config))

@@ -8,6 +8,7 @@ import threading
 from typing import Any, Dict, List
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import apache_server  # noqa: E402
 import named_tests  # noqa: E402
 from corral_cli import Cli, equal  # noqa: E402
 from corral_server import wait_for  # noqa: E402
@@ -90,6 +91,19 @@ def test_a_server_without_a_quorum_still_explains_itself() -> None:
                  Cli(alone.hosts).result('--json', 'status')[1], 'the reason')
 
 
+def test_apache_without_a_quorum_logs_no_length_error() -> None:
+    if not apache_server.available():
+        raise named_tests.Skip('Apache ZooKeeper is not installed')
+    with Ensemble(kind='apache', config=SMALL) as ensemble:
+        alone = ensemble.servers[0]
+        alone.start()
+        wait_for(lambda: b'does not serve' in
+                 Cli(alone.hosts).result('status')[1], 'a reply', 60)
+        alone.stop()
+        assert 'Processing srvr' in alone.log_text(), 'the log is incomplete'
+        assert 'Len error' not in alone.log_text()
+
+
 def words_sent_to(replies: Dict[str, str]) -> List[str]:
     """Runs corral status against a mock, because a test cannot install every
     release. Returns the four-letter words that the mock received."""
@@ -97,7 +111,7 @@ def words_sent_to(replies: Dict[str, str]) -> List[str]:
 
     class Handler(socketserver.BaseRequestHandler):
         def handle(self) -> None:
-            word = self.request.recv(4)
+            word = self.request.recv(100)[:4]
             if word.isalpha():
                 words.append(word.decode())
                 self.request.sendall(replies.get(
