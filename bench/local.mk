@@ -25,5 +25,6 @@ EXTRA_DIST += bench/backup.py bench/client.py bench/guard.py bench/members.py be
 	bench/holders.py bench/guard_holders/Holder.java \
 	bench/guard_holders/holder.c bench/guard_holders/holder.cjs \
 	bench/guard_holders/holder.go bench/guard_holders/kazoo_holder.py \
-	bench/loop_time.c bench/night.py bench/sessions.py bench/size.py bench/windows.py
+	bench/loop_time.c bench/night.py bench/sessions.py bench/size.py bench/steps.py \
+	bench/windows.py
 EXTRA_DIST += bench/history_costs.py bench/loud.py

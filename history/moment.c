@@ -101,9 +101,16 @@ bool moment_resolve(struct asking *asking)
                                     request->zxid != ZK_HISTORY_NOW)
                 ? request->zxid
                 : now;
-    if (request->question != ZK_HISTORY_CHANGES && *zxid < now &&
-        never_was(asking, *zxid)) {
+    if (*zxid >= now || !never_was(asking, *zxid)) {
+        return asking->err == 0;
+    }
+    if (request->question != ZK_HISTORY_CHANGES) {
         asking->response.notes |= ZK_HISTORY_NO_SUCH_ZXID;
+    } else if (zxid_counter(*zxid) != 0) { /* 0 means the start of the epoch */
+        /* The subscriber has seen changes that the ensemble has lost. */
+        asking_unknown(asking, "no transaction has that zxid; the ensemble may "
+                               "have been recovered from older data");
+        return false;
     }
     return asking->err == 0;
 }

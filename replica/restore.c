@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "proto/recovery.h"
 #include "replica/replica_internal.h"
 
 /* A restored znode with a later epoch would leave too few epochs above it. */
@@ -115,7 +116,8 @@ static int add_record(struct replica *r, const struct record_entry *entry)
         return ERR_CORRUPT;
     }
     restore->last = last > restore->last ? last : restore->last;
-    /* The config node is not restored: ours describes this ensemble. */
+    /* The config znode is not restored, because ours describes this ensemble.
+     * Clients use its record to report the last zxid that they know of. */
     return slice_equal(znode.path, CONFIG_PATH)
                ? 0
                : tree_load(restore->tree, &znode);
@@ -198,15 +200,16 @@ static enum frame_outcome end(struct replica *r, struct conn *conn,
                                  .op = ZK_OP_RESTORE,
                                  .zxid = r->zxid_delivered};
     struct marker_record marker;
+    uint32_t skipped = recovery_epoch(zxid_epoch(restore->last));
     struct buf list = {0};
     zxid_t zxid;
 
     zxid = zab_next_zxid(r->zab);
-    if (zxid <= restore->last) {
-        /* The tree may come from an ensemble with later epochs: zxids must go
-         * on rising. */
-        replica_zab(r, &(struct zab_input){.type = ZAB_IN_RAISE,
-                                           .epoch = zxid_epoch(restore->last)});
+    if (zxid_epoch(zxid) <= skipped) {
+        /* The ensemble that the tree comes from may have continued for many
+         * epochs, and its zxids were used as fencing tokens. */
+        replica_zab(
+            r, &(struct zab_input){.type = ZAB_IN_RAISE, .epoch = skipped});
         return FRAME_DEFERRED;
     }
     put_config(r, zxid, &list);

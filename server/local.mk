@@ -31,6 +31,7 @@ server_libserver_a_SOURCES = \
 	server/members.c server/members.h \
 	server/members_file.c \
 	server/new_ensemble.c server/new_ensemble.h \
+	server/stored_sessions.c server/stored_sessions.h \
 	server/notify.c server/notify.h \
 	server/operator.c server/operator.h \
 	server/own_data.c server/own_data.h \

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "import/import.h"
+#include "proto/recovery.h"
 #include "proto/server_id.h"
 #include "server/archive.h"
 #include "server/audit.h"
@@ -54,10 +55,15 @@ static const char usage[] =
     "and\n"
     "                           the first line printed is HOST:PORT\n"
     "      --bootstrap          an empty server may begin a new ensemble\n"
-    "      --new-ensemble       most servers are lost for good: make an "
-    "ensemble\n"
-    "                           of this one, end\n"
+    "      --new-ensemble       recover after most servers were lost, or "
+    "after\n"
+    "                           an older copy of the data was put back; exit\n"
     "      --yes                with --new-ensemble: do not ask\n"
+    "      --min-zxid ZXID      with --new-ensemble: make all new zxids and\n"
+    "                           fencing tokens greater than ZXID\n"
+    "      --keep-sessions      with --new-ensemble: do not close the "
+    "sessions;\n"
+    "                           safe only if no write was lost\n"
     "      --set-aside          keep a stopped member's data elsewhere: it "
     "takes\n"
     "                           a copy from the others at its next start, end\n"
@@ -86,7 +92,8 @@ struct options {
     int port;      /* -1: not given */
     int log_level; /* -1: not given */
     bool bootstrap, check, downgrade, ephemeral, import_first, new_ensemble;
-    bool set_aside, sure;
+    bool set_aside;
+    struct new_ensemble_options recovery;
 };
 
 /* If standard input, output or error is closed, the next file that we open
@@ -205,8 +212,17 @@ static int take_option(int option, struct options *options)
             options->set_aside = true;
             return -1;
         case 'y':
-            options->sure = true;
+            options->recovery.sure = true;
             return -1;
+        case 'K':
+            options->recovery.keep_sessions = true;
+            return -1;
+        case 'Z':
+            return recovery_parse_zxid(optarg, &options->recovery.min_zxid)
+                       ? -1
+                       : usage_error("--min-zxid expects a decimal or "
+                                     "0x-prefixed number below 2^62",
+                                     optarg);
         case 'c':
             options->check_file = optarg;
             return -1;
@@ -240,6 +256,15 @@ static int take_option(int option, struct options *options)
     }
 }
 
+/* Returns the name of a given option of --new-ensemble, or NULL. */
+static const char *recovery_option(const struct new_ensemble_options *options)
+{
+    return options->sure            ? "--yes"
+           : options->keep_sessions ? "--keep-sessions"
+           : options->min_zxid != 0 ? "--min-zxid"
+                                    : NULL;
+}
+
 /* As take_option(). */
 static int parse(int argc, char **argv, struct options *options)
 {
@@ -252,6 +277,8 @@ static int parse(int argc, char **argv, struct options *options)
         {"bootstrap", no_argument, NULL, 'b'},
         {"new-ensemble", no_argument, NULL, 'N'},
         {"yes", no_argument, NULL, 'y'},
+        {"min-zxid", required_argument, NULL, 'Z'},
+        {"keep-sessions", no_argument, NULL, 'K'},
         {"set-aside", no_argument, NULL, 'S'},
         {"check-config", required_argument, NULL, 'c'},
         {"import", required_argument, NULL, 'i'},
@@ -296,8 +323,9 @@ static int parse(int argc, char **argv, struct options *options)
         return usage_error("not with --ephemeral, whose data are in memory",
                            "--data-dir");
     }
-    if (options->sure && !options->new_ensemble) {
-        return usage_error("only with --new-ensemble", "--yes");
+    if (!options->new_ensemble && recovery_option(&options->recovery) != NULL) {
+        return usage_error("only with --new-ensemble",
+                           recovery_option(&options->recovery));
     }
     options->file = argv[optind];
     if (options->ephemeral && options->file != NULL) {
@@ -658,7 +686,7 @@ int main(int argc, char **argv)
     if (status < 0 && options.new_ensemble) {
         log_flush();
         log_set_level(LOG_WARN);
-        status = new_ensemble_run(&service.config, options.sure);
+        status = new_ensemble_run(&service.config, &options.recovery);
         log_flush();
     } else if (status < 0 && (options.downgrade || options.set_aside)) {
         log_flush();

@@ -1,7 +1,10 @@
 /* The data get a new cluster id, and a record of members in which this server
  * alone votes. The others stay in it as observers: so links to them are dialled
  * as ever, and one that is switched on hears that its place is taken
- * (server/peers/hello.c). */
+ * (server/peers/hello.c).
+ *
+ * All sessions are closed, because any of them may have lost an ephemeral znode
+ * and would otherwise still believe that it holds a lock. */
 #include "server/new_ensemble.h"
 
 #include <errno.h>
@@ -13,36 +16,36 @@
 #include <string.h>
 #include <sys/random.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "import/as_owner.h"
 #include "import/import.h"
 #include "proto/cluster_id.h"
 #include "proto/members_text.h"
 #include "proto/record.h"
+#include "proto/recovery.h"
 #include "proto/server_id.h"
 #include "proto/txn.h"
 #include "server/config/config.h"
+#include "server/stored_sessions.h"
 #include "store/store.h"
 #include "threads/resolver.h"
 
 enum { ANSWER_MS_MAX = 1000 };
 
-/* The lost servers may have had elections without this one. The new ensemble
- * leaves out so many epochs, so that its zxids are above theirs. */
-enum { EPOCHS_LEFT_OUT = 4096 };
-
 struct making {
     const struct config *config;
+    const struct new_ensemble_options *options;
     struct store *store;
     const struct durable_state *durable;
     struct arena *arena;
     struct member_list members; /* as they were */
     size_t answering;
+    zxid_t last; /* of the data, including what has been appended */
 };
 
 static int fail(const char *why)
@@ -66,9 +69,6 @@ static int open_data(struct making *making)
     char error[512] = "";
     int err;
 
-    if (!config->ensemble) {
-        return fail("the zoo.cfg names no other voters");
-    }
     if (!store_is_in(config->data_dir)) {
         return fail("the dataDir has no data");
     }
@@ -77,9 +77,30 @@ static int open_data(struct making *making)
         return fail(error[0] != '\0' ? error : err_text(err));
     }
     making->durable = store_durable(making->store);
+    making->last = making->durable->zxid_last != 0
+                       ? making->durable->zxid_last
+                       : making->durable->zxid_checkpoint;
     return making->durable->recovering || making->durable->epoch_current == 0
                ? fail("this server has no whole copy of the data")
                : 0;
+}
+
+/* A standalone server needs no record of members. */
+static bool has_members(const struct making *making)
+{
+    return making->config->ensemble || making->durable->members_count > 0;
+}
+
+/* Returns false if a standalone server is only growing into an ensemble. */
+static bool may_have_lost_writes(const struct making *making)
+{
+    return !making->config->ensemble || !making->durable->alone ||
+           making->options->min_zxid != 0;
+}
+
+static bool closes_sessions(const struct making *making)
+{
+    return may_have_lost_writes(making) && !making->options->keep_sessions;
 }
 
 /* Of the last record, or of zoo.cfg. In the middle of a change both lists
@@ -91,6 +112,9 @@ static int find_members(struct making *making)
     struct members found;
     const char *wrong;
 
+    if (!has_members(making)) {
+        return 0;
+    }
     if (durable->members_count == 0) {
         config_members_text(making->config, &text);
         wrong = members_text_read(arena_copy(making->arena, buf_bytes(&text)),
@@ -140,14 +164,6 @@ static int64_t last_time_ms(const struct making *making)
     }
     store_result_finish(&result);
     return time_ms;
-}
-
-static zxid_t last_zxid(const struct making *making)
-{
-    const struct durable_state *durable = making->durable;
-
-    return durable->zxid_last != 0 ? durable->zxid_last
-                                   : durable->zxid_checkpoint;
 }
 
 /* ---- what is said ---- */
@@ -204,7 +220,7 @@ static void print_losses(struct making *making)
 {
     (void)printf("Server %" PRIu64 " becomes an ensemble of its own.\n\n"
                  "Its last write is zxid 0x%" PRIx64,
-                 server_number(making->config->my_id), last_zxid(making));
+                 server_number(making->config->my_id), making->last);
     import_print_time(", of ", last_time_ms(making));
     (void)printf(".\nWhat the others acknowledged later is lost. If one of "
                  "them still has its data\nand a later zxid, do this there "
@@ -216,6 +232,23 @@ static void print_losses(struct making *making)
     }
     (void)printf("One that is switched on later sets its data aside, and "
                  "takes a copy.\n\n");
+}
+
+static void print_plan(struct making *making)
+{
+    if (has_members(making)) {
+        print_losses(making);
+    } else {
+        (void)printf("This server will continue from its present data.\n\n"
+                     "Its last write is zxid 0x%" PRIx64,
+                     making->last);
+        import_print_time(", of ", last_time_ms(making));
+        (void)printf(".\nAny later writes are lost.\n\n");
+    }
+    if (closes_sessions(making)) {
+        (void)printf(
+            "All sessions will be closed, which releases all locks.\n\n");
+    }
 }
 
 static void print_promotions(const struct making *making, const char *head)
@@ -235,11 +268,11 @@ static void print_promotions(const struct making *making, const char *head)
     }
 }
 
-static int ask(const struct making *making, bool sure)
+static int ask(const struct making *making)
 {
     char answer[16] = "";
 
-    if (sure) {
+    if (making->options->sure) {
         return making->answering == 0
                    ? 0
                    : fail("a server is on that must be off. If another "
@@ -265,13 +298,14 @@ static int run(struct making *making, const struct store_op *op)
 }
 
 /* The server's next epoch is above this one. */
-static uint32_t epoch_to_accept(const struct durable_state *durable)
+static uint32_t epoch_to_accept(const struct making *making)
 {
-    /* Clients take zxids as signed numbers. */
-    bool room = durable->epoch_accepted < INT32_MAX - EPOCHS_LEFT_OUT;
+    uint32_t accepted = making->durable->epoch_accepted;
+    uint32_t named = zxid_epoch(making->options->min_zxid);
 
-    return durable->epoch_accepted +
-           (room && !durable->alone ? EPOCHS_LEFT_OUT : 0);
+    return may_have_lost_writes(making)
+               ? recovery_epoch(named > accepted ? named : accepted)
+               : accepted;
 }
 
 /* First the id: with the old one, the others could still be followed. */
@@ -279,14 +313,35 @@ static int write_id(struct making *making)
 {
     const struct durable_state *durable = making->durable;
     struct store_op op = {.type = STORE_EPOCHS,
-                          .epoch_accepted = epoch_to_accept(durable),
+                          .epoch_accepted = epoch_to_accept(making),
                           .epoch_current = durable->epoch_current};
     uint32_t step;
 
+    /* The lost servers may have used any zxid in the skipped epochs, so the
+     * transactions of the recovery get an epoch of their own. */
+    if (op.epoch_accepted > durable->epoch_accepted) {
+        op.epoch_current = ++op.epoch_accepted;
+        making->last = zxid_make(op.epoch_current, 0);
+    }
     CHECK(getrandom(&step, sizeof(step), 0) == sizeof(step));
     memcpy(op.cluster_id, durable->cluster_id, sizeof(op.cluster_id));
     cluster_id_advance(op.cluster_id, step);
     return run(making, &op);
+}
+
+static int close_sessions(struct making *making)
+{
+    size_t count;
+    int err = stored_sessions_close(making->store, clock_wall_ms(),
+                                    &making->last, &count);
+
+    if (err != 0) {
+        const char *failure = store_failure(making->store);
+
+        return fail(failure[0] != '\0' ? failure : err_text(err));
+    }
+    (void)printf("Sessions closed: %zu.\n", count);
+    return 0;
 }
 
 /* A change that is begun, from us alone to us alone: the server ends it when
@@ -296,9 +351,8 @@ static int write_members(struct making *making)
     struct member *all =
         ARENA_NEW(making->arena, struct member, making->members.count);
     struct members record = {.now = {all, making->members.count}};
-    struct timespec now;
     struct txn txn = {.op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI};
-    struct store_op op = {.type = STORE_APPEND, .zxid = last_zxid(making) + 1};
+    struct store_op op = {.type = STORE_APPEND, .zxid = making->last + 1};
     struct buf bytes = {0};
     int err;
 
@@ -311,8 +365,7 @@ static int write_members(struct making *making)
         members_text_set_role(&all[i], !self, making->arena);
     }
     record.old = record.now;
-    CHECK(clock_gettime(CLOCK_REALTIME, &now) == 0);
-    txn.time_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    txn.time_ms = clock_wall_ms();
     members_encode(&record, &bytes);
     txn_encode(&txn, &bytes);
     op.payload = blob_copy(buf_bytes(&bytes));
@@ -322,26 +375,36 @@ static int write_members(struct making *making)
     return err;
 }
 
-int new_ensemble_run(const struct config *config, bool sure)
+/* The record of members comes last. Until it is written the server has no
+ * quorum, so an interrupted run cannot lead to a half-recovered ensemble. */
+static int write_all(struct making *making)
 {
-    struct making making = {.config = config, .arena = arena_create(4096)};
+    int err = write_id(making);
+
+    if (err == 0 && closes_sessions(making)) {
+        err = close_sessions(making);
+    }
+    return err != 0 || !has_members(making) ? err : write_members(making);
+}
+
+int new_ensemble_run(const struct config *config,
+                     const struct new_ensemble_options *options)
+{
+    struct making making = {
+        .config = config, .options = options, .arena = arena_create(4096)};
     int err;
 
     as_owner_begin(config->data_dir);
     err = open_data(&making);
     err = err != 0 ? err : find_members(&making);
-    if (err == 0) {
-        if (making.durable->alone) { /* nobody else ever wrote */
-            (void)printf("Server %" PRIu64
-                         " begins the ensemble with its data.\n",
-                         server_number(config->my_id));
-        } else {
-            print_losses(&making);
-            err = ask(&making, sure);
-        }
+    if (err == 0 && may_have_lost_writes(&making)) {
+        print_plan(&making);
+        err = ask(&making);
+    } else if (err == 0) {
+        (void)printf("Server %" PRIu64 " begins the ensemble with its data.\n",
+                     server_number(config->my_id));
     }
-    err = err != 0 ? err : write_id(&making);
-    err = err != 0 ? err : write_members(&making);
+    err = err != 0 ? err : write_all(&making);
     store_close(making.store);
     as_owner_end();
     if (err == 0) {

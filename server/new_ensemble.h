@@ -1,15 +1,25 @@
-/* Makes a new ensemble of one stopped server, when most of the others are lost
- * for good (docs/members.md#when-most-are-lost). */
+/* Makes a new ensemble of one stopped server whose data may lack acknowledged
+ * writes: because most of the other servers are lost, or because the data is an
+ * older copy (docs/members.md#when-most-are-lost). */
 #ifndef CORRAL_SERVER_NEW_ENSEMBLE_H
 #define CORRAL_SERVER_NEW_ENSEMBLE_H
 
 #include <stdbool.h>
 
+#include "proto/zxid.h"
+
 struct config;
 
-/* Prints what may be lost and which servers must be off, asks for confirmation
- * unless sure, and writes. Gives the process's exit status; what is wrong is on
- * standard error, and then nothing was changed. Blocks. */
-int new_ensemble_run(const struct config *config, bool sure);
+struct new_ensemble_options {
+    bool sure;          /* do not ask for confirmation */
+    bool keep_sessions; /* the operator knows that no write was lost */
+    zxid_t min_zxid;    /* new zxids must be greater than this; 0: unknown */
+};
+
+/* Prints what may be lost and which servers must be off, asks for confirmation,
+ * and changes the data. Returns the exit status, and reports errors on standard
+ * error. If the function is interrupted, it can be called again. */
+int new_ensemble_run(const struct config *config,
+                     const struct new_ensemble_options *options);
 
 #endif

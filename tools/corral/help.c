@@ -134,7 +134,8 @@ static const struct cli_details details[] = {
     {"restore",
      "  -y, --yes            does not ask\n"
      "      --at TIME|ZXID   as it was then: 2026-01-31T12:00:00Z, or 0x...\n"
-     "      --archive DIR    the servers' archiveDir, for --at\n",
+     "      --archive DIR    the servers' archiveDir, for --at\n"
+     "      --min-zxid ZXID  makes new zxids and fencing tokens exceed ZXID\n",
      AS_OPERATOR "restore corral.backup"},
     {"log",
      "  -R, --recursive      also of all nodes below; without a PATH of all "

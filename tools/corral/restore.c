@@ -13,6 +13,7 @@
 #include "http/gateway/fence_change.h"
 #include "http/gateway/members.h"
 #include "proto/record.h"
+#include "proto/recovery.h"
 #include "proto/txn.h"
 #include "tools/corral/backup.h"
 #include "tools/corral/backup_file.h"
@@ -45,10 +46,36 @@ struct restore {
     struct cli_progress progress;
 };
 
-enum { OPTION_ARCHIVE = CLI_OPTION_LAST };
+enum { OPTION_ARCHIVE = CLI_OPTION_LAST, OPTION_MIN_ZXID };
 
 const struct cli_option cli_restore_options[] = {
-    {'y', "yes", NULL}, CLI_AT_OPTION, {OPTION_ARCHIVE, "archive", "DIR"}, {0}};
+    {'y', "yes", NULL},
+    CLI_AT_OPTION,
+    {OPTION_ARCHIVE, "archive", "DIR"},
+    {OPTION_MIN_ZXID, "min-zxid", "ZXID"},
+    {0}};
+
+/* Tells the leader the last zxid that the old ensemble is known to have issued,
+ * which may be later than the zxids of all znodes. The leader does not restore
+ * the record of the config znode, but it continues above the record's zxid. */
+static int put_last_zxid(struct cli *cli, const struct cli_args *args,
+                         const struct backup_file *file, struct buf *records)
+{
+    const char *text = cli_value(args, OPTION_MIN_ZXID);
+    struct znode_record record = {.path = SLICE_LITERAL(CONFIG_PATH)};
+
+    if (text != NULL && !recovery_parse_zxid(text, &record.mzxid)) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "restore: --min-zxid expects a decimal or "
+                               "0x-prefixed number below 2^62",
+                               text);
+    }
+    if (record.mzxid < file->head.zxid) {
+        record.mzxid = file->head.zxid;
+    }
+    record_put_znode(records, &record);
+    return CLI_OK;
+}
 
 /* Without --at the tree stays NULL: the file's records will do. */
 static int replay_to(struct cli *cli, const struct cli_args *args,
@@ -456,6 +483,9 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
     if (status == CLI_OK && file.head.kind != BACKUP_TREE) {
         status = cli_error(cli, CLI_USAGE, "%.512s: only a part of the log",
                            file.name);
+    }
+    if (status == CLI_OK) {
+        status = put_last_zxid(cli, args, &file, &restore.piece);
     }
     if (status == CLI_OK) {
         status = replay_to(cli, args, &file, &tree);
