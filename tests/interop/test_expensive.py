@@ -1,0 +1,91 @@
+#!/usr/bin/python3
+"""No client can crash or stall a server: three servers with limited memory
+receive the most expensive form of every operation, while another client keeps
+writing."""
+
+import os
+import sys
+import threading
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import expensive_requests as table  # noqa: E402
+import named_tests  # noqa: E402
+from corral_server import wait_for  # noqa: E402
+
+MARSHALLING_ERROR = -5
+# Their replies can exceed replySizeMax, or their transactions the frame limit.
+MAY_BE_TOO_LARGE = {'getChildren', 'getChildren2', 'getEphemerals', 'multi'}
+
+
+class Writer(threading.Thread):
+    """Another user, who writes until it is stopped or until a write fails."""
+
+    def __init__(self, address):
+        super().__init__(daemon=True)
+        self.client = table.Client(address, logins=0)
+        self.written = 0
+        self.error = None
+        self.stop = threading.Event()
+        self.start()
+
+    def run(self):
+        try:
+            while not self.stop.wait(0.005):
+                self.client.must([table.request('setData', path='/')])
+                self.written += 1
+        except (OSError, AssertionError) as error:
+            self.error = error
+
+
+def epochs(ensemble):
+    return [int(member.info(30)['Zxid'], 16) >> 32
+            for member in ensemble.servers]
+
+
+def run_row(name, member, writers):
+    requests = table.ROWS[name]()
+    client = table.connect(name, member.address)
+    before = [writer.written for writer in writers]
+
+    def writers_went_on():
+        for writer in writers:
+            assert writer.error is None, (name, writer.error)
+        return all(writer.written > count + 1
+                   for writer, count in zip(writers, before))
+
+    codes = table.send(client, requests)
+    assert name in MAY_BE_TOO_LARGE or MARSHALLING_ERROR not in codes, (
+        name, codes)
+    if name in ('closeSession', 'sasl'):  # they cannot be repeated
+        wait_for(writers_went_on, 'writes after ' + name, 60)
+    else:
+        wait_for(lambda: writers_went_on() or not table.send(client, requests),
+                 'writes during ' + name, 60)
+    table.disconnect(name, client)
+
+
+def test_every_operation_has_a_row():
+    assert set(table.ROWS) == set(table.NUMBERS)
+
+
+def test_servers_survive_every_operation():
+    with table.start() as ensemble:
+        leader, follower = ensemble.leader(), ensemble.followers()[0]
+        table.build(leader.address)
+        first_epochs = epochs(ensemble)
+        writers = [Writer(leader.address), Writer(follower.address)]
+        for name in os.environ.get('ROWS', '').split() or table.ROWS:
+            for member in (leader, follower):
+                run_row(name, member, writers)
+            assert all(member.alive() for member in ensemble.servers), name
+            assert epochs(ensemble) == first_epochs, name
+        for writer in writers:
+            writer.stop.set()
+            writer.join()
+        # Whatever is in the log must also be safe to apply at the next start.
+        follower.kill()
+        follower.start().wait_serving()
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))
