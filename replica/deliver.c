@@ -104,9 +104,15 @@ static bool notify_conns(struct replica *r, const struct tree_event *event)
         }
         budget_charge(&r->budget, COST_EVENT);
         conn = conn_find(r, d->conn_ids[d->conn_at++]);
-        if (conn != NULL &&
-            (open || read_allowed(r, conn, event->acl_id, ZK_PERM_READ)) &&
-            fence_admits_read(r, conn, event->path)) {
+        if (conn == NULL ||
+            (!open && !read_allowed(r, conn, event->acl_id, ZK_PERM_READ))) {
+            continue;
+        }
+        if (!fence_admits_read(r, conn, event->path)) {
+            missed_events_withhold(r, conn, event->type, event->path,
+                                   d->conn_at <=
+                                       watch_fired_one_shots(r->watches));
+        } else {
             /* A ping reply may be sent before the rest of this txn's events. */
             if (d->zxid > conn->zxid_sent) {
                 conn->zxid_sent = d->zxid;

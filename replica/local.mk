@@ -21,6 +21,7 @@ replica_libreplica_a_SOURCES = \
 	replica/expire.c \
 	replica/feed.c \
 	replica/fences.c replica/fences.h \
+	replica/missed_events.c replica/missed_events.h \
 	replica/find.c \
 	replica/from_leader.c \
 	replica/from_learners.c \

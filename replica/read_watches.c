@@ -7,16 +7,6 @@
 /* Ids of this total length make a permission check as expensive as a watch. */
 #define AUTH_BYTES_PER_WATCH 2048
 
-/* The lists of setWatches, in wire order. */
-enum watch_list {
-    LIST_DATA,
-    LIST_EXIST,
-    LIST_CHILD,
-    LIST_PERSISTENT,
-    LIST_RECURSIVE,
-    LISTS_COUNT
-};
-
 static const struct slice *
 list_of(const struct zk_set_watches2_request *request, enum watch_list which,
         size_t *count)
@@ -43,69 +33,6 @@ list_of(const struct zk_set_watches2_request *request, enum watch_list which,
     UNREACHABLE();
 }
 
-/* Returns an enum zk_event_type, or 0 if no event was missed. */
-static int missed_event(enum watch_list which, const struct znode *node,
-                        int64_t seen)
-{
-    if (which == LIST_EXIST) {
-        return node == NULL ? 0 : ZK_EVENT_CREATED;
-    }
-    if (node == NULL) {
-        return ZK_EVENT_DELETED;
-    }
-    if (which == LIST_DATA) {
-        return (int64_t)znode_mzxid(node) > seen ? ZK_EVENT_DATA_CHANGED : 0;
-    }
-    return (int64_t)znode_pzxid(node) > seen ? ZK_EVENT_CHILDREN_CHANGED : 0;
-}
-
-/* A request can name the same znodes many times, so a job remembers the result
- * for each ACL. verdicts is indexed by the id of the ACL, or is NULL. */
-static bool may_read(const struct replica *r, const struct conn *conn,
-                     uint32_t acl_id, struct buf *verdicts)
-{
-    enum { UNKNOWN, ALLOWED, DENIED };
-
-    if (verdicts == NULL) {
-        return read_allowed(r, conn, acl_id, ZK_PERM_READ);
-    }
-    if (acl_id >= verdicts->len) {
-        size_t missing = (size_t)acl_id + 1 - verdicts->len;
-
-        memset(buf_extend(verdicts, missing), UNKNOWN, missing);
-    }
-    if (verdicts->data[acl_id] == UNKNOWN) {
-        verdicts->data[acl_id] =
-            read_allowed(r, conn, acl_id, ZK_PERM_READ) ? ALLOWED : DENIED;
-    }
-    return verdicts->data[acl_id] == ALLOWED;
-}
-
-/* Sends the event that the client missed, before the reply, or else sets the
- * watch. Without READ permission on the node no event is sent, as always. */
-static void set_one_shot(struct replica *r, struct conn *conn,
-                         enum watch_list which, struct slice path,
-                         zxid_t zxid_seen, struct buf *verdicts)
-{
-    const struct znode *node;
-    int event;
-
-    /* As a get sets no watch there: it would show by its end that the node has
-     * changed. */
-    if (!fence_admits_read(r, conn, path)) {
-        return;
-    }
-    (void)read_find(r, path, &node);
-    event = missed_event(which, node, (int64_t)zxid_seen);
-    if (event == 0) {
-        watch_add(r->watches, which == LIST_CHILD ? WATCH_CHILD : WATCH_DATA,
-                  path, conn_id(conn));
-    } else if (node == NULL ||
-               may_read(r, conn, znode_acl_id(node), verdicts)) {
-        event_send(r, conn, (enum zk_event_type)event, UINT64_MAX, path);
-    }
-}
-
 static void set_one(struct replica *r, struct conn *conn, enum watch_list which,
                     struct slice path, zxid_t zxid_seen, struct buf *verdicts)
 {
@@ -116,7 +43,7 @@ static void set_one(struct replica *r, struct conn *conn, enum watch_list which,
     } else if (which == LIST_RECURSIVE) {
         watch_add(r->watches, WATCH_PERSISTENT_RECURSIVE, path, conn_id(conn));
     } else {
-        set_one_shot(r, conn, which, path, zxid_seen, verdicts);
+        missed_events_restore_watch(r, conn, which, path, zxid_seen, verdicts);
     }
 }
 

@@ -80,6 +80,7 @@ static struct replica *create(const struct replica_config *config,
     backup_init(r);
     find_init(r);
     fences_begin(r, seed(config, 2));
+    missed_events_init(r, seed(config, 2));
     restore_init(r);
     deliver_init(r);
     job_init(r);
@@ -148,6 +149,7 @@ void replica_destroy(struct replica *r)
     deliver_finish(r);
     backup_finish(r);
     find_finish(r);
+    missed_events_finish(r);
     fences_end(r);
     restore_finish(r);
     containers_finish(r);
@@ -211,6 +213,7 @@ static void tick(struct replica *r, uint32_t ticks_late)
     backup_tick(r);
     find_tick(r);
     fences_tick(r);
+    missed_events_tick(r);
     restore_tick(r);
     feed_tick(r);
     long_lists_tick(r);

@@ -24,6 +24,7 @@
 #include "replica/jobs.h"
 #include "replica/leader.h"
 #include "replica/learner.h"
+#include "replica/missed_events.h"
 #include "replica/scheduler.h"
 #include "replica/turns.h"
 #include "znode/acl.h"
@@ -92,6 +93,7 @@ struct replica {
     struct linear linear;
     struct questions questions;
     struct replica_fences fences;
+    struct missed_events missed;
 
     /* Waiting work. */
     struct scheduler scheduler;

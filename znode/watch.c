@@ -218,6 +218,7 @@ size_t watch_fire(struct watch_table *table, enum zk_event_type type,
              !notify_once(table, WATCH_DATA, path, &max)) ||
             ((type == ZK_EVENT_CHILDREN_CHANGED || type == ZK_EVENT_DELETED) &&
              !notify_once(table, WATCH_CHILD, path, &max));
+    table->notified_once = table->notified_count;
     if (!*more) {
         notify_always(table, WATCH_PERSISTENT, path);
         if (type != ZK_EVENT_CHILDREN_CHANGED) {
@@ -230,6 +231,11 @@ size_t watch_fire(struct watch_table *table, enum zk_event_type type,
                table->notified_count * sizeof(uint64_t));
     }
     return table->notified_count;
+}
+
+size_t watch_fired_one_shots(const struct watch_table *table)
+{
+    return table->notified_once;
 }
 
 size_t watch_count(const struct watch_table *table)

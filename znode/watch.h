@@ -39,6 +39,10 @@ size_t watch_fire(struct watch_table *table, enum zk_event_type type,
                   struct slice path, bool *more, struct arena *arena,
                   uint64_t **conn_ids);
 
+/* Returns how many connections at the start of the last result of watch_fire()
+ * had a one-shot watch. */
+size_t watch_fired_one_shots(const struct watch_table *table);
+
 /* As in ZooKeeper, several kinds of one connection on one path count once in
  * each of two tables. The data table has one-shot data and both persistent
  * kinds, the other one child and persistent. watch_count() is the sum (mntr);

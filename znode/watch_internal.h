@@ -66,6 +66,7 @@ struct watch_table {
     uint64_t fired;     /* number of events so far */
     uint64_t *notified; /* connections that receive the current event */
     size_t notified_count, notified_capacity;
+    size_t notified_once; /* the first so many had a one-shot watch */
 };
 
 static inline enum watch_side watch_side(enum watch_kind kind)

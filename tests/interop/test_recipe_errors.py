@@ -21,7 +21,7 @@ sys.path[:0] = [HERE, os.path.join(HERE, '..', 'chaos')]
 import libcorral  # noqa: E402
 import named_tests  # noqa: E402
 from corral_cli import CONFIG, SOURCE, Cli, equal  # noqa: E402
-from corral_server import CorralServer, wait_for  # noqa: E402
+from corral_server import CorralServer, RawClient, wait_for  # noqa: E402
 from fenced import SUPER, SUPER_CONFIG  # noqa: E402
 from libcorral import (EXPIRED, LOST, NO_AUTH, OK, QUOTA,  # noqa: E402
                        Client, call, check, create, reason)
@@ -97,7 +97,7 @@ def start(function: Callable[..., None], *args: Any) -> Any:
     return future
 
 
-# Each function uses a recipe, and raises Failed if the recipe reports an error.
+# Each function uses a recipe, and raises Failed if that reports an error.
 
 def acquire(kind: int, leases: int = 0) -> Callable[[Client, str], None]:
     def use(client: Client, path: str) -> None:
@@ -343,6 +343,74 @@ def test_subtree_acl_that_comes_and_goes() -> None:
             assert runs.commands[name].wait(DEADLINE_S) in (0, 6), name
 
 
+def start_kazoo(world: World) -> Any:
+    kazoo = KazooClient(world.hosts, timeout=30)
+    kazoo.start()
+    world.stack.callback(kazoo.stop)
+    return kazoo
+
+
+def test_other_clients_get_withheld_events() -> None:
+    """kazoo does not check its watches, so only the server can help it."""
+    with new_world() as world:
+        kazoo = start_kazoo(world)
+        events: List[Any] = []
+        for name in 'data', 'gone', 'parent', 'inner':
+            world.root('create', '/t/' + name)
+        for name in 'data', 'gone', 'new', 'inner':
+            kazoo.exists('/t/' + name, events.append)
+        kazoo.get_children('/t/parent', events.append)
+        kazoo.exists('/outside', events.append)
+        world.root('fence', 'set', '/t', CLOSED)
+        world.root('fence', 'set', '/t/inner', CLOSED)
+        world.root('multi', stdin=b'set /t/data x\ndelete /t/gone\n'
+                   b'create /t/new\ncreate /t/parent/child\nset /t/inner x\n')
+        world.root('fence', 'set', '/t', 'digest:third:secret:r')
+        world.root('create', '/outside')
+        wait_for(lambda: events, 'the event outside')
+        equal([event.path for event in events], ['/outside'])
+        world.root('fence', 'remove', '/t')
+        wait_for(lambda: len(events) >= 5, 'the withheld events')
+        kazoo.sync('/')
+        equal([(event.type, event.path) for event in events[1:]],
+              [('CHANGED', '/t/data'), ('DELETED', '/t/gone'),
+               ('CREATED', '/t/new'), ('CHILD', '/t/parent')])
+        kazoo.add_auth('digest', 'other:secret')
+        wait_for(lambda: events[-1].path == '/t/inner', 'the last event')
+
+
+def test_watches_that_are_set_again_behind_a_subtree_acl() -> None:
+    with new_world() as world, RawClient(world.server.address) as client:
+        world.root('fence', 'set', '/t', CLOSED)
+        client.connect(30000)
+        client.watch_new([b'/t/during', b'/t/after'])
+        world.root('create', '/t/during')
+        world.root('fence', 'remove', '/t')
+        assert client.reply()[3].endswith(b'/t/during')
+        world.root('create', '/t/after')
+        assert client.reply()[3].endswith(b'/t/after')
+
+
+def test_too_many_withheld_watches_close_the_connection() -> None:
+    with new_world() as world, RawClient(world.server.address) as client:
+        world.root('fence', 'set', '/t', CLOSED)
+        client.connect(30000)
+        client.watch_new([b'/t/%d' % i for i in range(5000)])
+        world.root('fence', 'remove', '/t')
+        assert client.closed()
+
+
+def test_cache_catches_up_after_a_subtree_acl() -> None:
+    with new_world() as world:
+        handle = world.client().recipe('cache_create', 'cache_destroy', '/t',
+                                       None, None)
+        check('cache_wait', handle, -1)
+        world.root('fence', 'set', '/t', CLOSED)
+        world.root('create', '/t/during')
+        world.root('fence', 'remove', '/t')
+        wait_for(lambda: call('cache_count', handle) == 2, 'the new znode')
+
+
 def test_release_that_is_refused_is_repeated() -> None:
     with new_world() as world:
         client = world.client()
@@ -451,9 +519,7 @@ def test_reasons_name_the_cause() -> None:
 
 
 def fill_queues(world: World) -> Any:
-    kazoo = KazooClient(world.hosts)
-    kazoo.start()
-    world.stack.callback(kazoo.stop)
+    kazoo = start_kazoo(world)
     for _ in range(3):
         put(world.admin, '/t/ours')
         kazoo.LockingQueue('/t/theirs').put(b'item')
