@@ -6,11 +6,13 @@ connection that a retry mends. Then the upgrade is finished, and a server of
 release 0.1.0 is refused, while a later one comes back.
 
     [CORRALD_RELEASED=PATH] test_rolling.py [--full] [--kind apache]
+                                            [--release VERSION]
 
 CORRALD_RELEASED is an older release's corrald. Without it a server of this
-release that speaks the protocol of 0.1.0 stands in for it. In CI 10 kazoo
-and 10 bench clients and one round; --full: 50 of each, three rounds. Apache's
-servers are only restarted. Exit status 77 without kazoo."""
+release that speaks the protocol of --release (0.1.0) stands in for it. From
+0.3.0 on, a subtree ACL and the history must also survive every step. In CI 10
+kazoo and 10 bench clients and one round; --full: 50 of each, three rounds.
+Apache's servers are only restarted. Exit status 77 without kazoo."""
 
 import argparse
 import json
@@ -22,6 +24,7 @@ import time
 from typing import Callable, List
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from corral_cli import Cli  # noqa: E402
 from corral_server import binary as corrald  # noqa: E402
 from corral_server import next_line  # noqa: E402
 from ensemble import Ensemble, Member, wait_for  # noqa: E402
@@ -39,11 +42,20 @@ except ImportError:
 
 BENCH = os.path.abspath(os.environ['CORRAL_BENCH'])
 RELEASED = os.environ.get('CORRALD_RELEASED')
-# Since 0.2.0 servers read what this release writes.
-READS_ALL = RELEASED is not None and subprocess.run(
-    [RELEASED, '--version'], stdout=subprocess.PIPE, text=True,
-    check=True, timeout=60).stdout != 'corrald 0.1.0\n'
+PEER_VERSIONS = {'0.1.0': 2, '0.2.0': 3, '0.3.0': 5}
 TIMEOUT_S = 20
+
+parser = argparse.ArgumentParser()
+parser.add_argument('--full', action='store_true')
+parser.add_argument('--kind', default='corral')
+parser.add_argument('--release', default='0.1.0', choices=PEER_VERSIONS)
+args = parser.parse_args()
+RELEASE = args.release if RELEASED is None else subprocess.run(
+    [RELEASED, '--version'], stdout=subprocess.PIPE, text=True,
+    check=True, timeout=60).stdout.split()[1]
+# Since 0.2.0 servers read what this release writes.
+READS_ALL = RELEASE != '0.1.0'
+HAS_HISTORY = args.kind == 'corral' and RELEASE not in ('0.1.0', '0.2.0')
 
 
 class Client:
@@ -127,7 +139,7 @@ def older(member: Member) -> None:
     if RELEASED:
         member.binary = os.path.abspath(RELEASED)
     else:
-        member.config = 'peerProtocolVersion=2\n'
+        member.config = 'peerProtocolVersion=%d\n' % PEER_VERSIONS[RELEASE]
 
 
 def put_back(member: Member) -> None:
@@ -172,6 +184,25 @@ def roll(e: Ensemble, release: Callable[[Member], None],
         restart(member, release)
         member.wait_serving()
         all_work(clients)
+
+
+def change_private_value(e: Ensemble, values: List[str]) -> None:
+    """Writes a value behind a subtree ACL. Then each server must refuse other
+    clients, and have all earlier values in its history."""
+    owner = 'digest:shop:secret'
+    leader = e.leader()
+    if not values:
+        leader.corral('create', '/private')
+        leader.corral('fence', 'set', '/private', owner + ':cdrwa')
+    values.append('value %d' % len(values))
+    Cli(leader.hosts, CORRAL_AUTH=owner)('set', '/private', values[-1])
+    for member in e.servers:
+        cli = Cli(member.hosts, CORRAL_AUTH=owner)
+        cli('sync')
+        Cli(member.hosts)('get', '/private', status=6)
+        changes = cli.json('log', '-p', '/private')
+        assert [change['data'] for change in reversed(changes)
+                if change['type'] == 'set'] == values, (member, changes)
 
 
 class Since:
@@ -243,10 +274,6 @@ def finish(e: Ensemble, clients: List[Client]) -> None:
 
 
 def main():
-    parser = argparse.ArgumentParser()
-    parser.add_argument('--full', action='store_true')
-    parser.add_argument('--kind', default='corral')
-    args = parser.parse_args()
     count, rounds = (50, 3) if args.full else (10, 1)
     wrong = []
     with Ensemble(servers=3, observers=1, kind=args.kind) as e:
@@ -270,8 +297,13 @@ def main():
             for client in clients:
                 client.thread.start()
             began = time.monotonic()
+            values: List[str] = []
             for release in steps:
+                if HAS_HISTORY:
+                    change_private_value(e, values)
                 roll(e, release, clients)
+            if HAS_HISTORY:
+                change_private_value(e, values)
             if args.kind == 'corral':
                 (comes_back if READS_ALL else finish)(e, clients)
             seconds = time.monotonic() - began
