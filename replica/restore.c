@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "proto/path.h"
 #include "proto/recovery.h"
 #include "replica/replica_internal.h"
 
@@ -117,8 +118,10 @@ static int add_record(struct replica *r, const struct record_entry *entry)
     }
     restore->last = last > restore->last ? last : restore->last;
     /* The config znode is not restored, because ours describes this ensemble.
-     * Clients use its record to report the last zxid that they know of. */
-    return slice_equal(znode.path, CONFIG_PATH)
+     * Clients use its record to report the last zxid that they know of. Our
+     * redactions are kept too, because the history outlives a restore. */
+    return slice_equal(znode.path, CONFIG_PATH) ||
+                   path_is_within(znode.path, SLICE_LITERAL(REDACTIONS_PATH))
                ? 0
                : tree_load(restore->tree, &znode);
 }
@@ -213,6 +216,7 @@ static enum frame_outcome end(struct replica *r, struct conn *conn,
         return FRAME_DEFERRED;
     }
     put_config(r, zxid, &list);
+    redactions_record(r, restore->tree, &list);
     members_record_store(r, &list);
     marker = (struct marker_record){
         .zxid = zxid,

@@ -118,6 +118,24 @@ def test_concurrent_redactions_go_on_beyond_what_the_tree_keeps() -> None:
         assert 'has missed redactions' in away.log_text()
 
 
+def test_a_restore_keeps_the_redactions() -> None:
+    with Ensemble(3, config=CONFIG) as ensemble:
+        ensemble.start().wait_serving()
+        leader, away = ensemble.leader(), ensemble.followers()[0]
+        root = Cli(leader.hosts, CORRAL_AUTH='digest:' + SUPER)
+        for path in '/first', '/key', '/last':
+            leak(leader.address, path)
+        redact(leader.address, '/first')
+        root('backup', ensemble.directory + '/backup')
+        equal(values(away.address, '/key'), [b'secret', b'public'])
+        away.stop()
+        redact(leader.address, '/key')
+        root('restore', '--yes', ensemble.directory + '/backup')
+        away.start()
+        ensemble.wait_serving()
+        equal(values(away.address, '/key'), [None, b'public'])
+
+
 def test_a_redaction_survives_a_server_without_a_history() -> None:
     with CorralServer(CONFIG + 'historyBytes=0\n') as server:
         leak(server.address, '/key')
