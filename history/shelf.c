@@ -31,6 +31,7 @@
 void shelf_init(struct shelf *shelf, const struct history_options *options)
 {
     struct volume *volume = MEM_NEW(struct volume);
+    char path[VOLUME_PATH_SIZE];
 
     (void)snprintf(volume->data_dir, VOLUME_PATH_SIZE, "%s", options->data_dir);
     (void)snprintf(volume->log_dir, VOLUME_PATH_SIZE, "%s", options->log_dir);
@@ -50,6 +51,9 @@ void shelf_init(struct shelf *shelf, const struct history_options *options)
             DISK_SHARE);
     }
     shelf->tree_bytes_max = shelf->bytes_max / 2;
+    /* A crash during a redaction leaves a copy that no limit would count. */
+    volume_path(path, shelf->store->log_dir, CHAPTERS_TEMPORARY);
+    (void)unlink(path);
 }
 
 static void take_out(struct shelf *shelf, struct chapter *chapter)
