@@ -10,6 +10,7 @@
 
 #include "base/histogram.h"
 #include "proto/client_op.h"
+#include "proto/redaction.h"
 #include "replica/replica.h"
 
 /* Latencies in ms. */
@@ -251,5 +252,12 @@ void inspect_point(const struct replica *replica, struct inspect_point *point);
 /* On a leader: the server and connection that own a session. */
 bool inspect_session_owner(const struct replica *replica, uint64_t id,
                            uint64_t *server_id, uint64_t *attachment);
+
+/* These functions read the redactions in the tree. They may be called only
+ * while replica_applied() is not 0. The version changes whenever the list does,
+ * and the list is copied into the arena. */
+zxid_t inspect_redactions_version(const struct replica *replica);
+struct redaction_list inspect_redactions(const struct replica *replica,
+                                         struct arena *arena);
 
 #endif

@@ -27,7 +27,7 @@ replica_libreplica_a_SOURCES = \
 	replica/from_learners.c \
 	replica/handshake.c \
 	replica/history.c \
-	replica/redactions.c replica/redactions.h \
+	replica/redactions.c \
 	replica/identities.c \
 	replica/inbox.c \
 	replica/inspect.c replica/inspect.h \

@@ -5,8 +5,6 @@
  * with the superuser's permissions, and replies to the client when the multi is
  * committed. A leader of release 0.3.0 refuses the multi because of its ACL.
  * The client's request stays at the head of its inbox during all of this. */
-#include "replica/redactions.h"
-
 #include "base/check.h"
 #include "base/mem.h"
 #include "proto/path.h"
@@ -45,7 +43,7 @@ static const struct znode *find_oldest(const struct znode *parent)
     return oldest;
 }
 
-zxid_t replica_redactions_version(const struct replica *replica)
+zxid_t inspect_redactions_version(const struct replica *replica)
 {
     const struct znode *parent = find_parent(replica);
 
@@ -54,7 +52,7 @@ zxid_t replica_redactions_version(const struct replica *replica)
     return parent == NULL ? 0 : znode_pzxid(parent) + znode_sequence(parent);
 }
 
-struct redaction_list replica_redactions(const struct replica *replica,
+struct redaction_list inspect_redactions(const struct replica *replica,
                                          struct arena *arena)
 {
     const struct znode *parent = find_parent(replica), *child = NULL;

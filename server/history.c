@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "history/history.h"
-#include "replica/redactions.h"
+#include "replica/inspect.h"
 #include "replica/replica.h"
 #include "server/config/config.h"
 #include "store/chapters.h"
@@ -356,7 +356,7 @@ void history_thread_stop(struct history_thread *thread)
 static void pass_redactions(struct history_thread *thread,
                             const struct replica *replica)
 {
-    zxid_t version = replica_redactions_version(replica);
+    zxid_t version = inspect_redactions_version(replica);
     struct redaction_list list;
     struct arena *arena;
 
@@ -365,7 +365,7 @@ static void pass_redactions(struct history_thread *thread,
     }
     thread->redactions_version = version;
     arena = arena_create(ARENA_SIZE);
-    list = replica_redactions(replica, arena);
+    list = inspect_redactions(replica, arena);
     CHECK(pthread_mutex_lock(&thread->mutex) == 0);
     arena_destroy(thread->redactions_arena);
     thread->redactions = list;
