@@ -185,7 +185,8 @@ static bool tell_chapter(struct asking *asking, struct chapter *chapter,
         if (page_is_spent(asking, told->part == UINT32_MAX) ||
             asking->err != 0 || !tell_fence(asking, sight, &found.change) ||
             (asking_covers(asking, found.path) &&
-             !tell_change(asking, sight, found.change))) {
+             !tell_change(asking, sight, found.change)) ||
+            asking->interrupted) {
             return false;
         }
         *told = found.position;

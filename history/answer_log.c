@@ -82,6 +82,9 @@ static bool tell_changes(struct log *log, struct chapter *chapter, zxid_t after)
             }
             (void)page_add_change(asking, sight, &found.change, false);
         }
+        if (asking->interrupted) {
+            return false;
+        }
         log->before = found.position;
         log->steps += alone ? 10 : 0; /* a seek */
         more = alone ? index_change_before(index, path, log->before, &found)

@@ -4,11 +4,22 @@
 
 #include "history/forget.h"
 
+/* The progress of rights_parents() for one change of a very deep path. The next
+ * page of the same connection continues from here. */
+#define ANCESTOR_CHECKS 64
+struct ancestor_check {
+    uint64_t conn_id;
+    struct position position;
+    size_t checked_len; /* Ancestors of this length or more are readable. */
+    int64_t expires_ms;
+};
+
 /* What questions are answered from. */
 struct sources {
     struct shelf shelf;
     struct indexing indexing;
     struct forgotten forgotten;
+    struct ancestor_check ancestor_checks[ANCESTOR_CHECKS];
     bool skip_acl;
 };
 
@@ -52,6 +63,7 @@ struct asking {
     struct buf deleted;
     size_t ancestor_len;
     bool ancestor_readable;
+    bool interrupted;      /* See rights_parents(). */
     struct arena *scratch; /* Holds temporary paths. */
     uint64_t work;         /* In the units of index_take_work(). */
 };
@@ -102,7 +114,9 @@ bool rights_now(struct asking *asking, struct slice path, enum zk_perm perm);
 /* The node in this state, then and now. */
 bool rights_node(struct asking *asking, struct sight sight,
                  const struct past_node *node, enum zk_perm perm);
-/* READ on all nodes above it from the request's path on, then and now. */
+/* READ on all nodes above it from the request's path on, then and now. If the
+ * check exhausts the page's work, it returns false and sets
+ * asking->interrupted. The page must then end before this change. */
 bool rights_parents(struct asking *asking, struct sight sight);
 
 /* ---- fences.c */

@@ -4,6 +4,10 @@
 #include "proto/path.h"
 #include "znode/acl.h"
 
+/* Longer than any path that a fence can produce an event for. */
+#define RESUMABLE_PATH_MIN 2048
+#define CHECK_LIFETIME_MS 10000
+
 bool rights_fences(struct asking *asking, struct sight sight, enum zk_perm perm)
 {
     return fences_refusing(asking, sight, perm) == 0;
@@ -46,6 +50,34 @@ static bool older_acl_allows(struct asking *asking, struct slice path,
     return false;
 }
 
+/* Returns the deepest existing ancestor of a path that does not exist. A binary
+ * search works because the ancestors of an existing znode exist too. */
+static struct slice existing_ancestor(struct index *index, struct slice path)
+{
+    size_t exists = 1, missing = path.len;
+    struct past_node node;
+
+    for (;;) {
+        size_t len = (exists + missing) / 2;
+
+        while (len < missing && (len <= exists || path.ptr[len] != '/')) {
+            len++;
+        }
+        if (len == missing) {
+            len = path_parent(slice_make(path.ptr, missing)).len;
+        }
+        if (len <= exists) {
+            return slice_make(path.ptr, exists);
+        }
+        if (index_latest(index, slice_make(path.ptr, len), &node) ==
+            NODE_EXISTS) {
+            exists = len;
+        } else {
+            missing = len;
+        }
+    }
+}
+
 /* The result is cached because all deleted ancestors of a path share it. */
 static bool existing_ancestor_is_readable(struct asking *asking,
                                           struct slice path)
@@ -59,10 +91,8 @@ static bool existing_ancestor_is_readable(struct asking *asking,
     }
     buf_clear(&asking->deleted);
     buf_append(&asking->deleted, path);
-    while (index_latest(live->index, path, &node) != NODE_EXISTS &&
-           path.len > 1) {
-        path = path_parent(path);
-    }
+    path = path.len > 1 ? existing_ancestor(live->index, path) : path;
+    (void)index_latest(live->index, path, &node);
     asking->ancestor_len = path.len;
     asking->ancestor_readable =
         rights_acl(asking, live, node.acl, ZK_PERM_READ);
@@ -132,12 +162,36 @@ bool rights_node(struct asking *asking, struct sight sight,
            own_last_acl_allows(asking, sight, node->czxid, perm);
 }
 
+/* Returns the slot for this check, or NULL if the path is too short to need
+ * one. Concurrent checks may share a slot, which only repeats work. */
+static struct ancestor_check *find_check(struct asking *asking,
+                                         struct sight sight)
+{
+    int64_t now_ms = asking->sources->shelf.now.monotonic_ms;
+    uint64_t conn_id = asking->question->conn_id;
+    struct position at = sight.position;
+    struct ancestor_check *check;
+
+    if (sight.path.len < RESUMABLE_PATH_MIN) {
+        return NULL;
+    }
+    check =
+        &asking->sources->ancestor_checks[(conn_id + 7 * (at.zxid + at.part)) %
+                                          ANCESTOR_CHECKS];
+    if (check->conn_id != conn_id || check->position.zxid != at.zxid ||
+        check->position.part != at.part || now_ms >= check->expires_ms) {
+        *check = (struct ancestor_check){conn_id, at, sight.path.len, 0};
+    }
+    return check;
+}
+
 /* The parent's fences include those of all other ancestors. */
 bool rights_parents(struct asking *asking, struct sight sight)
 {
     struct open_parent *known = &asking->parent;
     struct index *index = sight.chapter->index;
     struct slice path = sight.path;
+    struct ancestor_check *check;
     zxid_t since = 0;
 
     if (asking->super || path.len <= asking->request.path.len ||
@@ -149,9 +203,24 @@ bool rights_parents(struct asking *asking, struct sight sight)
     if (!fences_allow_now(asking, path_parent(path), ZK_PERM_READ)) {
         return false;
     }
-    while (path.len > asking->request.path.len) {
+    check = find_check(asking, sight);
+    if (check != NULL && check->checked_len < path.len) {
+        path.len = check->checked_len;
+        since = UINT64_MAX;
+    }
+    if (check != NULL) {
+        check->expires_ms = 0;
+    }
+    for (size_t start = path.len; path.len > asking->request.path.len;) {
         struct past_node node;
 
+        if (check != NULL && path.len < start && asking_has_worked(asking, 1)) {
+            check->checked_len = path.len;
+            check->expires_ms =
+                asking->sources->shelf.now.monotonic_ms + CHECK_LIFETIME_MS;
+            asking->interrupted = true;
+            return false;
+        }
         path = path_parent(path);
         if (index_latest(index, path, &node) == NODE_EXISTS &&
             node.acl_zxid < sight.position.zxid) {

@@ -63,18 +63,20 @@ Test(history_steps, the_end_of_a_session_reads_only_its_living_nodes)
     cr_expect_lt(memory(), before + 1500000);
 }
 
-/* A page ends when it has used its share of work, so a single page shows that
- * the query was cheap. */
+/* A page ends when it has used its share of work, or when it has to examine a
+ * fence. A single page therefore shows that the query was cheap. */
 Test(history_steps, fences_of_other_subtrees_cost_nothing)
 {
     change("create /mine; create " FENCES_PATH);
     change("create " FENCES_PATH "/%%2Fmine @anna");
+    change("set /mine old");
     for (int i = 0; i < 1000; i++) {
         change("create " FENCES_PATH "/%%2Fteam%d @other", i);
     }
     change("set /mine new");
     past.user = "anna";
-    expect_text(ask(about(ZK_HISTORY_CHANGES, "/mine", 2)), "set /mine@1003");
+    expect_text(ask(about(ZK_HISTORY_CHANGES, "/mine", 2)),
+                "set /mine@3, set /mine@1004");
     cr_expect(slice_is_absent(past.reply.history.next));
 }
 
@@ -96,6 +98,49 @@ Test(history_steps, long_paths_shorten_a_page_without_entries)
         cr_expect_not(slice_is_absent(past.reply.history.next));
         expect_text(ask_all(request), "created /a@401");
     }
+}
+
+/* Returns the number of pages up to the first one that has an entry. */
+static int pages_until_entry(struct zk_history_request request)
+{
+    int pages = 0;
+
+    request.limit = 1;
+    do {
+        (void)ask(request);
+        request.next = past.reply.history.next;
+        pages++;
+    } while (past.reply.history.entries_count == 0 &&
+             !slice_is_absent(request.next));
+    return pages;
+}
+
+Test(history_steps, the_ancestors_of_a_deep_path_are_checked_over_several_pages)
+{
+    enum { DEPTH = 400, STEP = 100 };
+    struct buf path = {0};
+    zxid_t deepest;
+
+    for (int i = 0; i < DEPTH; i++) {
+        buf_printf(&path, "/%0*d", STEP - 1, i);
+        change("create %s", buf_text(&path));
+    }
+    deepest = change("delete %s", buf_text(&path));
+    for (int i = DEPTH - 1; i > 1; i--) {
+        change("delete %.*s", i * STEP, buf_text(&path));
+    }
+    cr_expect_gt(pages_until_entry(about(ZK_HISTORY_LOG, "/", deepest)), 1);
+    cr_expect_eq(past.reply.history.entries[0].zxid, deepest);
+    cr_expect_gt(pages_until_entry(about(ZK_HISTORY_CHANGES, "/", deepest - 1)),
+                 1);
+    cr_expect_eq(past.reply.history.entries[0].zxid, deepest);
+
+    /* The nearest existing ancestor decides who may see the deletion. */
+    change("acl %.*s @anna", STEP, buf_text(&path));
+    expect_text(log_of(buf_text(&path)), "");
+    past.user = "anna";
+    cr_expect_str_neq(log_of(buf_text(&path)), "");
+    buf_finish(&path);
 }
 
 Test(history_steps, a_session_with_long_paths_is_indexed_in_pieces)
