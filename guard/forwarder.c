@@ -162,7 +162,13 @@ static void stop_orphan(struct forwarder *forwarder, pid_t orphan)
 {
     struct pid_list job = {0};
 
-    process_list_job(orphan, &job);
+    /* A signal for the guard's command alone also goes to a daemon alone, so
+     * that the daemon can shut down its children in its own order. */
+    if (forwarder->group_signaled) {
+        process_list_job(orphan, &job);
+    } else {
+        pid_list_add(&job, orphan);
+    }
     for (size_t i = 0; i < job.count; i++) {
         pid_t pid = job.pids[i];
         int number;

@@ -122,6 +122,25 @@ def test_processes_that_the_signal_does_not_reach() -> None:
         ('trap "exit 0" TERM; "$@" & wait', SIGTERM))])
 
 
+def test_a_guarded_daemon_stops_its_own_children() -> None:
+    """The command has detached a daemon, which has one child."""
+    def check(case: Case) -> None:
+        guard = case.start(
+            *case.wrap('guard'), 'setsid', '-f', 'sh', '-c',
+            '"$@" & exec "$@"', 'sh', *case.worker)
+        daemon, child = sorted((case.accept(), case.accept()),
+                               key=lambda one: one.pid != os.getsid(one.pid))
+        guard.terminate()
+        daemon.expect_signal(SIGTERM)
+        check_still_held(case, 'guard', child)
+        daemon.tell('exit 0')
+        child.expect_signal(SIGTERM)
+        child.tell('exit 0')
+        equal(guard.wait(DEADLINE_S), 0)
+
+    run_table(check, [()])
+
+
 def test_revocation_and_rebalancing() -> None:
     def check(case: Case, wrapper: str) -> None:
         if wrapper == 'partition':
