@@ -226,6 +226,24 @@ def test_an_interactive_shell_as_the_command() -> None:
     run_table(check, itertools.product(MAIN))
 
 
+def test_ctrl_c_does_not_stop_an_interactive_shell() -> None:
+    """The shell later exits by itself, so it may leave a daemon behind."""
+    def check(case: Case, wrapper: str) -> None:
+        case.start_shell()
+        case.enter((*case.wrap(wrapper), 'env', 'PS1=inner\\076', 'bash',
+                    '--norc', '--noediting', '-i'))
+        case.see('inner>')
+        case.type('\x03')
+        case.see('inner>')
+        case.enter(('setsid', '-f', *case.worker))
+        daemon = case.accept()
+        case.type('exit 0\necho "status $?"\n')
+        case.see('status 0')
+        daemon.ping()
+
+    run_table(check, itertools.product(('flock', 'lock', 'barrier')))
+
+
 def test_a_pipeline_shares_the_terminal() -> None:
     def check(case: Case, wrapper: str, depth: int) -> None:
         words = [word for level in range(depth)

@@ -117,11 +117,22 @@ static void forward(struct supervisor *supervisor,
     }
 }
 
+/* Returns true if the command performs job control itself, as an interactive
+ * shell does. */
+static bool is_interactive_shell(const struct job *job)
+{
+    return job->exit_ms == 0 &&
+           process_ignores_signal(job->keeper.command, SIGTSTP) &&
+           process_ignores_signal(job->keeper.command, SIGTTIN);
+}
+
 /* Handles a signal that the terminal has sent to a job's group only. */
 static void forward_from_job(struct supervisor *supervisor,
                              const struct job *job, int number)
 {
-    if (number != 0 && sigismember(&supervisor->signals, number) == 1) {
+    /* At a shell's prompt, Ctrl-C only discards the current line. */
+    if (number != 0 && sigismember(&supervisor->signals, number) == 1 &&
+        (number == SIGHUP || !is_interactive_shell(job))) {
         forward(supervisor,
                 (struct forwarded_signal){number, true, job->group});
     }
