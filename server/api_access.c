@@ -21,6 +21,7 @@ struct api_access {
     struct client_port *ports;
     size_t ports_count, ports_capacity;
     bool needs_certificate; /* on the TLS-only ports */
+    bool verifies_address;  /* ssl.clientHostnameVerification */
     bool same_trust; /* both listeners accept the same client certificates */
 };
 
@@ -91,6 +92,7 @@ struct api_access *api_access_create(const struct config *config,
             (struct client_port){to_ipv6(&address), tls_only};
     }
     access->needs_certificate = tls->client_auth == TLS_PEER_MUST;
+    access->verifies_address = tls->check_client_name;
     access->same_trust = same_path(trust_store(tls), trust_store(http_tls)) &&
                          (!is_set(tls->revoked_file) ||
                           same_path(tls->revoked_file, http_tls->revoked_file));
@@ -112,6 +114,11 @@ static const char *check_tls(const struct api_access *access,
     if (!http_is_tls(request)) {
         return "cannot use the API over plain HTTP because the client port "
                "requires TLS: use HTTPS (admin.portUnification=true), " OR_KEY;
+    }
+    if (access->verifies_address && http_certificate(request) != NULL) {
+        return "cannot use the API with a client certificate because the HTTP "
+               "port does not support ssl.clientHostnameVerification: use "
+               "corral web, " OR_KEY;
     }
     if (!access->needs_certificate) {
         return NULL;

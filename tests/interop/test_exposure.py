@@ -97,6 +97,13 @@ def test_api_rejects_a_certificate_of_the_quorum_ca() -> None:
         equal(server.https('/v1/node/a', other.issue('member')), 403)
 
 
+def test_api_is_refused_when_client_addresses_are_verified() -> None:
+    """The HTTP port does not compare a certificate with the address."""
+    with Server(tls_only() + 'admin.portUnification=true\n'
+                'ssl.clientHostnameVerification=true\n') as server:
+        equal(server.https('/v1/node/a', ALICE), 403)
+
+
 def test_a_key_lifts_the_restriction() -> None:
     with Server(tls_only() + 'admin.unrestrictedApi=true\n') as server:
         equal(server.api()('POST', '/v1/node/a').status, 201)
