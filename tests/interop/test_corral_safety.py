@@ -69,6 +69,17 @@ def test_output_streams_into_a_pipe() -> None:
         assert stat.S_ISFIFO(os.lstat('pipe').st_mode)
 
 
+def test_output_does_not_stream_into_a_pipe_of_another_user() -> None:
+    if os.geteuid() != 0:
+        raise named_tests.Skip('only root can give a pipe to another user')
+    os.mkfifo('trap')
+    os.chown('trap', 4711, 4711)
+    reader = os.open('trap', os.O_RDONLY | os.O_NONBLOCK)
+    root('backup', 'trap', status=2)
+    equal(os.read(reader, 65536), b'')
+    os.close(reader)
+
+
 def test_output_appends_to_an_inherited_descriptor() -> None:
     os.symlink('/proc/self/fd/1', 'stdout')
     with open('collected', 'w') as file:

@@ -40,6 +40,11 @@ static bool is_descriptor_link(const char *path)
     return found;
 }
 
+static bool is_of_another_user(const struct stat *status)
+{
+    return status->st_uid != geteuid() && status->st_uid != 0;
+}
+
 /* Follows symbolic links from *path, which it replaces, even if the final
  * target does not exist yet. Stops at a link to an open descriptor. Returns
  * NULL, or the reason for a failure. */
@@ -57,7 +62,7 @@ static const char *follow_links(char **path, bool *is_descriptor)
             return NULL;
         }
         /* Another user could point the link at any file that we can replace. */
-        if (status.st_uid != geteuid() && status.st_uid != 0) {
+        if (is_of_another_user(&status)) {
             return "the symbolic link belongs to another user (specify its "
                    "target instead)";
         }
@@ -130,6 +135,12 @@ static int open_output(const struct cli *cli, struct whole_file *file,
     if (S_ISREG(old.st_mode) && !is_descriptor) {
         /* The new file must not be readable by more users than the old one. */
         return open_temporary(cli, file, mode & (old.st_mode | 0600));
+    }
+    /* Another user could create the pipe in /tmp to read a backup. */
+    if (S_ISFIFO(old.st_mode) && !is_descriptor && is_of_another_user(&old)) {
+        return refuse(cli, file->name,
+                      "the pipe belongs to another user (redirect standard "
+                      "output to it instead)");
     }
     if (S_ISREG(old.st_mode) || S_ISFIFO(old.st_mode) || S_ISCHR(old.st_mode)) {
         return attach(
