@@ -67,5 +67,23 @@ def test_import_keeps_the_order_of_large_sequence_numbers() -> None:
                   ['2', '1', '0'])
 
 
+def test_import_does_not_mistake_ids_for_sequence_numbers() -> None:
+    """Each name ends in a number slightly below a multiple of 2^31."""
+    with corral() as server:
+        cli = Cli(server.hosts)
+        for name, deleted in (('at-1765230000000', 0), ('at-1765230000000', 3),
+                              ('tel-2145550123', 0)):
+            top = '/%s-%d' % (name, deleted)
+            cli('create', '-p', '%s/%s' % (top, name))
+            for _ in range(deleted):
+                cli('create', top + '/old')
+                cli('delete', top + '/old')
+            text = cli('export', top).encode()
+            for options in ((), ('--renumber',)):
+                cli('import', '--to', '/copy', *options, stdin=text)
+                equal(cli('ls', '/copy').split(), [name])
+                cli('deleteall', '/copy')
+
+
 if __name__ == '__main__':
     sys.exit(named_tests.main(globals()))

@@ -12,7 +12,9 @@
 /* The most children in an export that were created after it had read their
  * parent. */
 #define LATE_CREATES 1000000
-#define DIGITS_MAX 15
+/* Longer numbers are timestamps or other IDs, because no counter reaches them.
+ */
+#define DIGITS_MAX 12
 #define TEN_DIGITS_END INT64_C(10000000000)
 /* An export computes the counter from the 32-bit cversion, so it records the
  * counter modulo this number. */
@@ -20,6 +22,8 @@
 /* A child's number is attributed to a wrapped counter only if the counter would
  * be at most this far ahead. Timestamps and other IDs rarely are. */
 #define WRAPPED_LEAD_MAX 10000000
+/* The limit if nothing else suggests that the counter has wrapped. */
+#define UNLIKELY_LEAD_MAX 1000
 
 /* Returns the number of digits at the end of name. */
 static size_t count_digits(struct slice name)
@@ -162,6 +166,13 @@ void copy_parents_see(struct copy_parents *parents, const char *path,
     }
 }
 
+/* Returns true if the counter is recorded and has counted more than the present
+ * children. Otherwise it is unlikely to have wrapped. */
+static bool has_counted_others(const struct copy_parent *parent)
+{
+    return parent->next >= 0 && parent->next != parent->children;
+}
+
 /* Restores the high bits of the counter if the children's names reveal them. */
 static void unwrap_counter(struct copy_parent *parent)
 {
@@ -173,7 +184,8 @@ static void unwrap_counter(struct copy_parent *parent)
         return;
     }
     counter = recorded + (distance / COUNTER_MODULUS + 1) * COUNTER_MODULUS;
-    if (counter - parent->highest_seen <= WRAPPED_LEAD_MAX) {
+    if (imaxabs(counter - parent->highest_seen) <=
+        (has_counted_others(parent) ? WRAPPED_LEAD_MAX : UNLIKELY_LEAD_MAX)) {
         parent->next = counter;
         parent->highest = parent->highest_seen;
     }
@@ -190,10 +202,7 @@ void copy_parents_unwrap(struct copy_parents *parents)
 
 bool copy_parent_may_have_wrapped(const struct copy_parent *parent)
 {
-    /* If the counter equals the number of children, it has counted just them.
-     */
-    return parent->highest_seen > parent->highest && parent->next >= 0 &&
-           parent->next != parent->children;
+    return parent->highest_seen > parent->highest && has_counted_others(parent);
 }
 
 void copy_parents_again(struct copy_parents *parents)

@@ -34,7 +34,8 @@ struct copy_parents {
 };
 
 /* Returns the number at the end of name if a server could have generated it
- * (ten digits, or more without a leading zero). Otherwise returns -1. */
+ * (ten digits, or up to twelve without a leading zero). Otherwise returns -1.
+ */
 int64_t copy_number_of(const char *name);
 
 void copy_parents_init(struct copy_parents *parents);
