@@ -317,7 +317,8 @@ static void find_missing_followers(struct server_state *leader,
 bool state_sees_all_members(const struct server_state *state)
 {
     return state->members_absent == 0 &&
-           (is_leader(state) || strcmp(state->role, "follower") == 0);
+           (is_leader(state) || strcmp(state->role, "follower") == 0 ||
+            strcmp(state->role, "observer") == 0);
 }
 
 void state_find_absent(struct server_state *states, size_t count)

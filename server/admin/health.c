@@ -170,8 +170,8 @@ static uint64_t count_absent(const struct admin_job *job,
     uint64_t absent = 0, unsynced = 0;
     struct net_peer_info peer;
 
-    if (!config->ensemble || server->role == ZAB_OBSERVING) {
-        return 0; /* An observer does not need links to all members. */
+    if (!config->ensemble) {
+        return 0;
     }
     for (size_t i = 0; i < INSPECT_MEMBERS_MAX; i++) {
         absent += loop_peer_info(job->loop, i, &peer) &&

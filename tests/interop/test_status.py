@@ -56,6 +56,17 @@ def test_status_succeeds_when_client_ports_differ_between_hosts() -> None:
         check_rolling_restart(ensemble)
 
 
+def test_an_observer_reports_members_with_unknown_ports() -> None:
+    with Ensemble(observers=1, config=SMALL) as ensemble:
+        ensemble.servers[0].host = '127.0.0.2'
+        ensemble.start().wait_serving()
+        for asked in ensemble.servers:
+            wait_for(lambda: exit_status(asked) == 0, 'status 0')
+        ensemble.followers()[0].stop()
+        for asked in filter(Member.alive, ensemble.servers):
+            wait_for(lambda: exit_status(asked) == 1, 'status 1 of %r' % asked)
+
+
 def test_the_table_shows_the_zxid() -> None:
     with NamedPorts(config=SMALL) as ensemble:
         ensemble.start().wait_serving()
