@@ -92,6 +92,18 @@ static bool run_held(struct replica *r, struct conn *conn, struct blob *held)
     return false;
 }
 
+bool answers_delay_write(const struct replica *r, const struct conn *conn)
+{
+    return conn->long_reads == LONG_READS_MAX ||
+           (conn->long_reads > 0 && r->conns.long_readers > LONG_READERS_MAX);
+}
+
+void answers_forget_long_reads(struct replica *r, struct conn *conn)
+{
+    r->conns.long_readers -= conn->long_reads > 0;
+    conn->long_reads = 0;
+}
+
 void answers_send(struct replica *r, struct conn *conn)
 {
     struct reply_queue_head head;
@@ -109,7 +121,7 @@ void answers_send(struct replica *r, struct conn *conn)
         reply_queue_pop(conn->replies);
     }
     if (conn->long_reads > 0 && reply_queue_frames(conn->replies) == 0) {
-        conn->long_reads = 0;
+        answers_forget_long_reads(r, conn);
         r->conns.inboxes_wake |= !list_empty(&conn->inbox);
     }
     if (reply_queue_frames(conn->replies) <= r->config.reads_held_max / 2) {
@@ -206,6 +218,7 @@ static void hold_read(struct replica *r, struct conn *conn,
     reply_queue_push_frame(conn_order(r, conn), held);
     conn_outstanding(r, conn);
     if (conn->long_reads < LONG_READS_MAX && read_may_be_long(r, frame)) {
+        r->conns.long_readers += conn->long_reads == 0;
         conn->long_reads++;
     }
     if (reply_queue_frames(conn->replies) >= r->config.reads_held_max) {

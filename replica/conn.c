@@ -132,6 +132,7 @@ void conn_close(struct replica *r, struct conn *conn, const char *why)
         job_cancel(r);
     }
     unwatch(r, conn_id(conn));
+    answers_forget_long_reads(r, conn);
     list_remove(&conn->in_inboxes);
     list_remove(&conn->in_paused);
     list_remove(&conn->in_waiters);

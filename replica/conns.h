@@ -74,6 +74,9 @@ struct conn_counts {
  * write is applied. A connection that has queued this many long reads may
  * therefore not write until they have been answered. */
 #define LONG_READS_MAX 2
+/* While more connections than this have queued long reads, none of them may
+ * write until its own reads have been answered. */
+#define LONG_READERS_MAX 4
 
 /* Keep this struct small: a server may have very many idle connections. */
 struct conn {
@@ -220,6 +223,7 @@ struct conns {
     struct list job_waiters; /* connections whose next read had to wait */
     /* The former head of job_waiters, while its reads are being resumed. */
     const struct conn *resumed;
+    size_t long_readers; /* the number of connections with long_reads > 0 */
     /* Freed at the end of the step; linked by in_inboxes. */
     struct list gone;
     /* Ids of closed connections whose watches are not removed yet. */
@@ -391,6 +395,10 @@ void answer_job(struct replica *r); /* runs one slice of the current job */
 /* Sends what is ready at the head of the connection's queue, and runs held
  * reads. */
 void answers_send(struct replica *r, struct conn *conn);
+/* Returns true if the connection may not write until its queued reads have been
+ * answered. */
+bool answers_delay_write(const struct replica *r, const struct conn *conn);
+void answers_forget_long_reads(struct replica *r, struct conn *conn);
 /* Resumes the reads of the first connection in job_waiters. */
 void answers_resume_next(struct replica *r);
 void answers_drained(struct replica *r, struct conn *conn);

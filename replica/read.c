@@ -169,6 +169,10 @@ static enum read_status read_op(struct replica *r, struct conn *conn,
     return READ_ANSWER;
 }
 
+/* A connection can queue dozens of reads, so a list also counts as long if this
+ * many of its size would not fit into one step. */
+#define SHORT_LISTS_AT_ONCE 16
+
 bool read_may_be_long(struct replica *r, const struct client_frame *frame)
 {
     struct client_request request;
@@ -179,7 +183,9 @@ bool read_may_be_long(struct replica *r, const struct client_frame *frame)
         case ZK_OP_GET_CHILDREN2:
             return request_decode(r, frame->bytes, &request) == 0 &&
                    read_find(r, request.path_watch.path, &node) == ZK_OK &&
-                   read_list_is_long(r, node);
+                   (read_list_is_long(r, node) ||
+                    znode_children_count(node) >
+                        names_at_once(r) / SHORT_LISTS_AT_ONCE);
         case ZK_OP_CHILDREN_PAGE:
         case ZK_OP_GET_EPHEMERALS:
         case ZK_OP_GET_ALL_CHILDREN_NUMBER:

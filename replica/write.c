@@ -80,7 +80,7 @@ enum frame_outcome write_take(struct replica *r, struct conn *conn,
     struct origin origin = conn_origin(r, conn);
     bool changes_rules;
 
-    if (!to_leader_possible(r) || conn->long_reads == LONG_READS_MAX) {
+    if (!to_leader_possible(r) || answers_delay_write(r, conn)) {
         return FRAME_DEFERRED;
     }
     if (request_decode(r, frame->bytes, &request) != 0 ||

@@ -213,3 +213,49 @@ Test(replica_scheduler, a_write_after_many_long_reads_does_not_block_others)
     rig_settle(&rig);
     cr_assert_eq(readers[0]->asked_count, 0);
 }
+
+/* Each of many clients sends these reads and then a write. Returns how many of
+ * the clients are still waiting when another client's write has completed. */
+static size_t waiting_after_a_write(struct client_request read, size_t reads)
+{
+    struct test_client *clients[12];
+    size_t waiting = 0;
+
+    for (size_t i = 0; i < 12; i++) {
+        clients[i] = rig_connect(&rig);
+    }
+    for (size_t i = 0; i < 12; i++) {
+        keep_busy(clients[i], 1, request_set("/n000", "", -1));
+        keep_busy(clients[i], 1 + reads, read);
+        rig_send(&rig, clients[i], request_set("/n000", "", -1));
+    }
+    rig_send(&rig, writer, request_set("/n001", "", -1));
+    while (writer->asked_count > 0) {
+        one_step();
+    }
+    for (size_t i = 0; i < 12; i++) {
+        waiting += clients[i]->asked_count > 0;
+    }
+    rig_settle(&rig);
+    for (size_t i = 0; i < 12; i++) {
+        cr_assert_eq(clients[i]->asked_count, 0);
+    }
+    cr_assert_eq(rig.replica->conns.long_readers, 0);
+    return waiting;
+}
+
+Test(replica_scheduler, long_reads_of_many_writers_do_not_block_others)
+{
+    cr_assert_geq(waiting_after_a_write(list("/p"), 1), 6);
+}
+
+Test(replica_scheduler, many_shorter_lists_before_a_write_do_not_block_others)
+{
+    char path[32];
+
+    for (int i = 0; i < 90; i++) {
+        snprintf(path, sizeof(path), "/n002/%d", i);
+        rig_make(&rig, writer, path, "");
+    }
+    cr_assert_geq(waiting_after_a_write(list("/n002"), 20), 6);
+}
