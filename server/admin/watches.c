@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/admin/admin_internal.h"
+#include "server/clients/machine_memory.h"
 
 bool admin_watch_sum(struct admin_job *job, struct buf *out)
 {
@@ -74,6 +75,9 @@ struct copied {
 
 #define PATH_GUESS 24
 #define PAGE 4096
+/* The copy may use this fraction of the memory. It can be far larger than the
+ * watches, because connections that watch the same path share its text. */
+#define COPY_SHARE 8
 
 /* Memory costs more when it is first touched than the copying does: that is
  * done while requests go on. */
@@ -83,8 +87,11 @@ static bool make_room(struct admin_job *job)
         struct inspect_server server;
 
         admin_look(job, &server);
-        (void)buf_extend(&job->copy, (server.watches_data + 1) *
-                                         (sizeof(struct copied) + PATH_GUESS));
+        job->copy_max = (size_t)(memory_usable() / COPY_SHARE);
+        (void)buf_extend(
+            &job->copy,
+            min_size(job->copy_max, (server.watches_data + 1) *
+                                        (sizeof(struct copied) + PATH_GUESS)));
     }
     for (; job->copy_at < job->copy.len; job->copy_at += PAGE) {
         if (admin_slice_over(job)) {
@@ -120,7 +127,8 @@ static bool copy(struct admin_job *job, bool by_path)
 {
     struct inspect_watch watch = {0};
 
-    while (inspect_watch_next(job->replica, by_path, &job->place, &watch)) {
+    while (job->copy.len <= job->copy_max &&
+           inspect_watch_next(job->replica, by_path, &job->place, &watch)) {
         if (inspect_is_public(job->replica, watch.path)) {
             copy_one(job, &watch, by_path);
         }
@@ -157,6 +165,17 @@ static void show_watch(struct admin_job *job, bool by_path, struct buf *out)
     job->group = copied.conn_id;
 }
 
+static void refuse_list(struct admin_job *job, struct buf *out)
+{
+    (void)snprintf(job->error, sizeof(job->error),
+                   "cannot list the watches: the list needs more than 1/%d of "
+                   "the server's memory (use wchs for a summary)",
+                   COPY_SHARE);
+    if (!job->as_json) {
+        buf_printf(out, "%s\n", job->error);
+    }
+}
+
 /* Phases: 0 copies, 1 begins to print, 2 prints the first, 3 the others. */
 static bool watches(struct admin_job *job, bool by_path, struct buf *out)
 {
@@ -171,6 +190,10 @@ static bool watches(struct admin_job *job, bool by_path, struct buf *out)
             return false;
         }
         admin_release(job);
+        if (job->copy.len > job->copy_max) {
+            refuse_list(job, out);
+            return true;
+        }
         job->phase = 1;
         job->has_copied = true;
         return false; /* by HTTP another thread prints */

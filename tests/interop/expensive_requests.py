@@ -113,12 +113,12 @@ def batches(paths, size, **fields):
             for at in range(0, len(paths), size)]
 
 
-def start(env=None):
-    """Returns three running servers whose memory is limited."""
-    ensemble = Ensemble(config=CONFIG, env=env)
+def start(env=None, servers=3, limit=MEMORY_LIMIT):
+    """Returns running servers whose memory is limited."""
+    ensemble = Ensemble(servers, config=CONFIG, env=env)
     if not os.environ.get('ASAN_OPTIONS'):  # it reserves terabytes
         for member in ensemble.servers:
-            member.prefix = ['prlimit', '--data=%d' % MEMORY_LIMIT]
+            member.prefix = ['prlimit', '--data=%d' % limit]
     ensemble.start()
     return ensemble
 

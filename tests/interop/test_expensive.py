@@ -87,5 +87,19 @@ def test_servers_survive_every_operation():
         follower.start().wait_serving()
 
 
+def test_a_list_of_watches_that_does_not_fit_is_refused():
+    with table.start(servers=1) as ensemble:
+        server = ensemble.leader()
+        paths = [table.LONG + str(n) for n in range(20)]
+        watchers = [table.Client(server.address, logins=0) for _ in range(60)]
+        for watcher in watchers:
+            table.send(watcher, [table.request('exists', path=path, watch=True)
+                                 for path in paths])
+        assert server.word('wchc', 60).startswith('cannot list the watches')
+        # This command prints each path only once.
+        assert server.word('wchp', 60).count('\t0x') == 60 * 20
+        watchers[0].must([table.request('setData', path='/')])
+
+
 if __name__ == '__main__':
     sys.exit(named_tests.main(globals()))
