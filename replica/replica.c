@@ -502,6 +502,11 @@ bool replica_has_work(const struct replica *r)
            !r->server.fatal;
 }
 
+size_t replica_unapplied_bytes(const struct replica *r)
+{
+    return r->route.queued_bytes;
+}
+
 int64_t replica_due_ms(const struct replica *r)
 {
     return r->server.fatal ? 0 : r->server.commits_due_ms;

@@ -280,6 +280,8 @@ void replica_step(struct replica *replica, const struct replica_input *input,
 zxid_t replica_applied(const struct replica *replica);
 /* True: step CONTINUE is due soon. */
 bool replica_has_work(const struct replica *replica);
+/* Returns the size of the committed transactions that wait to be applied. */
+size_t replica_unapplied_bytes(const struct replica *replica);
 /* True: STORE_RESULT of appends may wait for the next other input. */
 bool replica_appends_may_wait(const struct replica *replica);
 /* True: all that it does is to send the leader this ACK, with its zxid. */

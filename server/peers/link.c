@@ -222,6 +222,14 @@ static void report_partial_frame(struct peer_conn *conn)
     }
 }
 
+/* A learner acknowledges what it has logged, not what it has applied, so the
+ * leader does not slow down for a learner that applies transactions slowly. */
+bool peer_link_is_backlogged(const struct peer_conn *conn)
+{
+    return conn->link == PEER_LINK_LEADER &&
+           loop_is_backlogged(conn->net->loop);
+}
+
 static void feed(struct peer_conn *conn)
 {
     list_remove(&conn->behind);
@@ -241,7 +249,8 @@ static void feed(struct peer_conn *conn)
             }
             break;
         }
-        if (len > 0 && loop_peers_full(conn->net->loop)) {
+        if (len > 0 && (loop_peers_full(conn->net->loop) ||
+                        peer_link_is_backlogged(conn))) {
             list_push_back(&conn->net->behind, &conn->behind);
             peer_link_watch(conn, false, conn->writes);
             return;

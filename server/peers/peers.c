@@ -451,10 +451,21 @@ void net_peer_flush(struct net_peer *net)
 
 /* ---- in: what the replica learns ---- */
 
+static bool may_resume_a_link(const struct net_peer *net)
+{
+    LIST_EACH (&net->behind, at, after) {
+        if (!peer_link_is_backlogged(
+                LIST_ENTRY(at, struct peer_conn, behind))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool net_peer_has_work(const struct net_peer *net)
 {
-    return net != NULL && (!list_empty(&net->news) ||
-                           !list_empty(&net->behind) || net->leader_failed);
+    return net != NULL && (!list_empty(&net->news) || may_resume_a_link(net) ||
+                           net->leader_failed);
 }
 
 static void report(struct net_peer *net, enum replica_input_type type,

@@ -101,5 +101,29 @@ def test_a_list_of_watches_that_does_not_fit_is_refused():
         watchers[0].must([table.request('setData', path='/')])
 
 
+def test_a_follower_that_applies_slowly_stays_within_its_memory():
+    limit = 256 << 20
+    with table.start(limit=limit) as ensemble:
+        leader, follower = ensemble.leader(), ensemble.followers()[0]
+        owner = table.Client(leader.address, logins=1)
+        owner.must([table.request('create', path='/own', acl=table.OWN_ACL)])
+        # The follower checks every change for every watcher, but the watchers
+        # have no permission to receive the events.
+        watchers = [table.Client(follower.address, logins=0)
+                    for _ in range(900)]
+        for watcher in watchers:
+            watcher.must([table.request('addWatch', path='/own', mode=0)])
+        owner.must([table.multi('setData', ['/own'] * table.PARTS)] * 40)
+        value = table.request('setData', path='/', data=b'v' * table.FRAME)
+        owner.must([value] * (limit // table.FRAME))
+        for watcher in watchers:
+            watcher.close()
+        last = int(leader.info(30)['Zxid'], 16)
+        wait_for(lambda: not follower.alive() or
+                 int(follower.info(30).get('Zxid', '0'), 16) >= last,
+                 'the follower to catch up', 120)
+        assert follower.alive()
+
+
 if __name__ == '__main__':
     sys.exit(named_tests.main(globals()))

@@ -44,6 +44,12 @@ void loop_input(struct loop *loop, struct replica_input *input)
     }
 }
 
+bool loop_is_backlogged(const struct loop *loop)
+{
+    (void)loop;
+    return false;
+}
+
 bool loop_peers_full(struct loop *loop)
 {
     return loop->frames_max != 0 && loop->frames_now >= loop->frames_max;
