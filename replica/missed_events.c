@@ -234,8 +234,9 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
     }
 }
 
-/* Acts on the notes whose paths the connection may read now. */
-static void catch_up(struct replica *r, struct backlog *backlog,
+/* Acts on the notes whose paths the connection may read now. Returns true if
+ * the connection must be closed. */
+static bool catch_up(struct replica *r, struct backlog *backlog,
                      struct conn *conn)
 {
     LIST_EACH (&backlog->notes, at, after) {
@@ -260,17 +261,15 @@ static void catch_up(struct replica *r, struct backlog *backlog,
         }
         drop_note(r, backlog, note);
         if (budget_exhausted(&r->budget) && !list_empty(&backlog->notes)) {
-            return; /* a later tick continues */
+            return false; /* a later tick continues */
         }
     }
     backlog->fence_changes = r->fences.table->changes;
     backlog->auth_count = conn->auth.count;
-    if (backlog->reconnect && conn->state != CONN_GONE) {
-        conn_close(r, conn, "its watches missed events behind a subtree ACL");
-    }
+    return backlog->reconnect && conn->state != CONN_GONE;
 }
 
-void missed_events_tick(struct replica *r)
+struct conn *missed_events_catch_up(struct replica *r)
 {
     struct map *by_conn = &r->missed.by_conn;
     size_t left = min_size(map_count(by_conn), CONNS_PER_TICK);
@@ -278,7 +277,7 @@ void missed_events_tick(struct replica *r)
     /* A multi that replaces a subtree ACL leaves the subtree open while it is
      * half applied. A job may be iterating over the watches. */
     if (r->delivery.active || r->job.type != JOB_NONE) {
-        return;
+        return NULL;
     }
     for (; left > 0 && !budget_exhausted(&r->budget); left--) {
         struct backlog *backlog = backlog_of(map_first(by_conn));
@@ -288,8 +287,10 @@ void missed_events_tick(struct replica *r)
         budget_charge(&r->budget, 1);
         if (conn != NULL &&
             (backlog->fence_changes != r->fences.table->changes ||
-             backlog->auth_count != conn->auth.count)) {
-            catch_up(r, backlog, conn);
+             backlog->auth_count != conn->auth.count) &&
+            catch_up(r, backlog, conn)) {
+            drop_backlog(r, backlog);
+            return conn;
         }
         if (conn == NULL || list_empty(&backlog->notes)) {
             drop_backlog(r, backlog);
@@ -298,4 +299,5 @@ void missed_events_tick(struct replica *r)
             map_add_number(by_conn, &backlog->link, id);
         }
     }
+    return NULL;
 }

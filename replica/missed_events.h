@@ -40,7 +40,8 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
 void missed_events_withhold(struct replica *r, const struct conn *conn,
                             enum zk_event_type type, struct slice path,
                             bool one_shot);
-/* Notifies the connections that have regained access. */
-void missed_events_tick(struct replica *r);
+/* Notifies the connections that have regained access. Stops at the first
+ * connection that the caller must close, and returns it; otherwise NULL. */
+struct conn *missed_events_catch_up(struct replica *r);
 
 #endif

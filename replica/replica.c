@@ -201,6 +201,16 @@ static void conn_input(struct replica *r, const struct replica_input *input)
     }
 }
 
+static void report_missed_events(struct replica *r)
+{
+    struct conn *conn;
+
+    while ((conn = missed_events_catch_up(r)) != NULL) {
+        budget_charge(&r->budget, COST_EVENT);
+        conn_close(r, conn, "its watches missed events behind a subtree ACL");
+    }
+}
+
 static void tick(struct replica *r, uint32_t ticks_late)
 {
     replica_zab(
@@ -213,7 +223,7 @@ static void tick(struct replica *r, uint32_t ticks_late)
     backup_tick(r);
     find_tick(r);
     fences_tick(r);
-    missed_events_tick(r);
+    report_missed_events(r);
     restore_tick(r);
     feed_tick(r);
     long_lists_tick(r);
