@@ -101,7 +101,7 @@ const char *recipe_node_path(const struct recipe_node *node)
     return node->path;
 }
 
-static void search_again(void *arg);
+static void search_again(void *node);
 
 static void failed(struct recipe_node *node, int code)
 {

@@ -11,7 +11,7 @@ import re
 import subprocess
 import sys
 import tempfile
-from typing import Dict, Iterator, List, NamedTuple, Tuple
+from typing import Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import dropin  # noqa: E402
@@ -20,10 +20,11 @@ from corral_server import CorralServer  # noqa: E402
 
 BAD_ARGUMENTS, INVALID_STATE = -8, -9
 SCRATCH = tempfile.TemporaryDirectory(prefix='api-calls-')
+Table = List[Tuple[str, Optional[str]]]
 
 # The first pattern that matches the end of "FUNCTION: PARAMETER" gives a valid
 # argument. The names are those of tests/client/api_corral.c.
-CORRAL_ARGUMENTS = [
+CORRAL_ARGUMENTS: Table = [
     (r'corral_(close\w*|leave): struct corral \*client', 'new_client()'),
     (r'struct corral \*client', 'shared'),
     (r'(release\w*|unlock): struct corral_claim \*\w+', 'held_claim()'),
@@ -62,7 +63,7 @@ CORRAL_OPTIONAL = (
     r'^corral_(?!add_watch)\w+: const struct corral_watch|'
     r'^corral_(create|set)(_wait)?(_sized)?: const void \*data')
 
-DROPIN_ARGUMENTS = [
+DROPIN_ARGUMENTS: Table = [
     (r'zookeeper_close: zhandle_t \*zh', 'new_client()'),
     (r'zhandle_t \*zh', 'shared'),
     (r'char \*path', 'new_path()'),

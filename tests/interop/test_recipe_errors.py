@@ -135,7 +135,8 @@ def watch_group(client: Client, path: str) -> None:
     outcomes: 'queue.Queue[int]' = queue.Queue()
     client.recipe(
         'group_subscribe', 'group_destroy', path,
-        libcorral.ChangeFn(lambda _, kind: kind == 0 and outcomes.put(OK)),
+        libcorral.ChangeFn(
+            lambda _, kind: outcomes.put(OK) if kind == 0 else None),
         libcorral.CodeFn(lambda _, code: outcomes.put(code)), None)
     first_outcome(outcomes)
 
