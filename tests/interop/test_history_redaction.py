@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""A redaction reaches every server, however and whenever it catches up, and the
-number of redactions is unlimited."""
+"""A redaction reaches every server, however and whenever it catches up, and
+the number of redactions is unlimited."""
 
 import os
 import sys

@@ -127,7 +127,8 @@ def test_the_history_gives_way_when_another_program_fills_the_disk() -> None:
         overwrite(wire, '/a', 3)
         wait_for(lambda: len(chapters(wire)) > 3, 'several chapters')
         with open(server.disk() + '/other', 'wb') as other:
-            os.posix_fallocate(other.fileno(), 0, server.free_bytes() - MB // 4)
+            os.posix_fallocate(other.fileno(), 0,
+                               server.free_bytes() - MB // 4)
         overwrite(wire, '/a', 4)
         equal(wire.page(h.STATE, '/a', zxid=zxid)['outcome'], h.ANSWERED)
         assert re.search('history_dropped.*too little free space',
