@@ -81,6 +81,10 @@ struct log {
     size_t next_cursor; /* the oldest one, replaced next */
 };
 
+/* ---- names.c */
+/* Reads log.GENERATION.ZXID. False: this is not the name of a segment. */
+bool log_parse_name(const char *name, uint32_t *generation, zxid_t *first);
+
 /* ---- log_scan.c */
 /* Verifies all segments of the generation; changes nothing. ERR_CORRUPT: the
  * damage was reported to the volume. ERR_IO. */
@@ -88,8 +92,6 @@ int log_scan(struct log *log, struct volume *volume, const struct state *state);
 /* After a scan without damage: cuts the torn tail, removes leftovers, syncs
  * what exists, and opens the last segment for appending. */
 int log_open(struct log *log, uint64_t segment_size);
-/* Reads log.GENERATION.ZXID. False: this is not the name of a segment. */
-bool log_parse_name(const char *name, uint32_t *generation, zxid_t *first);
 /* Removes one file of another generation. */
 int log_collect(struct log *log);
 void log_mark(struct segment *segment, zxid_t before, uint64_t offset);

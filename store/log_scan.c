@@ -25,19 +25,6 @@ static int compare_segments(const void *a, const void *b)
 }
 
 /* Decimal and hexadecimal, as log_path_in() writes them. */
-bool log_parse_name(const char *name, uint32_t *generation, zxid_t *first)
-{
-    char again[64];
-
-    if (sscanf(name, "log.%" SCNu32 ".%" SCNx64, // NOLINT(cert-err34-c)
-               generation, first) != 2) {
-        return false;
-    }
-    (void)snprintf(again, sizeof(again), "log.%" PRIu32 ".%" PRIx64,
-                   *generation, *first);
-    return strcmp(again, name) == 0;
-}
-
 struct segment *log_push_segment(struct log *log, zxid_t first)
 {
     log->segments = mem_grow(log->segments, &log->capacity, log->count + 1,

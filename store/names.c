@@ -1,5 +1,6 @@
 /* Recognises a store's files by their names. */
 #include <dirent.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -7,9 +8,23 @@
 #include "base/buf.h"
 #include "base/text_file.h"
 #include "store/checkpoint.h"
+#include "store/log.h"
 #include "store/store.h"
 
 #define PID_SIZE_MAX 24
+
+bool log_parse_name(const char *name, uint32_t *generation, zxid_t *first)
+{
+    char again[64];
+
+    if (sscanf(name, "log.%" SCNu32 ".%" SCNx64, // NOLINT(cert-err34-c)
+               generation, first) != 2) {
+        return false;
+    }
+    (void)snprintf(again, sizeof(again), "log.%" PRIu32 ".%" PRIx64,
+                   *generation, *first);
+    return strcmp(again, name) == 0;
+}
 
 static bool begins(const char *name, const char *prefix)
 {
