@@ -32,6 +32,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <limits.h>
 #include <pthread.h>
 #include <stdarg.h>
@@ -571,6 +572,33 @@ int rename(const char *from, const char *to)
     return done;
 }
 
+/* These are guarded by the lock. */
+static ino_t counted_inode;
+static int names_counted;
+
+static int count_name(const char *path, const struct stat *st, int type,
+                      struct FTW *place)
+{
+    (void)path;
+    (void)place;
+    names_counted += type == FTW_F && st->st_ino == counted_inode;
+    return 0;
+}
+
+/* A file keeps its blocks until its last name is removed. The link count cannot
+ * tell that, because it includes the links that save() has made. */
+static bool is_last_name(const struct stat *st)
+{
+    if (st->st_nlink == 1 || control == NULL ||
+        control->free_bytes == UINT64_MAX) {
+        return true;
+    }
+    counted_inode = st->st_ino;
+    names_counted = 0;
+    (void)nftw(root, count_name, 8, FTW_PHYS); // NOLINT(concurrency-mt-unsafe)
+    return names_counted <= 1;
+}
+
 int unlink(const char *path)
 {
     char full[PATH_MAX];
@@ -587,7 +615,7 @@ int unlink(const char *path)
         struct stat st;
 
         if (exists) {
-            if (stat(full, &st) == 0) {
+            if (stat(full, &st) == 0 && is_last_name(&st)) {
                 give_space((uint64_t)st.st_blocks * 512);
             }
             if (recording() && !is_lock(full)) {
