@@ -512,9 +512,9 @@ bool replica_has_work(const struct replica *r)
            !r->server.fatal;
 }
 
-size_t replica_unapplied_bytes(const struct replica *r)
+bool replica_is_backlogged(const struct replica *r)
 {
-    return r->route.queued_bytes;
+    return r->route.queued_bytes > r->config.backlog_max;
 }
 
 int64_t replica_due_ms(const struct replica *r)

@@ -33,6 +33,7 @@ struct replica_config {
     /* With more unsent bytes, a connection's held reads wait for
      * REPLICA_CLIENT_DRAINED. */
     uint32_t output_mark;
+    uint64_t backlog_max; /* bytes; see replica_is_backlogged() */
     /* From the kernel: for the ensemble's id and hash seeds. */
     uint8_t entropy[32];
     bool ttl_nodes, hard_quotas, skip_acl, digest_enabled;
@@ -280,8 +281,9 @@ void replica_step(struct replica *replica, const struct replica_input *input,
 zxid_t replica_applied(const struct replica *replica);
 /* True: step CONTINUE is due soon. */
 bool replica_has_work(const struct replica *replica);
-/* Returns the size of the committed transactions that wait to be applied. */
-size_t replica_unapplied_bytes(const struct replica *replica);
+/* Returns true if the committed transactions that wait to be applied exceed
+ * backlog_max. */
+bool replica_is_backlogged(const struct replica *replica);
 /* True: STORE_RESULT of appends may wait for the next other input. */
 bool replica_appends_may_wait(const struct replica *replica);
 /* True: all that it does is to send the leader this ACK, with its zxid. */

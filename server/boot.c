@@ -12,12 +12,16 @@
 #include "base/mem.h"
 #include "proto/members_text.h"
 #include "server/audit.h"
+#include "server/clients/machine_memory.h"
 #include "server/config/config.h"
 #include "server/migrate/cluster.h"
 #include "server/migrate/migrate.h"
 #include "server/operator.h"
 #include "server/own_data.h"
 #include "server/zookeeper_data.h"
+
+/* Transactions that wait to be applied may use this fraction of the memory. */
+#define BACKLOG_SHARE 8
 
 /* Clients that watch set their watches again soon after each event. */
 #define LAZY_AFTER_MS 3000
@@ -151,6 +155,7 @@ static void replica_from(const struct config *config,
     replica->children_max = config->children_max;
     replica->children_bytes_max = config->children_bytes_max;
     replica->output_mark = config->output_mark;
+    replica->backlog_max = memory_usable() / BACKLOG_SHARE;
     replica->slow_request_ms = config->slow_request_ms;
     fill_random(replica->entropy, sizeof(replica->entropy));
     replica->ttl_nodes = config->ttl_nodes;

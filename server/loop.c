@@ -20,7 +20,6 @@
 #include "server/audit.h"
 #include "server/boot.h"
 #include "server/clients/clients.h"
-#include "server/clients/machine_memory.h"
 #include "server/config/config.h"
 #include "server/disk.h"
 #include "server/due.h"
@@ -77,9 +76,6 @@ struct end {
     bool stopping;
 };
 
-/* Transactions that wait to be applied may use this fraction of the memory. */
-#define BACKLOG_SHARE 8
-
 struct loop {
     struct config *config; /* changed by members_follow() only */
     struct event_base *base;
@@ -100,7 +96,6 @@ struct loop {
     struct store_op *ops; /* collected for the disk thread */
     size_t ops_count, ops_capacity;
 
-    uint64_t backlog_max; /* see loop_is_backlogged() */
     struct wakeup wakeup;
     int64_t now_ms, wall_ms; /* when the clocks were last read */
     struct steps steps;
@@ -313,7 +308,6 @@ int loop_create(struct config *config, struct restart_state *left,
     CHECK(made->base != NULL);
     made->config = config;
     made->left = left;
-    made->backlog_max = memory_usable() / BACKLOG_SHARE;
     made->steps.what = "";
     replica_effects_init(&made->effects);
     err = boot_open(config, left, &store, &made->replica);
@@ -515,7 +509,7 @@ bool loop_peers_full(struct loop *loop)
 
 bool loop_is_backlogged(const struct loop *loop)
 {
-    return replica_unapplied_bytes(loop->replica) >= loop->backlog_max;
+    return replica_is_backlogged(loop->replica);
 }
 
 bool loop_full(struct loop *loop)

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "server/admin/admin_internal.h"
-#include "server/clients/machine_memory.h"
 
 bool admin_watch_sum(struct admin_job *job, struct buf *out)
 {
@@ -75,9 +74,10 @@ struct copied {
 
 #define PATH_GUESS 24
 #define PAGE 4096
-/* The copy may use this fraction of the memory. It can be far larger than the
- * watches, because connections that watch the same path share its text. */
-#define COPY_SHARE 8
+/* The copy is limited to half of clientMemoryMax, or to this size if that is
+ * more. It can be far larger than the watches, because connections that watch
+ * the same path share its text. */
+#define COPY_MAX_LEAST ((size_t)16 * 1024 * 1024)
 
 /* Memory costs more when it is first touched than the copying does: that is
  * done while requests go on. */
@@ -87,7 +87,8 @@ static bool make_room(struct admin_job *job)
         struct inspect_server server;
 
         admin_look(job, &server);
-        job->copy_max = (size_t)(memory_usable() / COPY_SHARE);
+        job->copy_max = max_size(
+            COPY_MAX_LEAST, (size_t)(job->view.client_memory.held_max / 2));
         (void)buf_extend(
             &job->copy,
             min_size(job->copy_max, (server.watches_data + 1) *
@@ -167,10 +168,11 @@ static void show_watch(struct admin_job *job, bool by_path, struct buf *out)
 
 static void refuse_list(struct admin_job *job, struct buf *out)
 {
-    (void)snprintf(job->error, sizeof(job->error),
-                   "cannot list the watches: the list needs more than 1/%d of "
-                   "the server's memory (use wchs for a summary)",
-                   COPY_SHARE);
+    (void)snprintf(
+        job->error, sizeof(job->error),
+        "cannot list the watches: the list needs more than %zu bytes "
+        "(use wchs for a summary, or raise clientMemoryMax)",
+        job->copy_max);
     if (!job->as_json) {
         buf_printf(out, "%s\n", job->error);
     }
