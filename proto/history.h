@@ -7,7 +7,9 @@
 
 /* ZooKeeper closes the connection after an operation that it does not know, so
  * a client first asks whether this exists. No node can have such a path, but
- * servers that know the operation answer ZK_OK, with a stat of zeros. */
+ * servers that know the operation answer ZK_OK. No ACL or fence has changed
+ * after the stat's mzxid, which release 0.3.0 leaves 0. The other fields of the
+ * stat are 0. */
 #define ZK_HISTORY_PROBE "corral:history"
 
 /* Each question has a path and a moment: zxid, or time with ZK_HISTORY_BY_TIME.

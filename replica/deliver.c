@@ -305,6 +305,11 @@ static void finish(struct replica *r)
     struct delivery *d = &r->delivery;
 
     r->zxid_delivered = d->zxid;
+    if (d->txn.op == ZK_OP_SET_ACL ||
+        r->fence_changes != r->fences.table->changes) {
+        r->zxid_permissions = d->zxid;
+        r->fence_changes = r->fences.table->changes;
+    }
     feed_deliver(r, d->zxid, d->payload);
     if (members_in(blob_bytes(d->payload))) {
         members_record_set(r, d->zxid, blob_ref(d->payload));

@@ -121,6 +121,7 @@ void load_end(struct replica *r, zxid_t zxid)
     tree_load_end(r->tree);
     r->load.active = false;
     r->zxid_delivered = zxid;
+    r->zxid_permissions = zxid;
     r->checkpoint.zxid = zxid;
     if (zxid == 0 && !r->load.marker_seen) {
         return; /* the disk was empty */

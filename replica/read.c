@@ -39,7 +39,7 @@ static enum zk_code exists(struct replica *r, struct conn *conn,
         return code;
     }
     if (node == NULL && slice_equal_text(path, ZK_HISTORY_PROBE)) {
-        reply->stat = (struct zk_stat){0};
+        reply->stat = (struct zk_stat){.mzxid = r->zxid_permissions};
         return ZK_OK;
     }
     if (path.len > 0 && memchr(path.ptr, '\0', path.len) != NULL) {

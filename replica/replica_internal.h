@@ -82,6 +82,10 @@ struct replica {
     struct slice reading;
 
     zxid_t zxid_delivered;
+    /* No ACL or fence has changed after this zxid (see ZK_HISTORY_PROBE), at
+     * which fences.table->changes had the value fence_changes. */
+    zxid_t zxid_permissions;
+    uint64_t fence_changes;
     struct server_state server;
     struct role role;
     struct service service;
