@@ -130,6 +130,17 @@ static void begin(void *arg)
     }
 }
 
+int client_history_probe(struct corral *client, corral_done_fn *done, void *arg)
+{
+    struct client_request probe = {
+        .op = ZK_OP_EXISTS, .path_watch.path = SLICE_LITERAL(ZK_HISTORY_PROBE)};
+
+    return client->conn.link.has_history
+               ? client_submit(client, &probe,
+                               &(struct completion){.done = done, .arg = arg})
+               : CORRAL_UNIMPLEMENTED;
+}
+
 void client_history_add_bell(struct corral *client, struct history_bell *bell)
 {
     list_push_back(&client->conn.session.bells, &bell->link);

@@ -12,6 +12,11 @@
 int client_history_ask(struct corral *client, const char *path,
                        const struct corral_history_options *options,
                        corral_page_fn *done, void *arg);
+/* Requests the stat of ZK_HISTORY_PROBE. Returns UNIMPLEMENTED unless this
+ * connection's server has answered a probe before. Call this on the client's
+ * thread. */
+int client_history_probe(struct corral *client, corral_done_fn *done,
+                         void *arg);
 /* OK, BAD_ARGUMENTS. */
 int client_history_check_moment(enum corral_moment moment, int64_t at);
 
@@ -36,7 +41,7 @@ const char *client_history_cluster(const struct corral *client);
 uint64_t client_history_viewpoint(const struct corral *client);
 /* Writes a tag for each of the client's first `max` credentials, and returns
  * their number. Call this on the client's thread. Tags become part of change
- * feed cursors, so they are stable and too short to identify a password. */
+ * feed cursors, so they are stable, and reveal only 16 bits of a password. */
 size_t client_history_credentials(const struct corral *client, uint16_t *tags,
                                   size_t max);
 

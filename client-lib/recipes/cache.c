@@ -146,15 +146,20 @@ static void pause_due(void *arg)
 }
 
 /* Keeps the place of a quiet subtree from getting too old, and notices when
- * the root becomes unreadable or readable. */
+ * znodes become unreadable or readable. */
 static void mark_due(void *arg)
 {
     struct corral_cache *cache = arg;
 
     recipe_timer_set(&cache->mark, MARK_MS);
+    recipe_ref(&cache->recipe);
     if (cache->known) {
         cache_read_mark(cache);
     }
+    if (cache->known && !cache->recipe.ended) {
+        cache_check_permissions(cache);
+    }
+    recipe_unref(&cache->recipe);
 }
 
 static void state(void *recipe, enum corral_state state)

@@ -34,7 +34,9 @@ struct cache_node {
 /* Where in the history the nodes are. */
 struct cache_place {
     char cluster[CLUSTER_TEXT_SIZE]; /* "": not known */
-    int64_t zxid;       /* they reflect all changes up to it; 0: not known */
+    int64_t zxid; /* they reflect all changes up to it; 0: not known */
+    /* They reflect all changes of permissions up to this zxid. 0: unknown. */
+    int64_t checked;
     uint64_t viewpoint; /* client_history_viewpoint() of the reads */
 };
 
@@ -64,6 +66,7 @@ struct corral_cache {
     size_t under_way;  /* requests without an answer */
     size_t walk_left;  /* jobs and requests of the walk */
     bool walking, known;
+    bool checking; /* cache_check_permissions() is in progress. */
 };
 
 /* ---- cache_nodes.c: functions that report need a reference --------------- */
@@ -115,6 +118,9 @@ void cache_read_event(struct corral_cache *cache,
 
 /* Makes the cache known again. Its watch is set. */
 void cache_catch_up(struct corral_cache *cache);
+/* Reads the subtree again if the client's permissions in it have changed. The
+ * cache must be known. */
+void cache_check_permissions(struct corral_cache *cache);
 
 /* ---- cache.c ------------------------------------------------------------- */
 

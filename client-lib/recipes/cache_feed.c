@@ -1,7 +1,8 @@
 /* After a break, asks the server's history which nodes have changed since the
  * cache's place, so that only those are read again. Whatever goes wrong leads
- * to a walk. A connected cache asks for no changes: the watch is quicker, and
- * needs no index. */
+ * to a walk. A connected cache relies on its watch, which is quicker and needs
+ * no index. It queries the history only after an ACL or a fence has changed,
+ * because such a change has no watch event. */
 #include <stdio.h>
 
 #include "base/mem.h"
@@ -67,10 +68,9 @@ static void read_all(struct corral_cache *cache)
 
 /* ---- what has changed ---------------------------------------------------- */
 
-static void on_changes(void *arg, const struct corral_page *page);
-
 /* False: the client refuses. */
-static bool ask(struct catch_up *catch_up, const char *next)
+static bool ask(struct catch_up *catch_up, const char *next,
+                corral_page_fn *done)
 {
     struct corral_cache *cache = catch_up->cache;
     struct corral_history_options options = {.question = CORRAL_HISTORY_CHANGES,
@@ -81,8 +81,8 @@ static bool ask(struct catch_up *catch_up, const char *next)
                                              .next = next,
                                              .wait_ms = INDEX_WAIT_MS};
 
-    return corral_history(cache->recipe.client, cache->path, &options,
-                          on_changes, catch_up) == CORRAL_OK;
+    return corral_history(cache->recipe.client, cache->path, &options, done,
+                          catch_up) == CORRAL_OK;
 }
 
 static bool is_current(const struct catch_up *catch_up)
@@ -131,7 +131,7 @@ static void on_changes(void *arg, const struct corral_page *page)
     } else {
         take_changes(catch_up, page);
         if (is_current(catch_up) && page->next != NULL) {
-            if (ask(catch_up, page->next)) {
+            if (ask(catch_up, page->next, on_changes)) {
                 return;
             }
             read_all(cache);
@@ -160,10 +160,99 @@ void cache_catch_up(struct corral_cache *cache)
     catch_up = MEM_NEW(struct catch_up);
     *catch_up = (struct catch_up){
         .cache = cache, .walk = cache->walk, .from = cache->place};
-    if (ask(catch_up, NULL)) {
+    if (ask(catch_up, NULL, on_changes)) {
         recipe_ref(&cache->recipe);
     } else {
         mem_free(catch_up);
         read_all(cache);
+    }
+}
+
+/* ---- changes of permissions ---------------------------------------------- */
+
+/* Records that no permission has changed up to zxid, unless zxid is 0. */
+static void end_check(struct catch_up *check, int64_t zxid)
+{
+    struct corral_cache *cache = check->cache;
+
+    if (is_current(check) && zxid > cache->place.checked) {
+        recipe_lock(&cache->recipe);
+        cache->place.checked = zxid;
+        recipe_unlock(&cache->recipe);
+    }
+    cache->checking = false;
+    mem_free(check);
+    recipe_unref(&cache->recipe);
+}
+
+static bool changes_permissions(const struct corral_page *page)
+{
+    for (size_t i = 0; i < page->entries_count; i++) {
+        if (page->entries[i].kind == CORRAL_ENTRY_GONE ||
+            page->entries[i].kind == CORRAL_ENTRY_APPEARED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A walk reports only differences, so it repeats nothing that the watch has
+ * reported. After a lost connection, the next check starts at the same zxid. */
+static void on_checked_page(void *arg, const struct corral_page *page)
+{
+    struct catch_up *check = arg;
+    struct corral_cache *cache = check->cache;
+    bool unchanged = page->code == CORRAL_OK && !changes_permissions(page);
+
+    check->changes += CHANGES_OF_PAGE + page->entries_count;
+    if (!is_current(check) || page->code == CORRAL_CONNECTION_LOSS ||
+        recipe_session_ended(page->code)) {
+        end_check(check, 0);
+    } else if (unchanged && page->next == NULL) {
+        end_check(check, page->zxid);
+    } else if (!unchanged ||
+               check->changes > CHANGES_MIN + 2 * map_count(&cache->nodes) ||
+               !ask(check, page->next, on_checked_page)) {
+        read_all(cache);
+        end_check(check, 0);
+    }
+}
+
+static void on_probe(void *arg, const struct corral_result *result)
+{
+    struct catch_up *check = arg;
+
+    if (!is_current(check) || result->code != CORRAL_OK) {
+        end_check(check, 0);
+    } else if (result->stat->mzxid <= check->from.zxid) {
+        /* Release 0.3.0 reports 0, which proves nothing. */
+        end_check(check, result->stat->mzxid == 0 ? 0 : result->zxid);
+    } else if (check->from.cluster[0] == '\0' ||
+               !ask(check, NULL, on_checked_page)) {
+        read_all(check->cache);
+        end_check(check, 0);
+    }
+}
+
+void cache_check_permissions(struct corral_cache *cache)
+{
+    struct corral *client = cache->recipe.client;
+    struct catch_up *check;
+
+    if (cache->checking || cache->walk_left > 0) {
+        return;
+    }
+    if (cache->place.viewpoint != client_history_viewpoint(client)) {
+        read_all(cache);
+        return;
+    }
+    check = MEM_NEW(struct catch_up);
+    *check = (struct catch_up){
+        .cache = cache, .walk = cache->walk, .from = cache->place};
+    check->from.zxid = cache->place.checked;
+    cache->checking = true;
+    recipe_ref(&cache->recipe);
+    if (client_history_probe(client, on_probe, check) != CORRAL_OK) {
+        end_check(check, 0);
     }
 }

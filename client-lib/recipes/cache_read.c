@@ -150,6 +150,11 @@ static void count_answer(struct corral_cache *cache, const struct job *job,
                          int64_t zxid)
 {
     cache->walk_left -= job->walks;
+    if (cache->place.checked == 0) { /* This is a full walk's first answer. */
+        recipe_lock(&cache->recipe);
+        cache->place.checked = zxid;
+        recipe_unlock(&cache->recipe);
+    }
     if (!cache->walking || cache->walk_left > 0) {
         return;
     }

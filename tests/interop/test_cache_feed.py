@@ -188,6 +188,40 @@ def test_a_connected_one_asks_for_no_changes() -> None:
             assert questions() > 1
 
 
+def test_a_connected_cache_notices_changes_of_permissions() -> None:
+    """All cases share one wait, because a cache checks every 15 s."""
+    with contextlib.ExitStack() as stack:
+        caches = []
+        for config in '', 'historyBytes=0\n':
+            own = stack.enter_context(server(config))
+            zk = stack.enter_context(writer(own.hosts))
+            zk.add_auth('digest', SUPER)
+            for path in '/a/closed', '/a/deleted', '/a/opened', '/f/in/key':
+                zk.create(path, b'old', makepath=True)
+            zk.set_acls('/a/opened', CLOSED)
+            by_acl = stack.enter_context(mirror(own.address, '/a'))
+            by_acl.becomes({'/a': '', '/a/closed': 'old', '/a/deleted': 'old'},
+                           'at first')
+            zk.set_acls('/a/opened', OPEN_ACL_UNSAFE)
+            for path in '/a/closed', '/a/deleted':
+                zk.set_acls(path, CLOSED)
+            zk.delete('/a/deleted')
+            by_fence = stack.enter_context(mirror(own.address, '/f'))
+            by_fence.becomes(readable(zk, '/f'), 'at first')
+            root = operator(own.hosts)
+            root('fence', 'set', '/f/in', 'digest:shop:secret:cdrwa')
+            zk.set('/f/in/key', b'new')
+            root('fence', 'remove', '/f/in')
+            caches.append((by_acl, by_fence, readable(zk, '/f')))
+        for by_acl, by_fence, wanted in caches:
+            by_acl.becomes({'/a': '', '/a/opened': 'old'}, 'ACLs')
+            equal(sorted(line[:2] for line in by_acl.told[4:]),
+                  [['added', '/a/opened'], ['removed', '/a/closed'],
+                   ['removed', '/a/deleted']])
+            by_fence.becomes(wanted, 'a subtree ACL')
+            equal(sum(line[-1] == 'new' for line in by_fence.told), 1)
+
+
 def test_the_history_may_come_and_go() -> None:
     with server('historyBytes=0\n') as own:
         operator(own.hosts)('create', '/t', 'first')
