@@ -18,6 +18,8 @@
 
 #define HEX "0123456789abcdef"
 enum { CLUSTER_DIGITS_MIN = 16, CLUSTER_DIGITS_MAX = 64, TAG_DIGITS = 4 };
+/* Trying the subsets of more tags would match too many cursors by chance. */
+enum { COMBINED_TAGS_MAX = 8 };
 
 /* The pages of one question. */
 struct pages {
@@ -384,17 +386,21 @@ static bool has_no_state(const struct feed *feed, int code)
 /* Additional credentials are accepted, because they hide no change. */
 bool feed_use_credentials(struct feed *feed, const uint16_t *tags, size_t count)
 {
+    size_t combined = min_size(count, COMBINED_TAGS_MAX);
     bool included = feed->tag == 0;
     uint16_t all = 0;
 
-    for (size_t first = 0; first < count; first++) {
+    for (size_t i = 0; i < count; i++) {
+        all = (uint16_t)(all + tags[i]);
+    }
+    included = included || all == feed->tag;
+    for (unsigned subset = 1; !included && subset < 1U << combined; subset++) {
         uint16_t sum = 0;
 
-        for (size_t i = first; i < count; i++) {
-            sum = (uint16_t)(sum + tags[i]);
-            included = included || sum == feed->tag;
+        for (size_t i = 0; i < combined; i++) {
+            sum = (uint16_t)(sum + (subset >> i & 1U) * tags[i]);
         }
-        all = (uint16_t)(all + tags[first]);
+        included = sum == feed->tag;
     }
     feed->tag = included ? all : feed->tag;
     return included;

@@ -160,9 +160,8 @@ static void take_answer(struct corral_follower *follower,
     if (page->code == CORRAL_OK &&
         !feed_use_credentials(follower->feed, tags, count)) {
         finish(follower, CORRAL_HISTORY_UNKNOWN,
-               "the cursor was issued for other credentials, so changes could "
-               "be missed; read the state again, or also use those "
-               "credentials");
+               "the cursor was issued for other credentials, and changes could "
+               "be missed without them");
         return;
     }
     switch (feed_take(follower->feed, page)) {

@@ -312,6 +312,22 @@ def test_a_cursor_needs_the_credentials_that_it_was_issued_for() -> None:
                   [('deleted', '/s/a')])
 
 
+def test_additional_credentials_are_accepted_in_any_position() -> None:
+    def logins(users: str) -> List[str]:
+        return [word for user in users
+                for word in ('-a', 'digest:%s:secret' % user)]
+
+    with server() as own:
+        cli = Cli(own.hosts)
+        cursor = last_id(cli.json(*logins('ab'), 'follow', '--once'))
+        cli('create', '/a', 'new')
+        resume = ('follow', '--once', '--from', cursor, '/a')
+        for users in 'xab', 'axb', 'bxya':
+            equal(changes(cli.json(*logins(users), *resume)),
+                  [('created', '/a', 'new')])
+        equal(cli.result(*logins('axy'), *resume)[0], UNKNOWN)
+
+
 def test_the_operators_cursor_survives_a_new_operator_password() -> None:
     with server() as own:
         login = ('--auth-file', own.data_dir + '/operator.auth')
