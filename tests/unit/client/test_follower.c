@@ -175,6 +175,27 @@ Test(follower, a_server_catches_up_before_a_cursor_is_used)
     finish(&scene);
 }
 
+Test(follower, the_next_server_catches_up_before_the_feed_continues)
+{
+    struct scene scene;
+
+    begin(&scene, (struct corral_follow_options){.id = NULL});
+    answer(&scene, quiet(5));
+    hears(&scene, "mark@5 current@5 ");
+    fake_hang_up(&scene.fake);
+    hears(&scene, "stale ");
+    (void)fake_accept(&scene.fake);
+    fake_welcome(&scene.fake, FAKE_TIMEOUT_MS);
+    answer_sync(&scene);
+    fake_reply(&scene.fake,
+               &(struct client_reply){
+                   .op = ZK_OP_EXISTS,
+                   .xid = fake_expect(&scene.fake, ZK_OP_EXISTS).xid});
+    cr_assert_eq(answer(&scene, quiet(6)).zxid, 5);
+    hears(&scene, "current@6 ");
+    finish(&scene);
+}
+
 Test(follower, a_cursor_that_is_ahead_even_after_the_sync_is_rejected)
 {
     struct scene scene;
