@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "proto/fence.h"
+#include "proto/redaction.h"
 #include "tools/corral/text.h"
 
 #define WINDOW 2000
@@ -146,26 +147,26 @@ static void change_answered(void *arg, const struct corral_result *result)
     mem_free(change);
 }
 
-/* "setacl -R / open" is meant for the nodes, and would open every fence. */
-static void spare_fences(const struct cli *cli, const char *top,
-                         struct cli_paths *paths)
+/* Removes the paths in a system subtree, unless the user has named that
+ * subtree. Returns true if any path was removed. Servers refuse to change
+ * fences and redactions, and "setacl -R /" is not meant for them. */
+static bool skip_system(const struct cli *cli, const char *top,
+                        const char *system, struct cli_paths *paths)
 {
-    size_t kept = 0;
+    size_t kept = 0, count = paths->count;
 
-    if (cli_chroot(cli)[0] != '\0' || cli_path_is_below(top, FENCES_PATH)) {
-        return;
+    if (cli_chroot(cli)[0] != '\0' || cli_path_is_below(top, system)) {
+        return false;
     }
     for (size_t i = 0; i < paths->count; i++) {
-        if (cli_path_is_below(paths->items[i], FENCES_PATH)) {
+        if (cli_path_is_below(paths->items[i], system)) {
             mem_free(paths->items[i]);
         } else {
             paths->items[kept++] = paths->items[i];
         }
     }
-    if (kept < paths->count && !cli->json) {
-        cli_notice(cli, "the fences stay as they are: see corral fence list");
-    }
     paths->count = kept;
+    return kept < count;
 }
 
 int cli_change_below(struct cli *cli, struct corral *client, const char *path,
@@ -183,7 +184,10 @@ int cli_change_below(struct cli *cli, struct corral *client, const char *path,
         cli_paths_finish(&paths);
         return status;
     }
-    spare_fences(cli, path, &paths);
+    (void)skip_system(cli, path, REDACTIONS_PATH, &paths);
+    if (skip_system(cli, path, FENCES_PATH, &paths) && !cli->json) {
+        cli_notice(cli, "the fences stay as they are: see corral fence list");
+    }
     cli_pipe_init(&pipe, cli, how->what);
     pipe.total = paths.count;
     for (size_t i = paths.count; i-- > 0 && cli_pipe_send(&pipe, 0);) {
