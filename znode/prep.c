@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "proto/path.h"
+#include "proto/redaction.h"
 #include "znode/acl.h"
 
 /* An upper limit for the encoded size of a txn, part or ACL entry without its
@@ -186,7 +187,9 @@ static enum zk_code create_limits(const struct prep_work *work,
         !may_add_ephemeral(work, owner, path)) {
         return ZK_QUOTA_EXCEEDED;
     }
-    if (!has_room(work, parent, path_name(path).len)) {
+    /* Any client can fill /zookeeper, which must not block redactions. */
+    if (!has_room(work, parent, path_name(path).len) &&
+        !slice_equal_text(path, REDACTIONS_PATH)) {
         work->context->full_path = parent;
         return ZK_QUOTA_EXCEEDED;
     }

@@ -175,6 +175,29 @@ def test_clients_can_walk_but_not_read_forge_or_delete_redactions() -> None:
         equal({error for _, error, _ in replies}, {h.NO_AUTH})
 
 
+def test_a_client_cannot_block_redactions_by_filling_their_parent() -> None:
+    for limit in 'childrenMax=5\n', 'childrenBytesMax=60\n':
+        with CorralServer(CONFIG + limit) as server, \
+                h.Wire(server.address) as wire:
+            leak(server.address, '/key')
+            replies = wire.each([('create', {'path': '/zookeeper/%d' % i})
+                                 for i in range(10)])
+            assert replies[-1][1] != 0, replies
+            for _ in range(8):
+                assert redact(server.address, '/key')
+
+
+def test_a_recursive_acl_change_skips_the_redactions() -> None:
+    with CorralServer(CONFIG) as server:
+        root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
+        leak(server.address, '/key')
+        assert redact(server.address, '/key')
+        before = root('getacl', PARENT + '/0000000000')
+        root('setacl', '-R', '/', 'world:anyone:r')
+        equal(root('getacl', '/key'), root('getacl', '/zookeeper/config'))
+        equal(root('getacl', PARENT + '/0000000000'), before)
+
+
 def test_a_rolling_upgrade_from_the_last_release_and_back() -> None:
     released = os.environ.get('CORRALD_RELEASED')
     if not released:
