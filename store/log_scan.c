@@ -24,7 +24,6 @@ static int compare_segments(const void *a, const void *b)
     return left->first < right->first ? -1 : left->first > right->first;
 }
 
-/* Decimal and hexadecimal, as log_path_in() writes them. */
 struct segment *log_push_segment(struct log *log, zxid_t first)
 {
     log->segments = mem_grow(log->segments, &log->capacity, log->count + 1,
