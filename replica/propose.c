@@ -260,21 +260,21 @@ void propose_prepared(struct replica *r, const struct origin *origin,
 }
 
 /* Returns true if neither a hard quota nor a full disk refuses the request. A
- * client outside a subtree ACL must not learn from the error code which items
- * exist, so it gets no exemption. */
+ * client must not learn from the error code whether an item exists that a
+ * subtree ACL hides from it, so such a client gets no exemption. */
 static bool is_exempt(struct replica *r, const struct origin *origin,
                       const struct client_request *request)
 {
-    struct fence_request mark = {.perm = ZK_PERM_CREATE,
+    struct fence_request item = {.perm = ZK_PERM_READ,
                                  .auth = origin->auth,
                                  .auth_count = origin->auth_count};
 
     if (r->config.limit_queue_marks) {
         return false;
     }
-    mark.path = queue_mark_path(r->tree, request, r->arena);
-    return !slice_is_absent(mark.path) &&
-           fences_check(r->tree, &mark) != FENCE_REFUSES;
+    item.path = queue_marked_item(r->tree, request, r->arena);
+    return !slice_is_absent(item.path) &&
+           fences_check(r->tree, &item) != FENCE_REFUSES;
 }
 
 bool propose_request(struct replica *r, const struct origin *origin,

@@ -8,6 +8,9 @@
 #define MARK_DATA_MAX 32 /* the ID of the consumer */
 #define MARK_ACL_ENTRIES_MAX 8
 #define MARK_ACL_BYTES_MAX 1024
+/* The ceiling is twice the hard limit plus these amounts. */
+#define CEILING_EXTRA_COUNT 1000
+#define CEILING_EXTRA_BYTES ((int64_t)1024 * 1024)
 #define TAKEN SLICE_LITERAL("/taken")
 #define ENTRIES SLICE_LITERAL("/entries/")
 
@@ -24,15 +27,38 @@ static bool has_small_acl(const struct zk_create_ttl_request *create)
     return bytes <= MARK_ACL_BYTES_MAX;
 }
 
-static bool has_item(const struct tree *tree, struct slice mark,
-                     struct arena *arena)
+/* A negative limit means that there is no limit. */
+static bool at_ceiling(int64_t used, int64_t limit, int64_t extra)
+{
+    return limit >= 0 && used >= extra && (used - extra) / 2 >= limit;
+}
+
+/* Only committed usage counts, so the proposals in flight can add to it. */
+static bool below_ceilings(const struct tree *tree, struct slice mark)
+{
+    struct tree_limit limit = {0};
+
+    while (tree_limit_next(tree, mark, &limit)) {
+        if (at_ceiling(limit.used.count, limit.hard.count,
+                       CEILING_EXTRA_COUNT) ||
+            at_ceiling(limit.used.bytes, limit.hard.bytes,
+                       CEILING_EXTRA_BYTES)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static struct slice item_of(const struct tree *tree, struct slice mark,
+                            struct arena *arena)
 {
     struct slice parent = path_parent(mark), name = path_name(mark);
     size_t queue_len, len;
     uint8_t *item;
 
-    if (!slice_ends_with(parent, TAKEN) || !path_is_valid(mark)) {
-        return false;
+    if (!slice_ends_with(parent, TAKEN) || !path_is_valid(mark) ||
+        !below_ceilings(tree, mark)) {
+        return (struct slice){NULL, 0};
     }
     queue_len = parent.len - TAKEN.len;
     len = queue_len + ENTRIES.len + name.len;
@@ -40,12 +66,14 @@ static bool has_item(const struct tree *tree, struct slice mark,
     memcpy(item, parent.ptr, queue_len);
     memcpy(item + queue_len, ENTRIES.ptr, ENTRIES.len);
     memcpy(item + len - name.len, name.ptr, name.len);
-    return tree_find(tree, slice_make(item, len)) != NULL;
+    return tree_find(tree, slice_make(item, len)) == NULL
+               ? (struct slice){NULL, 0}
+               : slice_make(item, len);
 }
 
-struct slice queue_mark_path(const struct tree *tree,
-                             const struct client_request *request,
-                             struct arena *arena)
+struct slice queue_marked_item(const struct tree *tree,
+                               const struct client_request *request,
+                               struct arena *arena)
 {
     if (request->op == ZK_OP_MULTI && request->multi.count == 2 &&
         request->multi.ops[0].op == ZK_OP_CHECK) {
@@ -56,9 +84,8 @@ struct slice queue_mark_path(const struct tree *tree,
         request->create.data.len <= MARK_DATA_MAX &&
         has_small_acl(&request->create) &&
         slice_starts_with(request->create.path, SLICE_LITERAL("/")) &&
-        request->create.path.len > TAKEN.len &&
-        has_item(tree, request->create.path, arena)) {
-        return request->create.path;
+        request->create.path.len > TAKEN.len) {
+        return item_of(tree, request->create.path, arena);
     }
     return (struct slice){NULL, 0};
 }

@@ -32,6 +32,7 @@ from kazoo.client import KazooClient  # noqa: E402
 DEADLINE_S = 30
 CLOSED = 'digest:other:secret:cdrwa'
 SEMAPHORE, LEADER = 3, 4
+CREATE, DELETE, EPHEMERAL = 0, 1, 1
 
 
 class World:
@@ -556,6 +557,37 @@ def test_queue_drains_on_a_full_disk() -> None:
         kazoo = fill_queues(world)
         world.fill_disk()
         drain_queues(world, kazoo)
+
+
+def test_marks_cannot_exceed_a_quota_without_bound() -> None:
+    """A multi that replaces a mark does not grow, so it always passes."""
+    with new_world() as world:
+        client = world.client().handle
+        for path in '/t/entries/item', '/t/taken':
+            check('make_path_wait', client, path)
+        world.root('quota', 'set', '/t', '-N', '10')
+        mark = libcorral.Operation(CREATE, b'/t/taken/item',
+                                   create=(EPHEMERAL, 0, 0))
+        for number in range(1100):
+            code = call('create_wait', client, mark.path, '', 0, mark.create,
+                        None)
+            if code != OK:
+                break
+            check('multi_wait', client, (libcorral.Operation * 2)(
+                libcorral.Operation(DELETE, mark.path),
+                libcorral.Operation(CREATE, b'/t/kept-%d' % number)), 2, None)
+        equal(code, QUOTA)
+        equal(world.root('count', '/t'), '1019\n')
+
+
+def test_marks_do_not_reveal_hidden_items() -> None:
+    with new_world() as world:
+        put(world.admin, '/t/jobs')
+        world.root('fence', 'set', '/t/jobs/entries', CLOSED)
+        world.fill_quota()
+        for name in 'entry-100-0000000000', 'entry-100-0000000001':
+            Cli(world.hosts)('create', '-e', '/t/jobs/taken/' + name, 'x',
+                             status=9)
 
 
 def test_key_that_limits_queue_marks() -> None:
