@@ -8,6 +8,13 @@
  * 8 bytes each. */
 #define HELD_PREFIX ((size_t)16)
 
+static bool run_read(struct replica *r, struct conn *conn,
+                     const struct client_frame *frame)
+{
+    missed_events_before_read(r, conn);
+    return read_run(r, conn, frame);
+}
+
 void answer_reply(struct replica *r, struct conn *conn,
                   struct client_reply *reply, int64_t taken_ms)
 {
@@ -80,7 +87,7 @@ static bool run_held(struct replica *r, struct conn *conn, struct blob *held)
         frame.taken_ms = r->now_ms; /* the wait says nothing of the server */
     }
     budget_charge(&r->budget, COST_FRAME);
-    if (read_run(r, conn, &frame)) {
+    if (run_read(r, conn, &frame)) {
         conn_answered(r, conn);
         return true;
     }
@@ -232,7 +239,7 @@ void answer_read(struct replica *r, struct conn *conn,
     if (!conn_idle(conn)) {
         hold_read(r, conn, frame);
     } else if (linear_round(r, conn) > 0 || question_is(frame) ||
-               !read_run(r, conn, frame)) {
+               !run_read(r, conn, frame)) {
         hold_read(r, conn, frame);
         answers_send(r, conn);
     }
@@ -255,7 +262,7 @@ static void restart_job(struct replica *r, struct conn *conn)
     job_cancel(r);
     CHECK(reply_queue_head(conn->replies, &head));
     frame = held_frame(head.bytes);
-    if (read_run(r, conn, &frame)) {
+    if (run_read(r, conn, &frame)) {
         read_answered(r, conn);
     } else {
         read_job_begin(r, conn, &frame, head.bytes);
@@ -314,7 +321,7 @@ bool answers_run_reads(struct replica *r, struct conn *conn)
         } else {
             struct client_frame frame = held_frame(head.bytes);
 
-            if (!read_run(r, conn, &frame)) {
+            if (!run_read(r, conn, &frame)) {
                 if (r->job.type == JOB_NONE) {
                     read_job_begin(r, conn, &frame, head.bytes);
                 } else {

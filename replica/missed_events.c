@@ -234,11 +234,15 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
     }
 }
 
-/* Acts on the notes whose paths the connection may read now. Returns true if
- * the connection must be closed. */
+/* Acts on the notes whose paths the connection may read now. Returns false if
+ * may_pause is set and the budget has run out before the last note. */
 static bool catch_up(struct replica *r, struct backlog *backlog,
-                     struct conn *conn)
+                     struct conn *conn, bool may_pause)
 {
+    if (backlog->fence_changes == r->fences.table->changes &&
+        backlog->auth_count == conn->auth.count) {
+        return true;
+    }
     LIST_EACH (&backlog->notes, at, after) {
         struct note *note = LIST_ENTRY(at, struct note, link);
 
@@ -260,13 +264,27 @@ static bool catch_up(struct replica *r, struct backlog *backlog,
                 break;
         }
         drop_note(r, backlog, note);
-        if (budget_exhausted(&r->budget) && !list_empty(&backlog->notes)) {
+        if (may_pause && budget_exhausted(&r->budget) &&
+            !list_empty(&backlog->notes)) {
             return false; /* a later tick continues */
         }
     }
     backlog->fence_changes = r->fences.table->changes;
     backlog->auth_count = conn->auth.count;
-    return backlog->reconnect && conn->state != CONN_GONE;
+    return true;
+}
+
+void missed_events_before_read(struct replica *r, struct conn *conn)
+{
+    struct map *by_conn = &r->missed.by_conn;
+    struct backlog *backlog =
+        map_count(by_conn) == 0
+            ? NULL
+            : backlog_of(map_find_number(by_conn, conn_id(conn)));
+
+    if (backlog != NULL) {
+        (void)catch_up(r, backlog, conn, false);
+    }
 }
 
 struct conn *missed_events_catch_up(struct replica *r)
@@ -285,10 +303,8 @@ struct conn *missed_events_catch_up(struct replica *r)
         struct conn *conn = conn_find(r, id);
 
         budget_charge(&r->budget, 1);
-        if (conn != NULL &&
-            (backlog->fence_changes != r->fences.table->changes ||
-             backlog->auth_count != conn->auth.count) &&
-            catch_up(r, backlog, conn)) {
+        if (conn != NULL && catch_up(r, backlog, conn, true) &&
+            backlog->reconnect && conn->state != CONN_GONE) {
             drop_backlog(r, backlog);
             return conn;
         }

@@ -40,6 +40,9 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
 void missed_events_withhold(struct replica *r, const struct conn *conn,
                             enum zk_event_type type, struct slice path,
                             bool one_shot);
+/* Sends the events that the connection may receive now. This must precede each
+ * read, because an old event would otherwise trigger the read's new watch. */
+void missed_events_before_read(struct replica *r, struct conn *conn);
 /* Notifies the connections that have regained access. Stops at the first
  * connection that the caller must close, and returns it; otherwise NULL. */
 struct conn *missed_events_catch_up(struct replica *r);

@@ -381,6 +381,24 @@ def test_other_clients_get_withheld_events() -> None:
         wait_for(lambda: events[-1].path == '/t/inner', 'the last event')
 
 
+def test_withheld_event_precedes_the_next_read() -> None:
+    """A late event would trigger the new watch, and open a raised barrier."""
+    with new_world() as world:
+        for number in range(3):
+            client, path = world.client(), '/t/b%d' % number
+            check('barrier_raise_wait', world.admin.handle, path)
+            start(direct('barrier_wait', -1), client, path)
+            world.wait_for_watches(1)
+            world.root('fence', 'set', '/t', CLOSED)
+            check('barrier_lift_wait', world.admin.handle, path)
+            check('barrier_raise_wait', world.admin.handle, path)
+            check('add_auth_wait', client.handle, 'digest', 'other:secret', 12)
+            equal(call('barrier_wait', client.handle, path, 200),
+                  libcorral.TIMEOUT)
+            world.root('session', 'end', client.session)
+            world.root('fence', 'remove', '/t')
+
+
 def test_watches_that_are_set_again_behind_a_subtree_acl() -> None:
     with new_world() as world, RawClient(world.server.address) as client:
         world.root('fence', 'set', '/t', CLOSED)
