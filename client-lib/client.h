@@ -144,6 +144,8 @@ struct corral {
      * counts as lost. */
     _Atomic int64_t alive_since_ms;
     _Atomic bool stepping;
+    /* The client's thread has run no post since a brief wait timed out. */
+    _Atomic bool unresponsive;
     _Atomic(pthread_t) stepper; /* the thread inside a step, if stepping */
 
     /* The client's thread. */

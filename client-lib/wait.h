@@ -37,9 +37,12 @@ void waiter_value(void *arg, int code, void *value,
  * The caller owns *value, which is NULL if the call did not produce one. If
  * value itself is NULL, the call's value is discarded. */
 int waiter_end(struct waiter *waiter, int code, void **value);
-/* The same without a value, for at most timeout_ms and without being a
- * cancellation point. After that time it returns OPERATION_TIMEOUT. */
-int waiter_end_within(struct waiter *waiter, int code, int timeout_ms);
+/* The same without a value, for a caller that may hold a lock that a callback
+ * is waiting for. The wait is no cancellation point. It returns
+ * OPERATION_TIMEOUT after timeout_ms, or earlier if it would otherwise endanger
+ * the session. */
+int waiter_end_within(struct waiter *waiter, struct corral *client, int code,
+                      int timeout_ms);
 /* waiter_end() for a call that waiter_done() completes. */
 int waiter_end_result(struct waiter *waiter, int code,
                       struct corral_result **result);

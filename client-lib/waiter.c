@@ -128,9 +128,28 @@ int waiter_end(struct waiter *waiter, int code, void **value)
     return code;
 }
 
-int waiter_end_within(struct waiter *waiter, int code, int timeout_ms)
+static void set_responsive(void *arg)
 {
-    struct timespec until = clock_after(timeout_ms);
+    struct corral *client = arg;
+
+    atomic_store(&client->unresponsive, false);
+}
+
+/* A blocked client thread sends no pings. Repeated waits must therefore not add
+ * up, and one wait may use only a part of the session's remaining time. */
+static int safe_wait_ms(const struct corral *client, int timeout_ms)
+{
+    int max_ms = atomic_load(&client->unresponsive)
+                     ? 0
+                     : corral_time_left_ms(client) / 4;
+
+    return timeout_ms < max_ms ? timeout_ms : max_ms;
+}
+
+int waiter_end_within(struct waiter *waiter, struct corral *client, int code,
+                      int timeout_ms)
+{
+    struct timespec until = clock_after(safe_wait_ms(client, timeout_ms));
     int err;
 
     if (code != CORRAL_OK) {
@@ -141,6 +160,9 @@ int waiter_end_within(struct waiter *waiter, int code, int timeout_ms)
         err = sem_clockwait(&waiter->done, CLOCK_MONOTONIC, &until);
     } while (err != 0 && errno == EINTR);
     cancel_unblock();
+    if (err != 0 && !atomic_exchange(&client->unresponsive, true)) {
+        corral_post(client, 0, set_responsive, client);
+    }
     code = err == 0 ? waiter->code : CORRAL_OPERATION_TIMEOUT;
     unref(waiter);
     return code;

@@ -327,7 +327,7 @@ static bool is_denied(struct corral *client, const char *path)
     }
     waiting = waiter_create();
     return waiter_end_within(
-               waiting,
+               waiting, client,
                corral_children(client, path, NULL, waiter_done, waiting),
                FIRST_READ_MS) == CORRAL_NO_AUTH;
 }

@@ -78,8 +78,9 @@ def create(name: str, *args: Any) -> Handle:
 class Client:
     """A session that destroys its recipes before it is closed."""
 
-    def __init__(self, hosts: str, credentials: str = '') -> None:
-        self.handle = create('connect', hosts, 30000)
+    def __init__(self, hosts: str, credentials: str = '',
+                 timeout_ms: int = 30000) -> None:
+        self.handle = create('connect', hosts, timeout_ms)
         self.recipes: List[Any] = []
         if credentials:
             check('add_auth_wait', self.handle, 'digest', credentials,

@@ -481,6 +481,27 @@ def test_group_watch_without_error_callback() -> None:
         equal(changes, [3, 0])
 
 
+def test_group_watch_under_a_lock_that_its_callback_needs() -> None:
+    """The client's thread is blocked meanwhile and sends no pings."""
+    with new_world() as world, Client(world.hosts, timeout_ms=4000) as client:
+        lock = client.claim('/t/lock')
+        check('claim_acquire_wait', lock, -1)
+        mutex, called = threading.Lock(), threading.Event()
+
+        def changed(_: Any, kind: int) -> None:
+            called.set()
+            with mutex:
+                pass
+        callback = libcorral.ChangeFn(changed)
+        with mutex:
+            for number in range(8):
+                client.recipe('group_watch', 'group_destroy',
+                              '/t/g%d' % number, callback, None)
+                assert called.wait(DEADLINE_S)
+        assert call('claim_held', lock), reason()
+        check('sync_wait', client.handle, '/')
+
+
 def test_single_try_of_a_semaphore() -> None:
     """All clients arrive together, and exactly as many succeed as there are
     leases."""
