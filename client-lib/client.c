@@ -177,6 +177,7 @@ int client_create(const struct corral_options *options, enum driver driver,
     list_init(&made->work.timers);
     list_init(&made->work.due);
     list_init(&made->audit.watches);
+    list_init(&made->audit.removals);
     conn_init(&made->conn, hosts, entropy());
     made->conn.secure = secure;
     made->conn.user = user;

@@ -1,5 +1,5 @@
-/* The state that a client keeps for the periodic check of its recipes' watches.
- * recipes/common_read.c owns the contents. */
+/* The state that a client keeps so that its recipes recover from a change of
+ * permissions. */
 #ifndef CORRAL_CLIENT_WATCH_AUDIT_H
 #define CORRAL_CLIENT_WATCH_AUDIT_H
 
@@ -10,8 +10,9 @@
 struct corral;
 
 struct watch_audit {
-    struct list watches;
+    struct list watches; /* recipes/common_read.c checks these periodically */
     bool scheduled;
+    struct list removals; /* recipes/owned.c repeats these refused deletions */
 };
 
 /* The result may be used only on the client's thread. */

@@ -306,6 +306,8 @@ static void start(void *arg)
 {
     struct corral_member *member = arg;
 
+    /* An earlier member with this name may have been unable to leave. */
+    owned_keep(member->recipe.client, member->path);
     member->made = true;
     join(member);
 }

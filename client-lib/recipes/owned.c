@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "client-lib/recipes/retry.h"
+#include "client-lib/watch_audit.h"
 
 enum owned_step {
     /* A server that lags behind may still show a deleted node: sync first. */
@@ -22,6 +23,8 @@ struct owned {
     bool sent; /* and not answered */
     bool harmless;
     int refusals;
+    struct list link; /* in the client's removals after the first refusal */
+    bool kept;        /* see owned_keep() */
     corral_code_fn *done;
     void *arg;
 };
@@ -74,6 +77,7 @@ static void finish(struct owned *owned, int code)
     void *arg = owned->arg;
     bool gone = code == CORRAL_NO_NODE || code == CORRAL_SESSION_EXPIRED;
 
+    list_remove(&owned->link);
     mem_free(owned->path);
     mem_free(owned->id);
     mem_free(owned);
@@ -95,6 +99,10 @@ static void repeat_later(struct owned *owned)
 {
     corral_code_fn *done = owned->done;
 
+    if (owned->refusals == 0) {
+        list_push_back(&client_watch_audit(owned->client)->removals,
+                       &owned->link);
+    }
     owned->done = NULL;
     owned->step = OWNED_SYNC;
     corral_post(owned->client, recipe_denied_pause_ms(++owned->refusals),
@@ -109,6 +117,10 @@ static void on_answer(void *arg, const struct corral_result *result)
     struct owned *owned = arg;
 
     owned->sent = false;
+    if (owned->kept) {
+        finish(owned, CORRAL_OK);
+        return;
+    }
     if (result->code == CORRAL_NO_AUTH && !owned->harmless) {
         repeat_later(owned);
         return;
@@ -142,5 +154,17 @@ void owned_remove(struct corral *client, const struct owned_node *node,
     owned->done = done;
     owned->arg = arg;
     owned->harmless = node->harmless;
+    list_init(&owned->link);
     send_step(owned);
+}
+
+void owned_keep(struct corral *client, const char *path)
+{
+    LIST_EACH (&client_watch_audit(client)->removals, at, after) {
+        struct owned *owned = LIST_ENTRY(at, struct owned, link);
+
+        if (strcmp(owned->path, path) == 0) {
+            owned->kept = true;
+        }
+    }
 }

@@ -22,4 +22,8 @@ struct owned_node {
 void owned_remove(struct corral *client, const struct owned_node *node,
                   bool sure, corral_code_fn *done, void *arg);
 
+/* Stops repeating the refused deletions of path, because the session uses that
+ * znode again. Must be called on the client's thread. */
+void owned_keep(struct corral *client, const char *path);
+
 #endif

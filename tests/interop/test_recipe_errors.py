@@ -446,6 +446,25 @@ def test_release_that_is_refused_is_repeated() -> None:
         equal(world.root('queue', 'take', '--wait', '30', '/t/jobs'), 'item')
 
 
+def test_member_joins_again_after_a_refused_leave() -> None:
+    """The repeated deletion must not remove the znode of the new member."""
+    with new_world() as world:
+        client = world.client()
+        member = create('member_join', client.handle, '/t/g', 'name', '', 0,
+                        None, None)
+        check('member_wait', member, -1)
+        lock = create('lock', client.handle, '/t/lock')
+        before = world.root.json('stat', '/t/g/name')[0]['stat']['czxid']
+        world.root('fence', 'set', '/t', 'world:anyone:crw')
+        call('member_leave', member)
+        equal(call('unlock', lock), NO_AUTH)
+        join(client, '/t/g')
+        world.root('fence', 'remove', '/t')
+        # The lock was refused later, so its deletion is repeated later.
+        wait_for(lambda: world.count('/t/lock') == 0, 'the repeated deletion')
+        equal(world.root.json('stat', '/t/g/name')[0]['stat']['czxid'], before)
+
+
 def test_acl_of_a_znode_hides_its_deletion() -> None:
     """Apache's servers drop this event, too."""
     with new_world() as world:
