@@ -4,13 +4,13 @@
 Most names are tried on the running programs, so the result depends neither on
 the source files nor on the wording of help and error messages. Log events, and
 the JSON fields and other documented names that appear only in rare situations,
-are looked up among the string constants of the programs.
+are looked up among the string constants of the programs and of the source.
 
 To record a release, set CORRALD and CORRAL to its programs and run:
 
     interface.py SOURCE_DIR >tests/released/VERSION/interface.txt
 
-The source only supplies the names to try."""
+SOURCE_DIR only supplies the names to try."""
 
 import contextlib
 import glob
@@ -26,7 +26,7 @@ import tempfile
 from typing import Any, Callable, Dict, Iterable, Iterator, List, Set
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from corral_cli import CONFIG, Cli, Follower  # noqa: E402
+from corral_cli import CONFIG, SOURCE, Cli, Follower  # noqa: E402
 from corral_server import binary, wait_for  # noqa: E402
 from corral_web import Api  # noqa: E402
 from ensemble import Ensemble  # noqa: E402
@@ -285,11 +285,15 @@ class Build:
         return found
 
     def _constants(self, names: Iterable[str], *programs: str) -> Set[str]:
+        """The linker stores "disk_low" as the end of "zk_disk_low", so only
+        the source shows whether the shorter string still exists."""
+        source = read(SOURCE, '**/*.[ch]')
         content = b''
         for program in programs:
             with open(os.path.join(BUILD, program), 'rb') as file:
                 content += file.read()
-        return {name for name in names if name.encode() + b'\0' in content}
+        return {name for name in names if name.encode() + b'\0' in content and
+                '"%s"' % name in source}
 
     def event(self, names: Iterable[str]) -> Set[str]:
         return self._constants(names, 'corrald')

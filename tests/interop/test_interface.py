@@ -25,8 +25,8 @@ NEVER_EXISTED = {
     'word': {'ruoq'},
     'key': {'tickTimex'},
     'metric': {'zk_uptimex'},
-    'event': {'disk_lowx'},
-    'constant': {'czxidx'},
+    'event': {'disk_lowx', 'isk_low'},
+    'constant': {'czxidx', 'phemeral_owner'},
     'symbol': {'libcorral.so.0 corral_openx@@CORRAL_0'}}
 
 
