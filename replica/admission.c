@@ -132,7 +132,7 @@ void admit_last_frames(struct replica *r, struct conn *conn)
 
         list_remove(&held->link);
         (void)identity_active(r, conn);
-        answers_forget_long_reads(r, conn); /* they end with the connection */
+        conn_forget_long_reads(r, conn); /* they end with the connection */
         taken = is_served(r, conn, &held->frame) &&
                 client_take(r, conn, &held->frame) == FRAME_TAKEN;
         inbox_free(r, conn, held);

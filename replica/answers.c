@@ -105,12 +105,6 @@ bool answers_delay_write(const struct replica *r, const struct conn *conn)
            (conn->long_reads > 0 && r->conns.long_readers > LONG_READERS_MAX);
 }
 
-void answers_forget_long_reads(struct replica *r, struct conn *conn)
-{
-    r->conns.long_readers -= conn->long_reads > 0;
-    conn->long_reads = 0;
-}
-
 void answers_send(struct replica *r, struct conn *conn)
 {
     struct reply_queue_head head;
@@ -128,7 +122,7 @@ void answers_send(struct replica *r, struct conn *conn)
         reply_queue_pop(conn->replies);
     }
     if (conn->long_reads > 0 && reply_queue_frames(conn->replies) == 0) {
-        answers_forget_long_reads(r, conn);
+        conn_forget_long_reads(r, conn);
         r->conns.inboxes_wake |= !list_empty(&conn->inbox);
     }
     if (reply_queue_frames(conn->replies) <= r->config.reads_held_max / 2) {

@@ -104,6 +104,12 @@ static void unwatch(struct replica *r, uint64_t id)
     *(uint64_t *)ring_push(&r->conns.unwatched) = id;
 }
 
+void conn_forget_long_reads(struct replica *r, struct conn *conn)
+{
+    r->conns.long_readers -= conn->long_reads > 0;
+    conn->long_reads = 0;
+}
+
 void conn_close(struct replica *r, struct conn *conn, const char *why)
 {
     struct session *session;
@@ -132,7 +138,7 @@ void conn_close(struct replica *r, struct conn *conn, const char *why)
         job_cancel(r);
     }
     unwatch(r, conn_id(conn));
-    answers_forget_long_reads(r, conn);
+    conn_forget_long_reads(r, conn);
     list_remove(&conn->in_inboxes);
     list_remove(&conn->in_paused);
     list_remove(&conn->in_waiters);

@@ -319,6 +319,7 @@ static inline bool conn_idle(const struct conn *conn) /* no reply is queued */
 /* Puts the connection into the queue of those whose replies go on when no job
  * runs. */
 void conn_wait_turn(struct replica *r, struct conn *conn);
+void conn_forget_long_reads(struct replica *r, struct conn *conn);
 void conn_outstanding(struct replica *r, struct conn *conn);
 void conn_answered(struct replica *r, struct conn *conn);
 struct origin conn_origin(const struct replica *r, const struct conn *conn);
@@ -398,7 +399,6 @@ void answers_send(struct replica *r, struct conn *conn);
 /* Returns true if the connection may not write until its queued reads have been
  * answered. */
 bool answers_delay_write(const struct replica *r, const struct conn *conn);
-void answers_forget_long_reads(struct replica *r, struct conn *conn);
 /* Resumes the reads of the first connection in job_waiters. */
 void answers_resume_next(struct replica *r);
 void answers_drained(struct replica *r, struct conn *conn);
