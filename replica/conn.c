@@ -17,13 +17,6 @@ void conns_init(struct replica *r, uint64_t seed)
     list_init(&r->conns.gone);
 }
 
-struct conn *conn_find(const struct replica *r, uint64_t id)
-{
-    struct map_link *link = map_find_number(&r->conns.by_id, id);
-
-    return link == NULL ? NULL : MAP_ENTRY(link, struct conn, by_id);
-}
-
 struct conn *conn_next(const struct replica *r, const struct conn *conn)
 {
     struct map_link *link = conn == NULL

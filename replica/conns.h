@@ -301,7 +301,6 @@ void inbox_drop(struct replica *r, struct conn *conn);
 /* ---- conn.c */
 void conns_init(struct replica *r, uint64_t seed);
 void conns_finish(struct replica *r);
-struct conn *conn_find(const struct replica *r, uint64_t id);
 struct conn *conn_next(const struct replica *r, const struct conn *conn);
 void conn_opened(struct replica *r, const struct replica_input *input);
 /* why is NULL if the client closed it, as server/ then knows. */

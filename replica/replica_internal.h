@@ -238,6 +238,13 @@ static inline bool fence_admits_read(struct replica *r, struct conn *conn,
            fence_check_read(r, conn, path);
 }
 
+static inline struct conn *conn_find(const struct replica *r, uint64_t id)
+{
+    struct map_link *link = map_find_number(&r->conns.by_id, id);
+
+    return link == NULL ? NULL : MAP_ENTRY(link, struct conn, by_id);
+}
+
 /* The client is alive: extends its session, here or at the leader. */
 static inline void conn_touch(struct replica *r, struct conn *conn)
 {
