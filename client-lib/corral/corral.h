@@ -118,7 +118,7 @@ struct event_base; /* libevent's */
     X(CORRAL_THROTTLED, -127, "throttled")                                   \
     X(CORRAL_BUSY, -1001, "too much is outstanding")                         \
     X(CORRAL_WOULD_DEADLOCK, -1002, "a wait on the client's own thread")     \
-    X(CORRAL_LOST, -1003, "ownership lost")                                  \
+    X(CORRAL_LOST, -1003, "lost ownership")                                  \
     X(CORRAL_REVOKED, -1004, "given up for somebody who asked")              \
     X(CORRAL_HISTORY_UNKNOWN, -1005, "not in the history")                   \
     X(CORRAL_HISTORY_OFF, -1006, "the history is off")

@@ -11,7 +11,7 @@ Test(code, every_code_has_its_name_and_text)
     cr_assert_str_eq(corral_code_name(CORRAL_NO_NODE), "CORRAL_NO_NODE");
     cr_assert_str_eq(corral_code_text(CORRAL_NO_NODE), "no node");
     cr_assert_str_eq(corral_code_name(CORRAL_OK), "CORRAL_OK");
-    cr_assert_str_eq(corral_code_text(CORRAL_LOST), "ownership lost");
+    cr_assert_str_eq(corral_code_text(CORRAL_LOST), "lost ownership");
 }
 
 Test(code, other_numbers_are_unknown)
