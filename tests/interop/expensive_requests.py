@@ -1,6 +1,6 @@
 """The most expensive valid form of every client operation, for a client that
-has no privileges. test_expensive.py checks that servers survive these requests,
-and bench/steps.py measures the longest step that each of them causes.
+has no privileges. test_expensive.py checks that servers survive these
+requests, and bench/steps.py measures the longest step that each one causes.
 
 A request is expensive because of the data that it touches, so build() first
 creates large directories, values, ACLs and paths."""
@@ -11,10 +11,13 @@ import os
 import re
 import socket
 import struct
+from typing import Any, Callable, Dict, Iterable, List, Optional, Tuple
 
 from ensemble import Ensemble
 import zkwire
 from zkwire import blob, i32, i64
+
+Address = Tuple[str, int]
 
 MEMORY_LIMIT = 512 << 20
 CONFIG = ('reconfigEnabled=true\nextendedTypesEnabled=true\nforceSync=no\n'
@@ -32,22 +35,22 @@ LARGEST = '/' + 'x' * FRAME
 OWN_ACL = [(31, 'auth', '')]
 
 
-def user(number):
+def user(number: int) -> str:
     return 'u' * 900 + '%04d' % number
 
 
-def large_acl(variant):
+def large_acl(variant: int) -> List[Tuple[int, str, str]]:
     """Returns the largest ACL whose entries resemble the client's ids."""
-    def digest(number):
+    def digest(number: int) -> str:
         secret = ('%s:secret' % user(number)).encode()
         return base64.b64encode(hashlib.sha1(secret).digest()).decode()
 
-    return [(31, 'digest', '%s:%s' % (user(1000 + variant + n), digest(n % 60)))
-            for n in range(999)] + [
-                (31, 'digest', '%s:%s' % (user(59), digest(59)))]
+    ids = [(1000 + variant + n, n % 60) for n in range(999)] + [(59, 59)]
+    return [(31, 'digest', '%s:%s' % (user(name), digest(secret)))
+            for name, secret in ids]
 
 
-def operations():
+def operations() -> Dict[str, int]:
     """Returns the number of every operation of the protocol, by its name."""
     path = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..',
                         'proto', 'client_ops.def')
@@ -62,7 +65,7 @@ NUMBERS = operations()
 class Client:
     """Sends requests without parsing the bodies of the replies."""
 
-    def __init__(self, address, logins=60):
+    def __init__(self, address: Address, logins: int = 60) -> None:
         self.sock = socket.create_connection(address, 120)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.file = self.sock.makefile('rb')
@@ -71,49 +74,51 @@ class Client:
         self.ask(*[request('auth', scheme='digest', auth=user(n) + ':secret')
                    for n in range(logins)])
 
-    def frame(self):
+    def frame(self) -> bytes:
         head = self.file.read(4)
         if len(head) < 4:
             raise ConnectionError('the server closed the connection')
         return self.file.read(struct.unpack('>i', head)[0])
 
-    def ask(self, *requests):
+    def ask(self, *requests: bytes) -> List[int]:
         """Sends the requests in a pipeline, and returns their result codes."""
         self.sock.sendall(b''.join(requests))
-        codes = []
+        codes: List[int] = []
         while len(codes) < len(requests):
             xid, _, code = struct.unpack_from('>iqi', self.frame())
             if xid != -1:
                 codes.append(code)
         return codes
 
-    def must(self, requests):
+    def must(self, requests: Iterable[bytes]) -> None:
         for one in requests:
             assert self.ask(one) == [0], one[:80]
 
-    def close(self):
+    def close(self) -> None:
         self.file.close()
         self.sock.close()
 
 
-def raw(op, body=b''):
+def raw(op: str, body: bytes = b'') -> bytes:
     return zkwire.frame(i32(1) + i32(NUMBERS[op]) + body)
 
 
-def request(op, **fields):
+def request(op: str, **fields: Any) -> bytes:
     return raw(op, zkwire.body_of(op, **fields))
 
 
-def multi(op, paths, kind='multi', **fields):
+def multi(op: str, paths: List[str], kind: str = 'multi',
+          **fields: Any) -> bytes:
     return request(kind, ops=[(op, dict(fields, path=p)) for p in paths])
 
 
-def batches(paths, size, **fields):
+def batches(paths: List[str], size: int, **fields: Any) -> List[bytes]:
     return [multi('create', paths[at:at + size], **fields)
             for at in range(0, len(paths), size)]
 
 
-def start(env=None, servers=3, limit=MEMORY_LIMIT):
+def start(env: Optional[Dict[str, str]] = None, servers: int = 3,
+          limit: int = MEMORY_LIMIT) -> Ensemble:
     """Returns running servers whose memory is limited."""
     ensemble = Ensemble(servers, config=CONFIG, env=env)
     if not os.environ.get('ASAN_OPTIONS'):  # it reserves terabytes
@@ -123,7 +128,7 @@ def start(env=None, servers=3, limit=MEMORY_LIMIT):
     return ensemble
 
 
-def build(address):
+def build(address: Address) -> None:
     client = Client(address)
     client.must(request('create', path=path)
                 for path in ('/wide', '/names', '/own', '/new', LONG))
@@ -140,7 +145,7 @@ def build(address):
     client.close()
 
 
-def creates(op, flags, **fields):
+def creates(op: str, flags: int, **fields: Any) -> List[bytes]:
     fields['flags'] = flags
     return [request(op, path='/new/%s-acl' % op, acl=large_acl(2), **fields),
             request('delete', path='/new/%s-acl' % op),
@@ -149,13 +154,13 @@ def creates(op, flags, **fields):
             request('delete', path=LONG + '/' + op)]
 
 
-def reads(op, **fields):
+def reads(op: str, **fields: Any) -> List[bytes]:
     return [request(op, path=path, **fields)
             for path in ('/wide', '/names', '/acl0', '/value', DEEP, LONG, '',
                          LARGEST)]
 
 
-def own_ephemerals(client):
+def own_ephemerals(client: Client) -> None:
     """Gives the session many ephemeral znodes, some with the longest paths and
     some below parents with large ACLs."""
     name = '%x-' % client.session
@@ -164,16 +169,17 @@ def own_ephemerals(client):
     client.must(request('create', path='/own/%d/%s' % (n, name), flags=1)
                 for n in range(OWNED))
     for n in range(40):
-        client.ask(request('create', path='%s/%s%d' % (LONG, name, n), flags=1))
+        path = '%s/%s%d' % (LONG, name, n)
+        client.ask(request('create', path=path, flags=1))
 
 
-def set_watches(op):
+def set_watches(op: str) -> List[bytes]:
     return [request(op, data=['/acl0', '/acl1'] * (FRAME // 18)),
             request(op, exist=['/%x' % n for n in range(FRAME // 10)]),
             request(op, child=[DEEP] * (FRAME // len(DEEP) - 1))]
 
 
-def multis():
+def multis() -> List[bytes]:
     stats = '/zookeeper/quota/wide/zookeeper_stats'
     names = ['/new/m%d' % n for n in range(PARTS)]
     return [
@@ -192,22 +198,22 @@ def multis():
             [('create', {'path': stats}), ('delete', {'path': stats})] * 4000)]
 
 
-def servers(count):
+def servers(count: int) -> str:
     return ','.join('%d=h%d:1:2;3' % (4 + n % 250, n) for n in range(count))
 
 
-def page(path):
+def page(path: str) -> bytes:
     return raw('childrenPage', blob(path) + blob(''))
 
 
-def internal(op):
+def internal(op: str) -> Callable[[], List[bytes]]:
     """Only servers use these numbers, so every form is rejected."""
     return lambda: [raw(op, b'x' * FRAME)]
 
 
 # For each operation, a function that returns its requests. The requests leave
 # the data as they found it, so that they can be repeated.
-ROWS = {
+ROWS: Dict[str, Callable[[], List[bytes]]] = {
     'moveSession': internal('moveSession'),
     'createSession': internal('createSession'),
     'error': internal('error'),
@@ -276,7 +282,7 @@ ROWS = {
 }
 
 
-def connect(name, address):
+def connect(name: str, address: Address) -> Client:
     """Returns a client that is ready for the requests of this row."""
     client = Client(address)
     if name in ('closeSession', 'getEphemerals'):
@@ -284,7 +290,7 @@ def connect(name, address):
     return client
 
 
-def send(client, requests):
+def send(client: Client, requests: List[bytes]) -> List[int]:
     """Sends the requests and returns their result codes. Small requests go in
     a pipeline. Large ones go one by one, because the client would block."""
     if sum(map(len, requests)) < 50000:
@@ -292,7 +298,7 @@ def send(client, requests):
     return [client.ask(one)[0] for one in requests]
 
 
-def disconnect(name, client):
+def disconnect(name: str, client: Client) -> None:
     if name != 'closeSession':
         client.ask(request('closeSession'))
     client.close()

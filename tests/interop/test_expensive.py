@@ -6,11 +6,13 @@ writing."""
 import os
 import sys
 import threading
+from typing import List, Optional
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import expensive_requests as table  # noqa: E402
 import named_tests  # noqa: E402
 from corral_server import wait_for  # noqa: E402
+from ensemble import Ensemble, Member  # noqa: E402
 
 MARSHALLING_ERROR = -5
 # Their replies can exceed replySizeMax, or their transactions the frame limit.
@@ -20,15 +22,15 @@ MAY_BE_TOO_LARGE = {'getChildren', 'getChildren2', 'getEphemerals', 'multi'}
 class Writer(threading.Thread):
     """Another user, who writes until it is stopped or until a write fails."""
 
-    def __init__(self, address):
+    def __init__(self, address: table.Address) -> None:
         super().__init__(daemon=True)
         self.client = table.Client(address, logins=0)
         self.written = 0
-        self.error = None
+        self.error: Optional[Exception] = None
         self.stop = threading.Event()
         self.start()
 
-    def run(self):
+    def run(self) -> None:
         try:
             while not self.stop.wait(0.005):
                 self.client.must([table.request('setData', path='/')])
@@ -37,17 +39,17 @@ class Writer(threading.Thread):
             self.error = error
 
 
-def epochs(ensemble):
+def epochs(ensemble: Ensemble) -> List[int]:
     return [int(member.info(30)['Zxid'], 16) >> 32
             for member in ensemble.servers]
 
 
-def run_row(name, member, writers):
+def run_row(name: str, member: Member, writers: List[Writer]) -> None:
     requests = table.ROWS[name]()
     client = table.connect(name, member.address)
     before = [writer.written for writer in writers]
 
-    def writers_went_on():
+    def writers_went_on() -> bool:
         for writer in writers:
             assert writer.error is None, (name, writer.error)
         return all(writer.written > count + 1
@@ -64,11 +66,11 @@ def run_row(name, member, writers):
     table.disconnect(name, client)
 
 
-def test_every_operation_has_a_row():
+def test_every_operation_has_a_row() -> None:
     assert set(table.ROWS) == set(table.NUMBERS)
 
 
-def test_servers_survive_every_operation():
+def test_servers_survive_every_operation() -> None:
     with table.start() as ensemble:
         leader, follower = ensemble.leader(), ensemble.followers()[0]
         table.build(leader.address)
@@ -87,7 +89,7 @@ def test_servers_survive_every_operation():
         follower.start().wait_serving()
 
 
-def test_a_list_of_watches_that_does_not_fit_is_refused():
+def test_a_list_of_watches_that_does_not_fit_is_refused() -> None:
     with table.start(servers=1) as ensemble:
         server = ensemble.leader()
         paths = [table.LONG + str(n) for n in range(20)]
@@ -101,7 +103,7 @@ def test_a_list_of_watches_that_does_not_fit_is_refused():
         watchers[0].must([table.request('setData', path='/')])
 
 
-def test_a_follower_that_applies_slowly_stays_within_its_memory():
+def test_a_follower_that_applies_slowly_stays_within_its_memory() -> None:
     limit = 256 << 20
     with table.start(limit=limit) as ensemble:
         leader, follower = ensemble.leader(), ensemble.followers()[0]

@@ -207,7 +207,7 @@ def test_a_rolling_upgrade_from_the_last_release_and_back() -> None:
             member.binary = os.path.abspath(released)
         ensemble.start().wait_serving()
         root = Cli(ensemble.hosts, CORRAL_AUTH='digest:' + SUPER)
-        paths = []
+        paths: list[str] = []
         for binary in None, os.path.abspath(released), None:
             for member in ensemble.followers() + [ensemble.leader()]:
                 member.stop()

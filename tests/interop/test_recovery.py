@@ -6,17 +6,20 @@ import os
 import shutil
 import subprocess
 import sys
+from typing import Any, Union
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import named_tests  # noqa: E402
 import zkwire  # noqa: E402
 from corral_server import CorralServer  # noqa: E402
-from ensemble import Ensemble, corral, corrald  # noqa: E402
+from ensemble import Ensemble, Member, corral, corrald  # noqa: E402
+
+Server = Union[CorralServer, Member]
 
 TOO_OLD = 11  # the exit status of corral follow
 
 
-def run(server, *words, status=0):
+def run(server: Server, *words: str, status: int = 0) -> str:
     done = subprocess.run(
         [corral(), '-s', server.hosts, '--auth-file',
          os.path.join(server.data_dir, 'operator.auth'), *words],
@@ -25,7 +28,7 @@ def run(server, *words, status=0):
     return done.stdout + done.stderr
 
 
-def recover(server, *words, status=0):
+def recover(server: Server, *words: str, status: int = 0) -> str:
     done = subprocess.run(
         [corrald(), '--new-ensemble', '--yes', *words,
          os.path.join(server.directory, 'zoo.cfg')],
@@ -34,22 +37,22 @@ def recover(server, *words, status=0):
     return done.stdout + done.stderr
 
 
-def token(server):
+def token(server: Server) -> int:
     return int(run(server, 'lock', '/lock', '--', 'printenv', 'CORRAL_TOKEN'))
 
 
-def cursor(server):
+def cursor(server: Server) -> str:
     """Returns the id with which a subscriber would resume."""
     return run(server, 'follow', '--once', '/').split()[-1]
 
 
-def session(server):
+def session(server: Server) -> zkwire.Conn:
     conn = zkwire.Conn(server.address)
     assert conn.handshake(timeout=40000)
     return conn
 
 
-def resume(server, old):
+def resume(server: Server, old: zkwire.Conn) -> Any:
     """Returns the new connection, or None if the session has expired. The
     client reports no zxid, so the server cannot tell what it has seen."""
     conn = zkwire.Conn(server.address)
@@ -58,14 +61,14 @@ def resume(server, old):
     return conn if resumed else None
 
 
-def hold(conn, path):
+def hold(conn: zkwire.Conn, path: str) -> int:
     """Creates an ephemeral znode and returns its zxid."""
     reply, _ = conn.call(1, 'create', path=path, flags=1)
     assert reply[2] == 0, reply
     return reply[1]
 
 
-def copy_data(server):
+def copy_data(server: CorralServer) -> str:
     copy = os.path.join(server.directory, 'copy')
     server.stop()
     shutil.copytree(server.data_dir, copy, symlinks=True)
@@ -73,13 +76,13 @@ def copy_data(server):
     return copy
 
 
-def put_back(server, copy):
+def put_back(server: CorralServer, copy: str) -> None:
     server.stop()
     shutil.rmtree(server.data_dir)
     shutil.copytree(copy, server.data_dir, symlinks=True)
 
 
-def test_a_new_ensemble_closes_all_sessions():
+def test_a_new_ensemble_closes_all_sessions() -> None:
     with Ensemble(config='checkpointMs=50\n') as e:
         e.start()
         one, two, three = e.servers
@@ -105,7 +108,7 @@ def test_a_new_ensemble_closes_all_sessions():
                 status=TOO_OLD)
 
 
-def test_sessions_can_be_kept_if_nothing_was_lost():
+def test_sessions_can_be_kept_if_nothing_was_lost() -> None:
     with CorralServer() as server:
         holder = session(server)
         hold(holder, '/held')
@@ -116,7 +119,7 @@ def test_sessions_can_be_kept_if_nothing_was_lost():
         run(server, 'stat', '/held')
 
 
-def test_an_older_copy_of_a_standalone_server():
+def test_an_older_copy_of_a_standalone_server() -> None:
     with CorralServer() as server:
         holder = session(server)
         copy = copy_data(server)
@@ -140,7 +143,7 @@ def test_an_older_copy_of_a_standalone_server():
         assert token(server) > first
 
 
-def test_a_lost_cursor_is_rejected_even_without_the_command():
+def test_a_lost_cursor_is_rejected_even_without_the_command() -> None:
     with CorralServer() as server:
         run(server, 'create', '/kept')
         server.stop()
@@ -157,7 +160,7 @@ def test_a_lost_cursor_is_rejected_even_without_the_command():
             status=TOO_OLD)
 
 
-def test_a_restore_into_another_ensemble():
+def test_a_restore_into_another_ensemble() -> None:
     with CorralServer() as old, CorralServer() as new, \
             CorralServer() as newer:
         backup = os.path.join(old.directory, 'backup')
@@ -178,7 +181,7 @@ def test_a_restore_into_another_ensemble():
         assert token(newer) > first
 
 
-def test_an_invalid_zxid_changes_nothing():
+def test_an_invalid_zxid_changes_nothing() -> None:
     with CorralServer() as server:
         backup = os.path.join(server.directory, 'backup')
         run(server, 'backup', backup)
