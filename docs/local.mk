@@ -28,5 +28,6 @@ dist_doc_DATA = \
 	docs/tenants.md \
 	docs/testing.md \
 	docs/troubleshooting.md \
+	docs/upgrading.md \
 	docs/wire-protocol.md \
 	docs/zab.md
