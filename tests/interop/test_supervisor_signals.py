@@ -267,7 +267,10 @@ def test_blocked_input_or_output_does_not_prevent_termination() -> None:
         with corral.stdin, corral.stdout:
             corral.stdin.write(b'ls /\n')
             corral.stdin.flush()
-            assert os.read(corral.stdout.fileno(), 1)
+            # Read into the large value, so that corral is writing the rest of
+            # it. The shell prints one line and then waits for input.
+            wanted = 10000 if words else 1
+            equal(len(corral.stdout.read(wanted)), wanted)
             corral.send_signal(number)
             assert corral.wait(DEADLINE_S) in (-number, 128 + number)
         assert zk.get_children(case.path + '/queue')
