@@ -2,6 +2,8 @@
 """The history deletes only its own files, oldest first, logs what it deletes,
 and gives its disk space up before a write fails."""
 
+import contextlib
+import glob
 import os
 import re
 import subprocess
@@ -40,6 +42,14 @@ class SmallDiskServer(CorralServer):
     def free_bytes(self) -> int:
         status = os.statvfs(self.disk())
         return status.f_bavail * status.f_frsize
+
+    def log_bytes(self) -> int:
+        """Returns the size of the log, without the history's segments."""
+        total = 0
+        for path in glob.glob(self.disk() + '/log.*'):
+            with contextlib.suppress(FileNotFoundError):
+                total += os.path.getsize(path)
+        return total
 
 
 def overwrite(wire: h.Wire, path: str, megabytes: int) -> int:
@@ -136,18 +146,28 @@ def test_the_history_gives_way_when_another_program_fills_the_disk() -> None:
         assert 'history_gap' not in server.log_text()
 
 
+def overwrite_in_step(server: SmallDiskServer, wire: h.Wire,
+                      megabytes: int) -> None:
+    """Waits for the checkpoints. If they fall behind on a busy machine, the
+    log alone fills such a small disk, with or without a history."""
+    for _ in range(megabytes):
+        overwrite(wire, '/a', 1)
+        wait_for(lambda: server.log_bytes() <= server.megabytes * MB // 4,
+                 'a checkpoint')
+
+
 def test_no_write_is_refused_on_disks_of_any_size() -> None:
     config = 'historyBytes=1G\ndiskReserve=1M\npreAllocSize=1024\n'
     for megabytes in 16, 32, 64:
         with SmallDiskServer(megabytes, config) as server, \
                 h.Wire(server.address) as wire:
             wire.must('create', path='/a')
-            overwrite(wire, '/a', megabytes)
+            overwrite_in_step(server, wire, megabytes)
             replies = wire.each([
                 ('create', {'path': '/%d' % i, 'data': bytes(MB // 16)})
                 for i in range(2 * megabytes)])
             equal({error for _, error, _ in replies}, {0})
-            overwrite(wire, '/a', megabytes // 2)
+            overwrite_in_step(server, wire, megabytes // 2)
 
 
 def test_a_history_directory_that_cannot_have_links_is_reported() -> None:
