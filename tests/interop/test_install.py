@@ -353,6 +353,8 @@ class Typed:
     def __init__(self, line, server):
         self.process = subprocess.Popen(
             ['sh', '-c', 'exec ' + line], cwd=PLACE, stdin=subprocess.DEVNULL,
+            # The test may run as a background job, which ignores SIGINT.
+            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
             stdout=subprocess.PIPE, text=True,
             env=dict(os.environ, CORRAL_SERVERS=server.hosts))
 
