@@ -3,7 +3,7 @@
 change to administrators only. Each test hides a secret in its own subtree,
 and asks every question about every zxid since.
 
-CORRALD_RELEASED is an older release's corrald, for an ensemble of both."""
+CORRALD_RELEASED is the corrald of release 0.2.0, for a mixed ensemble."""
 
 import atexit
 import http.client

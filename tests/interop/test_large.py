@@ -138,7 +138,7 @@ def test_by_http() -> None:
 
 def test_older_releases_are_spared() -> None:
     """A record that one of them could not read is refused, while it is there
-    and while it is away."""
+    and while it is away. CORRALD_RELEASED must be release 0.2.0 or older."""
     long, short = b'x' * (5 << 20), b'x' * (1 << 20)
     with Ensemble(config=CONFIG) as e:
         old = e.servers[0]
