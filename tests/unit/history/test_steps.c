@@ -164,14 +164,19 @@ Test(history_steps, a_session_with_long_paths_is_indexed_in_pieces)
     cr_expect_null(strstr(buf_text(&past.log), "history_index_dropped"));
 }
 
-/* The task limit does not apply to the real user root or with capabilities. */
-static void become_unprivileged(void)
+/* The task limit does not apply to the real user root or with capabilities.
+ * The change is reversible, because LeakSanitizer needs the privileges. */
+static void set_privileged(bool privileged)
 {
     struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, 0};
-    struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {0};
+    struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3] = {0};
 
-    cr_assert(getuid() != 0 || setresuid(65534, 0, 0) == 0);
-    cr_assert_eq(syscall(SYS_capset, &header, none), 0);
+    cr_assert_eq(syscall(SYS_capget, &header, sets), 0);
+    for (size_t i = 0; i < _LINUX_CAPABILITY_U32S_3; i++) {
+        sets[i].effective = privileged ? sets[i].permitted : 0;
+    }
+    cr_assert(geteuid() != 0 || setresuid(privileged ? 0 : 65534, 0, 0) == 0);
+    cr_assert_eq(syscall(SYS_capset, &header, sets), 0);
 }
 
 Test(history_steps, the_task_limit_suspends_queries_until_it_is_raised)
@@ -179,7 +184,7 @@ Test(history_steps, the_task_limit_suspends_queries_until_it_is_raised)
     struct rlimit limit;
 
     change("create /a 1");
-    become_unprivileged();
+    set_privileged(false);
     cr_assert_eq(getrlimit(RLIMIT_NPROC, &limit), 0);
     cr_assert_eq(setrlimit(RLIMIT_NPROC, &(struct rlimit){1, limit.rlim_max}),
                  0);
@@ -196,6 +201,7 @@ Test(history_steps, the_task_limit_suspends_queries_until_it_is_raised)
     expect_text(log_of("/a/item7"), "deleted /a/item7@2, created /a/item7@2");
     cr_assert_eq(setrlimit(RLIMIT_NPROC, &limit), 0);
     cr_expect_str_neq(files("history/1/index/*.ldb"), "");
+    set_privileged(true);
 }
 
 static void count_ring(void *arg, uint64_t conn_id, struct slice path)
