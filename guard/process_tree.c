@@ -98,6 +98,7 @@ void process_list_children(pid_t parent, struct pid_list *list)
     if (threads == NULL) {
         return;
     }
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread reads this dir */
     while ((entry = readdir(threads)) != NULL) {
         if (entry->d_name[0] != '.') {
             list_thread_children(parent, strtol(entry->d_name, NULL, 10), list);

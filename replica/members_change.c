@@ -9,7 +9,7 @@
 /* Limits for the lists of servers in a request. They are checked before a list
  * is parsed, because each server is compared with all others. A complete list
  * has up to three items for each server: its line, its group and its weight. */
-#define LIST_ITEMS_MAX (4 * MEMBERS_MAX)
+#define LIST_ITEMS_MAX ((size_t)4 * MEMBERS_MAX)
 #define LIST_BYTES_MAX ((size_t)64 * 1024)
 
 static bool is_too_long(struct replica *r, struct slice list)
@@ -25,9 +25,9 @@ static bool is_too_long(struct replica *r, struct slice list)
         return false;
     }
     replica_log(r, REPLICA_INFO, "members_refused",
-                "reason=\"a list of servers has more than %d items or %zu "
+                "reason=\"a list of servers has more than %zu items or %zu "
                 "bytes\"",
-                (int)LIST_ITEMS_MAX, LIST_BYTES_MAX);
+                LIST_ITEMS_MAX, LIST_BYTES_MAX);
     return true;
 }
 
