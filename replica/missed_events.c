@@ -299,9 +299,14 @@ struct conn *missed_events_catch_up(struct replica *r)
     }
     for (; left > 0 && !budget_exhausted(&r->budget); left--) {
         struct backlog *backlog = backlog_of(map_first(by_conn));
-        uint64_t id = backlog->link.key.number;
-        struct conn *conn = conn_find(r, id);
+        struct conn *conn;
+        uint64_t id;
 
+        if (backlog == NULL) {
+            break;
+        }
+        id = backlog->link.key.number;
+        conn = conn_find(r, id);
         budget_charge(&r->budget, 1);
         if (conn != NULL && catch_up(r, backlog, conn, true) &&
             backlog->reconnect && conn->state != CONN_GONE) {
