@@ -404,8 +404,8 @@ static bool same_address(const char *a, uint16_t port_a, const char *b,
                          uint16_t port_b)
 {
     return a != NULL && b != NULL && port_a != 0 && port_a == port_b &&
-           !text_has_word("0.0.0.0 :: 127.0.0.1 ::1 localhost", a) &&
-           strcmp(a, b) == 0;
+           strcmp(a, b) == 0 &&
+           !text_has_word("0.0.0.0 :: 127.0.0.1 ::1 localhost", a);
 }
 
 static bool lines_collide(const struct server_line *a,
@@ -430,15 +430,22 @@ static bool lines_collide(const struct server_line *a,
     return false;
 }
 
-bool members_collide(const struct member *a, const struct member *b)
+bool members_collide(const struct member *member,
+                     const struct member_list *list)
 {
-    struct server_line first = {0}, second = {0};
-    bool collide = server_line_parse(a->address, &first) == NULL &&
-                   server_line_parse(b->address, &second) == NULL &&
-                   lines_collide(&first, &second);
+    struct server_line line = {0};
+    bool valid = server_line_parse(member->address, &line) == NULL;
+    bool collide = false;
 
-    server_line_finish(&first);
-    server_line_finish(&second);
+    for (size_t i = 0; valid && !collide && i < list->count; i++) {
+        struct server_line other = {0};
+
+        collide = list->items[i].id != member->id &&
+                  server_line_parse(list->items[i].address, &other) == NULL &&
+                  lines_collide(&line, &other);
+        server_line_finish(&other);
+    }
+    server_line_finish(&line);
     return collide;
 }
 

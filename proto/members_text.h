@@ -38,9 +38,10 @@ void members_text_print(const struct member_list *list, zxid_t version,
 const struct member *members_find_hidden(const struct member_list *list);
 /* True if any member has a group. Votes have weights then. */
 bool members_have_groups(const struct member_list *list);
-/* True if two servers would listen on one address. Like ZooKeeper, this ignores
- * addresses that mean all addresses or this machine. */
-bool members_collide(const struct member *a, const struct member *b);
+/* True if the member would listen on an address of another server in the list.
+ * Like ZooKeeper, this ignores wildcard and loopback addresses. */
+bool members_collide(const struct member *member,
+                     const struct member_list *list);
 /* Returns the list with this member added, or in place of the one with its id.
  * The array is allocated in the arena; texts are borrowed. */
 struct member_list members_with(const struct member_list *list,

@@ -107,14 +107,9 @@ static enum zk_code join(struct replica *r, struct slice line,
     struct member member;
 
     if (members_text_server(line, r->arena, &member) != NULL ||
-        memchr(member.address.ptr, ';', member.address.len) == NULL) {
+        memchr(member.address.ptr, ';', member.address.len) == NULL ||
+        members_collide(&member, list)) {
         return ZK_BAD_ARGUMENTS;
-    }
-    for (size_t i = 0; i < list->count; i++) {
-        if (list->items[i].id != member.id &&
-            members_collide(&member, &list->items[i])) {
-            return ZK_BAD_ARGUMENTS;
-        }
     }
     *list = members_with(list, &member, r->arena);
     return ZK_OK;

@@ -92,10 +92,12 @@ Test(proto_members_text, servers_collide_at_one_address)
     struct member other = member_of("2=b:1:2;a:4");
     struct member any = member_of("3=127.0.0.1:1:2;0.0.0.0:3");
     struct member any_too = member_of("4=127.0.0.1:1:2;0.0.0.0:3");
+    struct member items[] = {a, any, same_port};
 
-    cr_expect(members_collide(&a, &same_port));
-    cr_expect_not(members_collide(&a, &other));
-    cr_expect_not(members_collide(&any, &any_too));
+    cr_expect(members_collide(&a, &(struct member_list){items, 3}));
+    cr_expect_not(members_collide(&a, &(struct member_list){items, 2}));
+    cr_expect_not(members_collide(&a, &(struct member_list){&other, 1}));
+    cr_expect_not(members_collide(&any, &(struct member_list){&any_too, 1}));
 }
 
 Test(proto_members_text, lists_stay_sorted)
