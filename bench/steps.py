@@ -2,12 +2,13 @@
 """Measures the longest step of the event loop that each client operation can
 cause, with the requests of tests/interop/expensive_requests.py.
 
-    bench/steps.py [OPERATION...]
+    bench/steps.py [--no-audit] [OPERATION...]
 
 Needs CORRALD. A step is all work between two waits for events, and is measured
 in CPU time on each of three servers. Each operation is sent to the leader and
 to a follower, in three rounds, and the table shows the median of the rounds.
-Exits with 1 if an operation exceeds the target of 20 ms."""
+The audit log is enabled unless --no-audit is given. Exits with 1 if an
+operation exceeds the target of 20 ms."""
 
 import statistics
 import sys
@@ -42,6 +43,10 @@ def longest_step_ms(name: str, requests: List[bytes], ensemble: Ensemble,
 
 
 def main(names: List[str]) -> int:
+    if names[:1] == ['--no-audit']:
+        names = names[1:]
+        table.CONFIG = table.CONFIG.replace('audit.enable=true',
+                                            'audit.enable=false')
     unknown = set(names) - set(table.ROWS)
     if unknown:
         sys.exit('unknown operation: ' + ', '.join(sorted(unknown)))
