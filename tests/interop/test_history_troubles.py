@@ -168,7 +168,11 @@ def test_large_queries_do_not_pile_up_while_the_disk_hangs() -> None:
         writer = os.open(pipe, os.O_RDWR)
         os.unlink(pipe)
         assert most - before < 48 << 20, most - before
-        assert values(connect(server), '/a') == [b'value']
+        # If the indexer opened the pipe, it reports a read error and retries.
+        conn = connect(server)
+        wait_for(lambda: ask(conn, question=LOG, path='/a')['outcome'] ==
+                 ANSWERED, 'the history to recover', 20)
+        assert values(conn, '/a') == [b'value']
         os.close(writer)
 
 
