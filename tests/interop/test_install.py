@@ -157,7 +157,7 @@ def test_all_examples_compile_as_their_comments_say():
 AROUND = """#include <corral/recipes.h>
 #include <stddef.h>
 corral_%s_fn changed;
-corral_code_fn elected, ours;
+corral_code_fn elected, ours, failed;
 corral_member_fn seen;
 corral_cache_fn changed_node;
 int use(struct corral *client, void *arg);
