@@ -12,6 +12,8 @@
 /* A client chooses its digest user names freely, and they are repeated in the
  * line of every part of a multi. Beyond this total length they are cut off. */
 #define DIGEST_NAMES_MAX ((size_t)512)
+/* The budget units for formatting a line and adding the timestamp. */
+#define COST_LINE 8
 
 static void put(struct buf *line, const char *key, struct slice text)
 {
@@ -205,22 +207,51 @@ static void write_multi(struct replica *r, struct slice who,
     }
 }
 
+/* Returns the session, user and address fields of a kept request. */
+static struct slice kept_client(const struct blob *kept)
+{
+    struct slice bytes = blob_bytes(kept);
+
+    return slice_make(bytes.ptr + LENGTH_SIZE, bytes_load32(bytes.ptr));
+}
+
+bool audit_decode(const struct blob *kept, struct arena *arena,
+                  struct client_request *request)
+{
+    struct slice frame =
+        slice_after(blob_bytes(kept), LENGTH_SIZE + kept_client(kept).len);
+
+    return client_request_decode(frame, arena, request) == 0;
+}
+
 void audit_answer(struct replica *r, const struct blob *kept,
                   const struct client_reply *reply)
 {
-    struct slice rest = slice_after(blob_bytes(kept), LENGTH_SIZE);
-    struct slice who = slice_make(rest.ptr, bytes_load32(blob_bytes(kept).ptr));
     struct client_request request;
 
-    if (client_request_decode(slice_after(rest, who.len), r->arena, &request) !=
-        0) {
+    if (!audit_decode(kept, r->arena, &request)) {
         return; /* it was decoded when it arrived */
     }
     if (request.op == ZK_OP_MULTI && reply != NULL && reply->code == ZK_OK) {
-        write_multi(r, who, &request, reply);
+        write_multi(r, kept_client(kept), &request, reply);
     } else {
-        write_op(r, who, &request, reply);
+        write_op(r, kept_client(kept), &request, reply);
     }
+}
+
+bool audit_multi_slice(struct replica *r, struct audit_multi *multi)
+{
+    while (multi->kept != NULL && multi->written < multi->reply.multi.count) {
+        if (budget_exhausted(&r->budget)) {
+            return false;
+        }
+        write_op(r, kept_client(multi->kept),
+                 &multi->request.multi.ops[multi->written],
+                 &multi->reply.multi.parts[multi->written]);
+        budget_charge(&r->budget, COST_LINE);
+        multi->written++;
+    }
+    return true;
 }
 
 void audit_ephemeral(struct replica *r, uint64_t session_id, struct slice path)

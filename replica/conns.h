@@ -275,6 +275,8 @@ bool wait_is_ours(const struct replica *r, uint64_t origin_request);
 /* Removes the entry of a request that is answered. False: no client waits for
  * it any more. */
 bool wait_take(struct replica *r, uint64_t origin_request, struct wait *wait);
+/* Transfers the audit record of an existing entry to the caller. */
+struct blob *wait_release_audit(struct replica *r, uint64_t origin_request);
 /* For requests that change fences or limits, which hold all other writes back
  * at the leader: true if one may be sent now; and this one was. */
 bool wait_rules_possible(const struct replica *r);

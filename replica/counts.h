@@ -35,6 +35,21 @@ struct blob *audit_keep(struct replica *r, const struct conn *conn,
  * NULL if the leader was lost before its reply came. */
 void audit_answer(struct replica *r, const struct blob *kept,
                   const struct client_reply *reply);
+
+/* A committed multi whose audit lines are written over several steps. */
+struct audit_multi {
+    struct blob *kept; /* owned; NULL if there are no lines to write */
+    struct client_request request;
+    struct client_reply reply;
+    size_t written; /* number of parts */
+};
+/* Writes lines until the budget is exhausted. Returns true if all are written.
+ */
+bool audit_multi_slice(struct replica *r, struct audit_multi *multi);
+/* Decodes the result of audit_keep(). The request refers to kept and to the
+ * arena. */
+bool audit_decode(const struct blob *kept, struct arena *arena,
+                  struct client_request *request);
 /* Writes a line for an ephemeral node that was deleted with its session. */
 void audit_ephemeral(struct replica *r, uint64_t session_id, struct slice path);
 

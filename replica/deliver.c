@@ -16,6 +16,8 @@ static void end(struct replica *r)
 {
     blob_unref(r->delivery.payload);
     r->delivery.payload = NULL;
+    blob_unref(r->delivery.audit.kept);
+    r->delivery.audit.kept = NULL;
     slow_end(r);
     r->delivery.active = false;
 }
@@ -249,6 +251,28 @@ static void fill_reply(struct replica *r, const struct apply_result *result,
     }
 }
 
+/* Moves the audit record of a local client's multi from the wait to the
+ * delivery, because writing a line for every part takes too long for one step.
+ */
+static void begin_multi_audit(struct replica *r)
+{
+    struct delivery *d = &r->delivery;
+    const struct wait *entry = NULL;
+
+    if (d->txn.origin_id == r->self_id && d->result.op == ZK_OP_MULTI) {
+        entry = wait_find(r, d->txn.origin_request);
+    }
+    if (entry == NULL || entry->audit == NULL ||
+        !is_answer(entry->op, d->txn.request_op) ||
+        !audit_decode(entry->audit, d->arena, &d->audit.request) ||
+        d->audit.request.op != ZK_OP_MULTI) {
+        return;
+    }
+    fill_reply(r, &d->result, &d->audit.reply);
+    d->audit.written = 0;
+    d->audit.kept = wait_release_audit(r, d->txn.origin_request);
+}
+
 static void answer(struct replica *r, const struct txn *txn,
                    const struct apply_result *result)
 {
@@ -366,8 +390,9 @@ bool deliver_slice(struct replica *r)
         d->applied = true;
         budget_charge(&r->budget, COST_DELIVERY);
         budget_charge_bytes(&r->budget, blob_bytes(d->payload).len);
+        begin_multi_audit(r);
     }
-    if (!audit_events(r)) {
+    if (!audit_events(r) || !audit_multi_slice(r, &d->audit)) {
         return false;
     }
     if (!notify_events(r)) {

@@ -5,6 +5,7 @@
 
 #include "proto/record.h"
 #include "replica/conns.h"
+#include "replica/counts.h"
 #include "zab/zab.h"
 #include "znode/prep.h"
 #include "znode/tree.h"
@@ -25,6 +26,7 @@ struct delivery {
     struct txn txn;
     struct apply_result result;
     size_t event_at, audit_at;
+    struct audit_multi audit;
     uint64_t *conn_ids; /* recipients of the event being sent */
     size_t conns_count, conn_at;
     bool more; /* the event has more recipients than these */

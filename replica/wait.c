@@ -36,6 +36,16 @@ const struct wait *wait_find(const struct replica *r, uint64_t origin_request)
     return entry->kind == WAIT_NOBODY ? NULL : entry;
 }
 
+struct blob *wait_release_audit(struct replica *r, uint64_t origin_request)
+{
+    struct wait *entry =
+        ring_at(&r->waits.entries, (size_t)(origin_request - r->waits.first));
+    struct blob *audit = entry->audit;
+
+    entry->audit = NULL;
+    return audit;
+}
+
 bool wait_is_ours(const struct replica *r, uint64_t origin_request)
 {
     return origin_request - r->waits.base <

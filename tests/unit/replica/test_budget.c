@@ -317,6 +317,29 @@ Test(replica_budget, audit_lines_do_not_repeat_long_user_names)
     cr_assert_not_null(memmem(rig->audit.data, rig->audit.len, "x,...\t", 6));
 }
 
+static size_t audit_lines(void)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < rig->audit.len; i++) {
+        count += rig->audit.data[i] == '\n';
+    }
+    return count;
+}
+
+Test(replica_budget, a_large_multi_is_audited_over_several_steps)
+{
+    rig->config.audit_user = SLICE_LITERAL("corral");
+    lead();
+    buf_clear(&rig->audit);
+    send_large_multi();
+    cr_assert_lt(longest_step(), 3 * SLICE_UNITS);
+    cr_assert_eq(client->asked_count, 0);
+    cr_assert_eq(audit_lines(), ZK_MULTI_PARTS_MAX);
+    cr_assert_not_null(
+        memmem(rig->audit.data, rig->audit.len, "znode=/n9999\t", 13));
+}
+
 Test(replica_budget, forwarded_ids_count_toward_the_limit_of_a_follower)
 {
     peers_follow(&peers, 2);
