@@ -140,7 +140,7 @@ def stored_id(client: Cli, path: str) -> str:
     return str(client.json('getacl', path)[0]['acl'][0]['id'])
 
 
-def test_corral_refuses_hashes_that_it_cannot_verify() -> None:
+def test_an_ambiguous_secret_is_refused() -> None:
     for algorithm in ('sha224', 'sha256', 'sha3_256', 'sha384', 'sha512'):
         acl = 'digest:%s:cdrwa' % digest_id(algorithm)
         cli('create', '/refused', '', acl, status=2)
@@ -157,9 +157,19 @@ def test_apache_stores_a_sha256_hash_as_given() -> None:
             'zookeeper.DigestAuthenticationProvider.digestAlg=SHA-256'
             ]) as apache:
         anonymous = Cli('127.0.0.1:%d' % apache.port)
-        anonymous('create', '/a', 'x', 'digest:%s:cdrwa' % digest_id('sha256'))
+        create = 'create', '/a', 'x', 'digest:%s:cdrwa' % digest_id('sha256')
+        anonymous(*create, status=2)
+        anonymous(*create, env={'CORRAL_AMBIGUOUS_DIGEST': 'hash'})
         anonymous('get', '/a', status=6)
         equal(anonymous('--auth', 'digest:app:secret', 'get', '/a'), 'x')
+
+
+def test_an_ambiguous_secret_is_hashed_on_request() -> None:
+    login = digest_id('sha256')
+    create = 'create', '/ambiguous', '', 'digest:%s:cdrwa' % login
+    cli(*create, env={'CORRAL_AMBIGUOUS_DIGEST': 'yes'}, status=2)
+    cli(*create, env={'CORRAL_AMBIGUOUS_DIGEST': 'password'})
+    equal(stored_id(root, '/ambiguous'), hashed(login))
 
 
 def test_passwords_are_hashed() -> None:

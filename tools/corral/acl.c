@@ -5,13 +5,11 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text_file.h"
 #include "client-lib/acl_text.h"
 #include "http/gateway/password.h"
-#include "http/gateway/servers.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
-
-#define ASK_MS 2000
 
 /* Returns true if the entry's id is also given as a credential, which proves
  * that the secret is a password. */
@@ -27,26 +25,27 @@ static bool is_own_credential(const struct cli *cli,
     return false;
 }
 
-/* Returns true if a server identifies itself as Apache ZooKeeper, which can use
- * a digest algorithm other than SHA-1. */
-static bool servers_are_apache(const struct cli *cli)
+/* Appends an id whose secret can be a password or a SHA-2 or SHA-3 hash. A
+ * wrong guess would lock the user out, so the user must choose. Returns NULL,
+ * or an error message. */
+static const char *put_ambiguous_id(const struct corral_acl *entry,
+                                    struct buf *text)
 {
-    struct server_access access = {.client = access_options(&cli->access),
-                                   .timeout_ms = ASK_MS};
-    struct servers servers;
-    bool apache = false;
-    const char *why;
+    char *choice = text_of_variable("CORRAL_AMBIGUOUS_DIGEST");
+    const char *error = NULL;
 
-    access.client.hosts = cli->hosts;
-    if (servers_ask(&access, "", &servers, &why) == 0) {
-        for (size_t i = 0; i < servers.count; i++) {
-            const char *version = servers.items[i].state.version;
-
-            apache |= version[0] != '\0' && strstr(version, "corral") == NULL;
-        }
+    if (choice != NULL && strcmp(choice, "password") == 0) {
+        error = password_hash_login(entry->id, text);
+    } else if (choice != NULL && strcmp(choice, "hash") == 0) {
+        buf_append_text(text, entry->id);
+    } else {
+        error = "cannot use the ACL: a digest secret could be a password or a "
+                "SHA-2 or SHA-3 hash (set CORRAL_AMBIGUOUS_DIGEST to "
+                "\"password\" to hash it, or to \"hash\" to store it unchanged "
+                "for an Apache ZooKeeper server that uses digestAlg)";
     }
-    servers_finish(&servers);
-    return apache;
+    mem_free(choice);
+    return error;
 }
 
 /* Appends the id that the servers must store. Returns NULL, or the reason why
@@ -60,17 +59,7 @@ static const char *put_id(const struct cli *cli, const struct corral_acl *entry,
     if (only_sha1 || !password_resembles_long_hash(entry)) {
         return password_hash(entry, text);
     }
-    if (!servers_are_apache(cli)) {
-        return "cannot use the ACL: a digest entry looks like a SHA-2 or SHA-3 "
-               "hash, which only Apache ZooKeeper supports, and no such server "
-               "answered (if it is a password, also pass it with --auth "
-               "digest:USER:PASSWORD; otherwise give the SHA-1 hash)";
-    }
-    cli_notice(cli, "a digest entry looks like a SHA-2 or SHA-3 hash and is "
-                    "stored unchanged (if it is a password, also pass it with "
-                    "--auth digest:USER:PASSWORD)");
-    buf_append_text(text, entry->id);
-    return NULL;
+    return put_ambiguous_id(entry, text);
 }
 
 static int read_acl(const struct cli *cli, const char *text, bool only_sha1,
