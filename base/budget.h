@@ -1,12 +1,12 @@
 /* A work budget, which limits how long one step of the event loop takes.
  *
  * Work is counted instead of timed, so that the same inputs always produce the
- * same effects. One unit stands for about a quarter of a microsecond. The code
- * that does the work charges for it, and loops whose length depends on a client
- * check the budget before they continue.
+ * same effects. One unit corresponds to about a quarter of a microsecond. The
+ * code that does the work charges for it, and loops whose length depends on a
+ * client check the budget before they continue.
  *
- * The total only ever grows. To measure or limit one piece of work, remember
- * budget_spent() before the work and compare it afterward. */
+ * The total never decreases. To measure or limit one piece of work, compare the
+ * values of budget_spent() before and after the work. */
 #ifndef CORRAL_BASE_BUDGET_H
 #define CORRAL_BASE_BUDGET_H
 
@@ -14,10 +14,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Bytes that can be copied, compared or hashed for one unit. */
+/* The number of bytes that can be copied, compared or hashed for one unit. */
 #define BUDGET_BYTES_PER_UNIT 512
-/* Bytes of a path that can be processed for one unit. A path costs more than
- * other bytes, because every second byte may name another ancestor. */
+/* The number of path bytes that can be processed for one unit. Paths cost more
+ * than other data, because a path can have one ancestor for every two bytes. */
 #define BUDGET_PATH_BYTES_PER_UNIT 32
 
 /* A zeroed budget is valid and exhausted. */

@@ -7,8 +7,9 @@
 #include "client-lib/client.h"
 #include "client-lib/reason.h"
 
-/* Changes only in a new child process, while that has a single thread. Unlike
- * getpid(), reading it needs no system call. */
+/* Counts the fork() calls that led to this process. The counter changes only in
+ * a new child process, while the child still has a single thread. Unlike
+ * getpid(), reading the counter requires no system call. */
 static unsigned generation = 1;
 
 static _Thread_local int cancel_depth, cancel_state;

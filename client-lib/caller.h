@@ -1,6 +1,6 @@
-/* Protects the library from the state of its caller: a NULL client, a child
- * process that inherited a client, and a thread that is being canceled. All
- * functions may be called on any thread. */
+/* Protects the library against NULL clients, the use of a client that was
+ * inherited through fork(), and thread cancellation. All functions may be
+ * called on any thread. */
 #ifndef CORRAL_CLIENT_CALLER_H
 #define CORRAL_CLIENT_CALLER_H
 
@@ -21,7 +21,8 @@ struct process_stamp process_stamp(void);
  * held forever. */
 bool process_inherited(struct process_stamp stamp);
 
-/* Returns the stamp of a client, which is zero unless it has its own thread. */
+/* Returns the stamp of a client. The stamp is zero unless the client runs a
+ * dedicated thread. */
 struct process_stamp client_stamp(const struct corral *client);
 /* Returns OK if this process may use the client. Otherwise sets the reason and
  * returns BAD_ARGUMENTS for NULL, or INVALID_STATE for an inherited client. */
@@ -34,9 +35,9 @@ int refuse_inherited(void);
 void client_warn(const struct corral *client, const char *what,
                  const char *path, int code);
 
-/* Postpones the cancellation of this thread until the matching
- * cancel_unblock(). Use these around code that reaches a cancellation point
- * while it holds a lock or owns a resource. The calls may be nested. */
+/* Defers the cancellation of this thread until the matching cancel_unblock().
+ * Use this pair around code that reaches a cancellation point while holding a
+ * lock or another resource. The calls may be nested. */
 void cancel_block(void);
 void cancel_unblock(void);
 

@@ -115,7 +115,7 @@ struct corral {
     char *chroot;                  /* "" for none */
     size_t chroot_len;
     enum driver driver;
-    struct process_stamp stamp; /* of DRIVER_THREAD; otherwise zero */
+    struct process_stamp stamp; /* zero unless the driver is DRIVER_THREAD */
     pthread_t thread;           /* of DRIVER_THREAD */
     struct loop *loop;          /* of DRIVER_BASE */
     struct drive_hooks hooks;
@@ -133,7 +133,8 @@ struct corral {
     struct listeners listeners;
     struct corral_session session;
     char server[64];
-    /* Why the last connection or authentication failed; "" while connected. */
+    /* The reason why the last connection or authentication attempt failed, or
+     * "" while the client is connected. */
     char failure[REASON_SIZE];
 
     /* Any thread. */
@@ -144,7 +145,8 @@ struct corral {
      * counts as lost. */
     _Atomic int64_t alive_since_ms;
     _Atomic bool stepping;
-    /* The client's thread has run no post since a brief wait timed out. */
+    /* True if waiter_end_within() has timed out and the client's thread has not
+     * run a posted function since then. */
     _Atomic bool unresponsive;
     _Atomic(pthread_t) stepper; /* the thread inside a step, if stepping */
 

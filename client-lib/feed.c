@@ -2,9 +2,9 @@
  * there if that is wanted, and then reads changes. A node that appears with
  * children interrupts their page for the state of its subtree.
  *
- * An id is CLUSTER[TAG]-ZXID in hexadecimal. CLUSTER has a multiple of eight
- * digits. TAG is the sum of the tags of the subscriber's credentials, has four
- * digits, and is omitted if it is 0. */
+ * A cursor has the form CLUSTER[TAG]-ZXID, with all fields in hexadecimal. The
+ * length of CLUSTER is a multiple of eight digits. TAG is the four-digit sum of
+ * the tags of the subscriber's credentials, and is omitted if the sum is 0. */
 #include "client-lib/feed.h"
 
 #include <inttypes.h>
@@ -18,7 +18,8 @@
 
 #define HEX "0123456789abcdef"
 enum { CLUSTER_DIGITS_MIN = 16, CLUSTER_DIGITS_MAX = 64, TAG_DIGITS = 4 };
-/* Trying the subsets of more tags would match too many cursors by chance. */
+/* The maximum number of credential tags whose subsets are compared with a
+ * cursor's tag. With more tags, too many cursors would match by chance. */
 enum { COMBINED_TAGS_MAX = 8 };
 
 /* The pages of one question. */
@@ -37,7 +38,8 @@ struct feed {
     char cluster[CLUSTER_DIGITS_MAX + 1]; /* "": not known yet */
     int64_t zxid; /* all events up to this transaction were given */
     int64_t open; /* a later one of which some were given; 0: none */
-    uint16_t tag; /* Of the credentials that the events were filtered for. */
+    /* Identifies the credentials for which the events were filtered. */
+    uint16_t tag;
     struct pages changes;
 
     const char *subtree;                 /* whose state is read; NULL: none */
@@ -383,7 +385,8 @@ static bool has_no_state(const struct feed *feed, int code)
             (code == CORRAL_NO_AUTH && feed->appeared != NULL));
 }
 
-/* Additional credentials are accepted, because they hide no change. */
+/* Accepts any superset of the previous credentials, because additional
+ * credentials cannot hide a change. */
 bool feed_use_credentials(struct feed *feed, const uint16_t *tags, size_t count)
 {
     size_t combined = min_size(count, COMBINED_TAGS_MAX);

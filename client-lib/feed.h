@@ -30,9 +30,10 @@ bool feed_is_at_end(const struct feed *feed);
 const char *feed_question(const struct feed *feed,
                           struct corral_history_options *options);
 
-/* Call this before feed_take() with client_history_credentials(). Returns false
- * if earlier events were read with credentials that the client lacks, because
- * the server would then omit changes of znodes that the subscriber knows. */
+/* Sets the credentials of the feed. Call this function before feed_take(), with
+ * the tags from client_history_credentials(). Returns false if earlier events
+ * were read with credentials that the client does not have, because the server
+ * would then omit changes to znodes that the subscriber has already seen. */
 bool feed_use_credentials(struct feed *feed, const uint16_t *tags,
                           size_t count);
 

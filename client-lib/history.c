@@ -182,7 +182,8 @@ static uint16_t tag_of(struct slice scheme, struct slice credential)
 {
     uint32_t hash = stable_hash(UINT32_C(2166136261), scheme);
 
-    /* The operator's password changes at every start of the server. */
+    /* Ignore the superuser's password, which changes whenever the server
+     * starts. */
     if (slice_starts_with(credential, SLICE_LITERAL("super:"))) {
         credential = SLICE_LITERAL("super");
     }

@@ -12,9 +12,9 @@
 int client_history_ask(struct corral *client, const char *path,
                        const struct corral_history_options *options,
                        corral_page_fn *done, void *arg);
-/* Requests the stat of ZK_HISTORY_PROBE. Returns UNIMPLEMENTED unless this
- * connection's server has answered a probe before. Call this on the client's
- * thread. */
+/* Requests the stat of ZK_HISTORY_PROBE. Returns UNIMPLEMENTED unless an
+ * earlier probe on this connection has shown that the server supports the
+ * history. Must be called on the client's thread. */
 int client_history_probe(struct corral *client, corral_done_fn *done,
                          void *arg);
 /* OK, BAD_ARGUMENTS. */
@@ -40,8 +40,9 @@ const char *client_history_cluster(const struct corral *client);
  * chroot. The client's thread. */
 uint64_t client_history_viewpoint(const struct corral *client);
 /* Writes a tag for each of the client's first `max` credentials, and returns
- * their number. Call this on the client's thread. Tags become part of change
- * feed cursors, so they are stable, and reveal only 16 bits of a password. */
+ * the number of tags. Tags become part of change feed cursors, so a tag is a
+ * stable hash that reveals only 16 bits of information about a password. Must
+ * be called on the client's thread. */
 size_t client_history_credentials(const struct corral *client, uint16_t *tags,
                                   size_t max);
 

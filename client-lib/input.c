@@ -73,7 +73,7 @@ static void on_event(struct corral *client, struct slice frame)
         .path = below_chroot(client, told.path),
         .zxid = (int64_t)header.zxid > 0 ? (int64_t)header.zxid : -1,
     };
-    reason_set(""); /* that of an earlier reply does not apply */
+    reason_set(""); /* Clear the reason left by an earlier reply. */
     watches_notify(conn->session.watches, told.path, &event);
 }
 

@@ -16,7 +16,8 @@ void client_set_state(struct corral *client, enum corral_state state)
     (void)pthread_mutex_unlock(&client->lock);
 }
 
-/* Sets the reason for the errors that a listener derives from a state. */
+/* Sets the reason for any error that a listener reports because of this
+ * state. */
 static void explain_state(const struct corral *client, enum corral_state state)
 {
     if (state == CORRAL_STATE_AUTH_FAILED) {
@@ -175,7 +176,7 @@ void client_run_posts(struct corral *client, int64_t now_ms)
         struct post *post = LIST_ENTRY(now.next, struct post, link);
 
         list_remove(&post->link);
-        reason_set(""); /* that of an earlier callback does not apply */
+        reason_set(""); /* Clear the reason left by an earlier callback. */
         post->fn(post->arg);
         mem_free(post);
     }

@@ -16,7 +16,8 @@ struct making {
     int steps_left;
     enum corral_kind kind; /* of nodes with longer paths */
     bool looking;          /* the pending request is exists, not create */
-    int refusal;           /* the error of the create before that exists */
+    /* The error of the create request that preceded the exists request. */
+    int refusal;
     corral_done_fn *done;
     void *arg;
 };
@@ -120,8 +121,9 @@ static void on_answer(void *arg, const struct corral_result *result)
         reason_set(code == CORRAL_QUOTA_EXCEEDED ? REASON_NO_ROOM : "");
     } else if ((code == CORRAL_NO_AUTH || code == CORRAL_QUOTA_EXCEEDED) &&
                !making->looking) {
-        /* Without permission, or on a full disk, the server refuses the create
-         * even if the znode exists. */
+        /* If the client lacks permission or the disk is full, the server
+         * refuses the create even if the znode exists. Check whether it
+         * exists. */
         making->refusal = code;
         making->looking = again = true;
     } else if (code == CORRAL_UNIMPLEMENTED &&

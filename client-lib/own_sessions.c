@@ -42,8 +42,8 @@ static void unlock_files(void)
     (void)pthread_mutex_unlock(&files_lock);
 }
 
-/* Keeps a child process from inheriting the lock while another thread holds it.
- */
+/* Prevents a child process from inheriting the lock while another thread holds
+ * it. */
 static void register_fork_handlers(void)
 {
     CHECK(pthread_atfork(lock_files, unlock_files, unlock_files) == 0);

@@ -17,8 +17,9 @@
                        SIZED_UNTIL(type, last) == sizeof(type), \
                    "the last field is another, or there is padding behind it")
 
-/* Copies to our struct; fields that the program does not know become 0.
- * BAD_ARGUMENTS: given is NULL, or it has set a field that we do not know. */
+/* Copies the caller's struct into the library's version of the struct, and
+ * zeroes the fields that the caller's version lacks. Returns BAD_ARGUMENTS if
+ * given is NULL or sets a field that the library does not know. */
 int sized_copy(void *ours, size_t ours_size, const void *given, size_t size);
 
 #endif

@@ -100,8 +100,10 @@ static void stop(struct corral *client, enum ending ending)
     (void)pthread_join(client->thread, NULL);
 }
 
-/* An inherited client is left as it is. Its session, helper and state file are
- * the parent's, and the child may have reused its descriptor numbers. */
+/* Shuts down and frees the client. Does nothing for a client that was inherited
+ * through fork(), because the session, the helper process and the state file
+ * belong to the parent, and the child may have reused the file descriptor
+ * numbers. */
 static void end(struct corral *client, enum ending ending)
 {
     if (!client_usable(client)) {

@@ -1,8 +1,8 @@
-/* Blocks a thread until an asynchronous call is answered.
+/* Blocks a thread until an asynchronous call completes.
  *
- * The wait is a cancellation point. The waiter is therefore on the heap, and
- * callbacks never write to the caller's memory: after a cancellation the call
- * continues in the background, and its result is discarded. */
+ * The wait is a cancellation point. After a cancellation, the call continues in
+ * the background and its result is discarded. The waiter is therefore allocated
+ * on the heap, and callbacks never write to the caller's memory. */
 #ifndef CORRAL_CLIENT_WAIT_H
 #define CORRAL_CLIENT_WAIT_H
 
@@ -20,35 +20,38 @@ int client_may_wait(const struct corral *client);
 /* Returns a waiter, which the caller must pass to waiter_end() in every case.
  */
 struct waiter *waiter_create(void);
-/* Creates *waiter and returns client_may_wait(). The call must not be made
- * unless that is OK. wants_result tells waiter_done() to copy the result. */
+/* Creates *waiter and returns the result of client_may_wait(). The caller may
+ * start the asynchronous call only if the result is OK. If wants_result is
+ * true, waiter_done() copies the result of the call. */
 int waiter_begin(struct waiter **waiter, const struct corral *client,
                  bool wants_result);
 
-/* These complete the call, and are its callbacks. arg is the waiter. */
+/* Callbacks that complete the call. arg is the waiter. */
 void waiter_done(void *arg, const struct corral_result *result);
 void waiter_code(void *arg, int code);
-/* Completes the call with a value, which may be NULL. discard frees the value
- * if no caller takes it. */
+/* Completes the call with a value, which may be NULL. If the waiting thread
+ * does not take ownership of the value, the value is freed with discard. */
 void waiter_value(void *arg, int code, void *value,
                   void (*discard)(void *value));
 
-/* Waits if code, which the call returned, is OK, and returns the final code.
- * The caller owns *value, which is NULL if the call did not produce one. If
- * value itself is NULL, the call's value is discarded. */
+/* Waits for the call to complete, releases the waiter, and returns the final
+ * code. code is the return value of the asynchronous call; if it is not OK,
+ * this function does not wait. The caller owns *value, which is NULL if the
+ * call produced no value. Pass NULL as value to discard the value. */
 int waiter_end(struct waiter *waiter, int code, void **value);
-/* The same without a value, for a caller that may hold a lock that a callback
- * is waiting for. The wait is no cancellation point. It returns
- * OPERATION_TIMEOUT after timeout_ms, or earlier if it would otherwise endanger
- * the session. */
+/* Like waiter_end(), but with a timeout and without a value. Use this function
+ * if the caller may hold a lock that a callback needs. Returns
+ * OPERATION_TIMEOUT after timeout_ms, or earlier if waiting longer could cause
+ * the session to expire. This function is not a cancellation point. */
 int waiter_end_within(struct waiter *waiter, struct corral *client, int code,
                       int timeout_ms);
-/* waiter_end() for a call that waiter_done() completes. */
+/* Like waiter_end(), for a call that is completed by waiter_done(). */
 int waiter_end_result(struct waiter *waiter, int code,
                       struct corral_result **result);
 
-/* The body of a blocking call of client. call is the asynchronous form, with a
- * callback from above and the argument `waiting`. */
+/* Expands to the body of a blocking function that has a parameter named
+ * `client`. call must invoke the asynchronous function with one of the
+ * callbacks above and with `waiting` as the callback's argument. */
 #define WAIT_FOR(result, call)                                   \
     struct waiter *waiting;                                      \
     int code = waiter_begin(&waiting, client, (result) != NULL); \

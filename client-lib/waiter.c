@@ -14,7 +14,7 @@
 
 struct waiter {
     sem_t done;
-    atomic_int refs; /* the caller and the callback */
+    atomic_int refs; /* held by the caller and by the callback */
     bool wants_result;
     int code;
     void *value;
@@ -135,8 +135,10 @@ static void set_responsive(void *arg)
     atomic_store(&client->unresponsive, false);
 }
 
-/* A blocked client thread sends no pings. Repeated waits must therefore not add
- * up, and one wait may use only a part of the session's remaining time. */
+/* Limits a timeout so that the wait cannot cause the session to expire. The
+ * client's thread sends no pings while it is blocked, so one wait may use only
+ * a quarter of the session's remaining time. After a timeout, returns 0 until
+ * the thread responds again, so that repeated waits do not accumulate. */
 static int safe_wait_ms(const struct corral *client, int timeout_ms)
 {
     int max_ms = atomic_load(&client->unresponsive)
@@ -176,7 +178,7 @@ int waiter_end_result(struct waiter *waiter, int code,
     if (result == NULL) {
         return waiter_end(waiter, code, NULL);
     }
-    *result = NULL; /* for the caller's own cancellation handler */
+    *result = NULL; /* The caller's cancellation handler may read *result. */
     code = waiter_end(waiter, code, &value);
     *result = value;
     return code;

@@ -1,5 +1,4 @@
-/* The state that a client keeps so that its recipes recover from a change of
- * permissions. */
+/* Per-client state that lets recipes recover from permission changes. */
 #ifndef CORRAL_CLIENT_WATCH_AUDIT_H
 #define CORRAL_CLIENT_WATCH_AUDIT_H
 
@@ -12,7 +11,7 @@ struct corral;
 struct watch_audit {
     struct list watches; /* recipes/common_read.c checks these periodically */
     bool scheduled;
-    struct list removals; /* recipes/owned.c repeats these refused deletions */
+    struct list removals; /* deletions that recipes/owned.c retries */
 };
 
 /* The result may be used only on the client's thread. */

@@ -114,15 +114,18 @@ static int write_file(const char *path, struct slice bytes)
     return err;
 }
 
-/* A file with credentials that is generated from the variables. */
+/* A credentials file that is generated from environment variables. */
 struct secret_file {
     const char *name;
-    const char *mark; /* its first line, a comment that shows who wrote it */
+    /* The first line of the file: a comment that marks the file as
+     * generated. */
+    const char *mark;
     const struct buf *bytes;
 };
 
-/* Returns true if writing the file would destroy a file of the user's. Release
- * 0.3.0 wrote no mark, but the generated zoo.cfg names its files. */
+/* Returns true if writing the file would overwrite a file that the user
+ * created. Release 0.3.0 wrote no marker line, so a file also counts as
+ * generated if the generated zoo.cfg refers to it. */
 static bool is_taken(const char *dir, const struct secret_file *file,
                      const struct buf *config)
 {
@@ -148,7 +151,8 @@ static int write_secret(const char *dir, const struct secret_file *file)
 
     buf_append_text(&text, file->mark);
     buf_append(&text, buf_bytes(file->bytes));
-    /* Do not rewrite a file only to add the mark, as the disk may be full. */
+    /* Do not rewrite a file only to add the marker line, because the disk may
+     * be full. */
     if (file->bytes->len > 0 &&
         !(read_file(path, &before) &&
           slice_equal(buf_bytes(&before), buf_bytes(file->bytes)))) {
@@ -160,8 +164,8 @@ static int write_secret(const char *dir, const struct secret_file *file)
     return err;
 }
 
-/* Returns 0 or an errno. EEXIST means that dir contains a file of the user's
- * with one of the names. */
+/* Writes zoo.cfg and the credentials files. Returns 0 or an errno. EEXIST means
+ * that one of these files already exists in dir and was created by the user. */
 static int write_config(const struct settings *settings, const char *dir)
 {
     const struct secret_file secrets[] = {

@@ -368,8 +368,9 @@ bool settings_take_word(const char **text, const char *separators,
     return word->len > 0;
 }
 
-/* Applies a Java system property that the variable sets. ZooKeeper reads its
- * security and durability properties only with the prefix "zookeeper.". */
+/* Applies a Java system property from an environment variable. ZooKeeper reads
+ * security and durability properties only if they have the prefix "zookeeper.",
+ * so unsafe settings without the prefix are ignored. */
 static void take_java_property(struct settings *settings, const char *variable,
                                const char *key, const char *value,
                                bool prefixed)

@@ -17,9 +17,10 @@ void forwarder_signals(sigset_t *set)
     }
 }
 
-/* Returns true for the signals of Ctrl-C and Ctrl-\. They are meant for a whole
- * process group: a shell that receives one leaves the decision to its
- * foreground child, and it makes its background children ignore them. */
+/* Returns true for the signals that Ctrl-C and Ctrl-\ generate. These signals
+ * must go to the whole process group, because a shell that receives one waits
+ * to see how its foreground child reacts. A shell's background children ignore
+ * these signals. */
 static bool is_keyboard_signal(int number)
 {
     return number == SIGINT || number == SIGQUIT;
@@ -45,8 +46,9 @@ void forwarder_finish(struct forwarder *forwarder)
     pid_list_finish(&forwarder->seen);
 }
 
-/* Signals those of the command's processes that are in its process group. A
- * group that is shared with the caller may contain unrelated processes. */
+/* Signals the command and its descendants in the command's process group. If
+ * the calling process is in the same group, signals each process separately,
+ * because the group may also contain unrelated processes. */
 static void signal_group(const struct forwarder *forwarder, int number)
 {
     struct pid_list children = {0}, members = {0};
@@ -162,8 +164,9 @@ static void stop_orphan(struct forwarder *forwarder, pid_t orphan)
 {
     struct pid_list job = {0};
 
-    /* A signal for the guard's command alone also goes to a daemon alone, so
-     * that the daemon can shut down its children in its own order. */
+    /* If only the command received the stop signal, signal only the orphan and
+     * not its descendants, so that a daemon can shut down its children in the
+     * order that it chooses. */
     if (forwarder->group_signaled) {
         process_list_job(orphan, &job);
     } else {

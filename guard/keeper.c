@@ -24,8 +24,9 @@
 #define BOUND_NAME "lock-keeper"
 
 enum {
-    AGAIN_MS = 20,    /* no signal says that an orphan has become our child */
-    ORPHANS_MS = 100, /* the same while processes shut down by themselves */
+    AGAIN_MS = 20, /* no signal says that an orphan has become our child */
+    /* The interval for polling for orphans during a graceful shutdown. */
+    ORPHANS_MS = 100,
     /* For keepers and helpers among the processes that are killed, which free
      * the locks of those. */
     SPARE_MS = 1000,
@@ -40,7 +41,7 @@ struct keeping {
     int helper_fd;  /* -1: none */
     struct forwarder forwarder;
     bool reported_empty;
-    bool leave_rest, kill_rest; /* how the starter has dismissed the keeper */
+    bool leave_rest, kill_rest; /* set by the final order from the starter */
     int64_t until_ms;           /* when the processes are killed */
     int64_t killed_ms;          /* when the killing began; 0: not yet */
 };
@@ -63,8 +64,10 @@ static bool frees_locks(pid_t pid)
            process_has_name(pid, HELPER_NAME);
 }
 
-/* Returns the number of children that were killed or spared. Those of other
- * users cannot be killed. */
+/* Kills the children of this process. If spare is true, skips those for which
+ * frees_locks() is true. Returns the number of children that were killed or
+ * skipped, which excludes processes that cannot be killed because they belong
+ * to other users. */
 static size_t kill_children(bool spare)
 {
     struct pid_list children = {0};
@@ -159,8 +162,9 @@ static bool reap(struct keeping *keeping)
 
 /* ---- the command --------------------------------------------------------- */
 
-/* Lets the starter prepare the new process group before the command runs. The
- * starter's first order ends the wait, and stays queued for the keeper. */
+/* Waits until the starter has prepared the new process group for the command.
+ * The starter signals this by sending its first order, which is left in the
+ * socket for the reaper process to read. */
 static void await_starter(const struct keeping *keeping)
 {
     const struct keeper_report forked = {KEEPER_FORKED, getpid(), 0};
@@ -182,9 +186,10 @@ static void execute(const struct keeping *keeping, char *const *command,
         (void)setpgid(0, 0);
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
         await_starter(keeping);
-        /* The new group is in the background. If the command ignored or blocked
-         * these signals, reading from the terminal would fail with EIO instead
-         * of making the starter hand the terminal over. */
+        /* The new process group is in the background. Restore the default
+         * handling of the terminal signals, so that reading from the terminal
+         * makes the starter hand over the terminal instead of failing with
+         * EIO. */
         for (size_t i = 0; i < 2; i++) {
             (void)signal(terminal_signals[i], SIG_DFL);
             CHECK(sigdelset(&mask, terminal_signals[i]) == 0);
@@ -258,7 +263,9 @@ static void read_orders(struct keeping *keeping)
             take_order(keeping, &order);
         } else if (n < 0 && errno == EAGAIN) {
             return;
-        } else if (n >= 0 || errno != ECONNRESET) { /* Orders may follow it. */
+        } else if (n >= 0 || errno != ECONNRESET) {
+            /* The starter has exited. ECONNRESET is excluded because orders may
+             * still be queued after that error. */
             (void)close(keeping->starter_fd);
             keeping->starter_fd = -1;
             keeping->kill_rest = false; /* Wait for unkillable processes. */
@@ -267,8 +274,8 @@ static void read_orders(struct keeping *keeping)
     }
 }
 
-/* Handles signals that were sent to the keeper itself. Most of them are copies
- * of signals that the starter has also received, and are dropped. */
+/* Handles signals that were sent to the reaper process. Most of these signals
+ * are ignored, because the starter has received them too. */
 static void read_signals(struct keeping *keeping, int fd)
 {
     struct signalfd_siginfo info;
@@ -283,20 +290,22 @@ static void read_signals(struct keeping *keeping, int fd)
         }
         if (keeping->bound && keeping->forwarder.command != 0 &&
             (pid_t)info.ssi_pid == keeping->forwarder.command) {
-            /* The command means the starter when it signals its parent. */
+            /* A signal that the command sends to its parent is intended for the
+             * starter. */
             signal_starter(keeping, number);
         } else if (!keeping->bound && keeping->starter_fd < 0 &&
                    sigismember(&forwarded, number) == 1) {
-            /* A guard that has replaced the starter has no socket. */
+            /* A guard that has replaced the original starter has no socket to
+             * this process, so it sends signals directly. */
             forwarder_send(&keeping->forwarder,
                            (struct forwarded_signal){.number = number});
         }
     }
 }
 
-/* Runs until the starter dismisses the keeper. If the starter dies instead,
- * runs until the last process has exited, including those that cannot be
- * killed. */
+/* Runs the main loop until the starter tells the reaper process to exit. If the
+ * starter dies instead, runs until all descendants have exited, including those
+ * that cannot be killed. */
 static void keep(struct keeping *keeping, int signal_fd)
 {
     for (;;) {

@@ -28,8 +28,8 @@ void keeper_kill_orphans(void);
 /* Converts a status from waitpid() to the exit code, or to 128 plus the number
  * of the fatal signal. */
 int keeper_status(int how);
-/* Runs the keeper in its new process. words are the arguments after
- * KEEPER_WORD. */
+/* The entry point of the reaper process. words contains the arguments that
+ * follow KEEPER_WORD. */
 int keeper_main(char *const *words);
 
 /* ---- for the starter (keeper_start.c) ---- */
@@ -44,8 +44,8 @@ struct keeper_options {
     int fd;
     bool bound;
     int64_t live_until_ms; /* if bound; clock_monotonic_ms() */
-    /* For a bound command, this is called when its process group exists, before
-     * the command is executed. */
+    /* Called for a bound command after its process group has been created and
+     * before the command is executed. */
     void (*prepare)(void *arg, pid_t group);
     void *arg;
 };
@@ -73,11 +73,11 @@ struct keeper_report {
 
 /* How to execute this program again: static, or in path. */
 const char *keeper_program(char path[PATH_MAX]);
-/* Waits until the command runs. 0, or an errno; if there is a keeper then, it
- * is that of the command's exec, and keeper_finish() must follow. If the keeper
- * is killed before it has answered, a command that is not bound may run: 0.
- * Else ECHILD.
- */
+/* Starts the reaper process and waits until the command is running. Returns 0
+ * or an errno. If keeper->pid is set after an error, the caller must still call
+ * keeper_finish(). If the reaper process is killed before it replies, returns
+ * ECHILD for a bound command, and 0 for an unbound command, which may be
+ * running. */
 int keeper_start(const struct keeper_options *options, struct keeper *keeper);
 
 /* Extends the time for which a bound command may run. */
@@ -85,14 +85,14 @@ void keeper_live_until(const struct keeper *keeper, int64_t ms);
 /* Forwards a signal, as forwarder.h describes. */
 void keeper_forward(const struct keeper *keeper,
                     struct forwarded_signal signal);
-/* Reads a report without waiting. Returns 1 if there was one, 0 if there was
- * none, and -1 if the keeper has exited. The starter receives SIGCHLD whenever
- * the result may have changed. */
+/* Reads a report without blocking. Returns 1 if a report was read, 0 if no
+ * report is available, and -1 if the reaper process has exited. The starter
+ * receives SIGCHLD whenever the result may have changed. */
 int keeper_read_report(const struct keeper *keeper,
                        struct keeper_report *report);
-/* Dismisses the keeper and waits for it to exit. With kill_rest, the keeper
- * first kills all remaining processes; otherwise they keep running. Returns the
- * keeper's status from waitpid(). */
+/* Tells the reaper process to exit, waits for it, and returns its status from
+ * waitpid(). If kill_rest is true, all remaining processes of the command are
+ * killed first. Otherwise, they keep running. */
 int keeper_finish(struct keeper *keeper, bool kill_rest);
 
 /* ---- between the two ---- */

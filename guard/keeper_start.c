@@ -88,8 +88,9 @@ static ssize_t receive(const struct keeper *keeper,
 {
     ssize_t n;
 
-    /* ECONNRESET means that the keeper exited with unread orders. The kernel
-     * reports it once, before the reports that are still queued. */
+    /* Retry after ECONNRESET, which means that the reaper process exited with
+     * unread orders. The kernel returns this error once, before any reports
+     * that are still queued. */
     do {
         n = recv(keeper->fd, report, sizeof(*report), flags);
     } while (n < 0 && (errno == EINTR || errno == ECONNRESET));

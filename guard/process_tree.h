@@ -20,7 +20,8 @@ void pid_list_finish(struct pid_list *list);
 
 /* Appends the children of parent to the list. */
 void process_list_children(pid_t parent, struct pid_list *list);
-/* Appends root and those of its descendants that share its process group. */
+/* Appends root and all descendants of root that are in the same process
+ * group. */
 void process_list_job(pid_t root, struct pid_list *list);
 /* Returns true if pid is a descendant of the calling process. */
 bool process_is_descendant(pid_t pid);

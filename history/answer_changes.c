@@ -11,7 +11,8 @@
 
 /* Changes that one page looks at, unless they are of one transaction. */
 #define STEPS_MAX 50000
-/* A page that is inside one transaction may do the work of this many pages. */
+/* To finish a transaction, a page may do up to this many times the normal
+ * amount of work. */
 #define TXN_PAGES_MAX 4
 
 /* These return false if the page is full. */
@@ -67,9 +68,10 @@ static bool tell_change(struct asking *asking, struct sight sight,
     return tell(asking, sight, &change, !readable);
 }
 
-/* Reports that the subtree at sight.path has become readable or unreadable. A
- * transaction can change several fences above a subtree, so only the outermost
- * one that refuses the client is reported. fence_len identifies that fence. */
+/* Reports that the subtree at sight.path has become readable or unreadable. One
+ * transaction can change several subtree ACLs above a path, so the change is
+ * reported only for the outermost subtree ACL that denies access. fence_len is
+ * the path length of the subtree ACL that has changed. */
 static void tell_fenced(struct asking *asking, struct sight sight,
                         struct past_change change, size_t fence_len)
 {
@@ -101,7 +103,8 @@ static void tell_fenced(struct asking *asking, struct sight sight,
     (void)page_add_change(asking, sight, &change, !reads);
 }
 
-/* A fence is replaced by a delete and a create in the same transaction. */
+/* Returns true if this is the transaction's last change to the path. Replacing
+ * a subtree ACL deletes and creates its znode in the same transaction. */
 static bool is_last_in_txn(struct sight sight)
 {
     struct found_change last;
@@ -156,7 +159,8 @@ static bool tell_fence(struct asking *asking, struct sight sight,
     return fits;
 }
 
-/* A page ends between two transactions, unless one of them is very large. */
+/* Counts a step, and returns true if the page has reached its work limit. A
+ * page ends at a transaction boundary unless the transaction is very large. */
 static bool page_is_spent(struct asking *asking, bool between_txns)
 {
     if (++asking->steps == 1) {

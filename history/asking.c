@@ -11,7 +11,7 @@
 
 #define ARENA_SIZE ((size_t)16 << 10)
 #define SCRATCH_SIZE 512
-/* Corresponds to a few tens of milliseconds. */
+/* The work limit of one page, which takes a few tens of milliseconds. */
 #define PAGE_WORK (UINT64_C(24) << 20)
 
 void asking_init(struct asking *asking, struct sources *sources,

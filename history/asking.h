@@ -4,8 +4,8 @@
 
 #include "history/forget.h"
 
-/* The progress of rights_parents() for one change of a very deep path. The next
- * page of the same connection continues from here. */
+/* An ancestor_check records the progress of rights_parents() for one change to
+ * a very deep path, so that the connection's next page can resume the check. */
 #define ANCESTOR_CHECKS 64
 struct ancestor_check {
     uint64_t conn_id;
@@ -57,9 +57,9 @@ struct asking {
     size_t steps; /* changes or names that it has looked at */
     struct value_window window;
     struct open_parent parent;
-    /* The last deleted path that rights_now() checked, the length of its
-     * nearest existing ancestor's path, and whether the client may read the
-     * ancestor. */
+    /* The cache of rights_now(): the last deleted path that was checked, the
+     * path length of its nearest existing ancestor, and whether the client may
+     * read that ancestor. */
     struct buf deleted;
     size_t ancestor_len;
     bool ancestor_readable;
@@ -80,8 +80,9 @@ bool asking_find_live(struct asking *asking);
 /* Drops indexes that have failed meanwhile, and sets asking->err then. Ends the
  * lifetime of the entries' ACLs. */
 void asking_check(struct asking *asking);
-/* Returns true if the query has done `pages` times the work that one page may
- * do. Long paths and ACLs make the cost of a step vary widely. */
+/* Returns true if the query has exceeded `pages` times the work limit of a
+ * page. Counting steps is not enough, because long paths and ACLs make the cost
+ * of a step vary widely. */
 bool asking_has_worked(struct asking *asking, unsigned pages);
 bool asking_covers(const struct asking *asking, struct slice path);
 /* Sets the outcome ZK_HISTORY_UNKNOWN. */
@@ -114,15 +115,17 @@ bool rights_now(struct asking *asking, struct slice path, enum zk_perm perm);
 /* The node in this state, then and now. */
 bool rights_node(struct asking *asking, struct sight sight,
                  const struct past_node *node, enum zk_perm perm);
-/* READ on all nodes above it from the request's path on, then and now. If the
- * check exhausts the page's work, it returns false and sets
- * asking->interrupted. The page must then end before this change. */
+/* Returns true if the client has READ permission on every ancestor of
+ * sight.path within the requested subtree, both at sight.position and now. If
+ * the check reaches the work limit of the page, returns false and sets
+ * asking->interrupted. The caller must then end the page before this change. */
 bool rights_parents(struct asking *asking, struct sight sight);
 
 /* ---- fences.c */
 
-/* Returns the length of the path of the outermost fence that refuses access to
- * sight.path after the transaction at sight.position, or 0 if none does. */
+/* Returns the path length of the outermost subtree ACL that denies access to
+ * sight.path after the transaction at sight.position, or 0 if access is
+ * allowed. */
 size_t fences_refusing(struct asking *asking, struct sight sight,
                        enum zk_perm perm);
 

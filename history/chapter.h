@@ -49,7 +49,8 @@ bool chapter_continues(const struct chapter *chapter);
 /* Was the index complete up to there when it was last open? */
 bool chapter_is_indexed(const struct chapter *chapter, zxid_t now);
 
-/* Ends the chapter after zxid, and logs why the later changes are missing. */
+/* Ends the chapter after zxid, and logs the reason why later changes are
+ * missing. */
 void chapter_end(struct chapter *chapter, zxid_t zxid, const char *reason);
 
 /* Opens the index, and brings it a slice nearer to chapter_last(), which may

@@ -1,7 +1,7 @@
-/* Checks the subtree ACLs (fences) of a point in time. Only the fences at and
- * above the path are read from the index, so the cost of a check does not
- * depend on how many other fences exist. The rules are those of znode/fence.c.
- */
+/* Checks the subtree ACLs (fences) that were in effect at a point in time,
+ * using the same rules as znode/fence.c. Only the subtree ACLs of the path and
+ * its ancestors are read from the index, so the cost of a check does not depend
+ * on the total number of subtree ACLs. */
 #include "history/asking.h"
 #include "proto/fence.h"
 #include "proto/path.h"
@@ -10,7 +10,8 @@
 
 #define FENCES SLICE_LITERAL(FENCES_PATH)
 
-/* Returns false also if somebody has created a plain znode at FENCES_PATH. */
+/* Returns true if any subtree ACL existed at this position. An ordinary znode
+ * that a client has created at FENCES_PATH does not count. */
 static bool fences_existed(struct index *index, struct position position)
 {
     const struct zk_acl *acl;
@@ -24,7 +25,8 @@ static bool fences_existed(struct index *index, struct position position)
     return parent.children.count > 0 && fence_is_parent_acl(acl, count);
 }
 
-/* Returns true if the enforced fence of exactly sight.path refuses access. */
+/* Returns true if an enforced subtree ACL on sight.path denies access. Does not
+ * check the ancestors of the path. */
 static bool refuses(struct asking *asking, struct sight sight,
                     enum zk_perm perm)
 {
@@ -39,7 +41,8 @@ static bool refuses(struct asking *asking, struct sight sight,
     }
     arena_reset(asking->scratch);
     path = fence_node_path(sight.path, FENCE_ENFORCED, asking->scratch);
-    /* Only index_latest() caches the fact that there never was a fence. */
+    /* Call index_latest() first, because only that function caches the fact
+     * that a znode has never existed. */
     if (index_latest(index, path, &node) == NODE_UNKNOWN ||
         index_node_at(index, path, sight.position, &node) != NODE_EXISTS) {
         return false;

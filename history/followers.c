@@ -10,7 +10,7 @@
 /* Changes that one call looks at; what it costs to begin reading a feed. */
 #define STEPS_MAX 100000
 #define STEPS_OF_A_FEED 50
-/* A change of a longer path makes every subscriber check its feed. */
+/* A change to a path longer than this makes every subscriber check its feed. */
 #define MATCHED_PATH_MAX 1024
 #define WORK_PER_STEP 256
 #define ARENA_SIZE 512
@@ -85,7 +85,8 @@ void followers_changed(void *arg, struct slice path, zxid_t zxid)
 {
     struct followers *followers = arg;
 
-    /* Looking up all ancestors takes time quadratic in the path's length. */
+    /* Treat a long path as a change to all paths, because looking up every
+     * ancestor takes time quadratic in the length of the path. */
     path.len = path.len > MATCHED_PATH_MAX ? 0 : path.len;
     if (path.len == 0 && zxid > followers->all_changed) {
         followers->all_changed = zxid;
@@ -214,7 +215,8 @@ static bool has_news(const struct followers *followers,
     asking_check(&asking);
     news = asking.err != 0 || asking.response.entries_count > 0 ||
            asking.response.outcome != ZK_HISTORY_ANSWERED ||
-           /* Only the client can resume in the middle of a transaction. */
+           /* Notify the client if the page stopped in the middle of a
+            * transaction, because only the client can resume from there. */
            (!slice_is_absent(asking.response.next) &&
             asking.response.zxid <= follower->quiet);
     follower->quiet = news ? follower->quiet : asking.response.zxid;

@@ -33,8 +33,8 @@ struct erasing {
     struct arena *arena;
     struct buf copy;
     bool found; /* a value to erase */
-    /* If not NULL, the search marks redactions here instead of finding values.
-     */
+    /* If not NULL, the search marks the redactions in this set that cover a
+     * stored value, instead of reporting the values. */
     struct redactions *marks;
 };
 
@@ -64,8 +64,9 @@ static void remember(struct forgotten *forgotten, struct shelf *shelf,
     }
 }
 
-/* If the tree no longer has a redaction that this server has missed, any older
- * value could be a redacted one. */
+/* Adds the redactions in the tree to this server's set. If this server has
+ * missed a redaction that is no longer in the tree, any older value may have
+ * been redacted, so the older chapters are deleted. */
 static void apply_replicated(struct forgotten *forgotten, struct shelf *shelf)
 {
     const struct redaction_list *list = &forgotten->replicated;
@@ -526,7 +527,8 @@ int forgotten_erase(struct forgotten *forgotten, struct shelf *shelf)
     return err;
 }
 
-/* Returns true if the search found a value or could not be completed. */
+/* Searches the store's current checkpoint and log for redacted values. Returns
+ * true if a value was found or the search could not be completed. */
 static bool search_store(const struct forgotten *forgotten, struct shelf *shelf,
                          struct redactions *marks)
 {
@@ -557,8 +559,9 @@ bool forgotten_in_store(const struct forgotten *forgotten, struct shelf *shelf)
     return search_store(forgotten, shelf, NULL);
 }
 
-/* An erased value stays erased in its file. A redaction is therefore needed
- * only while the store has a file that it could still give to the history. */
+/* Erasing a value from a file is permanent. A redaction is therefore needed
+ * only while the value remains in a store file that could later become part of
+ * the history. */
 void forgotten_prune(struct forgotten *forgotten, struct shelf *shelf)
 {
     const struct redaction_list *list = &forgotten->replicated;
@@ -570,7 +573,8 @@ void forgotten_prune(struct forgotten *forgotten, struct shelf *shelf)
         shelf->now.monotonic_ms < forgotten->prune_ms) {
         return;
     }
-    /* These would only be added again, which causes a search of all files. */
+    /* Keep the redactions that are still in the tree. Otherwise they would be
+     * added again, which triggers a search of all files. */
     for (size_t i = 0; i < list->count; i++) {
         redactions_mark(set, list->items[i].path, list->items[i].zxid);
     }

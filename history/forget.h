@@ -15,7 +15,8 @@ struct forgotten {
     /* Why the orders are not known, or NULL. Any value may be a forgotten one
      * then, so the history answers nothing. */
     const char *trouble;
-    /* The redactions in the tree, whose memory belongs to the arena. */
+    /* The redactions that are stored in the tree. The list is allocated in the
+     * arena. */
     struct redaction_list replicated;
     struct arena *arena;
     size_t prune_count; /* The set is pruned when it reaches this size. */
@@ -39,8 +40,9 @@ int forgotten_erase(struct forgotten *forgotten, struct shelf *shelf);
 /* True if the server's own log or checkpoint has one of the values, or that is
  * unknown. */
 bool forgotten_in_store(const struct forgotten *forgotten, struct shelf *shelf);
-/* If the set has grown large, removes the redactions whose values no file has
- * any more. Call this only after forgotten_erase() has returned 0. */
+/* Removes the redactions whose values are no longer in any file. Does nothing
+ * until the set has grown large. Call this function only after
+ * forgotten_erase() has returned 0. */
 void forgotten_prune(struct forgotten *forgotten, struct shelf *shelf);
 
 #endif

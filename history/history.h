@@ -44,9 +44,9 @@ void history_remove(const char *data_dir, const char *log_dir);
 /* To be called before the functions below, and about once a second. now.zxid
  * must have been read before the call. */
 void history_advance(struct history *history, struct history_now now);
-/* Applies the redactions in the tree, and takes the arena that holds the list.
- * Call this after history_advance(), before answering queries, if the list has
- * changed up to now.zxid. */
+/* Applies the redactions that are stored in the tree, and takes ownership of
+ * the arena that holds the list. If the list has changed at or before now.zxid,
+ * call this function after history_advance() and before answering queries. */
 void history_redact(struct history *history, struct redaction_list list,
                     struct arena *arena);
 /* Does some tens of milliseconds of what is due: the index, limits, erasing.

@@ -246,11 +246,14 @@ static void drop_iterators(struct index *index)
     }
 }
 
-/* LevelDB keeps the index block of every open table in memory, and that block
- * has a whole key for each data block. Long paths compress so well that the
- * index block of one table could expand to many times the size of the table.
- * Without compression, LevelDB uses the block in the mapped file instead.
- * It also keeps two keys of every table in memory, so the tables are larger. */
+/* Reopens the database without compression, to limit memory use when keys are
+ * long. LevelDB keeps the index block of every open table in memory, and that
+ * block contains a full key for each data block. Long paths compress so well
+ * that a decompressed index block could be many times larger than its table.
+ * Without compression, LevelDB reads the block directly from the mapped file.
+ *
+ * Also increases the table size, because LevelDB keeps two keys of every table
+ * in memory. */
 static void stop_compressing(struct index *index)
 {
     char *error = NULL;

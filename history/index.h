@@ -117,8 +117,9 @@ void index_flush(struct index *index);
 /* Flushes, and bounds the memory of caches: ends all ACLs' lifetime. grows:
  * more is to be added. */
 void index_trim(struct index *index, bool grows);
-/* Like index_trim(), but for the middle of a transaction, and only if the batch
- * is large. An index that is closed before the next flush is built again. */
+/* Like index_trim(), but may be called in the middle of a transaction, and does
+ * nothing unless the batch is large. If the index is closed before the next
+ * flush, it will be rebuilt. */
 void index_spill(struct index *index);
 /* Returns the cost of the reads since the last call or the last index_trim().
  * One unit is about as expensive as processing one byte. */

@@ -28,7 +28,7 @@ enum key_kind {
     KEY_JUMP = 'z',
 };
 
-/* The fixed cost of a lookup in LevelDB, and of one in a cache. */
+/* The fixed costs of a LevelDB lookup and of a cache lookup. */
 #define WORK_LOOKUP 1024
 #define WORK_CACHED 32
 /* The cache holds about 120,000 znodes with short paths. */
@@ -84,7 +84,7 @@ struct index {
     uint64_t batches;
     bool dirty; /* the batch has something */
     size_t batch_bytes;
-    bool has_long_key; /* in the batch or in the database */
+    bool has_long_key; /* the batch or the database contains a long key */
     bool compressed;   /* the database was opened with compression */
     uint64_t work;     /* See index_take_work(). */
     struct progress progress;

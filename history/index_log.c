@@ -1,5 +1,5 @@
-/* The index by zxid: changes in their order, and what belongs to transactions:
- * sessions and times. */
+/* Implements the part of the index that is keyed by zxid: the ordered list of
+ * changes, and the session and timestamp of each transaction. */
 #include "history/index_internal.h"
 
 /* Times as keys: negative ones come first. */

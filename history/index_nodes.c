@@ -266,8 +266,8 @@ enum node_state index_latest(struct index *index, struct slice path,
 {
     struct latest_node latest;
 
-    /* The ancestors of one deep path can be many times larger than the cache.
-     */
+    /* Stop adding to a full cache, because the ancestors of one deep path can
+     * require many times the size of the cache. */
     if (arena_used(index->arena) > CACHE_BYTES &&
         find_cached(index, path) == NULL) {
         latest = read_latest(index, path);

@@ -12,7 +12,8 @@
 #include "znode/tree.h"
 
 #define BYTES_PER_UNIT 4096
-/* A change puts its path into about six keys, and a batch is held in memory. */
+/* Long paths count as extra work, because each change stores its path in about
+ * six keys and the whole batch is held in memory. */
 #define PATH_BYTES_PER_UNIT 256
 #define ARENA_SIZE ((size_t)16 << 10)
 
@@ -32,7 +33,7 @@ struct adding {
     struct change_listener listener;
     struct slice rest; /* of its payload: stored_value_next() */
     struct position position;
-    size_t path_bytes; /* of the changes so far */
+    size_t path_bytes; /* the total path length of the changes so far */
 };
 
 /* in: the file, and the offset of message in it. */

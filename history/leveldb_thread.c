@@ -1,4 +1,5 @@
-/* Triggers a compaction right after verifying that a thread can be created. */
+/* Starts LevelDB's background thread by triggering a compaction, immediately
+ * after verifying that a thread can be created. */
 #include "history/leveldb_thread.h"
 
 #include <leveldb/c.h>
@@ -9,7 +10,8 @@
 
 #include "store/chapters.h"
 
-/* The second thread is a margin for other threads that start meanwhile. */
+/* Probe with two threads, to leave a margin in case another thread starts
+ * before the compaction does. */
 enum { PROBES = 2, EXIT_WAIT_US = 100, EXIT_WAITS_MAX = 10000 };
 
 struct probe {
@@ -30,7 +32,8 @@ static void *run_probe(void *arg)
     return NULL;
 }
 
-/* A joined thread counts toward the limit until the kernel has released it. */
+/* Joins a probe thread and waits until the kernel has released it, because the
+ * thread counts toward the task limit until then. Returns false on timeout. */
 static bool await_exit(const struct probe *probe)
 {
     (void)pthread_join(probe->thread, NULL);
@@ -65,8 +68,8 @@ static bool can_create_threads(void)
     return exited && count == PROBES;
 }
 
-/* Returns true if a table was written, which only the background thread does.
- */
+/* Compacts the database. Returns true if a table was written, which proves that
+ * the background thread is running. */
 static bool compact(leveldb_t *db)
 {
     char *tables;

@@ -7,8 +7,8 @@
 #include "proto/jute.h"
 
 #define CRC_SIZE 4
-/* The file stores next_sequence as a redaction of this invalid path, which
- * release 0.3.0 preserves and never matches. */
+/* The file stores next_sequence as a redaction with this invalid path. Release
+ * 0.3.0 preserves the entry, and the path never matches a znode. */
 #define SEQUENCE_PATH SLICE_LITERAL("sequence")
 
 struct entry {
@@ -84,8 +84,8 @@ bool redactions_add(struct redactions *set, const struct redaction *redaction,
     return true;
 }
 
-/* Returns the next redaction that covers the value, or NULL. *at is 0 for the
- * first call, and then the length of the next prefix of the path to try. */
+/* Returns the next redaction that covers the value, or NULL. *at holds the
+ * length of the next path prefix to try, and must be 0 for the first call. */
 static struct entry *next_cover(const struct redactions *set, struct slice path,
                                 zxid_t mzxid, size_t *at)
 {

@@ -1,5 +1,6 @@
 /* The set of redactions that this server applies to its history. The set has no
- * size limit: forget.c removes redactions whose values are gone for good. */
+ * size limit, but forget.c removes a redaction once its values have been erased
+ * from all files. */
 #ifndef CORRAL_HISTORY_REDACTIONS_H
 #define CORRAL_HISTORY_REDACTIONS_H
 
@@ -8,7 +9,9 @@
 #include "proto/redaction.h"
 
 struct redactions {
-    struct map by_path[2]; /* Index 1 has the redactions of subtrees. */
+    /* Index 0 holds the redactions of single znodes, and index 1 those of
+     * subtrees. */
+    struct map by_path[2];
     size_t subtree_len_max;
     zxid_t zxid_max;
     /* The number of the next replicated redaction that this server expects. */
@@ -18,8 +21,9 @@ struct redactions {
 void redactions_init(struct redactions *set, uint64_t hash_seed);
 void redactions_finish(struct redactions *set);
 size_t redactions_count(const struct redactions *set);
-/* Copies the redaction. Returns false if the set already had it. Otherwise,
- * sets *from to the first zxid that the set did not cover at that path. */
+/* Adds a copy of the redaction. Returns false if the set already covers it.
+ * Otherwise, sets *from to the first zxid that was not previously covered for
+ * that path. */
 bool redactions_add(struct redactions *set, const struct redaction *redaction,
                     zxid_t *from);
 /* Returns true if the value that was written at mzxid is redacted. */
@@ -31,9 +35,11 @@ void redactions_mark(struct redactions *set, struct slice path, zxid_t mzxid);
 /* Clears all marks. If `removes` is true, also removes unmarked redactions. */
 void redactions_sweep(struct redactions *set, bool removes);
 
-/* Appends the contents of the file described in docs/disk-format.md. */
+/* Appends the set to out in the file format that docs/disk-format.md
+ * describes. */
 void redactions_encode(const struct redactions *set, struct buf *out);
-/* Adds the redactions in such a file. Returns false if it is corrupted. */
+/* Adds the redactions from the output of redactions_encode(). Returns false if
+ * the data is corrupted. */
 bool redactions_decode(struct redactions *set, struct slice bytes);
 
 #endif

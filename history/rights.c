@@ -4,7 +4,9 @@
 #include "proto/path.h"
 #include "znode/acl.h"
 
-/* Longer than any path that a fence can produce an event for. */
+/* The minimum path length for which an ancestor check can be resumed. It
+ * exceeds the length of any path for which a subtree ACL can produce an
+ * event. */
 #define RESUMABLE_PATH_MIN 2048
 #define CHECK_LIFETIME_MS 10000
 
@@ -78,7 +80,9 @@ static struct slice existing_ancestor(struct index *index, struct slice path)
     }
 }
 
-/* The result is cached because all deleted ancestors of a path share it. */
+/* Returns true if the client may read the nearest existing ancestor of a
+ * deleted path. The result is cached, because it also applies to all deleted
+ * ancestors of the path. */
 static bool existing_ancestor_is_readable(struct asking *asking,
                                           struct slice path)
 {
@@ -162,8 +166,9 @@ bool rights_node(struct asking *asking, struct sight sight,
            own_last_acl_allows(asking, sight, node->czxid, perm);
 }
 
-/* Returns the slot for this check, or NULL if the path is too short to need
- * one. Concurrent checks may share a slot, which only repeats work. */
+/* Returns the slot that stores the progress of this check, or NULL if the path
+ * is too short to need a slot. If concurrent checks collide in one slot, they
+ * repeat some work but remain correct. */
 static struct ancestor_check *find_check(struct asking *asking,
                                          struct sight sight)
 {
@@ -185,7 +190,8 @@ static struct ancestor_check *find_check(struct asking *asking,
     return check;
 }
 
-/* The parent's fences include those of all other ancestors. */
+/* Subtree ACLs are checked only for the parent, because that check covers all
+ * other ancestors. */
 bool rights_parents(struct asking *asking, struct sight sight)
 {
     struct open_parent *known = &asking->parent;

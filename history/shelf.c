@@ -17,7 +17,8 @@
 /* A chapter's segments take this part of the limit, its index as much again.
  * After a large base they take up to twice that. */
 #define LOG_SHARE 8
-/* More chapters in one segment would not free disk space any sooner. */
+/* The maximum number of chapters per log segment. Smaller chapters would not
+ * free disk space any sooner. */
 #define SEGMENT_CHAPTERS 4
 #define AGE_SHARE 4
 #define DAY_MS INT64_C(86400000)
@@ -51,7 +52,8 @@ void shelf_init(struct shelf *shelf, const struct history_options *options)
             DISK_SHARE);
     }
     shelf->tree_bytes_max = shelf->bytes_max / 2;
-    /* A crash during a redaction leaves a copy that no limit would count. */
+    /* Delete the temporary file that a crash during a redaction may have left,
+     * because it is not counted toward any size limit. */
     volume_path(path, shelf->store->log_dir, CHAPTERS_TEMPORARY);
     (void)unlink(path);
 }
@@ -75,8 +77,10 @@ void shelf_finish(struct shelf *shelf)
     mem_free(shelf->volume);
 }
 
-/* Deletes a chapter, and logs the reason unless it is NULL. The next measure()
- * deletes its segments. An older chapter of the same log inherits its end. */
+/* Deletes a chapter, and logs the reason unless reason is NULL. The next call
+ * to measure() deletes the chapter's log segments. If the preceding chapter
+ * belongs to the same log generation, its reach is capped at the point where
+ * the deleted chapter ended. */
 static void drop(struct shelf *shelf, struct chapter *chapter,
                  enum log_level level, const char *reason)
 {
@@ -293,7 +297,7 @@ static void measure(struct shelf *shelf)
     shelf->measured_ms = shelf->now.monotonic_ms;
 }
 
-/* Ends the chapters whose log the store could not keep. */
+/* Ends the chapters that need log segments which the store failed to retain. */
 static void end_at_lost_segments(struct shelf *shelf)
 {
     zxid_t first = atomic_exchange(&shelf->store->lost_first, 0);
@@ -312,8 +316,9 @@ static void end_at_lost_segments(struct shelf *shelf)
     }
 }
 
-/* Returns why the chapter must be deleted regardless of its size, or NULL. A
- * replaced tree without a transaction may never have been committed. */
+/* Returns the reason why the chapter must be deleted regardless of its size, or
+ * NULL. A chapter that ended without any transaction is deleted because its
+ * base may never have been committed. */
 static const char *why_outdated(const struct shelf *shelf,
                                 const struct chapter *chapter)
 {
@@ -334,8 +339,9 @@ static const char *why_outdated(const struct shelf *shelf,
     return NULL;
 }
 
-/* A finished chapter's index is also closed as soon as it is complete, so that
- * a query of all chapters does not keep all of their write buffers. */
+/* Returns true if the history is paused or the index is idle. Also returns true
+ * as soon as a finished chapter is fully indexed, so that a query across all
+ * chapters does not keep the write buffers of every index in memory. */
 static bool should_close_index(const struct shelf *shelf,
                                const struct chapter *chapter)
 {
@@ -378,7 +384,7 @@ bool shelf_is_outdated(const struct shelf *shelf)
     return atomic_load(&shelf->store->removals) != shelf->removals;
 }
 
-/* Forgets the chapters that the store or an operator has deleted. */
+/* Drops the chapters whose files the store or an operator has deleted. */
 static void drop_removed(struct shelf *shelf)
 {
     uint64_t removals = atomic_load(&shelf->store->removals);
@@ -442,7 +448,8 @@ static void log_pause(struct shelf *shelf)
     }
 }
 
-/* A chapter that is still growing is replaced instead of being deleted. */
+/* Returns true if the oldest chapter must be deleted to meet the size limit.
+ * The live chapter is normally kept until a new chapter replaces it. */
 static bool exceeds_bytes(const struct shelf *shelf)
 {
     return shelf->bytes > shelf->bytes_max &&
@@ -478,8 +485,8 @@ static void keep_bytes(struct shelf *shelf)
     atomic_store(&shelf->store->on, shelf->pause == NULL);
 }
 
-/* Returns how many bytes of log a chapter should have. Retention deletes whole
- * chapters, so a chapter must be a small part of what the disk can hold. */
+/* Returns the target size of a chapter's log. Retention deletes whole chapters,
+ * so each chapter must be a small fraction of the available space. */
 static uint64_t chapter_bytes(const struct shelf *shelf)
 {
     int64_t spare = spare_bytes(shelf);

@@ -37,8 +37,8 @@ void shelf_advance(struct shelf *shelf, struct history_now now);
 /* Keeps the limits; cheap if nothing is due. May remove any chapter. */
 void shelf_keep(struct shelf *shelf);
 
-/* Deletes the chapters that begin before this zxid, now and in the future,
- * because they may contain values whose redactions this server has missed. */
+/* Deletes all current and future chapters that begin before this zxid, because
+ * they may contain values covered by redactions that this server has missed. */
 void shelf_drop_before(struct shelf *shelf, zxid_t zxid);
 /* Returns true if the store has deleted chapters since shelf_keep(). */
 bool shelf_is_outdated(const struct shelf *shelf);

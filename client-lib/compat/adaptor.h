@@ -13,8 +13,9 @@ void adaptor_deliver(struct delivery *delivery,
                      const struct corral_result *result);
 
 /* Called around each of the program's calls, except while it waits for an
- * answer: another thread that closes the handle waits for adaptor_leave(), and
- * the calling thread cannot be canceled. zh may be NULL. */
+ * answer: another thread that closes the handle waits for adaptor_leave(). The
+ * calling thread cannot be canceled until it calls adaptor_leave(). zh may be
+ * NULL. */
 void adaptor_enter(zhandle_t *zh);
 void adaptor_leave(zhandle_t *zh);
 
@@ -22,8 +23,8 @@ void adaptor_leave(zhandle_t *zh);
  * False: the handle is being closed, and fn did not run. */
 bool adaptor_call(zhandle_t *zh, void (*fn)(void *arg), void *arg);
 
-/* Returns false in a child process that has inherited the handle and must leave
- * its session to the parent. */
+/* Returns false if the calling process inherited the handle through fork() and
+ * the session still belongs to the parent process. */
 bool adaptor_owned(const zhandle_t *zh);
 
 /* Ends the session and frees the handle, at once or after the callback that is

@@ -188,7 +188,8 @@ int zookeeper_close(zhandle_t *zh)
         return ZBADARGUMENTS;
     }
     if (!adaptor_owned(zh)) {
-        return ZOK; /* the session and the connection are the parent's */
+        /* The session and the connection belong to the parent process. */
+        return ZOK;
     }
     cancel_block();
     LOG_INFO(LOGCALLBACK(zh), "closing session=%#llx",

@@ -22,7 +22,7 @@ struct adaptor;
 struct _zhandle {
     struct corral *client;
     struct adaptor *adaptor;
-    struct process_stamp stamp; /* of libzookeeper_mt; otherwise zero */
+    struct process_stamp stamp; /* set only by libzookeeper_mt */
     _Atomic(watcher_fn) watcher;
     _Atomic(void *) context;
     _Atomic(log_callback_fn) log_callback;

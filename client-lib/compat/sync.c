@@ -13,8 +13,8 @@ static void discard(void *result)
     corral_result_free(result);
 }
 
-/* Lives on the heap until the reply arrives, because the waiting thread may be
- * canceled before. */
+/* The state of a synchronous call. It is allocated on the heap because the
+ * waiting thread may be canceled before the reply arrives. */
 struct wait {
     zhandle_t *zh;
     struct waiter *waiter;

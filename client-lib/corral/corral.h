@@ -33,12 +33,13 @@
  * The process ends when memory runs out.
  *
  * NULL. A function that returns a code returns CORRAL_BAD_ARGUMENTS if a
- * required pointer is NULL. Other functions do nothing or return an empty
- * value.
+ * required pointer is NULL. Other functions do nothing or return an empty value
+ * in that case.
  *
- * fork(). A client with its own thread belongs to the parent. In the child,
- * calls on the client and its recipes return CORRAL_INVALID_STATE, and closing
- * or destroying them has no effect. The child can open its own client.
+ * fork(). A client that runs a dedicated thread belongs to the parent process.
+ * In the child process, calls on the client and its recipes return
+ * CORRAL_INVALID_STATE, and closing or destroying them has no effect. The child
+ * process can open a new client.
  *
  * Cancellation. The blocking forms are cancellation points. A canceled request
  * continues, and its result is discarded. See docs/client.md.
@@ -357,10 +358,11 @@ struct corral_options {
 CORRAL_SIZED int corral_open(const struct corral_options *options,
                              struct corral **client);
 
-/* The short form: opens a client and waits until it is connected, at most
- * timeout_ms, which is also the session timeout and must not be negative. On
- * an error *client is NULL: CONNECTION_LOSS (no server in time),
- * AUTH_FAILED, SESSION_EXPIRED (of a resumed session). */
+/* Opens a client with the session timeout timeout_ms, and waits up to
+ * timeout_ms for the client to connect. timeout_ms must not be negative. On
+ * error, sets *client to NULL. Errors include CONNECTION_LOSS (no server
+ * replied in time), AUTH_FAILED, and SESSION_EXPIRED (a resumed session has
+ * expired). */
 CORRAL_API int corral_connect(const char *hosts, int timeout_ms,
                               struct corral **client);
 /* Waits until the state is CONNECTED (or READ_ONLY if options.read_only is
@@ -530,11 +532,11 @@ struct corral_op {
     int32_t version;                     /* DELETE, SET, CHECK */
     struct corral_create_options create; /* CREATE */
 };
-/* Writes are atomic; reads succeed or fail one by one. Corral's servers accept
- * at most 10,000 parts, and the client at most 131,072.
- * Gives parts: CREATE path and stat, SET stat, GET data and stat, CHILDREN
- * names, and each a code. When a write fails, the result's code is that of the
- * failing part. */
+/* Writes are atomic; reads succeed or fail one by one. A Corral server accepts
+ * at most 10,000 operations in one multi, and the client library accepts at
+ * most 131,072. Gives parts: CREATE path and stat, SET stat, GET data and stat,
+ * CHILDREN names, and each a code. When a write fails, the result's code is
+ * that of the failing part. */
 CORRAL_SIZED int corral_multi(struct corral *client,
                               const struct corral_op *ops, size_t count,
                               corral_done_fn *done, void *arg);

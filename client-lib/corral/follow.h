@@ -27,10 +27,11 @@ enum corral_feed_type {
      * once after each STALE. */
     CORRAL_FEED_CURRENT,
     CORRAL_FEED_STALE, /* no connection: changes may be late */
-    /* The last event. Its code is one of history.h, or says that the session
-     * has ended. HISTORY_UNKNOWN: the place is too old for this server, the
-     * data were restored, or the id was issued for credentials that the client
-     * lacks; read the state again. */
+    /* The last event. Its code is either an error from history.h or an error
+     * that indicates the end of the session. HISTORY_UNKNOWN means that the
+     * cursor is too old for this server, that the data was restored, or that
+     * the cursor was issued for credentials that the client does not have. In
+     * these cases, read the state again. */
     CORRAL_FEED_END
 };
 

@@ -105,8 +105,9 @@ enum corral_entry_flag {
     CORRAL_ENTRY_ACL_MASKED = 8, /* hashes are replaced by "x" */
     CORRAL_ENTRY_ENDS_TXN = 16,  /* CHANGES: the last entry of its zxid */
     CORRAL_ENTRY_BY_SERVER = 32, /* a container or TTL node that timed out */
-    /* Accompanies DATA_LOST if the znode is a quota's usage counter. Servers
-     * compute its data, so the history does not record the data. */
+    /* Set together with DATA_LOST if the znode is the usage counter of a quota.
+     * The servers compute the data of such a znode, so the history does not
+     * record that data. */
     CORRAL_ENTRY_NOT_RECORDED = 64
 };
 
@@ -155,7 +156,8 @@ enum corral_page_note {
     /* No transaction had the zxid, or the one behind it: a slip, probably. */
     CORRAL_PAGE_NO_SUCH_ZXID = 16,
     /* FORGET: every server will apply the redaction, including servers that
-     * join later. Without this note, only this server has applied it. */
+     * join later. If this flag is not set, only the connected server has
+     * applied the redaction. */
     CORRAL_PAGE_REPLICATED = 32
 };
 

@@ -20,8 +20,9 @@
  * no server has answered for two thirds of the time-out, so the servers cannot
  * have ended the session yet.) The recipe reports the loss at once. It is
  * final: acquire again. The recipe deletes nodes that are left as soon as a
- * server answers. Losing the permission to read the node is a loss, too.
- * corral_reason() describes the cause of CORRAL_LOST.
+ * server answers. A lock, membership or share is also lost if the client loses
+ * permission to read the znode. After CORRAL_LOST, corral_reason() describes
+ * the cause.
  *
  * wait_ms: the longest wait; negative: no limit; 0: try once. A call that fails
  * with CORRAL_OPERATION_TIMEOUT leaves no nodes behind.
@@ -80,8 +81,9 @@ struct corral_claim_options {
 
 struct corral_claim; /* opaque */
 
-/* path: of the line. options may be NULL for a plain lock. Sends nothing yet.
- * BAD_ARGUMENTS. */
+/* Creates a lock handle without sending any request. path is the znode of the
+ * wait queue. options may be NULL for a plain lock. Returns BAD_ARGUMENTS if an
+ * argument is invalid. */
 CORRAL_SIZED int corral_claim_create(struct corral *client, const char *path,
                                      const struct corral_claim_options *options,
                                      struct corral_claim **claim);
@@ -103,8 +105,9 @@ CORRAL_API int corral_claim_release(struct corral_claim *claim,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_release_wait(struct corral_claim *claim);
 
-/* Any thread, at once, without asking the servers. After a loss,
- * corral_reason() describes its cause. */
+/* Returns true if the lock is held, without blocking or contacting the servers.
+ * If the lock was lost, corral_reason() describes the cause. May be called on
+ * any thread. */
 CORRAL_API bool corral_claim_held(const struct corral_claim *claim);
 /* The fencing token: the czxid of the holder's node. Each later holder gets a
  * larger token. 0 when not held. */
@@ -273,17 +276,19 @@ enum corral_member_change {
 typedef void corral_member_fn(void *arg, enum corral_member_change change,
                               const char *name, const void *data, size_t len);
 struct corral_group; /* opaque: a watched group */
-/* Starts to watch a group. failed is called once if the group cannot be watched
- * any more: NO_AUTH, SESSION_EXPIRED, and so on. No change is reported after
- * that, and the group must still be destroyed. If failed is NULL, errors are
- * logged, and the watch resumes when the group becomes readable again. */
+/* Starts watching a group. If the group can no longer be watched, the failed
+ * callback is called once with an error such as NO_AUTH or SESSION_EXPIRED. No
+ * further changes are reported, but the caller must still destroy the group. If
+ * failed is NULL, errors are logged instead, and watching resumes when the
+ * group becomes readable again. */
 CORRAL_API int corral_group_subscribe(struct corral *client, const char *path,
                                       corral_member_fn *fn,
                                       corral_code_fn *failed, void *arg,
                                       struct corral_group **group);
-/* The same with failed set to NULL, except that it returns NO_AUTH if the group
- * is unreadable. To find that out, it waits up to a second for one reply if the
- * client is connected and this is not the client's thread. */
+/* Like corral_group_subscribe() with failed set to NULL, but returns NO_AUTH if
+ * the client may not read the group. To check the permission, this function
+ * waits up to one second for a reply. The check is skipped if the client is not
+ * connected or if the function is called on the client's thread. */
 CORRAL_API int corral_group_watch(struct corral *client, const char *path,
                                   corral_member_fn *fn, void *arg,
                                   struct corral_group **group);
@@ -389,14 +394,16 @@ CORRAL_API int corral_cache_create_from(struct corral *client,
                                         corral_cache_fn *fn, void *arg,
                                         struct corral_cache **cache);
 CORRAL_API void corral_cache_destroy(struct corral_cache *cache);
-/* Waits until the whole subtree is in memory. NO_AUTH: the client may not read
- * path. Any other error, such as SESSION_EXPIRED, has ended the cache. */
+/* Waits until the whole subtree is in memory. Fails with NO_AUTH if the client
+ * may not read the root of the subtree. After an error such as SESSION_EXPIRED,
+ * the cache is no longer updated. */
 CORRAL_API int corral_cache_await(struct corral_cache *cache, int wait_ms,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_cache_wait(struct corral_cache *cache, int wait_ms);
-/* Gives data, stat and names (of children) from memory. NO_NODE; INVALID_STATE:
- * the subtree is not in memory yet; NO_AUTH: the client may not read its root.
- * Any thread. */
+/* Returns the data, stat and child names of a znode from memory. Fails with
+ * NO_NODE if the znode does not exist, INVALID_STATE if the subtree is not in
+ * memory yet, or NO_AUTH if the client may not read the root of the subtree.
+ * May be called on any thread. */
 CORRAL_API int corral_cache_get(const struct corral_cache *cache,
                                 const char *path,
                                 struct corral_result **result);

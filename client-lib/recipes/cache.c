@@ -145,8 +145,9 @@ static void pause_due(void *arg)
     }
 }
 
-/* Keeps the place of a quiet subtree from getting too old, and notices when
- * znodes become unreadable or readable. */
+/* Periodically advances the cursor, which would otherwise become too old if the
+ * subtree does not change. Also detects znodes that have become readable or
+ * unreadable. */
 static void mark_due(void *arg)
 {
     struct corral_cache *cache = arg;

@@ -35,7 +35,8 @@ struct cache_node {
 struct cache_place {
     char cluster[CLUSTER_TEXT_SIZE]; /* "": not known */
     int64_t zxid; /* they reflect all changes up to it; 0: not known */
-    /* They reflect all changes of permissions up to this zxid. 0: unknown. */
+    /* The cached znodes reflect all permission changes up to this zxid, which
+     * is 0 if unknown. */
     int64_t checked;
     uint64_t viewpoint; /* client_history_viewpoint() of the reads */
 };
@@ -118,8 +119,8 @@ void cache_read_event(struct corral_cache *cache,
 
 /* Makes the cache known again. Its watch is set. */
 void cache_catch_up(struct corral_cache *cache);
-/* Reads the subtree again if the client's permissions in it have changed. The
- * cache must be known. */
+/* Reads the subtree again if the client's permissions on any of its znodes have
+ * changed. Requires that cache->known is true. */
 void cache_check_permissions(struct corral_cache *cache);
 
 /* ---- cache.c ------------------------------------------------------------- */

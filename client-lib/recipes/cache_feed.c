@@ -1,8 +1,8 @@
 /* After a break, asks the server's history which nodes have changed since the
  * cache's place, so that only those are read again. Whatever goes wrong leads
  * to a walk. A connected cache relies on its watch, which is quicker and needs
- * no index. It queries the history only after an ACL or a fence has changed,
- * because such a change has no watch event. */
+ * no index. While connected, the cache queries the history only after an ACL or
+ * a subtree ACL has changed, because such changes trigger no watch event. */
 #include <stdio.h>
 
 #include "base/mem.h"
@@ -153,9 +153,11 @@ void cache_catch_up(struct corral_cache *cache)
         return;
     }
     cache_read_none(cache);
-    /* A new session may be on a server that is behind the cache, which would
-     * report changes again. The server answers the query after the sync. If the
-     * sync fails, the query fails too, or the server is read-only. */
+    /* A new session may be connected to a server that lags behind the cache,
+     * which would cause changes to be reported twice. Send a sync first, so
+     * that the server catches up before it answers the query. Ignore the
+     * result: if the sync fails, either the query also fails or the server is
+     * read-only. */
     (void)corral_sync(client, "/", NULL, NULL);
     catch_up = MEM_NEW(struct catch_up);
     *catch_up = (struct catch_up){
@@ -170,7 +172,8 @@ void cache_catch_up(struct corral_cache *cache)
 
 /* ---- changes of permissions ---------------------------------------------- */
 
-/* Records that no permission has changed up to zxid, unless zxid is 0. */
+/* Finishes and frees a permission check. Unless zxid is 0, records that the
+ * cache reflects all permission changes up to zxid. */
 static void end_check(struct catch_up *check, int64_t zxid)
 {
     struct corral_cache *cache = check->cache;
@@ -196,8 +199,10 @@ static bool changes_permissions(const struct corral_page *page)
     return false;
 }
 
-/* A walk reports only differences, so it repeats nothing that the watch has
- * reported. After a lost connection, the next check starts at the same zxid. */
+/* Handles a page of changes during a permission check, and reads the whole
+ * subtree again if permissions may have changed. That read reports only
+ * differences, so it does not repeat events from the watch. If the connection
+ * is lost, the next check starts at the same zxid. */
 static void on_checked_page(void *arg, const struct corral_page *page)
 {
     struct catch_up *check = arg;
@@ -225,7 +230,8 @@ static void on_probe(void *arg, const struct corral_result *result)
     if (!is_current(check) || result->code != CORRAL_OK) {
         end_check(check, 0);
     } else if (result->stat->mzxid <= check->from.zxid) {
-        /* Release 0.3.0 reports 0, which proves nothing. */
+        /* A server of release 0.3.0 always reports an mzxid of 0, so
+         * permissions may have changed anyway. */
         end_check(check, result->stat->mzxid == 0 ? 0 : result->zxid);
     } else if (check->from.cluster[0] == '\0' ||
                !ask(check, NULL, on_checked_page)) {

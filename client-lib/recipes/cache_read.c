@@ -150,7 +150,8 @@ static void count_answer(struct corral_cache *cache, const struct job *job,
                          int64_t zxid)
 {
     cache->walk_left -= job->walks;
-    if (cache->place.checked == 0) { /* This is a full walk's first answer. */
+    if (cache->place.checked == 0) {
+        /* This is the first reply of a full walk. */
         recipe_lock(&cache->recipe);
         cache->place.checked = zxid;
         recipe_unlock(&cache->recipe);
@@ -185,7 +186,8 @@ static void on_answer(void *arg, const struct corral_result *result)
             } else if (job->kind == JOB_NODE) {
                 take_node(cache, job, result);
             } else if (cache->denied != (result->code == CORRAL_NO_AUTH)) {
-                /* A change of the root's permissions has no event. */
+                /* Read the root again, because permission changes trigger no
+                 * watch event. */
                 want(cache, cache->path, job->walks);
             }
             if (!cache->recipe.ended && job->walk == cache->walk) {

@@ -68,9 +68,9 @@ static bool set_free(struct corral_claim *claim, int loss)
     return ours;
 }
 
-/* Back to IDLE: all nodes of the claim are removed. A caller that waits for the
- * claim gets the code. cause explains a loss, as in recipe_lost(). The last
- * thing its callers do. */
+/* Returns the claim to the IDLE state and removes all of its znodes. A pending
+ * acquire call fails with code. cause describes why the lock was lost, as in
+ * recipe_lost(). The caller must not use the claim afterward. */
 static void lose_by(struct corral_claim *claim, int code, int cause)
 {
     struct claim_ask ask = claim->ask;
@@ -81,7 +81,7 @@ static void lose_by(struct corral_claim *claim, int code, int cause)
     if (claim->state == CLAIM_IDLE) {
         return;
     }
-    /* The requests below may replace the reason. */
+    /* Save the reason, because the requests below may overwrite it. */
     (void)snprintf(reason, sizeof(reason), "%s", corral_reason());
     ours = set_free(claim, held ? cause : CORRAL_OK);
     claim->state = CLAIM_IDLE;
@@ -115,9 +115,10 @@ static void on_session_checked(void *arg, const struct corral_result *result)
     }
 }
 
-/* Handles an error about a znode that must exist. When a session expires, the
- * deletion of its znodes is reported first. A waiter can afford one more
- * request to learn the real cause, but a holder must stop at once. */
+/* Handles an error for a znode that is expected to exist. When a session
+ * expires, the deletion of its znodes is reported before the expiration. A
+ * waiting client therefore sends one more request to determine the cause, but a
+ * lock holder must report the loss immediately. */
 static void lose_node(struct corral_claim *claim, int code)
 {
     if (code == CORRAL_NO_NODE &&
@@ -363,9 +364,10 @@ static void on_vacancy(void *arg, const struct corral_result *result)
     }
 }
 
-/* While a lease is free, the clients ahead of us only pass through the wait
- * queue. A single try therefore waits for its turn, and fails as soon as all
- * leases are taken. */
+/* Watches the leases of a semaphore during a single attempt to acquire it.
+ * While a lease is free, the clients ahead in the wait queue do not block. The
+ * attempt therefore waits for its turn, and fails as soon as all leases are
+ * taken. */
 static void watch_vacancy(struct corral_claim *claim)
 {
     recipe_watch(&claim->vacancy, claim->recipe.client, RECIPE_CHILDREN,

@@ -34,8 +34,9 @@ struct claim_shared {
     enum { CLAIM_FREE, CLAIM_ASKED, CLAIM_TAKEN } phase;
     uint64_t ticket; /* of the last acquire */
     int64_t token;   /* 0: not held */
-    int loss;   /* why the last hold was lost, for recipe_lost(); OK: it was not
-                 */
+    /* The cause of the last loss, for recipe_lost(), or OK if the lock was not
+     * lost. */
+    int loss;
     char *node; /* its name, or NULL */
 };
 
@@ -47,8 +48,9 @@ struct corral_claim {
     char *line; /* where the line's nodes are */
     char *pool; /* where a semaphore's leases are; NULL: no semaphore */
     struct corral_result *contents; /* of our nodes */
-    bool default_data; /* contents describes the owner; the caller gave no data
-                        */
+    /* True if the caller supplied no data, in which case contents holds a
+     * description of the owner. */
+    bool default_data;
     corral_code_fn *changed;
     void *changed_arg;
     struct claim_shared shared;
@@ -61,8 +63,8 @@ struct corral_claim {
     /* Of our own node, of the line and then the node before us or the leases,
      * of the data of our node, of kazoo's number of leases. */
     struct recipe_watch *own, *line_watch, *revoke, *size;
-    struct recipe_watch
-        *vacancy;         /* of the leases, for a single try that waits */
+    /* Watches the leases while a single attempt waits for its turn. */
+    struct recipe_watch *vacancy;
     int64_t czxid;        /* of our node; 0: not known yet */
     int32_t version_seen; /* of our node's data */
     bool revoked;         /* report CORRAL_REVOKED once the claim is held */

@@ -181,8 +181,8 @@ static void give_up(void *claim)
     (void)corral_claim_release(claim, NULL, NULL);
 }
 
-/* A canceled thread leaves the wait queue. Otherwise the claim would later be
- * held with no thread to release it. */
+/* Leaves the wait queue if the thread is canceled. Otherwise, the lock would
+ * later be acquired with no thread to release it. */
 int corral_claim_acquire_wait(struct corral_claim *claim, int wait_ms)
 {
     struct waiter *waiting;

@@ -41,12 +41,12 @@ bool recipe_may_retry(int code);
 /* The pause before a try; tries: how many there were. It grows, so that a
  * lasting fault does not keep a CPU busy. */
 int recipe_pause_ms(int tries);
-/* The pause before a request is repeated that an ACL has refused, after this
- * many refusals. */
+/* Returns the delay before retrying a request that an ACL has denied the given
+ * number of times. */
 int recipe_denied_pause_ms(int refusals);
-/* Returns CORRAL_LOST with a reason that describes its cause: NO_NODE for a
- * deleted znode, LOST for silent servers, or the error that made the znode
- * unreadable. */
+/* Sets the reason and returns CORRAL_LOST. cause is NO_NODE if the znode was
+ * deleted, LOST if no server has replied in time, or the error that made the
+ * znode unreadable. */
 int recipe_lost(int cause);
 /* Sets the reason and returns CORRAL_INVALID_STATE. */
 int recipe_invalid_state(const char *reason);
@@ -66,7 +66,9 @@ int recipe_bound_ms(const struct corral *client, int wait_ms);
 
 struct recipe {
     struct corral *client;
-    struct process_stamp stamp; /* the client's, which may be freed first */
+    /* A copy of the client's stamp, because the client may be freed before the
+     * recipe. */
+    struct process_stamp stamp;
     const struct recipe_type *type;
     struct corral_listener *listener;
     pthread_mutex_t mutex;
@@ -91,12 +93,13 @@ struct recipe_type { /* each is called with the recipe */
  * type->state may be called at once. */
 void recipe_init(struct recipe *recipe, struct corral *client,
                  const struct recipe_type *type);
-/* These two take a public handle, which may be NULL, on any thread. The first
- * returns its client or NULL. The second is client_check() for a recipe. */
+/* recipe_client() returns the client of a public recipe handle, or NULL if the
+ * handle is NULL. recipe_check_handle() is the equivalent of client_check() for
+ * a recipe handle. Both may be called on any thread. */
 struct corral *recipe_client(const void *handle);
 int recipe_check_handle(const void *handle);
-/* Returns the code of recipe_check_handle(), or else the reason why the client
- * has no session, or OK. */
+/* Like recipe_check_handle(), but also returns an error if the client's session
+ * is no longer usable. */
 int recipe_check_session(const void *handle);
 struct recipe *recipe_ref(struct recipe *recipe); /* any thread */
 void recipe_unref(struct recipe *recipe);         /* any thread */
@@ -166,8 +169,8 @@ const char *recipe_node_name(const struct recipe_node *node); /* or NULL */
 const char *recipe_node_path(const struct recipe_node *node); /* or NULL */
 /* Takes node, and deletes it on the servers, even if it is still being created;
  * tries again until the session ends. done (may be NULL): OK when the node is
- * deleted or the session has ended; NO_AUTH and the like. After NO_AUTH the
- * attempts continue in the background. */
+ * deleted or the session has ended; NO_AUTH and the like. After NO_AUTH is
+ * reported, the deletion is retried in the background. */
 void recipe_node_remove(struct recipe_node *node, corral_code_fn *done,
                         void *arg);
 
@@ -193,9 +196,9 @@ struct recipe_watch;
  * the creation after NO_NODE. *slot is the watch, in place of the one before
  * it.
  *
- * Servers drop the event of a znode that the client may not read. A quiet watch
- * is therefore checked every few seconds, and a missed change or a lost
- * permission leads to a new read. */
+ * Servers drop watch events for znodes that the client may not read. A watch
+ * that has not fired is therefore checked every few seconds, and the znode is
+ * read again if the client has missed a change or lost its permission. */
 void recipe_watch(struct recipe_watch **slot, struct corral *client,
                   enum recipe_watch_kind kind, const char *path,
                   corral_done_fn *answer, void *arg);
@@ -203,8 +206,8 @@ void recipe_watch(struct recipe_watch **slot, struct corral *client,
 void recipe_read(struct recipe_watch **slot, struct corral *client,
                  enum recipe_watch_kind kind, const char *path,
                  corral_done_fn *answer, void *arg);
-/* Turns the periodic check off for a watch that was just started, and for the
- * watches that follow it after a change. */
+/* Disables the periodic check for a watch that was just started. The check
+ * stays disabled when the watch is renewed after a change. */
 void recipe_watch_skip_audit(struct recipe_watch *watch);
 /* False while it is read, for the first time or after a change. */
 bool recipe_is_answered(const struct recipe_watch *watch);

@@ -49,8 +49,9 @@ struct recipe_node {
     struct corral_result *contents;
     bool optional_data;
     int parents_tries;
-    int refusals; /* of the search for an unwanted znode */
-    int lost;     /* creates under which the connection broke */
+    /* The number of denied attempts to search for an unwanted znode. */
+    int refusals;
+    int lost; /* creates under which the connection broke */
     int code;
     corral_code_fn *done; /* of the create, then of the removal */
     void *arg;
@@ -111,7 +112,8 @@ static void failed(struct recipe_node *node, int code)
     node->state = NODE_FAILED;
     node->code = code;
     if (node->unwanted && node->unsure && code == CORRAL_NO_AUTH) {
-        /* The znode may exist, and would block others for the whole session. */
+        /* Keep searching, because the znode may exist and would block other
+         * clients until the session is closed. */
         node->done = NULL;
         corral_post(node->client, recipe_denied_pause_ms(++node->refusals),
                     search_again, node);

@@ -20,12 +20,13 @@ struct recipe_watch {
     bool watched; /* a watch is set or being set */
     bool fired;   /* the watch has fired */
 
-    /* The periodic check. */
-    struct list in_audit; /* while the watch is set and has not fired */
+    /* The state of the periodic check for dropped events. */
+    struct list in_audit; /* Linked while the watch is set and has not fired. */
     bool skips_audit;
-    bool audit_due; /* it has been quiet since the last round */
-    bool auditing;  /* a check has no answer yet */
-    int64_t seen;   /* last_change() of the answer */
+    /* The watch has not fired since the last round of checks. */
+    bool audit_due;
+    bool auditing; /* a check is waiting for its reply */
+    int64_t seen;  /* last_change() of the most recent read */
 };
 
 static void unref(struct recipe_watch *watch)
@@ -59,8 +60,9 @@ static int64_t last_change(const struct recipe_watch *watch,
                                           : result->stat->mzxid;
 }
 
-/* An event arrives before any answer that shows its change. If the answer
- * differs and the watch has not fired, the event was therefore dropped. */
+/* Handles the reply to a periodic check. A watch event always arrives before
+ * any reply that reflects the change. If the znode has changed and the watch
+ * has not fired, the server must have dropped the event. */
 static void on_audited(void *arg, const struct corral_result *result)
 {
     struct recipe_watch *watch = arg;
@@ -76,8 +78,9 @@ static void on_audited(void *arg, const struct corral_result *result)
     unref(watch);
 }
 
-/* One timer serves all watches of a client, because a post cannot be canceled
- * and most watches fire long before it is due. */
+/* Checks the watches that have not fired since the previous round. All watches
+ * of a client share one timer, because corral_post() cannot be canceled and
+ * most watches fire long before their check is due. */
 static void audit_round(void *client)
 {
     struct watch_audit *audit = client_watch_audit(client);

@@ -37,9 +37,10 @@ struct corral_follower {
     struct recipe_timer pause, mark;
     struct corral_page *answer; /* that the feed has not taken yet */
     bool started, asking, synced;
-    /* A server omits the changes of znodes that are unreadable in its current
-     * state. A server that lags behind the previous one would not yet report
-     * that those znodes are gone, so it must catch up first. */
+    /* True if a sync must precede the next query. A server omits the changes of
+     * znodes that are unreadable in its current state. A server that lags
+     * behind the previous server would omit those changes without reporting the
+     * znodes as removed, so it must catch up first. */
     bool must_sync;
     bool answered; /* A server has sent a page. */
     bool watched;  /* the server will ring */

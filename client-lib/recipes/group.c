@@ -4,7 +4,7 @@
 #include "client-lib/recipes/common.h"
 #include "client-lib/wait.h"
 
-enum { FIRST_READ_MS = 1000 /* the longest wait of corral_group_watch() */ };
+enum { FIRST_READ_MS = 1000 /* the timeout of corral_group_watch() */ };
 
 /* A listed name. It is reported once its data was read. */
 struct entry {
@@ -23,11 +23,11 @@ struct corral_group {
     struct recipe recipe;
     char *path;
     corral_member_fn *fn;
-    corral_code_fn
-        *failed; /* NULL: errors are logged, and the reads repeated */
+    /* If NULL, errors are logged and the reads are retried. */
+    corral_code_fn *failed;
     void *arg;
     struct recipe_timer retry;
-    int errors; /* failed reads in a row */
+    int errors; /* the number of consecutive failed reads */
     bool started, over;
     struct recipe_watch *watch; /* of the path's children, or its existence */
     struct map entries;
@@ -127,7 +127,8 @@ static void on_entry(void *arg, const struct corral_result *result)
 
 /* ---- the members --------------------------------------------------------- */
 
-/* The check of the group's own watch stands for those of its members. */
+/* Watches a member. The periodic check is skipped, because the check of the
+ * group's watch also covers the members. */
 static void watch_entry(struct entry *entry)
 {
     recipe_watch(&entry->watch, entry->group->recipe.client, RECIPE_GET,
@@ -144,7 +145,8 @@ static void list_name(struct corral_group *group, const char *name)
     if (link != NULL) {
         entry = MAP_ENTRY(link, struct entry, link);
         entry->listed = true;
-        if (entry->denied || group->errors > 0) { /* its watch may be gone */
+        if (entry->denied || group->errors > 0) {
+            /* The member's watch may no longer be set. */
             watch_entry(entry);
         }
         return;
@@ -270,7 +272,8 @@ static void state(void *recipe, enum corral_state state)
 {
     struct corral_group *group = recipe;
 
-    /* Before start(), the first read reports the state. */
+    /* Ignore state changes before start(), because the first read will report
+     * the error. */
     if (group->started && result_of_state(state) != CORRAL_OK) {
         fail(group, result_of_state(state));
     }
@@ -314,9 +317,9 @@ int corral_group_subscribe(struct corral *client, const char *path,
     return code;
 }
 
-/* Returns true if a server promptly refuses to list the group. The wait is
- * limited on this thread, because the caller may hold a lock that one of its
- * callbacks needs. */
+/* Returns true if a server denies a request to list the group within
+ * FIRST_READ_MS. The calling thread enforces the timeout, because the caller
+ * may hold a lock that blocks a callback on the client's thread. */
 static bool is_denied(struct corral *client, const char *path)
 {
     struct waiter *waiting;
@@ -332,8 +335,9 @@ static bool is_denied(struct corral *client, const char *path)
                FIRST_READ_MS) == CORRAL_NO_AUTH;
 }
 
-/* Existing callbacks index arrays with the kind of change, so an error cannot
- * be a new kind. The return code is the only way to report one. */
+/* Reports NO_AUTH through the return code. Errors cannot be added to enum
+ * corral_member_change, because existing callbacks use its values as array
+ * indexes. */
 int corral_group_watch(struct corral *client, const char *path,
                        corral_member_fn *fn, void *arg,
                        struct corral_group **group)

@@ -12,9 +12,9 @@ char *recipe_identity(const char *program);
 void recipe_identity_put(struct buf *out, struct slice name);
 
 struct corral_claim;
-/* Replaces the default description of a new claim's owner. It has no effect if
- * the claim was created with data. Unlike such data, a description is omitted
- * when it would exceed a quota. */
+/* Replaces the default description of the owner of a new claim. Has no effect
+ * if the claim was created with data. Unlike data supplied by the caller, the
+ * description is omitted if it would exceed a quota. */
 void claim_describe_owner(struct corral_claim *claim, const char *description);
 
 #endif

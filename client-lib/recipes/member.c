@@ -142,7 +142,7 @@ static void on_written(void *arg, const struct corral_result *result)
     }
     member->written = member->sent; /* a refused set is not repeated */
     answer(member, member->sent, result->code);
-    /* Later calls wait for their own answer, also after a refusal. */
+    /* Send the data of any later calls, even if this write was refused. */
     if (!member->recipe.ended && member->step != MEMBER_LEFT) {
         write_data(member);
     }
@@ -306,7 +306,7 @@ static void start(void *arg)
 {
     struct corral_member *member = arg;
 
-    /* An earlier member with this name may have been unable to leave. */
+    /* Cancel any pending deletion from an earlier member with this name. */
     owned_keep(member->recipe.client, member->path);
     member->made = true;
     join(member);

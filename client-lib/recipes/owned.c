@@ -23,8 +23,9 @@ struct owned {
     bool sent; /* and not answered */
     bool harmless;
     int refusals;
-    struct list link; /* in the client's removals after the first refusal */
-    bool kept;        /* see owned_keep() */
+    /* Linked into watch_audit.removals after the first denied deletion. */
+    struct list link;
+    bool kept; /* see owned_keep() */
     corral_code_fn *done;
     void *arg;
 };

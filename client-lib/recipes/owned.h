@@ -11,18 +11,21 @@
 struct owned_node {
     const char *path, *id;
     int64_t czxid;
-    bool harmless; /* the znode blocks no other client if it stays */
+    bool harmless; /* a leftover znode would not block other clients */
 };
 
-/* sure: our node is known to exist; otherwise it is read first. Tries until the
- * node is deleted or the session has ended. done (may be NULL): OK
- * in both cases; NO_AUTH and the like. NO_AUTH is reported at once, but unless
- * the znode is harmless the attempts continue, because the permission may
- * return while the session lives. The client's thread only. */
+/* Deletes a znode that this session created, retrying until the znode is
+ * deleted or the session is over. Unless sure is true, first reads the znode to
+ * verify that it exists. done, which may be NULL, receives OK in both cases, or
+ * an error such as NO_AUTH.
+ *
+ * NO_AUTH is reported immediately. Unless node->harmless is set, the deletion
+ * is still retried afterward, because the permission may be restored during the
+ * session. Must be called on the client's thread. */
 void owned_remove(struct corral *client, const struct owned_node *node,
                   bool sure, corral_code_fn *done, void *arg);
 
-/* Stops repeating the refused deletions of path, because the session uses that
+/* Stops retrying denied deletions of path, because the session is using that
  * znode again. Must be called on the client's thread. */
 void owned_keep(struct corral *client, const char *path);
 

@@ -85,8 +85,8 @@ void share_ask(struct share *share);
 /* The user has finished with the share, or never had it. sure: see
  * owned_remove(). */
 void share_remove(struct share *share, bool sure);
-/* Lost with the session: its node is removed if it is still there. cause is
- * as in recipe_lost(). */
+/* Marks the partition as lost, and removes its znode if the znode still exists.
+ * cause has the same meaning as in recipe_lost(). */
 void share_lose(struct share *share, int cause);
 /* Gives up the attempt to take a share. */
 void share_drop(struct share *share);

@@ -153,8 +153,8 @@ static void on_made(void *arg, const struct corral_result *result)
 {
     struct corral_queue *queue = arg;
 
-    /* Only producers need the parent of the receipts, and a consumer must not
-     * fail because a quota has no room for it. */
+    /* Only producers need the parent znode of the receipts. Skip it for
+     * consumers, which must not fail if creating it would exceed a quota. */
     int last = list_empty(&queue->puts_sent) ? 2 : 3;
 
     if (result->code == CORRAL_OK && queue->making < last) {

@@ -109,7 +109,8 @@ static void on_mark(void *arg, const struct corral_result *mark)
     if (item->step == ITEM_FIND && ours) {
         on_marked(item);
     } else if (item->step == ITEM_FIND && mark->code == CORRAL_NO_AUTH) {
-        remove_mark(item, false, NULL, NULL); /* the mark may be ours */
+        /* This session may have created the mark. */
+        remove_mark(item, false, NULL, NULL);
         settle(item, mark->code);
     } else if (item->step == ITEM_FIND) {
         settle(item, CORRAL_NODE_EXISTS);
@@ -202,7 +203,8 @@ static void decide(void *arg, const struct corral_result *result)
                 }
                 code = recipe_lost(CORRAL_NO_NODE);
             } else if (code == CORRAL_NO_AUTH) {
-                /* Return the item, because its handle is freed. */
+                /* Put the item back in the queue, because its handle is about
+                 * to be freed. */
                 remove_mark(item, false, NULL, NULL);
             }
             finish(item, code);

@@ -18,7 +18,7 @@ struct retry {
     bool in_session; /* until the session counts as lost */
     int tries;
     int refused;  /* why the client did not send it */
-    char *reason; /* of refused, until that is reported */
+    char *reason; /* the reason for the refusal, until it is reported */
 };
 
 static void send_try(void *arg);

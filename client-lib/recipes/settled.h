@@ -8,7 +8,7 @@
 struct settled {
     struct recipe *recipe;
     int code;                 /* CORRAL_BUSY: none yet */
-    char reason[REASON_SIZE]; /* of code */
+    char reason[REASON_SIZE]; /* the reason that accompanies code */
     struct list waiting;
 };
 
