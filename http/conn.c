@@ -42,7 +42,8 @@ void http_conn_create(struct http *http, int fd,
     struct http_conn *conn = MEM_NEW(struct http_conn);
     socklen_t len = sizeof(conn->local_address);
 
-    /* After a failure the address stays zero, which matches no interface. */
+    /* Ignore errors: the address then stays zero, which matches no
+     * interface. */
     (void)getsockname(fd, (struct sockaddr *)&conn->local_address, &len);
     conn->http = http;
     conn->fd = fd;

@@ -21,7 +21,8 @@ struct http_fields {
     size_t count;
 };
 
-/* Stores offsets instead of pointers, because every request has this struct. */
+/* The parameters of a query string. They are stored as offsets instead of
+ * pointers to save memory, because every request contains this struct. */
 struct http_query {
     const char *text;
     struct {

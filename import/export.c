@@ -150,7 +150,8 @@ static int make_snapshot(struct exporting *exporting, const char *path,
     return err != 0 ? fail(exporting, path) : 0;
 }
 
-/* Returns true if the myid file is neither empty nor that of this server. */
+/* Returns true if the myid file is not empty and contains anything other than
+ * this server's ID. */
 static bool has_other_id(const char *path, uint32_t server)
 {
     struct buf bytes = {0};

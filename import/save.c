@@ -253,8 +253,8 @@ static int go_live(struct saving *saving)
     return err;
 }
 
-/* Refuses to import if the import, or the server after it, would remove files
- * that Corral did not create. */
+/* Refuses the import if either the import or the server that starts afterward
+ * would remove files that Corral did not create. */
 static int check_foreign(struct saving *saving)
 {
     const struct save_options *options = saving->options;

@@ -14,9 +14,9 @@ enum zk_find_kind {
     ZK_FIND_SEQUENTIAL = 16, /* its name ends with a sequence number */
 };
 enum { ZK_FIND_STORED = 15, ZK_FIND_ALL = 31 };
-/* In a request for sums, this bit of kinds asks for the lengths of the names.
- * In the reply, it is the kind of the entries that carry those lengths. Release
- * 0.3.0 refuses the bit. */
+/* In a request for sums, this bit of the kinds field also requests the lengths
+ * of the names. In the reply, the entries that contain those lengths have this
+ * kind. Release 0.3.0 rejects requests with this bit. */
 enum { ZK_FIND_NAME_BYTES = 32 };
 
 /* Longer names match no pattern, because each character of a name may have to

@@ -21,9 +21,10 @@ enum frame_status frame_next(struct slice bytes, uint32_t size_max,
  * static text. NULL: they are a frame's length. */
 const char *frame_four_letter_word(const uint8_t first[4]);
 
-/* Asks for the version of a server that has no quorum, whose reply to srvr has
- * none. ZooKeeper ignores the text after the word. Corral reports its version
- * for this query even if envi is not in the whitelist. */
+/* Requests the version of a server that has no quorum, because such a server
+ * omits the version from its reply to srvr. ZooKeeper ignores the text after
+ * the four-letter command. Corral replies with its version even if envi is not
+ * in the whitelist. */
 #define FRAME_VERSION_QUERY "envi version\n"
 
 #endif

@@ -7,9 +7,9 @@
 
 /* ZooKeeper closes the connection after an operation that it does not know, so
  * a client first asks whether this exists. No node can have such a path, but
- * servers that know the operation answer ZK_OK. No ACL or fence has changed
- * after the stat's mzxid, which release 0.3.0 leaves 0. The other fields of the
- * stat are 0. */
+ * servers that know the operation answer ZK_OK. The mzxid of the returned stat
+ * is a zxid after which no ACL or subtree ACL has changed. Release 0.3.0 always
+ * returns an mzxid of 0. The other fields of the stat are 0. */
 #define ZK_HISTORY_PROBE "corral:history"
 
 /* Each question has a path and a moment: zxid, or time with ZK_HISTORY_BY_TIME.
@@ -23,7 +23,7 @@ enum zk_history_question {
     /* The feed: changes after the moment, oldest first. */
     ZK_HISTORY_CHANGES,
     ZK_HISTORY_CHAPTERS,
-    /* Erases the values that were written up to the moment. */
+    /* Erases the values that were written up to the given point in time. */
     ZK_HISTORY_FORGET,
 };
 
@@ -101,8 +101,8 @@ enum zk_history_flag {
     ZK_HISTORY_ACL_MASKED = 8, /* hashes are replaced by "x" */
     ZK_HISTORY_ENDS_TXN = 16,  /* CHANGES: the last entry of its zxid */
     ZK_HISTORY_BY_SERVER = 32, /* the leader deleted a container or TTL node */
-    /* Accompanies DATA_LOST. The servers compute this znode's data without
-     * transactions, so the history never had the data. */
+    /* Set together with DATA_LOST if the servers compute the znode's data
+     * without transactions, so that the history never contained the data. */
     ZK_HISTORY_NOT_RECORDED = 64,
 };
 

@@ -38,8 +38,8 @@ void members_text_print(const struct member_list *list, zxid_t version,
 const struct member *members_find_hidden(const struct member_list *list);
 /* True if any member has a group. Votes have weights then. */
 bool members_have_groups(const struct member_list *list);
-/* True if the member would listen on an address of another server in the list.
- * Like ZooKeeper, this ignores wildcard and loopback addresses. */
+/* Returns true if the member would listen on the same address as another server
+ * in the list. As in ZooKeeper, wildcard and loopback addresses are ignored. */
 bool members_collide(const struct member *member,
                      const struct member_list *list);
 /* Returns the list with this member added, or in place of the one with its id.

@@ -1,4 +1,4 @@
-/* Parses the zxid that an operator gives for a recovery. */
+/* Parses the zxid that an operator specifies for a recovery. */
 #include "proto/recovery.h"
 
 #include <string.h>

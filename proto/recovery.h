@@ -1,9 +1,9 @@
 /* Keeps zxids increasing when an ensemble is recovered from older data, because
  * applications use zxids as fencing tokens.
  *
- * The lost servers may have held elections that the recovered data knows
- * nothing about, so a recovery skips many epochs. If that might not be enough,
- * the operator can name a zxid that the lost servers have issued. */
+ * The lost servers may have held elections that are not recorded in the
+ * recovered data, so a recovery skips many epochs. If the lost servers may have
+ * advanced even further, the operator can specify a zxid that they issued. */
 #ifndef CORRAL_PROTO_RECOVERY_H
 #define CORRAL_PROTO_RECOVERY_H
 
@@ -13,8 +13,9 @@
 #include "proto/zxid.h"
 
 #define RECOVERY_SKIPPED_EPOCHS 4096
-/* The highest epoch that an operator may name. Clients treat zxids as signed
- * numbers, and half of that range remains for later elections. */
+/* The highest epoch that an operator may specify. Clients treat zxids as signed
+ * numbers, and this limit leaves half of the positive range for later
+ * elections. */
 #define RECOVERY_EPOCH_MAX (INT32_MAX / 2)
 
 /* Returns the last epoch to skip after recovering data of the given epoch. No

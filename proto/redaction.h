@@ -1,10 +1,11 @@
-/* Redactions, and how they are stored in the tree.
+/* Defines redactions and their representation in the tree.
  *
- * The most recent redactions are sequential children of REDACTIONS_PATH, so
- * they reach every server through the log or a snapshot, in records that older
- * releases can also store. These znodes are readable and have no data, so that
- * clients can still walk the whole tree. The redaction is in the hash part of a
- * digest entry of the ACL, which getACL shows only to the superuser. */
+ * The most recent redactions are stored as sequential children of
+ * REDACTIONS_PATH. They therefore reach every server through the log or a
+ * snapshot, in records that older releases can also store. These znodes are
+ * readable and have no data, so that clients can still traverse the whole tree.
+ * Each redaction is encoded in the hash of a digest ACL entry, which getACL
+ * reveals only to the superuser. */
 #ifndef CORRAL_PROTO_REDACTION_H
 #define CORRAL_PROTO_REDACTION_H
 
@@ -13,7 +14,8 @@
 #include "proto/zxid.h"
 
 #define REDACTIONS_PATH "/zookeeper/redactions"
-/* Adding a redaction to this many deletes the oldest znode. */
+/* The maximum number of redactions in the tree. Adding another deletes the
+ * oldest. */
 #define REDACTIONS_KEPT 1000
 enum { REDACTION_PARENT_ACL_COUNT = 2, REDACTION_ACL_COUNT = 3 };
 
@@ -32,8 +34,8 @@ struct redaction_list {
     zxid_t first_czxid;   /* Deleted redactions are older than this zxid. */
 };
 
-/* The ACL of REDACTIONS_PATH. No release lets a client set its second entry, so
- * that entry proves that a server created the znode. */
+/* The ACL of REDACTIONS_PATH. No release allows a client to set the second
+ * entry of this ACL, so the entry proves that a server created the znode. */
 extern const struct zk_acl redaction_parent_acl[REDACTION_PARENT_ACL_COUNT];
 /* Returns true if the ACL begins with the entries of redaction_parent_acl. */
 bool redaction_acl_is_genuine(const struct zk_acl *acl, size_t count);
@@ -41,8 +43,8 @@ bool redaction_acl_is_genuine(const struct zk_acl *acl, size_t count);
 /* Returns REDACTION_ACL_COUNT entries, which are allocated in the arena. */
 const struct zk_acl *redaction_encode(const struct redaction *redaction,
                                       struct arena *arena);
-/* Returns false if the ACL is not a redaction. The path borrows from the ACL.
- */
+/* Decodes a redaction from an ACL. Returns false if the ACL does not encode a
+ * redaction. The decoded path points into the ACL. */
 bool redaction_decode(const struct zk_acl *acl, size_t count,
                       struct redaction *redaction);
 

@@ -68,9 +68,10 @@ struct store_op {
     uint32_t size_max;    /* bytes */
     uint64_t tree_bytes; /* CHECKPOINT: the estimated size of the records of all
                           * znodes and sessions; 0: unknown */
-    /* CHECKPOINT: the payload is a part without the marker, and later ops have
-     * the rest. The parts take effect together with the last one. SNAP_END
-     * discards the parts of an incomplete checkpoint. */
+    /* CHECKPOINT: the payload is one part of a checkpoint and does not contain
+     * the marker. The remaining parts follow in later operations, and all parts
+     * take effect when the last part is written. SNAP_END discards the parts of
+     * an incomplete checkpoint. */
     bool more;
 };
 

@@ -7,7 +7,7 @@
  * inbox, so that its pings are answered. */
 #define INBOX_BYTES_MAX ((size_t)64 * 1024)
 
-/* The work that the remaining frames of a closed connection may cause. */
+/* The work limit for processing the remaining frames of a closed connection. */
 #define LAST_FRAMES_UNITS ((uint64_t)8 * SLICE_UNITS)
 
 /* The local session is being upgraded to a global one: local_sessions.c. */
@@ -132,7 +132,9 @@ void admit_last_frames(struct replica *r, struct conn *conn)
 
         list_remove(&held->link);
         (void)identity_active(r, conn);
-        conn_forget_long_reads(r, conn); /* they end with the connection */
+        /* Queued reads are discarded with the connection, so they must not
+         * delay its writes. */
+        conn_forget_long_reads(r, conn);
         taken = is_served(r, conn, &held->frame) &&
                 client_take(r, conn, &held->frame) == FRAME_TAKEN;
         inbox_free(r, conn, held);
@@ -200,8 +202,9 @@ static void take_turns(struct replica *r, enum turn_kind kind)
     }
 }
 
-/* Stops when no write can be proposed: many connections may wait, and there is
- * room for few writes. A connection that has written goes to the back. */
+/* Serves the connections that are waiting to write. Stops as soon as no more
+ * writes can be proposed, because many connections may be waiting for little
+ * capacity. A connection that has written moves to the back of the list. */
 static void take_writers(struct replica *r)
 {
     while (!list_empty(&r->conns.writers) && !budget_exhausted(&r->budget) &&

@@ -45,8 +45,8 @@ static struct client_frame held_frame(const struct blob *held)
                         (int64_t)bytes_load64(bytes.ptr));
 }
 
-/* A connection that has not waited may begin a job only if nothing else is
- * waiting for the job to end. */
+/* Returns true if the connection may begin a job. Unless the connection is
+ * being resumed from job_waiters, it must not overtake other waiting work. */
 static bool may_begin_job(const struct replica *r, const struct conn *conn)
 {
     return job_may_begin(r) &&
@@ -71,8 +71,9 @@ static bool run_held(struct replica *r, struct conn *conn, struct blob *held)
         linear_wait(r, conn);
         return false;
     }
-    /* A reply from the disk can arrive at any time, but the reads after it must
-     * not see half of a transaction or disturb an inspection. */
+    /* Defer the read if necessary. A reply from the disk can resume reads at
+     * any time, but a read must not see a partially applied transaction or
+     * interfere with an inspection. */
     if (budget_exhausted(&r->budget) || r->delivery.active ||
         r->server.inspections > 0) {
         conn_wait_turn(r, conn);
@@ -144,8 +145,8 @@ void answers_resume_next(struct replica *r)
     r->conns.resumed = NULL;
 }
 
-/* The multi of a redaction is the connection's only request in flight. Its
- * result is kept for redactions.c instead of being sent to the client. */
+/* Saves the result of a redaction's multi for redactions.c instead of sending
+ * it to the client. The multi is the connection's only request in flight. */
 static void keep_redaction_result(struct replica *r, struct conn *conn,
                                   const struct client_reply *reply)
 {
@@ -246,8 +247,8 @@ static void read_answered(struct replica *r, struct conn *conn)
     answers_send(r, conn);
 }
 
-/* Runs the read of the job again from the beginning. The second attempt is
- * exclusive, so that writes cannot keep the read from finishing. */
+/* Restarts the job's read from the beginning. The second attempt is exclusive,
+ * so that writes cannot prevent the read from finishing. */
 static void restart_job(struct replica *r, struct conn *conn)
 {
     struct reply_queue_head head;

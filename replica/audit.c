@@ -9,8 +9,9 @@
 /* A kept request consists of the length of the user's name in LENGTH_SIZE
  * bytes, the name, and the request's frame. */
 #define LENGTH_SIZE 4
-/* A client chooses its digest user names freely, and they are repeated in the
- * line of every part of a multi. Beyond this total length they are cut off. */
+/* The total length at which digest user names are truncated. A client can
+ * choose arbitrarily long names, and the names are repeated in the audit line
+ * of every operation in a multi. */
 #define DIGEST_NAMES_MAX ((size_t)512)
 /* The budget units for formatting a line and adding the timestamp. */
 #define COST_LINE 8

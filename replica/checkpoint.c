@@ -1,7 +1,8 @@
-/* Collects checkpoints. The changed znodes and sessions are encoded in slices
- * between two deliveries, and are streamed to the disk thread in parts, so that
- * memory use does not depend on the size of a checkpoint. One checkpoint is
- * written at a time, and then the log before it is purged. */
+/* Collects checkpoints. The changed znodes and sessions are encoded
+ * incrementally while no transaction is being applied, and are streamed to the
+ * disk thread in parts, so that memory use does not depend on the size of a
+ * checkpoint. Only one checkpoint is written at a time. After a checkpoint is
+ * written, the log that precedes it is purged. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
@@ -15,10 +16,10 @@
 #define DIRTY_BYTES_MAX ((size_t)32 * 1024 * 1024)
 /* What a record has besides path and data, about. */
 #define RECORD_BYTES 64
-/* A part is sent when it has reached this many bytes for each unit of a step's
- * budget, which is 1 MB by default. */
+/* A part is sent when its size reaches this constant times the budget of a
+ * step. With the default budget, a part is about 1 MB. */
 #define PART_BYTES_PER_UNIT 256
-/* The collection pauses while the disk thread has this many parts. */
+/* Collection pauses while this many parts are waiting for the disk thread. */
 #define PARTS_UNWRITTEN_MAX 16
 
 /* The log grows until a checkpoint covers it, and would fill a small disk. */
@@ -129,8 +130,9 @@ bool checkpoint_slice(struct replica *r, struct job *job)
                (size_t)r->config.slice_units * PART_BYTES_PER_UNIT) {
         return false;
     }
-    /* If a received snapshot is on the disk by now, this checkpoint is of the
-     * old tree. The store has discarded the parts that it already had. */
+    /* Do not send the part if a snapshot from the leader has been written in
+     * the meantime. This checkpoint describes the old tree, and the store has
+     * already discarded the earlier parts. */
     if (!r->load.tree_outdated) {
         send_part(r, buf_bytes(&job->bytes), last);
     }

@@ -70,12 +70,12 @@ struct conn_counts {
     int32_t last_cxid;
 };
 
-/* The whole server waits while a client's earlier reads are run before its
- * write is applied. A connection that has queued this many long reads may
- * therefore not write until they have been answered. */
+/* The number of queued long reads at which a connection's writes are delayed
+ * until those reads are answered. The limit is needed because the whole server
+ * waits while a client's earlier reads run before its write is applied. */
 #define LONG_READS_MAX 2
-/* While more connections than this have queued long reads, none of them may
- * write until its own reads have been answered. */
+/* If more than this many connections have queued long reads, the writes of each
+ * such connection are delayed until its reads have been answered. */
 #define LONG_READERS_MAX 4
 
 /* Keep this struct small: a server may have very many idle connections. */
@@ -118,8 +118,8 @@ struct conn {
     uint16_t port;       /* the client's */
     uint8_t sasl_tokens; /* tokens received */
     uint8_t pauses;
-    /* The number of potentially long reads that were queued since it last had
-     * no queued reads, up to LONG_READS_MAX. */
+    /* The number of potentially long reads that were queued since the
+     * connection's read queue was last empty, capped at LONG_READS_MAX. */
     uint8_t long_reads;
     bool internal; /* from our own HTTP API: a leader always accepts it */
     bool guarded;  /* auth_admits() must check its frames */
@@ -221,7 +221,7 @@ struct conns {
     struct list writers;
     struct list paused;      /* connections with PAUSE_OUTSTANDING */
     struct list job_waiters; /* connections whose next read had to wait */
-    /* The former head of job_waiters, while its reads are being resumed. */
+    /* The connection from job_waiters whose reads are being resumed. */
     const struct conn *resumed;
     size_t long_readers; /* the number of connections with long_reads > 0 */
     /* Freed at the end of the step; linked by in_inboxes. */
@@ -352,20 +352,21 @@ void history_answered(struct replica *r, struct conn *conn,
                       struct slice packet);
 
 /* ---- redactions.c */
-/* The state of a ZK_HISTORY_FORGET request, which history.c owns. */
+/* The state of a ZK_HISTORY_FORGET request. history.c owns this struct. */
 struct conn_redaction {
     zxid_t now;         /* The last applied zxid when the request arrived. */
     struct blob *reply; /* The history's reply, or NULL until it arrives. */
     unsigned attempts;  /* The number of multis sent to the leader. */
     int32_t code;       /* The result of the last multi. */
 };
-/* Continues to replicate the redaction that the history has answered with
- * *reply. Returns true when *reply is ready to be sent. Otherwise the caller
- * must defer the request and call this function again. */
+/* Advances the replication of a redaction. *reply is the local history's reply
+ * to the request. Returns true when *reply is ready to be sent. Otherwise, the
+ * caller must defer the request and call this function again. */
 bool redaction_replicate(struct replica *r, struct conn *conn,
                          const struct zk_history_request *request,
                          struct client_reply *reply);
-/* Appends the redactions' znode records to list, and loads them into tree. */
+/* Appends the records of the current redaction znodes to list, and loads the
+ * znodes into tree. */
 void redactions_record(const struct replica *r, struct tree *tree,
                        struct buf *list);
 

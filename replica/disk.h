@@ -9,9 +9,10 @@ struct checkpoint {
     uint64_t store_seq; /* sequence number of the last store op */
     /* Sequence number of the op that writes it; 0: none. */
     uint64_t seq;
-    unsigned parts_unwritten; /* ops for which the disk has no result yet */
-    zxid_t taking;            /* zxid of the checkpoint being collected */
-    zxid_t zxid;              /* zxid of the last durable checkpoint */
+    /* Parts sent to the disk thread but not yet written. */
+    unsigned parts_unwritten;
+    zxid_t taking;          /* zxid of the checkpoint being collected */
+    zxid_t zxid;            /* zxid of the last durable checkpoint */
     int64_t wall_ms;        /* when that became durable; 0: before the start */
     uint64_t txns;          /* delivered since the last checkpoint began */
     uint64_t txn_bytes;     /* their bytes */
@@ -23,7 +24,8 @@ bool checkpoint_due(const struct replica *r);
 bool checkpoint_behind(const struct replica *r); /* deliveries have to wait */
 void checkpoint_start(struct replica *r);
 bool checkpoint_slice(struct replica *r, struct job *job);
-/* Returns true if the job is a checkpoint that cannot continue yet. */
+/* Returns true if the job is a checkpoint that must wait for the disk
+ * thread. */
 bool checkpoint_waits_for_disk(const struct replica *r);
 void checkpoint_result(struct replica *r, const struct store_result *result);
 /* Starts a store op of replica/'s own, numbered by checkpoint.store_seq. */

@@ -229,7 +229,8 @@ static enum search search_data(struct finding *finding,
     return SEARCH_GOES_ON;
 }
 
-/* Returns true if each sum is followed by an entry for the bytes of names. */
+/* Returns true if the request also asks for the total length of the names. Each
+ * sum in the reply is then followed by an entry with that length. */
 static bool sums_names(const struct zk_find_request *request)
 {
     return (request->kinds & ZK_FIND_NAME_BYTES) != 0;

@@ -253,9 +253,9 @@ void inspect_point(const struct replica *replica, struct inspect_point *point);
 bool inspect_session_owner(const struct replica *replica, uint64_t id,
                            uint64_t *server_id, uint64_t *attachment);
 
-/* These functions read the redactions in the tree. They may be called only
- * while replica_applied() is not 0. The version changes whenever the list does,
- * and the list is copied into the arena. */
+/* inspect_redactions_version() returns a value that changes whenever the
+ * redactions in the tree change. inspect_redactions() copies the redactions
+ * into the arena. Both functions require replica_applied() to be nonzero. */
 zxid_t inspect_redactions_version(const struct replica *replica);
 struct redaction_list inspect_redactions(const struct replica *replica,
                                          struct arena *arena);

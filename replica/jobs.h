@@ -76,12 +76,13 @@ struct job {
     const struct znode *root, *at;
     zxid_t zxid;                 /* the last applied zxid when the job began */
     struct list_version version; /* of root, for JOB_NAMES and JOB_PAGE */
-    bool exclusive;              /* no transaction is applied until it ends */
+    /* Blocks transactions from being applied until the job finishes. */
+    bool exclusive;
     size_t index, count;
     struct buf bytes; /* the reply, or a part of the checkpoint's records */
     bool failed;      /* the reply is too large */
     struct job_page page;
-    struct buf verdicts; /* read_watches.c */
+    struct buf verdicts; /* cached ACL checks, for read_watches.c */
 };
 
 /* ---- load.c */
@@ -176,7 +177,7 @@ bool read_page_slice(struct replica *r, struct job *job);
 bool read_count_slice(struct replica *r, struct job *job);
 bool read_multi_slice(struct replica *r, struct job *job);
 bool read_set_watches_slice(struct replica *r, struct job *job);
-/* Returns true if a list of these children is too long for one step. */
+/* Returns true if the znode has too many children to list in one step. */
 bool read_list_is_long(const struct replica *r, const struct znode *node);
 
 /* ---- find.c */
@@ -191,7 +192,8 @@ enum zk_code read_found(struct replica *r, struct conn *conn,
 /* Answers a read. False: it is long and must become a job; nothing was done. */
 bool read_run(struct replica *r, struct conn *conn,
               const struct client_frame *frame);
-/* Returns true if read_run() might find the read to be long. */
+/* Returns true if the request might turn out to be a long read in
+ * read_run(). */
 bool read_may_be_long(struct replica *r, const struct client_frame *frame);
 
 /* ---- read_job.c */
@@ -204,8 +206,8 @@ bool job_slice(struct replica *r); /* false: the job is not complete */
 /* Returns true if transactions may be applied, which is the case when there is
  * no job or the job is not exclusive. */
 bool job_allows_delivery(const struct replica *r);
-/* Returns false if a transaction has changed what the job has read so far. The
- * job must then be cancelled. */
+/* Returns false if a transaction has modified data that the job has already
+ * read. The caller must then cancel the job. */
 bool job_is_current(const struct replica *r);
 /* Returns true if a long read may begin now. */
 bool job_may_begin(const struct replica *r);

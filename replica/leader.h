@@ -57,7 +57,8 @@ struct role {
     int64_t leading_since_ms;
     /* Server that leads when the change of members is complete; 0: any. */
     uint64_t successor;
-    /* The last attempt to hand over because of a nearly full disk, or 0. */
+    /* The time of the last attempt to transfer leadership because the disk was
+     * nearly full, or 0. */
     int64_t left_full_disk_ms;
 };
 
@@ -107,10 +108,14 @@ struct proposals {
 
 /* ---- multi.c: the multi that is being prepared over several steps */
 struct large_multi {
-    bool active;         /* nothing else may be proposed */
-    bool preparing;      /* nothing may be applied, either */
-    bool abandoned;      /* the link that the request came on was closed */
-    uint64_t via;        /* the learner of that link; 0 for our own client */
+    /* True while the multi is in progress. No other transaction may be
+     * proposed. */
+    bool active;
+    /* True once preparation has begun. No transaction may be applied either. */
+    bool preparing;
+    bool abandoned; /* the peer link that carried the request was closed */
+    /* The learner whose link carried the request, or 0 for a local client. */
+    uint64_t via;
     struct arena *arena; /* holds everything that the fields below point to */
     struct origin origin;
     struct client_request request;
@@ -154,8 +159,9 @@ bool propose_possible(const struct replica *r);
 bool propose_takes_requests(const struct replica *r);
 void propose_context(const struct replica *r, const struct origin *origin,
                      struct prep_context *context);
-/* Checks a request, and proposes its transaction or refuses it. Returns false,
- * without any effect, for a multi that cannot be prepared in one step. */
+/* Checks a request, and either proposes its transaction or rejects the request.
+ * Returns false without doing anything if the request is a multi that cannot be
+ * prepared in one step. */
 bool propose_request(struct replica *r, const struct origin *origin,
                      const struct client_request *request);
 /* Proposes the transaction that prep has produced, or refuses the request. */

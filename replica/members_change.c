@@ -6,9 +6,10 @@
 #include "proto/members_text.h"
 #include "replica/replica_internal.h"
 
-/* Limits for the lists of servers in a request. They are checked before a list
- * is parsed, because each server is compared with all others. A complete list
- * has up to three items for each server: its line, its group and its weight. */
+/* Limits for the lists of servers in a request. The limits are checked before a
+ * list is parsed, because parsing takes time quadratic in the number of
+ * servers. A complete list has up to three items for each server: its line, its
+ * group and its weight. */
 #define LIST_ITEMS_MAX ((size_t)4 * MEMBERS_MAX)
 #define LIST_BYTES_MAX ((size_t)64 * 1024)
 

@@ -6,14 +6,15 @@
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
-/* Above half of either limit, only RECONNECT notes are added. */
+/* The memory limits for notes, per connection and in total. Once half of either
+ * limit is used, only RECONNECT notes are added. */
 #define CONN_BYTES_MAX ((size_t)128 * 1024)
 #define TOTAL_BYTES_MAX ((size_t)32 * 1024 * 1024)
 #define CONNS_PER_TICK 256
 
 enum action { SEND_EVENT, RESTORE_WATCH, RECONNECT };
 
-/* What to do when the connection may read the path again. */
+/* An action to perform when the connection regains read access to the path. */
 struct note {
     struct list link;
     enum action action;
@@ -25,10 +26,12 @@ struct note {
 
 struct backlog {
     struct map_link link; /* the key is the ID of the connection */
-    struct list notes;    /* RECONNECT notes first, then the others in order */
+    /* RECONNECT notes first, then other notes from oldest to newest. */
+    struct list notes;
     size_t bytes;
     bool reconnect; /* close the connection after the other notes */
-    /* Access can return only if one of these two changes. */
+    /* The values at the last check. The connection can regain access only if a
+     * subtree ACL changes or the client adds credentials. */
     uint64_t fence_changes;
     size_t auth_count;
 };
@@ -129,7 +132,9 @@ static bool fits(const struct replica *r, const struct backlog *backlog,
            r->missed.bytes + size <= TOTAL_BYTES_MAX / fraction;
 }
 
-/* One RECONNECT note stands for any number of events in its subtree. */
+/* Adds a note to the connection's backlog. If memory is short, stores a
+ * RECONNECT note instead, because one such note covers all events in its
+ * subtree. */
 static void keep(struct replica *r, const struct conn *conn, struct note note,
                  struct slice path)
 {
@@ -182,8 +187,9 @@ static int missed_event(enum watch_list which, const struct znode *node,
     return (int64_t)znode_pzxid(node) > seen ? ZK_EVENT_CHILDREN_CHANGED : 0;
 }
 
-/* A request can name the same znodes many times, so a job remembers the result
- * for each ACL. verdicts is indexed by the id of the ACL, or is NULL. */
+/* Returns true if the ACL allows the connection to read. A request can name the
+ * same znodes many times, so results are cached in verdicts, which is indexed
+ * by ACL ID. verdicts may be NULL. */
 static bool may_read(const struct replica *r, const struct conn *conn,
                      uint32_t acl_id, struct buf *verdicts)
 {
@@ -234,8 +240,9 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
     }
 }
 
-/* Acts on the notes whose paths the connection may read now. Returns false if
- * may_pause is set and the budget has run out before the last note. */
+/* Performs the actions of the notes whose paths the connection may now read.
+ * Returns false if may_pause is set and the budget is exhausted before the last
+ * note. */
 static bool catch_up(struct replica *r, struct backlog *backlog,
                      struct conn *conn, bool may_pause)
 {
@@ -266,7 +273,7 @@ static bool catch_up(struct replica *r, struct backlog *backlog,
         drop_note(r, backlog, note);
         if (may_pause && budget_exhausted(&r->budget) &&
             !list_empty(&backlog->notes)) {
-            return false; /* a later tick continues */
+            return false; /* Continue in a later tick. */
         }
     }
     backlog->fence_changes = r->fences.table->changes;
@@ -292,8 +299,9 @@ struct conn *missed_events_catch_up(struct replica *r)
     struct map *by_conn = &r->missed.by_conn;
     size_t left = min_size(map_count(by_conn), CONNS_PER_TICK);
 
-    /* A multi that replaces a subtree ACL leaves the subtree open while it is
-     * half applied. A job may be iterating over the watches. */
+    /* Wait while a transaction is being applied, because a partially applied
+     * multi that replaces a subtree ACL leaves the subtree unprotected. Also
+     * wait for any job, which may be iterating over the watches. */
     if (r->delivery.active || r->job.type != JOB_NONE) {
         return NULL;
     }

@@ -1,12 +1,15 @@
-/* Tells clients about changes that their watches could not report at the time:
- * while they were disconnected, or while a subtree ACL kept them out.
+/* Notifies clients of changes that their watches could not report because the
+ * client was disconnected or a subtree ACL denied access.
  *
- * A one-shot watch is used up even if a subtree ACL withholds its event, so its
- * client would wait forever. The event is kept, and sent when the client may
- * read the path again. The events of a persistent watch are not kept, because
- * they would list everything that happened in the subtree. Instead, the
- * connection is closed when access returns, after which clients read their
- * watched znodes again. Until access returns, the client observes nothing. */
+ * A one-shot watch is consumed even if a subtree ACL suppresses its event, so
+ * the client would wait forever. The event is therefore stored, and is sent
+ * when the client regains read access to the path.
+ *
+ * The events of a persistent watch are not stored, because they would amount to
+ * a list of everything that happened in the subtree. Instead, the server closes
+ * the connection when the client regains access, which makes the client read
+ * its watched znodes again. In both cases, the client observes nothing until it
+ * regains access. */
 #ifndef CORRAL_REPLICA_MISSED_EVENTS_H
 #define CORRAL_REPLICA_MISSED_EVENTS_H
 
@@ -23,7 +26,7 @@ enum watch_list {
 };
 
 struct missed_events {
-    struct map by_conn; /* the connection that is checked next is first */
+    struct map by_conn; /* backlogs by connection, in the order of checking */
     size_t bytes;
 };
 
@@ -36,15 +39,17 @@ void missed_events_finish(struct replica *r);
 void missed_events_restore_watch(struct replica *r, struct conn *conn,
                                  enum watch_list which, struct slice path,
                                  zxid_t zxid_seen, struct buf *verdicts);
-/* Records an event that a subtree ACL kept from the connection. */
+/* Records an event that was not sent because a subtree ACL denied access. */
 void missed_events_withhold(struct replica *r, const struct conn *conn,
                             enum zk_event_type type, struct slice path,
                             bool one_shot);
-/* Sends the events that the connection may receive now. This must precede each
- * read, because an old event would otherwise trigger the read's new watch. */
+/* Sends the stored events that the connection may now receive. Call this
+ * function before each read, because an old event would otherwise trigger the
+ * watch that the read sets. */
 void missed_events_before_read(struct replica *r, struct conn *conn);
-/* Notifies the connections that have regained access. Stops at the first
- * connection that the caller must close, and returns it; otherwise NULL. */
+/* Notifies the connections that have regained access. If one of them must be
+ * closed, stops and returns that connection for the caller to close. Otherwise,
+ * returns NULL. */
 struct conn *missed_events_catch_up(struct replica *r);
 
 #endif

@@ -1,8 +1,8 @@
 /* Prepares a large multi on the leader over several steps.
  *
- * The tree and the pending changes must stay as they are until the multi is
- * complete, so the leader neither applies nor proposes any other transaction in
- * the meantime. Reads that arrive are answered as usual. */
+ * The tree and the pending changes must not change until the multi is complete,
+ * so the leader neither applies nor proposes any other transaction in the
+ * meantime. Reads are served as usual. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
@@ -19,7 +19,8 @@ void multi_finish(struct replica *r)
     arena_destroy(r->multi.arena);
 }
 
-/* Copies the request and its author, because the connection may close. */
+/* Starts a large multi. Copies the request and the client's credentials,
+ * because the connection may be closed before the multi is complete. */
 static void begin(struct replica *r, const struct origin *origin,
                   struct slice frame)
 {
@@ -43,8 +44,9 @@ void multi_propose(struct replica *r, const struct origin *origin,
     }
 }
 
-/* The client loses its connection in these cases, as it does with any other
- * write that is in flight when the link or the leadership ends. */
+/* Returns true if the peer link was closed or this server is no longer the
+ * leader. The client is disconnected in both cases, as it is with any other
+ * write in flight. */
 static bool is_abandoned(const struct replica *r)
 {
     return r->multi.abandoned || r->route.ends_queued > 0;
@@ -79,7 +81,8 @@ void multi_continue(struct replica *r)
                    &multi->txn);
     } else if (!zab_can_propose(r->zab) ||
                multi->context.zxid != zab_next_zxid(r->zab)) {
-        /* The leader is moving to a new epoch. Start again when it is done. */
+        /* The leader is moving to a new epoch. Restart the preparation
+         * afterward. */
         prep_cancel(r->prep);
         multi->preparing = false;
     } else if (prep_continue(r->prep, budget_left(&r->budget), &result)) {

@@ -6,9 +6,9 @@
 #define TXN_SIZE_EXTRA (64 * 1024) /* above jute.maxbuffer */
 #define QUOTA_LOG_MS 10000
 #define EXPENSIVE_LOG_MS 1000
-/* The leader accepts no requests while this many bytes of committed
- * transactions wait to be applied. A transaction can be far larger than its
- * request, so the limits on requests do not bound them. */
+/* The leader stops accepting requests when this many bytes of committed
+ * transactions are waiting to be applied. The limits on requests are not
+ * sufficient, because a transaction can be far larger than its request. */
 #define UNAPPLIED_BYTES_MAX ((size_t)32 * 1024 * 1024)
 
 bool propose_possible(const struct replica *r)
@@ -17,8 +17,9 @@ bool propose_possible(const struct replica *r)
            zab_can_propose(r->zab);
 }
 
-/* A membership change is completed when every committed transaction has been
- * applied, which might never happen if requests were still accepted. */
+/* Refuses requests while a membership change is waiting to complete. The change
+ * completes only when every committed transaction has been applied, which might
+ * never happen if new requests were accepted. */
 bool propose_takes_requests(const struct replica *r)
 {
     return propose_possible(r) && prep_is_ready(r->prep) &&
@@ -259,9 +260,10 @@ void propose_prepared(struct replica *r, const struct origin *origin,
     propose_txn(r, txn);
 }
 
-/* Returns true if neither a hard quota nor a full disk refuses the request. A
- * client must not learn from the error code whether an item exists that a
- * subtree ACL hides from it, so such a client gets no exemption. */
+/* Returns true if the request marks a queue item and is therefore exempt from
+ * hard quotas and the check for a full disk. There is no exemption if a subtree
+ * ACL hides the item from the client, because the error code would then reveal
+ * whether the item exists. */
 static bool is_exempt(struct replica *r, const struct origin *origin,
                       const struct client_request *request)
 {

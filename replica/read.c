@@ -169,8 +169,8 @@ static enum read_status read_op(struct replica *r, struct conn *conn,
     return READ_ANSWER;
 }
 
-/* A connection can queue dozens of reads, so a list also counts as long if this
- * many of its size would not fit into one step. */
+/* A connection can queue dozens of reads, so a list of children also counts as
+ * long if this many lists of the same size would not fit into one step. */
 #define SHORT_LISTS_AT_ONCE 16
 
 bool read_may_be_long(struct replica *r, const struct client_frame *frame)

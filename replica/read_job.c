@@ -1,10 +1,10 @@
 /* Runs the job, which is a long read or the collection of a checkpoint. There
  * is at most one job at a time.
  *
- * Most jobs are exclusive: no transaction is applied until they end. A list of
- * children is read optimistically instead, because most transactions do not
- * affect it. Each slice checks that the list is unchanged, and otherwise the
- * read starts again as an exclusive job. */
+ * Most jobs are exclusive: no transaction is applied until the job finishes. A
+ * list of children is read optimistically instead, because most transactions do
+ * not affect it. Each slice checks whether the list has changed, and if so, the
+ * read is restarted as an exclusive job. */
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/mem.h"
@@ -28,7 +28,8 @@ static void job_end(struct replica *r)
 {
     struct job *job = &r->job;
 
-    /* The transactions that have waited for a read go before the next read. */
+    /* Apply the transactions that waited for this read before the next long
+     * read begins. */
     if (job->conn != NULL) {
         r->route.before_next_job = r->route.queue.count;
     }

@@ -9,7 +9,7 @@
 #define MULTI_AROUND ((size_t)(4 + ZK_REPLY_HEADER_SIZE + 9))
 /* Nodes touched per unit of budget: about 100 ns each. */
 #define NAMES_PER_UNIT 2
-#define COST_PART 4 /* of a multiRead */
+#define COST_PART 4 /* per operation in a multiRead */
 
 bool read_list_is_long(const struct replica *r, const struct znode *node)
 {
@@ -17,7 +17,8 @@ bool read_list_is_long(const struct replica *r, const struct znode *node)
            tree_list_bytes(r->tree, node) > bytes_at_once(r);
 }
 
-/* Returns the total length of the names. */
+/* Fills list with the names of the znode's children, and returns the total
+ * length of the names. */
 static size_t fill_names(struct replica *r, const struct znode *node,
                          struct zk_strings_response *list)
 {
@@ -150,7 +151,8 @@ enum read_status read_count(struct replica *r, struct conn *conn,
     return READ_ANSWER;
 }
 
-/* Returns the number of bytes of data or names in the part. */
+/* Runs one operation of a multiRead. Returns the number of bytes of data or
+ * names in the result. */
 static size_t part_run(struct replica *r, struct conn *conn,
                        const struct client_request *op,
                        struct client_reply *part)
@@ -195,7 +197,8 @@ enum read_status read_multi(struct replica *r, struct conn *conn,
         }
     }
     parts = ARENA_NEW(r->arena, struct client_reply, count + 1);
-    /* The parts and their names may each take about one slice. */
+    /* Allow about one step's budget for the operations and another for the
+     * child names, plus a margin. */
     end = budget_spent(&r->budget) + (uint64_t)3 * r->config.slice_units;
     for (size_t i = 0; i < count; i++) {
         bytes += part_run(r, conn, &request->multi.ops[i], &parts[i]);

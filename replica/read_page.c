@@ -187,7 +187,7 @@ static void write_name(struct replica *r, struct job *job)
 bool read_page_slice(struct replica *r, struct job *job)
 {
     struct job_page *page = &job->page;
-    size_t uncharged = 0; /* in scanned children */
+    size_t uncharged = 0; /* work not yet charged, in scanned children */
 
     do {
         size_t cost = 1;

@@ -4,7 +4,8 @@
 #include "replica/replica_internal.h"
 
 #define COST_WATCH 4
-/* Ids of this total length make a permission check as expensive as a watch. */
+/* For every this many bytes of credentials, a permission check costs as much as
+ * setting one watch. */
 #define AUTH_BYTES_PER_WATCH 2048
 
 static const struct slice *

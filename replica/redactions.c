@@ -1,10 +1,13 @@
 /* Replicates redactions by writing them to the tree (proto/redaction.h).
  *
- * This server's history applies a redaction first, because only the history can
- * convert a time to a zxid. The server then sends the leader an ordinary multi
- * with the superuser's permissions, and replies to the client when the multi is
- * committed. A leader of release 0.3.0 refuses the multi because of its ACL.
- * The client's request stays at the head of its inbox during all of this. */
+ * A redaction is first applied to this server's history, because only the
+ * history can convert a time to a zxid. The server then sends the leader an
+ * ordinary multi with the superuser's permissions, and replies to the client
+ * when the multi is committed. Until then, the client's request stays at the
+ * head of the connection's inbox.
+ *
+ * A leader that runs release 0.3.0 rejects the multi because of the ACL that it
+ * contains. */
 #include "base/check.h"
 #include "base/mem.h"
 #include "proto/path.h"
@@ -12,12 +15,14 @@
 
 #define PARENT SLICE_LITERAL(REDACTIONS_PATH)
 #define CHILD_PREFIX SLICE_LITERAL(REDACTIONS_PATH "/")
-/* Concurrent redactions conflict when they delete the same oldest znode. */
+/* The retry limit for the multi. Concurrent redactions conflict when both try
+ * to delete the oldest redaction znode. */
 #define ATTEMPTS_MAX 100
 /* The space that one name takes in the list of children. */
 #define NAME_BYTES 16
 
-/* Returns NULL also if a client of an older release has created the znode. */
+/* Returns the znode at REDACTIONS_PATH, or NULL if it does not exist or was
+ * created by a client under an older release. */
 static const struct znode *find_parent(const struct replica *r)
 {
     const struct znode *parent = tree_find(r->tree, PARENT);
@@ -47,8 +52,8 @@ zxid_t inspect_redactions_version(const struct replica *replica)
 {
     const struct znode *parent = find_parent(replica);
 
-    /* The multi may be half applied. Its create then changes only the sequence.
-     */
+    /* Include the sequence number, because the create in a partially applied
+     * multi may change the sequence number without changing pzxid. */
     return parent == NULL ? 0 : znode_pzxid(parent) + znode_sequence(parent);
 }
 
@@ -100,7 +105,9 @@ void redactions_record(const struct replica *r, struct tree *tree,
     buf_finish(&path);
 }
 
-/* The configured limits on children must not stop redactions either. */
+/* Returns true if the oldest redaction must be deleted before another is added.
+ * Also checks the configured limits on children, which would otherwise make the
+ * create fail. */
 static bool is_full(const struct replica *r, const struct znode *parent)
 {
     size_t count = znode_children_count(parent);

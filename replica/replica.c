@@ -1,4 +1,5 @@
-/* One step of a server: processes an input, and then runs the scheduler. */
+/* Runs one step of a server, which processes an input and then runs the
+ * scheduler. */
 #include "replica/replica.h"
 
 #include "base/bytes.h"

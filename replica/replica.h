@@ -281,8 +281,8 @@ void replica_step(struct replica *replica, const struct replica_input *input,
 zxid_t replica_applied(const struct replica *replica);
 /* True: step CONTINUE is due soon. */
 bool replica_has_work(const struct replica *replica);
-/* Returns true if the committed transactions that wait to be applied exceed
- * backlog_max. */
+/* Returns true if the size of the committed transactions that are waiting to be
+ * applied exceeds backlog_max. */
 bool replica_is_backlogged(const struct replica *replica);
 /* True: STORE_RESULT of appends may wait for the next other input. */
 bool replica_appends_may_wait(const struct replica *replica);

@@ -1,19 +1,26 @@
-/* struct replica: the state of a server, composed of small structs that belong
- * to one file each.
+/* Defines struct replica, the state of a server. It consists of smaller
+ * structs, each of which belongs to one source file.
  *
- * How it works. A step passes its input to one function. Effects of zab are
- * routed at once (store ops, messages) or queued (deliveries, barriers, tree
- * records). The scheduler (scheduler.h) then runs the waiting work within the
- * budget of the step (base/budget.h). Three kinds of work can take many steps,
- * and at most one of each kind is in progress:
- *   - The delivery applies a transaction. All client frames except pings wait,
- *     so that no client sees half of the transaction.
- *   - The job is a long read or the collection of a checkpoint. Other frames
- *     are processed, but deliveries usually wait (read_job.c).
- *   - A large multi is prepared. Writes and deliveries wait (multi.c).
- * A waiting frame is copied to its connection's inbox, and the connection is
- * paused: what waits is bounded by what the server had read. Frames also wait
- * for their turn: turns.h. */
+ * Each step passes its input to one handler. The effects that zab produces are
+ * either routed immediately (store operations and messages) or queued
+ * (deliveries, barriers and tree records). The scheduler (scheduler.h) then
+ * runs pending work within the budget of the step (base/budget.h).
+ *
+ * Three kinds of work can span many steps, and at most one of each kind is in
+ * progress at a time.
+ *
+ * A delivery applies a transaction. All client frames except pings wait, so
+ * that no client sees a partially applied transaction.
+ *
+ * A job runs a long read or collects a checkpoint. Other frames are processed
+ * in the meantime, but deliveries usually wait (read_job.c).
+ *
+ * The preparation of a large multi makes writes and deliveries wait (multi.c).
+ *
+ * A frame that must wait is copied to its connection's inbox, and the
+ * connection is paused, so waiting frames are limited to the data that the
+ * server has already read. Frames can also wait because of fair queuing
+ * (turns.h). */
 #ifndef CORRAL_REPLICA_INTERNAL_H
 #define CORRAL_REPLICA_INTERNAL_H
 
@@ -82,8 +89,9 @@ struct replica {
     struct slice reading;
 
     zxid_t zxid_delivered;
-    /* No ACL or fence has changed after this zxid (see ZK_HISTORY_PROBE), at
-     * which fences.table->changes had the value fence_changes. */
+    /* No ACL or subtree ACL has changed after zxid_permissions (see
+     * ZK_HISTORY_PROBE). fence_changes is the value that fences.table->changes
+     * had at that zxid. */
     zxid_t zxid_permissions;
     uint64_t fence_changes;
     struct server_state server;

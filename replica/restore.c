@@ -117,9 +117,10 @@ static int add_record(struct replica *r, const struct record_entry *entry)
         return ERR_CORRUPT;
     }
     restore->last = last > restore->last ? last : restore->last;
-    /* The config znode is not restored, because ours describes this ensemble.
-     * Clients use its record to report the last zxid that they know of. Our
-     * redactions are kept too, because the history outlives a restore. */
+    /* Do not restore the config znode, because the current one describes this
+     * ensemble. Clients send its record only to report the last zxid that they
+     * know of. Also keep the current redactions, because the history survives a
+     * restore. */
     return slice_equal(znode.path, CONFIG_PATH) ||
                    path_is_within(znode.path, SLICE_LITERAL(REDACTIONS_PATH))
                ? 0
@@ -209,8 +210,9 @@ static enum frame_outcome end(struct replica *r, struct conn *conn,
 
     zxid = zab_next_zxid(r->zab);
     if (zxid_epoch(zxid) <= skipped) {
-        /* The ensemble that the tree comes from may have continued for many
-         * epochs, and its zxids were used as fencing tokens. */
+        /* Skip ahead to a later epoch, because the source ensemble may have
+         * kept running for many epochs, and its zxids may have been used as
+         * fencing tokens. */
         replica_zab(
             r, &(struct zab_input){.type = ZAB_IN_RAISE, .epoch = skipped});
         return FRAME_DEFERRED;

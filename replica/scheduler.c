@@ -52,8 +52,9 @@ static void take_queued(struct replica *r)
     }
 }
 
-/* Returns true if the oldest queued effect can be processed. While a job is
- * running, the tree must not be replaced and the role must not end. */
+/* Returns true if the oldest queued effect can be processed. Effects that
+ * replace the tree or change the server's role must wait until no job is
+ * running. */
 static bool may_take_queued(const struct replica *r)
 {
     const struct queued_effect *next = ring_first(&r->route.queue);
@@ -71,8 +72,9 @@ static bool committed_due(const struct replica *r)
            (may_take_queued(r) || from_leader_due(r) || checkpoint_due(r));
 }
 
-/* A reply of the leader must be sent before the next transaction is applied,
- * because it belongs to the current zxid. */
+/* Runs the next piece of work for TASK_COMMITTED. A reply from the leader
+ * belongs to the current zxid, so it must be handled before the next
+ * transaction is applied. */
 static void run_committed(struct replica *r)
 {
     if (checkpoint_due(r)) {
@@ -186,7 +188,8 @@ static void pass_turn(struct scheduler *scheduler)
         scheduler->task + 1 == TASKS_COUNT ? TASK_JOB : scheduler->task + 1;
 }
 
-/* Passes the turn on until a task is ready. Returns false if none is. */
+/* Advances to the next task that is ready. Returns false if no task is
+ * ready. */
 static bool find_ready(struct replica *r)
 {
     if (r->scheduler.turn_over) {

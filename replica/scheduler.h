@@ -5,9 +5,9 @@
  * to do or until the budget of the step is exhausted. In the second case, the
  * next step begins with the next task.
  *
- * Two kinds of work are atomic although they may take many steps: applying a
- * transaction and preparing a multi. They extend the turn in which they began,
- * and no other task runs until they are complete. */
+ * Applying a transaction and preparing a multi are atomic, although each may
+ * take many steps. The current task keeps its turn until such work is complete,
+ * and no other task runs in the meantime. */
 #ifndef CORRAL_REPLICA_SCHEDULER_H
 #define CORRAL_REPLICA_SCHEDULER_H
 
@@ -17,7 +17,7 @@ struct replica;
 
 enum task {
     TASK_JOB,       /* continues a long read or a checkpoint */
-    TASK_COMMITTED, /* applies what zab has committed, and begins checkpoints */
+    TASK_COMMITTED, /* applies committed transactions, starts checkpoints */
     TASK_ROLE,      /* begins to lead or to follow */
     TASK_MEMBERS,   /* completes a membership change */
     TASK_CLEANUP,   /* expires sessions and deletes containers */
@@ -33,8 +33,8 @@ enum task {
 struct scheduler {
     enum task task; /* the task that has the turn */
     bool turn_over; /* the task has exhausted the budget of a step */
-    /* A tick arrived during atomic work, so TASK_CLEANUP has to do the part of
-     * the tick that proposes transactions. */
+    /* True if a tick arrived during atomic work. TASK_CLEANUP must then run the
+     * deferred part of the tick, which proposes transactions. */
     bool cleanup_due;
 };
 
@@ -43,7 +43,7 @@ struct scheduler {
 bool scheduler_has_work(const struct replica *r);
 /* Runs tasks until none is ready or the budget of the step is exhausted. */
 void scheduler_run(struct replica *r);
-/* Runs the leader's periodic cleanup, either now or in its next turn. */
+/* Runs the leader's periodic cleanup now, or defers it to TASK_CLEANUP. */
 void scheduler_tick(struct replica *r);
 
 #endif

@@ -141,8 +141,8 @@ static void leave_full_disk(struct replica *r)
     uint64_t roomy = zab_synced_learners(r->zab) & ~r->status.disks_low;
     uint64_t successor = first_voter(r, roomy);
 
-    /* Try again later, because zab ignores the request while it is changing
-     * the epoch. */
+    /* Repeat the leadership transfer at intervals, because zab ignores the
+     * request while it is changing the epoch. */
     if (r->role.left_full_disk_ms != 0 &&
         r->now_ms - r->role.left_full_disk_ms < FULL_DISK_MS) {
         return;

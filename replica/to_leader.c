@@ -51,7 +51,8 @@ void to_leader_request(struct replica *r, const struct origin *origin,
     msg->request.session_id = origin->session_id;
     msg->request.attachment = origin->attachment;
     msg->request.origin_request = origin->request;
-    /* The connection may be freed before the message is sent. */
+    /* Copy the credentials, because the connection may be freed before the
+     * message is sent. */
     msg->request.auth =
         auth_copy(origin->auth, origin->auth_count, r->out->bytes);
     msg->request.auth_count = (uint32_t)origin->auth_count;

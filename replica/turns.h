@@ -84,7 +84,7 @@ void identity_unref(struct replica *r,
                     struct client_identity *identity); /* or NULL */
 /* True if the work of this round is below the limit. */
 bool spent_has_room(const struct replica *r, const struct turn_spent *spent);
-/* Counts a request that has cost this many units beyond its fixed cost. */
+/* Charges the fixed cost of a request plus the given number of units. */
 void spent_add(const struct replica *r, struct turn_spent *spent,
                uint64_t conn_id, enum turn_kind kind, size_t units);
 bool identity_may_write(const struct replica *r,

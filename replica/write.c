@@ -55,7 +55,7 @@ static void register_wait(struct replica *r, struct conn *conn,
                         .op = frame->op->op,
                         .kind = kind};
 
-    /* A forwarded write carries a copy of the connection's ids. */
+    /* A forwarded write carries a copy of the connection's credentials. */
     if (kind == WAIT_WRITE && !r->role.leading) {
         wait.bytes += (uint32_t)conn->auth_bytes;
         budget_charge_bytes(&r->budget, conn->auth_bytes);
@@ -90,8 +90,8 @@ enum frame_outcome write_take(struct replica *r, struct conn *conn,
         answer_malformed(r, conn, frame);
         return FRAME_TAKEN;
     }
-    /* A change that the leader will reject does not count toward the rate
-     * limit, or any client could delay the administrators' changes. */
+    /* Do not count a change that the leader will reject toward the rate limit.
+     * Otherwise, any client could delay the changes of administrators. */
     changes_rules =
         prep_may_change_rules(r->tree, &request, r->config.administrators,
                               conn->auth.items, conn->auth.count);

@@ -20,7 +20,7 @@ struct client_port {
 struct api_access {
     struct client_port *ports;
     size_t ports_count, ports_capacity;
-    bool needs_certificate; /* on the TLS-only ports */
+    bool needs_certificate; /* TLS-only ports require a client certificate */
     bool verifies_address;  /* ssl.clientHostnameVerification */
     bool same_trust; /* both listeners accept the same client certificates */
 };
@@ -141,7 +141,7 @@ const char *api_access_check(void *arg, const struct http_request *request)
     bool reaches_tls_port = false;
 
     if (access->ports_count == 0) {
-        return NULL; /* A migrating server refuses all sessions by itself. */
+        return NULL; /* A migrating server refuses all sessions anyway. */
     }
     for (size_t i = 0; i < access->ports_count; i++) {
         if (can_reach(&access->ports[i], &local)) {

@@ -1,4 +1,4 @@
-/* Keeps the HTTP API from being more open than the client ports.
+/* Enforces the access restrictions of the client ports on the HTTP API.
  *
  * The API connects to the server inside the process, which bypasses the listen
  * addresses and the TLS requirements of the client ports. A request is

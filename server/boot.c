@@ -20,7 +20,7 @@
 #include "server/own_data.h"
 #include "server/zookeeper_data.h"
 
-/* Transactions that wait to be applied may use this fraction of the memory. */
+/* Unapplied transactions may use up to 1/BACKLOG_SHARE of the usable memory. */
 #define BACKLOG_SHARE 8
 
 /* Clients that watch set their watches again soon after each event. */

@@ -24,7 +24,8 @@
 
 enum {
     IDLE_MS = 1000,
-    /* The store may be waiting for deleted files to be closed. */
+    /* The polling interval while files are open. It is short because the store
+     * may be waiting for deleted files to be closed. */
     FILES_OPEN_MS = 100,
     RING_MS = 20,
     /* A question holds up the later requests of its connection, pings among
@@ -35,8 +36,8 @@ enum {
     STORE_WAIT_MS = 5, /* between tries while the store begins a chapter */
     NICENESS = 10,
     ARENA_SIZE = 512,
-    /* Pending queries may use this much memory. Large queries get only half of
-     * it, so that they cannot crowd out ordinary ones. */
+    /* The memory limit for pending queries. Large queries may use only half of
+     * the limit, so that they cannot crowd out ordinary queries. */
     PENDING_BYTES_MAX = 16 << 20,
     LARGE_QUESTION_BYTES = 8 << 10,
 };
@@ -49,7 +50,8 @@ struct message {
     enum message_type type;
     struct history_question question; /* RING: only conn_id */
     struct arena *arena;              /* the question's bytes */
-    size_t size;                      /* Its share of pending_bytes. */
+    /* The number of bytes counted in pending_bytes. */
+    size_t size;
     int64_t asked_ms;
     struct buf bytes; /* the reply; RING: the path */
 };
@@ -66,7 +68,8 @@ struct history_thread {
     atomic_uint_fast64_t zxid;
     pthread_mutex_t mutex;
     struct history_status status; /* under the mutex */
-    /* Under the mutex. The arena is NULL once the thread has taken the list. */
+    /* Protected by the mutex. redactions_arena is NULL once the history thread
+     * has taken ownership of the list. */
     struct redaction_list redactions;
     struct arena *redactions_arena;
     zxid_t redactions_version; /* Only the loop uses this field. */
@@ -317,7 +320,7 @@ struct history_thread *history_thread_start(struct event_base *base,
             .state = HISTORY_PAUSED,
             .reason = "cannot start the history's thread; raise the task limit "
                       "and restart the server"};
-        /* Nothing would enforce the limits, so keep no further files. */
+        /* Stop retaining files, because no thread would enforce the limits. */
         atomic_store(&options.store->on, false);
         log_one(LOG_WARN, "history_paused", "reason", thread->status.reason);
     }
@@ -373,7 +376,8 @@ static void pass_redactions(struct history_thread *thread,
     CHECK(pthread_mutex_unlock(&thread->mutex) == 0);
 }
 
-/* The thread must have the redactions before it learns of their zxids. */
+/* Passes the redactions before publishing the zxid, so that the history thread
+ * never sees a zxid without the redactions up to that zxid. */
 void history_thread_advance(struct history_thread *thread,
                             const struct replica *replica)
 {

@@ -24,8 +24,9 @@ struct history_thread *history_thread_start(struct event_base *base,
                                             history_input_fn *input,
                                             struct loop *loop);
 void history_thread_stop(struct history_thread *thread); /* NULL is fine */
-/* Passes the replica's last applied zxid and its redactions to the thread. Call
- * this before the disk gets the operations of a step. */
+/* Passes the replica's last applied zxid and its redactions to the history
+ * thread. Call this function before submitting a step's operations to the disk
+ * thread. */
 void history_thread_advance(struct history_thread *thread,
                             const struct replica *replica);
 /* Copies the question. REPLICA_HISTORY_ANSWER follows once. */

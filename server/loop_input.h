@@ -29,8 +29,8 @@ struct arena *loop_bytes(struct loop *loop);
 bool loop_full(struct loop *loop);
 bool loop_half_full(struct loop *loop);
 bool loop_peers_full(struct loop *loop); /* for frames of other servers */
-/* Returns true while so many committed transactions wait to be applied that no
- * more may be read from the leader. */
+/* Returns true if the backlog of unapplied transactions is so large that the
+ * server must stop reading from the leader. */
 bool loop_is_backlogged(const struct loop *loop);
 
 /* For hellos between servers: the ensemble's id (16 bytes); false: this server

@@ -256,7 +256,8 @@ static int take_option(int option, struct options *options)
     }
 }
 
-/* Returns the name of a given option of --new-ensemble, or NULL. */
+/* Returns the name of an option on the command line that requires
+ * --new-ensemble, or NULL if there is no such option. */
 static const char *recovery_option(const struct new_ensemble_options *options)
 {
     return options->sure            ? "--yes"

@@ -3,8 +3,8 @@
  * as ever, and one that is switched on hears that its place is taken
  * (server/peers/hello.c).
  *
- * All sessions are closed, because any of them may have lost an ephemeral znode
- * and would otherwise still believe that it holds a lock. */
+ * All sessions are closed, because any session may have lost an ephemeral
+ * znode, and its client would otherwise still believe that it holds a lock. */
 #include "server/new_ensemble.h"
 
 #include <errno.h>
@@ -45,7 +45,7 @@ struct making {
     struct arena *arena;
     struct member_list members; /* as they were */
     size_t answering;
-    zxid_t last; /* of the data, including what has been appended */
+    zxid_t last; /* the last zxid, including appended transactions */
 };
 
 static int fail(const char *why)
@@ -85,13 +85,15 @@ static int open_data(struct making *making)
                : 0;
 }
 
-/* A standalone server needs no record of members. */
+/* Returns true if a membership record must be written. A standalone server does
+ * not need one. */
 static bool has_members(const struct making *making)
 {
     return making->config->ensemble || making->durable->members_count > 0;
 }
 
-/* Returns false if a standalone server is only growing into an ensemble. */
+/* Returns true if the data may lack acknowledged writes. Returns false if a
+ * standalone server is merely being converted to an ensemble. */
 static bool may_have_lost_writes(const struct making *making)
 {
     return !making->config->ensemble || !making->durable->alone ||
@@ -317,8 +319,8 @@ static int write_id(struct making *making)
                           .epoch_current = durable->epoch_current};
     uint32_t step;
 
-    /* The lost servers may have used any zxid in the skipped epochs, so the
-     * transactions of the recovery get an epoch of their own. */
+    /* The lost servers may have used any zxid in the skipped epochs, so start a
+     * new epoch for the transactions of the recovery. */
     if (op.epoch_accepted > durable->epoch_accepted) {
         op.epoch_current = ++op.epoch_accepted;
         making->last = zxid_make(op.epoch_current, 0);
@@ -375,8 +377,9 @@ static int write_members(struct making *making)
     return err;
 }
 
-/* The record of members comes last. Until it is written the server has no
- * quorum, so an interrupted run cannot lead to a half-recovered ensemble. */
+/* Writes all changes, with the membership record last. The server has no quorum
+ * until that record is written, so an interrupted run cannot produce a
+ * partially recovered ensemble. */
 static int write_all(struct making *making)
 {
     int err = write_id(making);

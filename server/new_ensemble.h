@@ -1,6 +1,6 @@
-/* Makes a new ensemble of one stopped server whose data may lack acknowledged
- * writes: because most of the other servers are lost, or because the data is an
- * older copy (docs/members.md#when-most-are-lost). */
+/* Creates a new ensemble from one stopped server whose data may lack
+ * acknowledged writes, either because most of the other servers are lost or
+ * because the data is an older copy (docs/members.md#when-most-are-lost). */
 #ifndef CORRAL_SERVER_NEW_ENSEMBLE_H
 #define CORRAL_SERVER_NEW_ENSEMBLE_H
 
@@ -16,9 +16,9 @@ struct new_ensemble_options {
     zxid_t min_zxid;    /* new zxids must be greater than this; 0: unknown */
 };
 
-/* Prints what may be lost and which servers must be off, asks for confirmation,
- * and changes the data. Returns the exit status, and reports errors on standard
- * error. If the function is interrupted, it can be called again. */
+/* Prints which data may be lost and which servers must be shut down, asks for
+ * confirmation, and modifies the data. Returns the exit status, and reports
+ * errors on standard error. An interrupted run can safely be repeated. */
 int new_ensemble_run(const struct config *config,
                      const struct new_ensemble_options *options);
 

@@ -84,7 +84,8 @@ static int scan(struct store *store, struct store_op op, struct map *sessions)
     return err;
 }
 
-/* All transactions go into one call, so that the log is synced only once. */
+/* Appends a closeSession transaction for each session. All transactions are
+ * submitted in one call, so that the log is synced only once. */
 static int append_closes(struct store *store, const struct map *sessions,
                          int64_t time_ms, zxid_t *last)
 {

@@ -54,7 +54,8 @@ struct loop_view {
     uint64_t disk_slow;   /* times that it was logged as slow */
     int64_t disk_sync_ms; /* what the log's writes take of late */
     uint64_t looks;       /* for a leader, in the last ten minutes */
-    /* Of these searches, how many ended in the same epoch and in a new one. */
+    /* The number of these elections that ended in the same epoch (rejoins) and
+     * in a new epoch (leader_changes). */
     uint64_t rejoins, leader_changes;
     uint64_t slow_steps; /* of over 20 ms of CPU time; each was logged */
     uint64_t audit_lost; /* lines that the audit log lacks */

@@ -16,14 +16,15 @@ struct replica;
 void waiting_why(const struct replica *replica, const struct net_peer *peers,
                  char why[WAITING_SIZE]);
 
-/* Counts the searches for a leader, and their outcomes. A server that returns
- * to the same epoch had lost contact with a leader that kept running. A new
- * epoch means that the whole ensemble changed its leader. */
+/* Counts leader elections and their outcomes. If the server returns to the same
+ * epoch, it had only lost contact with a leader that kept running. A new epoch
+ * means that the whole ensemble changed its leader. */
 struct elections {
     struct recent_count looks, rejoins, leader_changes;
     uint64_t rejoins_total, leader_changes_total;
-    uint64_t looks_counted; /* searches whose outcome is known */
-    uint32_t epoch;         /* in which the server last served, or 0 */
+    uint64_t looks_counted; /* elections whose outcome has been counted */
+    /* The last epoch in which the server served, or 0. */
+    uint32_t epoch;
 };
 
 /* Begins zeroed. */

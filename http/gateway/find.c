@@ -126,7 +126,8 @@ static void write_child(struct search *search)
     search->child_sums = (struct found_sums){0};
 }
 
-/* Returns the child of root that path is in. path must be below root. */
+/* Returns the path of the child of root whose subtree contains path. path must
+ * be below root. */
 static struct slice child_of(const char *root, const char *path)
 {
     size_t name = strcmp(root, "/") == 0 ? 1 : strlen(root) + 1;

@@ -21,9 +21,9 @@ int forget_everywhere(const struct server_access *access,
                       struct reports *reports, const char **why);
 /* Returns true if any server has replicated the redaction. */
 bool forget_is_replicated(const struct reports *reports);
-/* Adds to an object what reports_json() does, "still_in_tree", "replicated",
- * the servers in the lists "still_on_disk" and "archives", and "backups", a
- * sentence. */
+/* Writes the fields of reports_json() to the current JSON object, followed by
+ * the flags "still_in_tree" and "replicated", the server lists "still_on_disk"
+ * and "archives", and the message "backups". */
 void forget_json(const struct reports *reports, struct json *json);
 
 #define FORGET_BACKUPS                                                   \

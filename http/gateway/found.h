@@ -36,15 +36,16 @@ bool found_matches(const struct zk_find_request *request, const char *path,
 
 /* Returns the size of a single znode. */
 struct found_sums found_sums_of_node(const char *path, int64_t bytes);
-/* Returns what one entry of the reply to request adds to the sums. */
+/* Returns the size that one entry in the reply to request contributes to the
+ * sums. */
 struct found_sums found_sums_of_part(const struct zk_find_request *request,
                                      const struct corral_result *part);
 void found_sums_add(struct found_sums *to, struct found_sums more);
 /* Estimates the memory that each server needs for the znodes. */
 int64_t found_memory(const struct found_sums *sums);
-/* Handles a server that refuses ZK_FIND_NAME_BYTES: changes the request to list
- * every znode, so that the caller can measure the names. Returns true if the
- * caller must send the request again. */
+/* Falls back for a server that does not support ZK_FIND_NAME_BYTES, by changing
+ * the request to list every znode so that the caller can measure the names.
+ * Returns true if the caller must send the request again. */
 bool found_retry_without_names(struct zk_find_request *request, int code);
 
 /* The fields "kind" and "stat". */

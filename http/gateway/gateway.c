@@ -292,7 +292,8 @@ static call_fn *choose_fn(const struct route *route,
     return route->fn;
 }
 
-/* Returns false after replying with an error. */
+/* Returns true if the request may use the API. Otherwise, replies with an error
+ * and returns false. */
 static bool is_admitted(const struct gateway *gateway,
                         struct http_request *request)
 {

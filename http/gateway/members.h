@@ -22,7 +22,8 @@ size_t members_clients(const char *text, const char *given, bool tls,
 uint64_t members_number(const char *text, const char *address);
 /* 0: not known, or groups and weights decide what a quorum is. */
 size_t members_voters(const char *text);
-/* Returns true if a member's line specifies this "host:port" for clients. */
+/* Returns true if any member in the membership text has this "host:port" as its
+ * client address. */
 bool members_have_address(const char *text, const char *address);
 
 #endif

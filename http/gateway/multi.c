@@ -141,7 +141,8 @@ static void ops_finish(struct ops *ops, size_t count)
 
 /* ---- the answer ---------------------------------------------------------- */
 
-/* Holds what the reply needs about an operation but a multi does not return. */
+/* The details of one operation that the HTTP reply needs but the result of a
+ * multi does not include. */
 struct part {
     struct pending *pending;
     enum corral_op_type type;
@@ -150,7 +151,8 @@ struct part {
     struct corral_stat stat; /* of the parent, for CORRAL_OP_CHILDREN */
 };
 
-/* Tracks the requests of one call. It is freed after the last reply. */
+/* Tracks the requests of one HTTP call. The struct is freed after the last
+ * reply. */
 struct pending {
     struct call *call;
     struct part *parts;
@@ -195,8 +197,8 @@ static void put_children(struct json *json, const struct part *part,
     mem_free(names);
 }
 
-/* Writes the fields of the corresponding single call. A delete and a check have
- * none. */
+/* Writes the fields that the API returns for the same operation outside a
+ * multi. Delete and check operations have no fields. */
 static void put_success(struct json *json, const struct part *part,
                         const struct corral_result *result)
 {
@@ -230,7 +232,9 @@ static void answer(const struct pending *pending,
         json_open(json, NULL, '{');
         if (one->code != CORRAL_OK) {
             json_error(json, one->code, pending->parts[i].path);
-        } else if (result->code == CORRAL_OK) { /* else it was rolled back */
+        } else if (result->code == CORRAL_OK) {
+            /* A successful operation of a failed multi was rolled back, so
+             * report its fields only if the multi succeeded. */
             put_success(json, &pending->parts[i], one);
         }
         json_close(json, '}');
@@ -262,8 +266,9 @@ static void on_stat(void *arg, const struct corral_result *result)
     pending_release(part->pending);
 }
 
-/* Sends the multi. A multi returns children without their parent's stat, so
- * each stat is requested first. Replies arrive in the order of the requests. */
+/* Sends the multi. A multi returns the children of a znode without the znode's
+ * stat, so each stat is requested separately first. Those replies arrive before
+ * the reply to the multi. */
 static void send_ops(struct call *call, const struct ops *ops)
 {
     struct pending *pending = MEM_NEW(struct pending);

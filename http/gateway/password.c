@@ -34,7 +34,8 @@ bool password_resembles_long_hash(const struct corral_acl *entry)
         size != 512 / 8) {
         return false;
     }
-    /* 64 hexadecimal digits are valid base64, but they are a password. */
+    /* Treat a hexadecimal string as a password, even though it is also valid
+     * base64. */
     secret = strrchr(entry->id, ':') + 1;
     return secret[strspn(secret, "0123456789abcdefABCDEF")] != '\0';
 }

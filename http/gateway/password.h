@@ -9,8 +9,8 @@
 /* Appends the entry's id as the servers compare it: digest's USER:PASSWORD is
  * hashed, unless it is a hash. NULL, or why not; static text. */
 const char *password_hash(const struct corral_acl *entry, struct buf *id);
-/* Appends the digest id for USER:PASSWORD, whatever the password looks like.
- * Returns NULL, or a static error message. */
+/* Appends the digest ID for USER:PASSWORD, even if the password looks like a
+ * hash. Returns NULL, or a static error message. */
 const char *password_hash_login(const char *login, struct buf *id);
 /* Returns true if a digest entry's secret has the form of a SHA-2 or SHA-3
  * hash, which ZooKeeper uses when digestAlg is set. */

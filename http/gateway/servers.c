@@ -58,8 +58,9 @@ static char *copy_members(const char *hlth)
     return members == NULL ? NULL : mem_copy_text(members);
 }
 
-/* Returns true if the server is a release that knows hlth. Other servers read
- * an unknown word as the length of a huge packet and log a warning. */
+/* Returns true if the server supports the four-letter command hlth. Other
+ * servers would interpret the command as the length of a huge packet and log a
+ * warning. */
 static bool knows_hlth(const struct question *question, const char *srvr)
 {
     struct buf envi = {0};
@@ -281,9 +282,10 @@ static bool is_named(const char *hosts, const char *address)
     return found;
 }
 
-/* The client port of a member is guessed if its line has none. If nothing
- * listens there although all members are running, the guess was wrong, and the
- * member must count as unknown instead of failed. */
+/* Removes the servers whose client port was guessed incorrectly. The port is
+ * guessed when a member's configuration line has no client port. If the
+ * connection is refused although all members are running, the guess was wrong,
+ * and the member must be reported as unknown instead of failed. */
 static void drop_wrong_guesses(struct servers *servers, const char *hosts,
                                const char *members)
 {

@@ -415,9 +415,10 @@ static void warn_of_leader_changes(struct server_state *state, int64_t changes,
     }
 }
 
-/* Every server that keeps running witnesses each leader change, so a high count
- * is not that server's fault. A server that has missed some of the changes
- * because it was restarted is the likely cause. */
+/* Warns about frequent leader changes, and attributes the warning to the likely
+ * cause. A server that keeps running counts every leader change, so a high
+ * count does not implicate that server. The likely cause is a server that has
+ * missed some of the changes because it was restarted. */
 static void find_leader_changes(struct server_state *states, size_t count)
 {
     struct server_state *witness = NULL;

@@ -43,11 +43,12 @@ struct server_state {
     int64_t damaged; /* N of its damaged.N; 0 */
     int64_t sync_ms; /* what its disk takes for a write of late */
     int64_t looks;   /* for a leader, in the last ten minutes */
-    /* These two divide the looks by their outcome. Release 0.3.0 does not
-     * report them or the two fields that follow. */
+    /* The number of leader elections that ended in the same epoch and in a new
+     * epoch. Release 0.3.0 reports neither these counts nor uptime_ms and
+     * members_absent. */
     int64_t rejoins, leader_changes;
     int64_t uptime_ms;
-    int64_t members_absent; /* members that this server has no link to */
+    int64_t members_absent; /* members not connected to this server */
     int64_t certificate_days;
     bool certificate_ended;
     bool limits_open; /* there are quotas, and anybody may change them */
@@ -62,12 +63,14 @@ struct server_state {
 /* mntr, hlth: NULL when the server did not answer it. */
 void state_read(struct server_state *state, const char *srvr, const char *mntr,
                 const char *hlth);
-/* Returns true if the reply to srvr or envi names a release that knows hlth. */
+/* Returns true if the reply to srvr or envi names a release that supports
+ * hlth. */
 bool state_knows_hlth(const char *reply);
 /* Returns true if the server confirms that all other members are running. */
 bool state_sees_all_members(const struct server_state *state);
-/* Reports absent members that are not among the states as a problem of a server
- * that misses them. Call this function after state_judge(). */
+/* If no server has a problem yet, records a problem for the first server that
+ * reports disconnected members. This detects failed members that were not
+ * queried. Call this function after state_judge(). */
 void state_find_absent(struct server_state *states, size_t count);
 /* Are disks too full for writes that add data? */
 bool state_refuses_writes(const struct server_state *states, size_t count);

@@ -96,7 +96,7 @@ struct admin_job {
     int64_t held_since_ms, held_ms;
     bool has_copied; /* nothing more is needed of the replica */
     struct buf copy; /* of watches.c */
-    size_t copy_max; /* a larger copy is refused */
+    size_t copy_max; /* the size limit of copy */
     size_t copy_at;  /* printed so far */
     uint64_t group;  /* the connection whose lines are printed */
     struct slice group_path;

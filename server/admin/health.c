@@ -161,8 +161,8 @@ static void put_members(struct admin_job *job, struct buf *out)
     buf_finish(&text);
 }
 
-/* Returns the number of members that this server has no link to. A leader also
- * counts the voters that are still synchronizing. */
+/* Returns the number of members that are not connected to this server. A leader
+ * also counts the voters that are still synchronizing. */
 static uint64_t count_absent(const struct admin_job *job,
                              const struct inspect_server *server)
 {

@@ -74,9 +74,9 @@ struct copied {
 
 #define PATH_GUESS 24
 #define PAGE 4096
-/* The copy is limited to half of clientMemoryMax, or to this size if that is
- * more. It can be far larger than the watches, because connections that watch
- * the same path share its text. */
+/* The copy of the watches is limited to half of clientMemoryMax or to this
+ * size, whichever is greater. The copy can be far larger than the watch table,
+ * which stores a path only once for all connections that watch it. */
 #define COPY_MAX_LEAST ((size_t)16 * 1024 * 1024)
 
 /* Memory costs more when it is first touched than the copying does: that is

@@ -82,8 +82,9 @@ struct socket_output {
  * not preserve frame boundaries, so they are recovered from the length fields.
  */
 struct frame_position {
-    uint32_t left;        /* bytes of the body, once the length is complete */
-    uint8_t length_bytes; /* bytes of the length field that have passed */
+    /* Body bytes remaining, once the length field is complete. */
+    uint32_t left;
+    uint8_t length_bytes; /* bytes of the length field consumed so far */
 };
 
 enum client_socket_speaks {

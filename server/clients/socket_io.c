@@ -181,8 +181,8 @@ static void count_encrypted(struct client_socket *sock)
     }
 }
 
-/* Advances the position over bytes, but not beyond the end of the current
- * frame. Returns the number of bytes passed. */
+/* Advances the position through the given bytes, stopping at the end of the
+ * current frame. Returns the number of bytes consumed. */
 static size_t advance_in_frame(struct frame_position *position,
                                struct slice bytes)
 {
@@ -223,8 +223,9 @@ static ssize_t encrypt_frame(struct client_socket *sock, struct slice bytes)
     return taken;
 }
 
-/* Encrypts pieces until the socket is full or this call has done enough work.
- * Returns the number of bytes accepted, or -1 with errno if there were none. */
+/* Encrypts pieces until the socket is full or the limits for one write are
+ * reached. Returns the number of bytes accepted. If none were accepted, returns
+ * -1 and sets errno. */
 static ssize_t encrypt_pieces(struct client_socket *sock,
                               const struct iovec *pieces, int count)
 {

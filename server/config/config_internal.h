@@ -128,8 +128,9 @@ bool config_line_continues(struct slice line);
 /* Splits text into parser->entries. */
 void config_text_split(struct config_parser *parser, struct slice text);
 
-/* Removes the entries, starting at index from, that have the prefix
- * "zookeeper." and could weaken security or durability. Warns about each. */
+/* Removes the entries at index `from` or later that have the prefix
+ * "zookeeper." and could weaken security or durability. Logs a warning for each
+ * removed entry. */
 void config_drop_unsafe_prefixed(struct config_parser *parser, size_t from);
 
 /* Finds what was surely not meant as a part of a value. Gives ": WHAT", to be

@@ -1,9 +1,9 @@
 /* Decides which settings are ignored when their key has the prefix
  * "zookeeper.".
  *
- * ZooKeeper ignores every such line of a zoo.cfg, and Corral normally applies
- * it. The settings listed here are the exception, because a file must not be
- * less safe in Corral than it was in ZooKeeper. */
+ * ZooKeeper ignores all prefixed keys in zoo.cfg, whereas Corral normally
+ * applies them. Corral ignores the settings listed here, so that the same
+ * configuration file is never less safe in Corral than in ZooKeeper. */
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "server/config/config_internal.h"

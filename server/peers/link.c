@@ -222,8 +222,9 @@ static void report_partial_frame(struct peer_conn *conn)
     }
 }
 
-/* A learner acknowledges what it has logged, not what it has applied, so the
- * leader does not slow down for a learner that applies transactions slowly. */
+/* A learner acknowledges transactions when it has logged them, before it
+ * applies them. Without this check, the leader would not slow down for a
+ * learner that applies transactions slowly. */
 bool peer_link_is_backlogged(const struct peer_conn *conn)
 {
     return conn->link == PEER_LINK_LEADER &&

@@ -309,7 +309,8 @@ void peer_link_free(struct peer_conn *conn);
 void peer_link_set_stage(struct peer_conn *conn, enum peer_stage stage);
 void peer_link_watch(struct peer_conn *conn, bool reads, bool writes);
 void peer_link_read(struct peer_conn *conn); /* UP */
-/* Returns true if the link's frames must wait until more has been applied. */
+/* Returns true if the link's frames must wait until the backlog of unapplied
+ * transactions has shrunk. */
 bool peer_link_is_backlogged(const struct peer_conn *conn);
 void peer_link_resume(
     struct peer_conn *conn); /* UP: those, then what TLS has */
