@@ -53,7 +53,7 @@ struct keeper_options {
 struct keeper {
     pid_t pid;     /* 0: it was not started */
     pid_t command; /* 0: it was not executed, or that is not known */
-    int fd;        /* the socket to the keeper, or -1 */
+    int fd;        /* the socket to the reaper process, or -1 */
 };
 
 enum keeper_event {
@@ -64,7 +64,7 @@ enum keeper_event {
     KEEPER_TREE_EMPTY /* the last process has exited */
 };
 
-/* A message from the keeper. */
+/* A message from the reaper process. */
 struct keeper_report {
     enum keeper_event event;
     int value;
@@ -97,7 +97,7 @@ int keeper_finish(struct keeper *keeper, bool kill_rest);
 
 /* ---- between the two ---- */
 
-/* A message to the keeper. */
+/* A message to the reaper process. */
 struct keeper_order {
     enum {
         KEEPER_LIVE_UNTIL,

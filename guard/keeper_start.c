@@ -97,7 +97,8 @@ static ssize_t receive(const struct keeper *keeper,
     return n;
 }
 
-/* Ignores errors, because keeper_read_report() detects a dead keeper. */
+/* Ignores errors, because keeper_read_report() detects that the reaper process
+ * has died. */
 static void send_order(const struct keeper *keeper, struct keeper_order order)
 {
     (void)send(keeper->fd, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);

@@ -85,7 +85,7 @@ bool chapter_head_is_ours(const char *path)
     size_t same = 0;
 
     if (fd >= 0) {
-        (void)close(fd); /* Nothing was written. */
+        (void)close(fd); /* Ignore errors because nothing was written. */
     }
     for (size_t i = 0; i < HEAD_MAGIC.len; i++) {
         same += from[i] == HEAD_MAGIC.ptr[i];
@@ -262,8 +262,9 @@ void chapters_open(struct chapters *chapters, const struct state *state,
     mem_free(heads);
 }
 
-/* The size of the checkpoint's files is no measure of the tree, because deltas
- * and a running merge make the files several times larger. */
+/* The size of the tree is not derived from the total size of the checkpoint's
+ * files, because deltas and a running merge can make the files several times
+ * larger than the tree. */
 void chapters_update(struct chapters *chapters,
                      const struct checkpoint *checkpoint)
 {
@@ -281,7 +282,8 @@ void chapters_update(struct chapters *chapters,
     /* A running merge has already allocated its space. */
     atomic_store(&chapters->merge_bytes,
                  checkpoint->merge.count > 0 ? 0 : files_bytes);
-    /* The history's thread is too slow to limit a chapter during a burst. */
+    /* Request a new chapter here, because the history thread reacts too slowly
+     * to limit the size of a chapter during a burst of writes. */
     if (limit != 0 && chapters->appended >= limit &&
         atomic_load(&chapters->on) &&
         checkpoint->marker.zxid > chapters->last_base) {
@@ -312,9 +314,10 @@ static const char *link_failure(bool in_log_dir)
                       : "dataDir/history cannot be written";
 }
 
-/* Tests whether files of live_dir can be linked into dir. The first real link
- * may be needed much later, when the operator already relies on the history.
- * Returns false with errno set. */
+/* Tests whether files in live_dir can be hard-linked into dir. Testing early is
+ * necessary because the first real link may be created much later, when the
+ * operator already relies on the history. On failure, returns false and sets
+ * errno. */
 static bool can_link(const char *live_dir, const char *dir)
 {
     char from[VOLUME_PATH_SIZE], to[VOLUME_PATH_SIZE];
@@ -325,7 +328,8 @@ static bool can_link(const char *live_dir, const char *dir)
            unlink(to) == 0;
 }
 
-/* Returns the reason for a failure, or NULL. */
+/* Creates the directory of a chapter. Returns NULL on success, or the reason
+ * for the failure. */
 static const char *create_chapter(struct chapters *chapters,
                                   const struct chapter_head *head,
                                   const struct checkpoint_part *live)
@@ -341,7 +345,7 @@ static const char *create_chapter(struct chapters *chapters,
     if (!can_link(chapters->live_log_dir, chapters->log_dir)) {
         return link_failure(true);
     }
-    do { /* Skip numbers that foreign files use. */
+    do { /* Skip numbers whose names are taken by unrelated files. */
         chapter_path(chapters->data_dir, ++chapters->last_number, path);
     } while (lstat(path, &st) == 0);
     volume_path(unfinished, chapters->data_dir, CHAPTERS_UNFINISHED);
@@ -377,13 +381,15 @@ void chapters_begin(struct chapters *chapters, const struct state *state,
     atomic_store(&chapters->wanted, 0);
 }
 
-/* Returns the reason for a failure, or NULL. */
+/* Links a log segment into the history. Returns NULL on success, or the reason
+ * for the failure. */
 static const char *link_segment(struct chapters *chapters, const char *path)
 {
     if (!make_dir(chapters->log_dir)) {
         return link_failure(true);
     }
-    /* Older chapters give way first, because a lost segment causes a gap. */
+    /* Delete old chapters to free space, because losing this segment would
+     * leave a gap in the history. */
     while (file_free_bytes(chapters->log_dir) < chapters->log_free_min) {
         if (!chapters_drop_oldest(chapters)) {
             return CHAPTERS_NO_SPACE;

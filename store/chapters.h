@@ -2,10 +2,10 @@
  * checkpoint, with which a chapter begins, and to the segments that the log no
  * longer needs. docs/disk-format.md has the layout.
  *
- * The disk thread adds files, and the history reads and deletes them on its own
- * thread. If the store runs short of disk space, it deletes the oldest chapters
- * itself. Nothing here is synced, and no failure is the store's: a missing file
- * is a gap in the history. */
+ * The disk thread adds files, and the history thread reads and deletes them.
+ * The disk thread also deletes the oldest chapters if the store runs short of
+ * disk space. Nothing here is synced, and no failure is the store's: a missing
+ * file is a gap in the history. */
 #ifndef CORRAL_STORE_CHAPTERS_H
 #define CORRAL_STORE_CHAPTERS_H
 
@@ -47,23 +47,30 @@ struct chapter_head {
 
 /* The state that the store's threads share with the history's thread. */
 struct chapters {
-    /* The history writes these fields. The disk thread also writes wanted. */
+    /* The history thread writes these fields. The disk thread also writes the
+     * field `wanted`. */
     atomic_bool on;
     atomic_uint_fast64_t wanted; /* 1 + least base of a new chapter; 0: none */
-    /* The store begins a chapter after this many bytes of log. 0: never. */
+    /* The store begins a new chapter after this many bytes of log. 0 disables
+     * the limit. */
     atomic_uint_fast64_t chapter_bytes;
-    atomic_bool files_open;             /* It may be using deleted files. */
-    atomic_uint_fast64_t removals_seen; /* It has closed the files of these. */
+    /* True if the history thread may have deleted files open. */
+    atomic_bool files_open;
+    /* The value of `removals` up to which the history thread has closed the
+     * deleted files. */
+    atomic_uint_fast64_t removals_seen;
     /* The store writes these fields. */
     atomic_uint_fast64_t additions; /* Counts new chapters and segments. */
-    atomic_uint_fast64_t removals;  /* Changes when it deletes a chapter. */
+    /* Incremented before and after the store deletes a chapter. */
+    atomic_uint_fast64_t removals;
     atomic_uint_fast64_t removals_awaited;
     atomic_uint generation; /* the live one; set before its chapter */
     /* A static string that says why no chapter could begin, or NULL. */
     const char *_Atomic failure;
-    /* Segments with the zxids from lost_first to lost_last were not kept. The
-     * history resets lost_first to 0. lost_reason is a static string, or NULL
-     * if the history was paused. */
+    /* The log segments for the zxids from lost_first to lost_last could not be
+     * retained. The history thread resets lost_first to 0 when it has handled
+     * the gap. lost_reason is a static string, or NULL if the history was
+     * paused. */
     atomic_uint_fast64_t lost_first, lost_last;
     const char *_Atomic lost_reason;
     /* The size of the tree, and the space that a checkpoint merge needs. */
@@ -89,8 +96,9 @@ void chapters_init(struct chapters *chapters, const char *data_dir,
 void chapters_open(struct chapters *chapters, const struct state *state,
                    const struct log *log, uint64_t data_reserve,
                    uint64_t log_reserve);
-/* Publishes the checkpoint's size, and requests a chapter if the last one is
- * long enough. No operation of the checkpoint may be running. */
+/* Publishes the checkpoint's size, and requests a new chapter if the current
+ * chapter has reached chapter_bytes. Must not be called while a checkpoint
+ * operation is running. */
 void chapters_update(struct chapters *chapters,
                      const struct checkpoint *checkpoint);
 /* True if the history waits for a chapter, and this base would do. */
@@ -98,8 +106,9 @@ bool chapters_want(const struct chapters *chapters, zxid_t base);
 /* No operation of the checkpoint may run. */
 void chapters_begin(struct chapters *chapters, const struct state *state,
                     const struct checkpoint_part *live, bool replaces);
-/* Keeps a finished segment, which has the zxids after `before` up to `last`.
- * Both are 0 for a leftover of an earlier generation. */
+/* Retains a finished log segment that contains the zxids after `before` up to
+ * and including `last`. Both are 0 for a segment left over from an earlier
+ * generation. */
 void chapters_keep_segment(struct chapters *chapters, const char *path,
                            zxid_t before, zxid_t last);
 
@@ -113,7 +122,8 @@ void chapter_path(const char *dir, uint64_t number, char *path);
 bool chapters_may_try_again(int error);
 /* Returns false if the chapter in this directory was deleted. */
 bool chapter_has_head(const char *dir);
-/* Returns true if the file is the head of a chapter, even a corrupted one. */
+/* Returns true if the file is the head file of a chapter, even if the file is
+ * corrupted. */
 bool chapter_head_is_ours(const char *path);
 
 /* ---- chapters_remove.c. These functions leave foreign files alone. */
@@ -123,15 +133,17 @@ void chapters_remove(const struct chapters *chapters, const char *reason);
 /* Deletes the oldest chapter and the segments that only it needs. Returns false
  * if there was nothing to delete. */
 bool chapters_drop_oldest(struct chapters *chapters);
-/* Implements volume.make_room. It deletes the oldest chapter, or waits for the
- * history to close the files of a chapter that was deleted before. */
+/* Implements volume.make_room. Either deletes the oldest chapter, or waits for
+ * the history thread to close the files of a chapter that was deleted
+ * earlier. */
 bool chapters_make_room(void *arg);
 void chapter_remove(const char *dir);
 /* Deletes a directory that has no valid head, but only if everything in the
  * directory belongs to a chapter. */
 void chapter_remove_remains(const char *dir);
 void chapter_remove_database(const char *dir);
-/* Returns true if the file was a log segment and was deleted. */
+/* Deletes the file if it is a log segment. Returns true if the file was
+ * deleted. */
 bool chapters_remove_segment(const char *path, uint32_t generation);
 /* Logs that a chapter is being deleted. last is 0 if it is unknown. */
 void chapter_log_drop(enum log_level level, const char *dir, zxid_t first,

@@ -59,8 +59,9 @@ static bool is_run_name(const char *name)
            run_parse_name(finished, &kind, &number);
 }
 
-/* Deletes the regular files whose names are accepted, and then the directory if
- * it is empty. Whatever cannot be deleted only costs disk space. */
+/* Deletes the regular files whose names satisfy accepts(), and then the
+ * directory if it is empty. Errors are ignored, because a leftover file only
+ * wastes disk space. */
 static void remove_files(const char *dir, bool (*accepts)(const char *name))
 {
     DIR *listing = has_type(dir, S_IFDIR) ? opendir(dir) : NULL;
@@ -94,7 +95,9 @@ void chapter_remove(const char *dir)
     remove_files(dir, is_run_name);
 }
 
-/* A crash leaves the head empty, and corruption leaves its size unchanged. */
+/* Returns true if the directory entry could belong to a chapter. Also accepts a
+ * head file that is empty after a crash, or corrupted but still recognizable.
+ */
 static bool is_chapter_entry(const char *dir, const char *name)
 {
     char path[VOLUME_PATH_SIZE];
@@ -128,8 +131,9 @@ void chapter_remove_remains(const char *dir)
     }
 }
 
-/* Either field of the first batch header identifies a segment, so that one
- * corrupted byte does not make a segment impossible to delete. */
+/* Recognizes a segment by either the magic number or the generation in its
+ * first batch header, so that one corrupted byte does not prevent the
+ * deletion. */
 bool chapters_remove_segment(const char *path, uint32_t generation)
 {
     uint8_t header[LOG_HEADER_SIZE];
@@ -139,7 +143,7 @@ bool chapters_remove_segment(const char *path, uint32_t generation)
                  (generation != 0 && bytes_load32(header + 40) == generation));
 
     if (fd >= 0) {
-        (void)close(fd); /* Nothing was written. */
+        (void)close(fd); /* Ignore errors because nothing was written. */
     }
     return ours && unlink(path) == 0;
 }
@@ -239,7 +243,7 @@ static bool has_checksum(const char *path)
     while (valid && (len = read(fd, bytes, sizeof(bytes))) > 0) {
         crc = crc32c(crc, slice_make(bytes, (size_t)len));
     }
-    (void)close(fd); /* Nothing was written. */
+    (void)close(fd); /* Ignore errors because nothing was written. */
     return valid && bytes_load32(stored) == crc;
 }
 
@@ -281,8 +285,9 @@ bool chapters_drop_oldest(struct chapters *chapters)
     } else if (count > 0) {
         char path[VOLUME_PATH_SIZE];
 
-        /* The first increment invalidates queries that are reading the files,
-         * and the second one tells the history that the files are gone. */
+        /* Increment the counter twice. The first increment invalidates queries
+         * that are reading the files, and the second tells the history thread
+         * that the files have been deleted. */
         atomic_fetch_add(&chapters->removals, 1);
         drop_first(chapters, heads, count, CHAPTERS_NO_SPACE);
         chapter_path(chapters->data_dir, heads[0].number, path);
@@ -294,7 +299,8 @@ bool chapters_drop_oldest(struct chapters *chapters)
     return removed;
 }
 
-/* A deleted file occupies its space for as long as it is open or mapped. */
+/* Waiting is necessary because a deleted file occupies disk space for as long
+ * as it is open or mapped. */
 bool chapters_make_room(void *arg)
 {
     struct chapters *chapters = arg;

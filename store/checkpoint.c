@@ -10,7 +10,8 @@
 #define DELTA_SHARE 64
 #define DELTA_BYTES_MIN ((uint64_t)1 << 20)
 #define DELTA_BYTES_MAX ((uint64_t)32 << 20)
-/* This is more than a checkpoint has under the heaviest ordinary load. */
+/* The size at which incoming records are spilled to disk. It exceeds the size
+ * of a checkpoint under the heaviest ordinary load. */
 #define SPILL_BYTES ((size_t)40 << 20)
 /* A restart applies the log's transactions again, a microsecond each. So even
  * if few znodes change, a delta is written after this number of transactions,
@@ -188,8 +189,8 @@ int checkpoint_write_part(struct checkpoint *checkpoint, struct slice records)
     if (incoming->changes.list.len < checkpoint->spill_bytes) {
         return 0;
     }
-    /* The spilled records will get a run of their own, which must be newer than
-     * the records of all earlier checkpoints. */
+    /* Flush first, because the spilled records are written to a separate run,
+     * which must be newer than the records of all earlier checkpoints. */
     err = checkpoint_flush(checkpoint);
     return err != 0 ? err : checkpoint_spill(checkpoint);
 }

@@ -56,7 +56,7 @@ struct checkpoint_incoming {
     struct changes changes; /* the records that are not in a spill file */
     struct run **spills;    /* temporary runs, oldest first */
     size_t spills_count, spills_capacity;
-    uint64_t bytes; /* of all parts so far */
+    uint64_t bytes; /* the total size of the parts received so far */
     bool complete;  /* the last part has arrived, and a flush is due */
 };
 
@@ -67,7 +67,7 @@ struct checkpoint {
     struct checkpoint_stage stage;
     struct checkpoint_merge merge;
     struct checkpoint_incoming incoming;
-    size_t spill_bytes; /* the size from which incoming records are spilled */
+    size_t spill_bytes;          /* incoming records are spilled at this size */
     struct changes changes;      /* since the last run of the live part */
     struct marker_record marker; /* with the changes; zxid 0: none yet */
     bool file_wanted;            /* by the log or the history: write changes */
@@ -89,9 +89,9 @@ void checkpoint_close(struct checkpoint *checkpoint);
  * parse. After ERR_BUSY they are taken: checkpoint_flush() may follow. */
 int checkpoint_write(struct checkpoint *checkpoint, zxid_t zxid,
                      struct slice records);
-/* Accepts records without a marker. They belong to the checkpoint of the next
- * checkpoint_write(), and are invisible until then. They are also accepted if
- * the result is ERR_BUSY. */
+/* Adds one part of a checkpoint. The part must not contain a marker, and its
+ * records remain invisible until the next checkpoint_write() completes the
+ * checkpoint. The records have been added even if the result is ERR_BUSY. */
 int checkpoint_write_part(struct checkpoint *checkpoint, struct slice records);
 /* Writes what is only in memory. */
 int checkpoint_flush(struct checkpoint *checkpoint);

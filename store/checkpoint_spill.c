@@ -1,15 +1,18 @@
-/* Writes a checkpoint that is too large for memory, by an external merge sort.
+/* Writes a checkpoint that is too large for memory, using an external merge
+ * sort.
  *
  * The records of a checkpoint must become durable together, in one sorted run.
- * While they arrive, they are sorted in batches and moved to spill files, which
- * are temporary runs without a name. At the end, the spill files are merged. A
- * crash before that leaves nothing behind, and the log still has the data. */
+ * As the records arrive, they are sorted in batches and written to spill files,
+ * which are unnamed temporary runs. The spill files are merged after the last
+ * record has arrived. A crash before the merge leaves no files behind, and the
+ * data is still in the log. */
 #include "base/mem.h"
 #include "store/checkpoint.h"
 
-/* Each spill file needs a descriptor, and a buffer while it is merged. */
+/* The maximum number of spill files. Each file needs a descriptor, and a buffer
+ * during the merge. */
 #define SPILLS_MAX 32
-/* No run has this number. */
+/* The run number of spill files. No permanent run has this number. */
 #define SPILL_NUMBER 0
 
 static void drop_spills(struct checkpoint_incoming *incoming)

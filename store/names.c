@@ -55,8 +55,8 @@ bool store_is_in(const char *dir)
     return found;
 }
 
-/* Returns true if the file is empty or contains only a process ID. A power
- * failure can leave zero bytes in it. */
+/* Returns true if the file is empty or contains only a process ID. Also accepts
+ * NUL bytes, which a power failure can leave in the file. */
 static bool is_lock_file(const char *path, const struct stat *status)
 {
     struct buf bytes = {0};
@@ -77,7 +77,7 @@ static bool is_state(const char *name)
     return strcmp(name, "state.0") == 0 || strcmp(name, "state.1") == 0;
 }
 
-/* Returns true for a name that a store overwrites or removes by itself. */
+/* Returns true if a store may overwrite or remove a file with this name. */
 static bool is_reserved(const char *name)
 {
     return strcmp(name, "lock") == 0 || strcmp(name, "reserve") == 0 ||

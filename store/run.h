@@ -96,8 +96,9 @@ int run_write_begin(struct run_writer *writer, struct volume *volume,
 int run_write(struct run_writer *writer, struct slice raw);
 /* Makes the run durable under its name, and opens it. */
 int run_write_end(struct run_writer *writer, struct run **run);
-/* Opens the run for reading without syncing or naming it. Its space is freed
- * when the last reference is released. */
+/* Finishes a temporary run and opens it for reading, without syncing the file
+ * or giving it a name. The disk space is freed when the last reference is
+ * released. */
 int run_write_end_temporary(struct run_writer *writer, struct run **run);
 void run_write_drop(struct run_writer *writer); /* zeroed is fine */
 

@@ -400,8 +400,9 @@ static bool history_must_shrink(const struct store *store)
                chapters->data_free_min + atomic_load(&chapters->merge_bytes);
 }
 
-/* The history's thread normally frees space earlier, but a burst of writes or
- * another program can fill the disk between two of its checks. */
+/* Deletes the oldest chapters if disk space is low. The history thread normally
+ * frees space earlier, but a burst of writes or another program can fill the
+ * disk between two of that thread's checks. */
 static void shrink_history(struct store *store)
 {
     if (store->volume.make_room == NULL || !history_must_shrink(store)) {

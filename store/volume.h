@@ -28,8 +28,8 @@ struct volume {
     int err;                        /* of the first failure or damage */
     store_finding_fn *found;        /* NULL: the first damage ends the check */
     void *found_arg;
-    /* Frees disk space that is used by expendable files, and returns false if
-     * there are none. It is called whenever the disk is full. May be NULL. */
+    /* Called whenever the disk is full, to free space by deleting expendable
+     * files. Returns false if there are no such files. May be NULL. */
     bool (*make_room)(void *arg);
     void *make_room_arg;
     struct volume_counts counts;

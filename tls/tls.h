@@ -84,9 +84,10 @@ int tls_handshake(struct tls_stream *stream);
 ssize_t tls_recv(struct tls_stream *stream, void *bytes, size_t size);
 /* What it takes it will send, and needs no second call with the same bytes. */
 ssize_t tls_send(struct tls_stream *stream, const void *bytes, size_t size);
-/* Works like tls_send(), but keeps the encrypted bytes for tls_flush(), so that
- * several calls can share one send(). The last accepted byte ends a TLS record.
- * The stream is flushed early only when its output buffer is full. */
+/* Like tls_send(), but buffers the encrypted bytes until tls_flush(), so that
+ * several calls can share one send(). Each call completes a TLS record after
+ * the last byte that it accepts. The stream is flushed early only when its
+ * output buffer is full. */
 ssize_t tls_encrypt(struct tls_stream *stream, const void *bytes, size_t size);
 /* Sends what the stream still holds. 0, or -1 with errno. */
 int tls_flush(struct tls_stream *stream);

@@ -11,8 +11,8 @@
 #define ENTRIES_MAX ((size_t)1000)
 /* Approximate size of a stored entry without its scheme and id. */
 #define ENTRY_OVERHEAD 8
-/* One unit of the budget pays for comparing this many bytes. Each comparison
- * also has a fixed cost, which is expressed in bytes as well. */
+/* The number of bytes that can be compared for one unit of the budget, and the
+ * fixed cost of each comparison expressed in bytes. */
 #define COMPARED_BYTES_PER_UNIT 4096
 #define COMPARISON_BYTES 256
 
@@ -203,7 +203,8 @@ static size_t without_duplicates(const struct zk_acl *acl, size_t count,
 {
     size_t slots = 4, made = 0;
     uint16_t *table; /* index in to + 1; 0: free */
-    uint64_t *hashes = ARENA_NEW(arena, uint64_t, count); /* of to */
+    /* The hashes of the entries in `to`. */
+    uint64_t *hashes = ARENA_NEW(arena, uint64_t, count);
 
     while (slots < count * 2) {
         slots *= 2;

@@ -12,7 +12,7 @@
 bool acl_allows(const struct zk_acl *acl, size_t count, enum zk_perm perm,
                 const struct zk_auth *auth, size_t auth_count);
 
-/* Returns an upper estimate of what acl_allows() costs, in the units of
+/* Returns an upper bound for the cost of acl_allows(), in the units of
  * base/budget.h. */
 uint64_t acl_allows_cost(size_t count, size_t stored_bytes, size_t auth_count);
 /* Returns the approximate number of bytes that the ACL adds to the record of a

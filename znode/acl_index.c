@@ -27,8 +27,9 @@ struct address_grant {
 };
 
 struct acl_index {
-    grant_set anyone;   /* of world:anyone */
-    grant_set any_sasl; /* of all sasl entries, for the SASL superuser */
+    grant_set anyone; /* the grants of world:anyone */
+    /* The grants of all sasl entries, which apply to the SASL superuser. */
+    grant_set any_sasl;
     struct address_grant *addresses; /* stored after the names */
     size_t addresses_count;
     size_t names_count;
@@ -47,7 +48,8 @@ static grant_set grants_of(int32_t perms)
     return grants;
 }
 
-/* Digest ids end with a hash, so their last bytes decide most comparisons. */
+/* Returns the last bytes of an ID. Digest IDs end with a hash, so these bytes
+ * decide most comparisons. */
 static uint64_t suffix_of(struct slice id)
 {
     uint64_t suffix = 0;

@@ -11,12 +11,12 @@
 
 struct acl_index;
 
-/* Returns an index that borrows the entries, of which there must be at least
- * one. The caller must free it with mem_free(). */
+/* Creates an index that borrows the entries of acl. count must be at least 1.
+ * The caller must free the index with mem_free(). */
 struct acl_index *acl_index_create(const struct zk_acl *acl, size_t count);
 
-/* Returns what acl_allows() returns for the indexed ACL, and charges the work
- * to the budget. */
+/* Returns the same result as acl_allows() for the indexed ACL, and charges the
+ * work to the budget. */
 bool acl_index_allows(const struct acl_index *index, enum zk_perm perm,
                       const struct zk_auth *auth, size_t auth_count,
                       struct budget *budget);

@@ -7,8 +7,9 @@
 
 /* Costs in the units of base/budget.h, measured with a cold cache. */
 #define UNITS_PER_SLICE 4000
-#define COST_CHANGE 5        /* of one znode */
-#define COUNTED_PER_CHANGE 8 /* znodes counted for a quota at the same cost */
+#define COST_CHANGE 5 /* for changing one znode */
+/* A quota counts this many znodes for the cost of one change. */
+#define COUNTED_PER_CHANGE 8
 #define ACCOUNTS_PER_UNIT 2
 #define FREED_PER_TXN 16
 /* How many ephemeral nodes ahead of their deletion to prefetch: each costs a

@@ -5,7 +5,8 @@
 #include "base/mem.h"
 #include "znode/tree_internal.h"
 
-/* Limits the time and memory of one search for znodes that are due. */
+/* The total path length at which a search for expired container and TTL znodes
+ * stops. This limits the time and memory of one search. */
 #define PATH_BYTES_MAX ((size_t)1024 * 1024)
 
 void collect_finish(struct collect *collect)

@@ -193,7 +193,8 @@ static void save(struct pending *pending, struct pending_entry *entry)
     }
 }
 
-/* Counts the ACL of a changed znode, once in each savepoint. */
+/* Adds the ACL size of a changed znode to rewritten_acl_bytes, at most once per
+ * savepoint. */
 static void count_rewrite(struct pending *pending, struct pending_entry *entry)
 {
     const struct pending_view *view = &entry->view;

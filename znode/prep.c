@@ -13,8 +13,8 @@
 #define PART_OVERHEAD ((size_t)96)
 #define ACL_OVERHEAD ((size_t)32)
 /* Closing a session holds the paths of all of its ephemeral znodes in memory,
- * so their total length is limited: to this many bytes for each znode that
- * ephemerals_max allows, or to the minimum if that is greater. */
+ * so their total length is limited. The limit is EPHEMERAL_PATH_BYTES times
+ * ephemerals_max, or EPHEMERAL_BYTES_MIN, whichever is greater. */
 #define EPHEMERAL_PATH_BYTES ((size_t)320)
 #define EPHEMERAL_BYTES_MIN ((size_t)32 * 1024 * 1024)
 #define LENGTH_SIZE ((size_t)4) /* written before each name in a list */
@@ -187,7 +187,8 @@ static enum zk_code create_limits(const struct prep_work *work,
         !may_add_ephemeral(work, owner, path)) {
         return ZK_QUOTA_EXCEEDED;
     }
-    /* Any client can fill /zookeeper, which must not block redactions. */
+    /* Exempt REDACTIONS_PATH, because any client could otherwise block
+     * redactions by filling /zookeeper. */
     if (!has_room(work, parent, path_name(path).len) &&
         !slice_equal_text(path, REDACTIONS_PATH)) {
         work->context->full_path = parent;

@@ -51,8 +51,8 @@ void prep_destroy(struct prep *prep); /* prep may be NULL */
 
 /* True if the request changes fences or limits, should it succeed. */
 bool prep_changes_rules(const struct client_request *request);
-/* Returns true if the request changes subtree ACLs or quotas, and the author is
- * one of the clients who are allowed to do so. */
+/* Returns true if the request changes subtree ACLs or quotas, and the client is
+ * authorized to make that change. */
 bool prep_may_change_rules(const struct tree *tree,
                            const struct client_request *request,
                            struct slice administrators,
@@ -64,11 +64,14 @@ bool prep_is_ready(const struct prep *prep);
  * named, and nothing is fenced. */
 bool prep_limits_are_open(const struct tree *tree, struct slice administrators);
 
-/* ZK_OK with a txn to propose (its slices borrow from request and arena), or
- * the code of the refusal. Only ZK_OK leaves pending changes. *failed_index:
- * the part of a multi that failed, whose code is returned; SIZE_MAX: the multi
- * as a whole was refused. A txn over txn_size_max is ZK_MARSHALLING_ERROR, and
- * a multi that would cause too much work for its size is ZK_BAD_ARGUMENTS. */
+/* Prepares a request. On success, returns ZK_OK and fills in txn, whose slices
+ * borrow from request and arena. Otherwise, returns an error code and leaves no
+ * pending changes.
+ *
+ * If a multi fails, *failed_index is the index of the operation whose code is
+ * returned, or SIZE_MAX if the multi was rejected as a whole. Returns
+ * ZK_MARSHALLING_ERROR if the transaction exceeds txn_size_max, and
+ * ZK_BAD_ARGUMENTS if a multi would cause too much work for its size. */
 enum zk_code prep_request(struct prep *prep,
                           const struct client_request *request,
                           struct prep_context *context, struct arena *arena,

@@ -20,7 +20,7 @@ struct prep_work {
     struct txn *parts;
     size_t parts_done;
     size_t quotas_created;
-    uint64_t units; /* the work that preparing the finished parts has cost */
+    uint64_t units; /* the cost of preparing the operations so far */
 };
 
 struct prep {
@@ -37,8 +37,8 @@ struct prep {
  */
 enum zk_code prep_part(struct prep_work *work,
                        const struct client_request *request, struct txn *txn);
-/* Continues a multi in the manner of prep_continue(), within the caller's
- * savepoint. */
+/* Continues to prepare a multi within the caller's savepoint. See
+ * prep_continue(). */
 bool prep_multi(struct prep_work *work, uint64_t units,
                 struct prep_result *result);
 /* True if the txn is within its limit. Its exact size is computed only near the

@@ -1,4 +1,5 @@
-/* Prepares a multi on the leader, in as many slices as the caller wants.
+/* Prepares a multi on the leader, incrementally if the caller limits the work
+ * per call.
  *
  * A multi is rejected if the work that it causes is out of proportion to its
  * size. Otherwise a small request could keep every server busy for minutes, for
@@ -8,23 +9,25 @@
 
 /* Costs in the units of base/budget.h. */
 #define COST_PART 8
-/* Writing a checkpoint takes about this long for each byte of an ACL. */
+/* The number of ACL bytes that a checkpoint can write for one unit. */
 #define REWRITTEN_BYTES_PER_UNIT 64
 #define COUNTED_ZNODES_PER_UNIT 4
 
-/* A multi may cause a fixed amount of work (5 ms), and one more unit for every
- * few bytes of its transaction. An ordinary part uses about a fifth of the
- * allowance that it adds. */
+/* The work allowance of a multi is ALLOWANCE_UNITS (5 ms) plus one unit for
+ * every TXN_BYTES_PER_UNIT bytes of its transaction. A typical operation uses
+ * about a fifth of the allowance that its size adds. */
 #define ALLOWANCE_UNITS 20000
 #define TXN_BYTES_PER_UNIT 2
-/* Every server counts the znodes below a new quota, which may be the whole
- * tree. This many quota znodes in one multi are not charged for that. */
+/* The number of quota znodes that a multi may create free of charge. Further
+ * quotas are charged, because every server must count the znodes below a new
+ * quota, which may cover the whole tree. */
 #define QUOTAS_FREE 8
-/* Likewise, a multi may rewrite as many bytes of ACLs as a few single requests
- * can. */
+/* The number of ACL bytes that a multi may rewrite free of charge. A few single
+ * requests can rewrite the same amount. */
 #define REWRITTEN_BYTES_FREE ((uint64_t)4 * 1024 * 1024)
 
-/* Returns why the parts that have been prepared are too expensive, or NULL. */
+/* Returns an error message if the operations prepared so far are too expensive,
+ * or NULL. */
 static const char *check_cost(const struct prep_work *work)
 {
     const struct prep *prep = work->prep;

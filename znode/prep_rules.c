@@ -24,7 +24,9 @@ static bool passes(struct prep_work *work, struct slice path, enum zk_perm perm)
 
 enum rules { RULES_QUOTAS = 1, RULES_FENCES = 2 };
 
-/* Creating either znode of a quota makes every server count a subtree. */
+/* Returns the kind of rule that a change to this path affects, or 0. Creating
+ * either znode of a quota counts as a quota change, because it makes every
+ * server count the znodes in a subtree. */
 static unsigned rules_at(struct slice path, bool creates)
 {
     if (!slice_starts_with(path, SLICE_LITERAL("/zookeeper/"))) {
@@ -121,8 +123,9 @@ enum zk_code prep_admit(struct prep_work *work, struct slice path,
     if (!acl_is_super(author->auth, author->auth_count)) {
         return ZK_NO_AUTH;
     }
-    /* A fence is replaced, not changed: so a recursive setACL, the usual repair
-     * of lost ACLs, opens none. It does not alter a redaction either. */
+    /* A subtree ACL can only be replaced, not modified. This prevents a
+     * recursive setACL, which is the usual way to repair lost ACLs, from
+     * opening a protected subtree or altering a redaction. */
     return perm == ZK_PERM_WRITE || perm == ZK_PERM_ADMIN ? ZK_BAD_ARGUMENTS
                                                           : ZK_OK;
 }

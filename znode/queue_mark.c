@@ -8,7 +8,8 @@
 #define MARK_DATA_MAX 32 /* the ID of the consumer */
 #define MARK_ACL_ENTRIES_MAX 8
 #define MARK_ACL_BYTES_MAX 1024
-/* The ceiling is twice the hard limit plus these amounts. */
+/* Marks may exceed a hard quota up to a ceiling, which is twice the hard limit
+ * plus these amounts. */
 #define CEILING_EXTRA_COUNT 1000
 #define CEILING_EXTRA_BYTES ((int64_t)1024 * 1024)
 #define TAKEN SLICE_LITERAL("/taken")
@@ -27,13 +28,15 @@ static bool has_small_acl(const struct zk_create_ttl_request *create)
     return bytes <= MARK_ACL_BYTES_MAX;
 }
 
-/* A negative limit means that there is no limit. */
+/* Returns true if the usage has reached the ceiling. A negative limit means
+ * that there is no limit. */
 static bool at_ceiling(int64_t used, int64_t limit, int64_t extra)
 {
     return limit >= 0 && used >= extra && (used - extra) / 2 >= limit;
 }
 
-/* Only committed usage counts, so the proposals in flight can add to it. */
+/* Returns true if no quota that covers the mark has reached its ceiling. Only
+ * committed usage is checked, so proposals in flight can exceed the ceiling. */
 static bool below_ceilings(const struct tree *tree, struct slice mark)
 {
     struct tree_limit limit = {0};

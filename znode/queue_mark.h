@@ -1,12 +1,13 @@
-/* Recognizes the request by which a consumer takes an item of a queue.
+/* Recognizes the request with which a consumer takes an item from a queue.
  *
  * The queue recipes of Corral and kazoo take the item QUEUE/entries/NAME by
- * creating the ephemeral znode QUEUE/taken/NAME, its mark. If a hard quota or a
- * full disk refused the mark, no consumer could ever make room.
+ * creating the ephemeral znode QUEUE/taken/NAME, which is called the item's
+ * mark. If a hard quota or a full disk prevented the creation of marks, no
+ * consumer could ever free space.
  *
- * On a full disk, there is at most one small mark for each item. Under a quota
- * that is no bound, because a multi can replace a mark with another znode, so
- * marks have a ceiling of their own. */
+ * On a full disk, the extra space is limited to one small mark per item. That
+ * limit does not hold under a quota, because a multi can replace a mark with
+ * another znode. Marks are therefore subject to a separate, higher ceiling. */
 #ifndef CORRAL_ZNODE_QUEUE_MARK_H
 #define CORRAL_ZNODE_QUEUE_MARK_H
 

@@ -24,8 +24,8 @@ struct tree *tree_create(uint64_t hash_seed);
 void tree_destroy(struct tree *tree); /* tree may be NULL */
 
 /* Makes the tree charge lookups, permission checks and changes to this budget,
- * which must remain valid while the tree is used. A new tree has a budget of
- * its own. */
+ * which must remain valid while the tree is used. By default, a tree uses an
+ * internal budget. */
 void tree_set_budget(struct tree *tree, struct budget *budget);
 struct budget *tree_budget(const struct tree *tree);
 
@@ -115,9 +115,10 @@ size_t tree_ephemeral_bytes(const struct tree *tree, uint64_t session_id);
  * first and at the end. */
 uint64_t tree_ephemeral_session_next(const struct tree *tree, uint64_t after);
 
-/* Container and TTL nodes that may be deleted now: at most max, longest due
- * first, and fewer if their paths exceed a megabyte. never_used_ms: the age
- * from which containers that never had a child may be; 0: never. */
+/* Finds up to max container and TTL znodes that may be deleted now, starting
+ * with the most overdue. Stops early once the total length of the paths reaches
+ * 1 MB. never_used_ms is the age after which a container that never had a child
+ * may be deleted, or 0 to keep such containers. */
 size_t tree_container_candidates(const struct tree *tree, int64_t wall_ms,
                                  int64_t never_used_ms, size_t max,
                                  struct arena *arena, struct slice **paths);

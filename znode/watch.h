@@ -39,8 +39,8 @@ size_t watch_fire(struct watch_table *table, enum zk_event_type type,
                   struct slice path, bool *more, struct arena *arena,
                   uint64_t **conn_ids);
 
-/* Returns how many connections at the start of the last result of watch_fire()
- * had a one-shot watch. */
+/* Returns the number of connections in the last result of watch_fire() that had
+ * a one-shot watch. These connections come first in the result. */
 size_t watch_fired_one_shots(const struct watch_table *table);
 
 /* As in ZooKeeper, several kinds of one connection on one path count once in

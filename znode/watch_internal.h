@@ -66,7 +66,8 @@ struct watch_table {
     uint64_t fired;     /* number of events so far */
     uint64_t *notified; /* connections that receive the current event */
     size_t notified_count, notified_capacity;
-    size_t notified_once; /* the first so many had a one-shot watch */
+    /* The number of leading entries with one-shot watches. */
+    size_t notified_once;
 };
 
 static inline enum watch_side watch_side(enum watch_kind kind)

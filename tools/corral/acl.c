@@ -1,7 +1,8 @@
 /* Reads an ACL from the command line and hashes the passwords in it.
  *
- * The secret of a digest entry can be a password or a hash. Its length usually
- * shows which, but a random password in base64 can look like a hash. */
+ * The secret of a digest entry can be a password or a hash. The length usually
+ * distinguishes the two, but a random password in base64 can look like a
+ * hash. */
 #include <string.h>
 
 #include "base/mem.h"

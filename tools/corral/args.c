@@ -218,8 +218,8 @@ static bool has_own_s(const struct parser *parser)
     return option != NULL && parser->args->values[option - options] != NULL;
 }
 
-/* Returns true for "-s", or a group such as "-ps", if the command has its own
- * option -s. */
+/* Returns true if word is "-s" or an option group such as "-ps", and -s was
+ * parsed as an option of the command instead of as --servers. */
 static bool ends_with_own_s(const struct parser *parser, const char *word)
 {
     return word[0] == '-' && word[1] != '-' && word[strlen(word) - 1] == 's' &&

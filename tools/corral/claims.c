@@ -261,7 +261,8 @@ static int wait_held(struct hold *hold)
     return CLI_OK;
 }
 
-/* Names the wrapped command, instead of corral, as the owner's program. */
+/* Records the wrapped command, instead of corral, as the program that owns the
+ * lock. */
 static void describe_owner(const struct hold *hold)
 {
     if (hold->args->command != NULL) {

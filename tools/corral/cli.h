@@ -170,7 +170,8 @@ struct cli_args {
     char **command; /* after "--", or NULL */
     int wait_ms;    /* --wait; -1: without it */
     int delay_ms;   /* --release-delay */
-    /* The second argument, if it directly follows the command's own -s. */
+    /* The second argument, if it directly follows a command-specific -s
+     * option. */
     const char *after_s;
     bool dash_is_stdin; /* "-" as data is stdin: not in the shell */
 };
@@ -279,8 +280,9 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
 /* CLI_USAGE: the error was reported, and there is nothing to finish. */
 struct cli_acl;
 int cli_read_acl(const struct cli *cli, const char *text, struct cli_acl *acl);
-/* Reads a subtree ACL. Only Corral has subtree ACLs and it supports only SHA-1,
- * so a secret that resembles a longer hash is a password. */
+/* Parses a subtree ACL. Only Corral has subtree ACLs, and Corral supports only
+ * SHA-1 digests, so a secret that resembles a longer hash is treated as a
+ * password. */
 int cli_read_fence_acl(const struct cli *cli, const char *text,
                        struct cli_acl *acl);
 /* The kind of node by -e, -s, -c and -t. CLI_USAGE: the error was reported. */
@@ -317,21 +319,23 @@ int cli_watch_wait(struct cli *cli);
 /* Prints mail until this number of events of watches has come (0: no limit), a
  * signal asks us to end, or the session ends. */
 int cli_follow(struct cli *cli, int64_t events);
-/* The same for the members of a group, until an error ends the watch. */
+/* Like cli_follow(), but prints changes to the members of a group. Also returns
+ * if watching the group fails. */
 int cli_follow_group(struct cli *cli, const char *path);
 void cli_forget_mail(struct cli *cli);
 
 /* ---- signals and waiting ------------------------------------------------- */
 
-/* Makes cli_wait() read SIGINT, SIGTERM, SIGHUP, SIGQUIT and SIGWINCH, unless
- * they are ignored. If one of the first four stays unread for three seconds, it
- * terminates the process. */
+/* Makes cli_wait() receive SIGINT, SIGTERM, SIGHUP, SIGQUIT and SIGWINCH,
+ * except for signals that are ignored. If any of these signals other than
+ * SIGWINCH remains unread for three seconds, the process is terminated. */
 void cli_signals_take(struct cli *cli);
 void cli_signals_give(struct cli *cli); /* signals as before */
 /* At the end of a command that took them: the shell keeps them. */
 void cli_signals_end(struct cli *cli);
-/* Removes the signals that this process ignores, such as SIGHUP under nohup(1).
- * A blocked signal is queued even if it is ignored. */
+/* Removes from set the signals that this process ignores, such as SIGHUP under
+ * nohup(1). This is necessary because a blocked signal is queued even if it is
+ * ignored. */
 void cli_signals_omit_ignored(sigset_t *set);
 
 enum cli_wake {

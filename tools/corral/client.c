@@ -321,7 +321,8 @@ struct corral *cli_client_opened(struct cli *cli)
 
 struct corral *cli_client_renew(struct cli *cli)
 {
-    /* Keep the helper, because the command's keeper is connected to it. */
+    /* Keep the helper process, because the command's reaper process is
+     * connected to it. */
     struct helper *helper = atomic_exchange(&cli->client->guarded.helper, NULL);
 
     cli_client_end(cli);

@@ -15,7 +15,7 @@
 #include "tools/corral/text.h"
 
 #define FILE_SIZE_MAX (64U << 20) /* no server takes as much in one frame */
-#define STDIN_WAIT_MS 2000        /* for the writer of a pipe to produce data */
+#define STDIN_WAIT_MS 2000        /* how long to wait for data from a pipe */
 
 FILE *cli_open(const struct cli *cli, const char *name)
 {
@@ -115,8 +115,8 @@ int cli_read_text(struct cli *cli, const char *name, char **text)
     return give_text(cli, name, status, &all, text);
 }
 
-/* Returns true if word is a connect string with an explicit port. A time of day
- * such as 12:30 is not. */
+/* Returns true if word is a connect string with an explicit port. Returns false
+ * for a time of day such as 12:30. */
 static bool is_server_address(const char *word)
 {
     const char *reason;
@@ -142,8 +142,10 @@ static bool stdin_has_data(void)
            ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes > 0;
 }
 
-/* In "set PATH -s HOST:PORT", -s is the command's own option, so the address
- * becomes the data. That can be intended, unless data also arrives on stdin. */
+/* Detects "set PATH -s HOST:PORT", where -s is an option of the command and the
+ * address is therefore taken as the data. Fails if standard input also has
+ * data. Otherwise only warns, because the user may have intended to write the
+ * address. */
 static int check_server_as_data(const struct cli *cli,
                                 const struct cli_args *args, const char *word)
 {

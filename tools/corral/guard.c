@@ -58,7 +58,8 @@ struct guard {
     enum { BEFORE, WHILE, AFTER } phase; /* of the command */
     bool may_stop;                       /* a signal ends what we wait for */
     bool adopted;                        /* another guard has started it */
-    bool running;                        /* the job has not been finished */
+    /* job_finish() has not been called yet. */
+    bool running;
     int status;
     int signal; /* the last one that asked us, or 0 */
 };
@@ -232,8 +233,9 @@ static void stop_loop(void *arg)
     (void)event_base_loopbreak(guard->base);
 }
 
-/* Reaps the children that are not part of the job: the orphans of a container
- * and those of a killed keeper. Returns false if no child is left. */
+/* Reaps the children that are not part of the job, namely orphans adopted
+ * inside a container or from a reaper process that was killed. Returns false if
+ * no child is left. */
 static bool reap_others(const struct guard *guard)
 {
     for (;;) {
@@ -282,7 +284,8 @@ static void handle_signal(struct guard *guard, struct forwarded_signal signal)
             (void)kill(process, signal.number);
         }
     } else {
-        /* The keeper was killed, so its children are now ours. */
+        /* The reaper process was killed, so this process has adopted its
+         * children. */
         forwarder_signal_children(
             signal.number, signal.from_terminal ? signal.received_by : -1);
     }

@@ -12,17 +12,19 @@
 /* The most children in an export that were created after it had read their
  * parent. */
 #define LATE_CREATES 1000000
-/* Longer numbers are timestamps or other IDs, because no counter reaches them.
- */
+/* The maximum length of a sequence number. No counter grows this large, so
+ * longer numbers are timestamps or other IDs. */
 #define DIGITS_MAX 12
 #define TEN_DIGITS_END INT64_C(10000000000)
 /* An export computes the counter from the 32-bit cversion, so it records the
  * counter modulo this number. */
 #define COUNTER_MODULUS (INT64_C(1) << 31)
-/* A child's number is attributed to a wrapped counter only if the counter would
- * be at most this far ahead. Timestamps and other IDs rarely are. */
+/* A child's number is attributed to a wrapped counter only if the unwrapped
+ * counter would be within this distance of the number. Timestamps and other IDs
+ * are rarely that close. */
 #define WRAPPED_LEAD_MAX 10000000
-/* The limit if nothing else suggests that the counter has wrapped. */
+/* Replaces WRAPPED_LEAD_MAX if nothing else suggests that the counter has
+ * wrapped. */
 #define UNLIKELY_LEAD_MAX 1000
 
 /* Returns the number of digits at the end of name. */
@@ -121,8 +123,9 @@ static bool is_generated(const struct copy_parent *parent, int64_t number)
            (parent->next >= 0 ? parent->next + LATE_CREATES : COUNTER_MODULUS);
 }
 
-/* Returns true if the number is really a ten-digit number of this parent that
- * follows a name prefix ending in digits, as in "job7" and "0000000012". */
+/* Returns true if the number actually consists of digits from the name prefix
+ * followed by a ten-digit sequence number of this parent, as in "job7" followed
+ * by "0000000012". */
 static bool has_numeric_prefix(const struct copy_parent *parent, int64_t number)
 {
     int64_t lead = parent->next - number % TEN_DIGITS_END;
@@ -140,7 +143,7 @@ void copy_parents_see(struct copy_parents *parents, const char *path,
 
     if (next > 0) {
         parent = find_or_add(parents, slice_from_text(path));
-        /* The second pass must keep a counter that has been unwrapped. */
+        /* Do not overwrite an unwrapped counter during the second pass. */
         parent->next = next > parent->next ? next : parent->next;
     }
     if (!is_child || slash == NULL || slash[1] == '\0') {
@@ -166,8 +169,8 @@ void copy_parents_see(struct copy_parents *parents, const char *path,
     }
 }
 
-/* Returns true if the counter is recorded and has counted more than the present
- * children. Otherwise it is unlikely to have wrapped. */
+/* Returns true if the counter is recorded and differs from the current number
+ * of children. Otherwise, the counter is unlikely to have wrapped. */
 static bool has_counted_others(const struct copy_parent *parent)
 {
     return parent->next >= 0 && parent->next != parent->children;
@@ -260,7 +263,7 @@ void copy_parent_renumber(struct copy_parent *parent)
         }
         parent->numbers_count = kept + 1;
     }
-    /* Numbers that a user chose stay as they are. */
+    /* Do not renumber children whose numbers were chosen by a user. */
     while (parent->numbers_count > 0 &&
            !is_generated(parent, parent->numbers[parent->numbers_count - 1])) {
         parent->numbers_count--;

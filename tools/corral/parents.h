@@ -18,7 +18,7 @@ struct copy_parent {
     struct map_link link;
     int64_t next;         /* next number by the parent's line; -1: unknown */
     int64_t highest;      /* highest number of a child in the file; -1: none */
-    int64_t highest_seen; /* the same, including numbers that users chose */
+    int64_t highest_seen; /* like highest, but including user-chosen numbers */
     int64_t children;     /* in the file, without ephemeral nodes */
     int64_t present;      /* on the server; set by import_parents.c */
     /* The numbers of all its children, if they may be needed. */
@@ -48,8 +48,8 @@ void copy_parents_see(struct copy_parents *parents, const char *path,
 /* Corrects the counters that the export recorded modulo 2^31. Call this
  * function after the first pass over the file. */
 void copy_parents_unwrap(struct copy_parents *parents);
-/* Returns true if a child has a higher number than the counter explains, and it
- * is unknown whether a user chose that number. */
+/* Returns true if a child's number is too high for the recorded counter, and it
+ * is unknown whether the counter has wrapped or a user chose the number. */
 bool copy_parent_may_have_wrapped(const struct copy_parent *parent);
 /* The file is read a second time. Numbers are not collected again. */
 void copy_parents_again(struct copy_parents *parents);

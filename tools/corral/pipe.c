@@ -147,9 +147,10 @@ static void change_answered(void *arg, const struct corral_result *result)
     mem_free(change);
 }
 
-/* Removes the paths in a system subtree, unless the user has named that
- * subtree. Returns true if any path was removed. Servers refuse to change
- * fences and redactions, and "setacl -R /" is not meant for them. */
+/* Removes the paths in a system subtree from the list, unless the user
+ * explicitly specified that subtree. Returns true if any path was removed.
+ * Servers refuse to modify subtree ACLs and redactions, and "setacl -R /" is
+ * not intended to affect them. */
 static bool skip_system(const struct cli *cli, const char *top,
                         const char *system, struct cli_paths *paths)
 {

@@ -55,9 +55,10 @@ const struct cli_option cli_restore_options[] = {
     {OPTION_MIN_ZXID, "min-zxid", "ZXID"},
     {0}};
 
-/* Tells the leader the last zxid that the old ensemble is known to have issued,
- * which may be later than the zxids of all znodes. The leader does not restore
- * the record of the config znode, but it continues above the record's zxid. */
+/* Appends a record that tells the leader the last zxid that the old ensemble is
+ * known to have issued, which may be later than the zxids of all znodes. The
+ * zxid is sent as the mzxid of the config znode. The leader does not restore
+ * that znode, but issues only higher zxids afterward. */
 static int put_last_zxid(struct cli *cli, const struct cli_args *args,
                          const struct backup_file *file, struct buf *records)
 {

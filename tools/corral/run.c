@@ -1,5 +1,5 @@
-/* Watches what a command depends on, and stops the command when that is lost or
- * revoked. */
+/* Monitors the resource that a command depends on, such as a lock, and stops
+ * the command when the resource is lost or revoked. */
 #include "tools/corral/run.h"
 
 #include "tools/corral/output.h"

@@ -1,4 +1,4 @@
-/* Runs one command for as long as something, such as a lock, is held. */
+/* Runs one command for as long as a resource, such as a lock, is held. */
 #ifndef CORRAL_TOOLS_CORRAL_RUN_H
 #define CORRAL_TOOLS_CORRAL_RUN_H
 
@@ -12,8 +12,8 @@ struct cli_holding {
 };
 
 /* Runs the command under the session of cli->client. Returns the command's exit
- * status, CLI_LOST, or the status of job_start(). The caller may then release
- * what it holds. cli->signal is set if a signal has stopped the command. */
+ * status, CLI_LOST, or the status of job_start(). The caller may release the
+ * resource afterward. Sets cli->signal if a signal stopped the command. */
 int cli_run_while(struct cli *cli, const struct cli_holding *holding,
                   const struct job_options *options);
 

@@ -1,4 +1,5 @@
-/* Supervises jobs: their start, deadlines, signals, job control and exit. */
+/* Starts jobs, enforces their deadlines, forwards signals, performs job control
+ * and collects exit statuses. */
 #include "tools/corral/supervisor.h"
 
 #include <errno.h>
@@ -15,8 +16,8 @@
 #include "tools/corral/output.h"
 
 enum {
-    ANNOUNCE_MS = 5000, /* before the user is told that processes remain */
-    REFRESH_MS = 200,   /* to wait for a reply that extends the session */
+    ANNOUNCE_MS = 5000, /* delay before reporting that processes remain */
+    REFRESH_MS = 200,   /* timeout for a reply that extends the session */
     REFRESH_STEP_MS = 2
 };
 
@@ -32,11 +33,11 @@ static bool is_bound(const struct supervisor *supervisor)
 
 /* ---- deadlines ----------------------------------------------------------- */
 
-/* Returns the time between SIGTERM and SIGKILL for a lost job. The servers may
- * expire a session one timeout after its last answered request was sent, and
- * the client considers the session lost after two thirds of that time. Half of
- * the rest is the grace period; the other half ensures that SIGKILL is in time.
- */
+/* Returns the grace period between SIGTERM and SIGKILL for a lost job. The
+ * servers may expire a session one timeout after its last answered request was
+ * sent, and the client considers the session lost after two thirds of that
+ * time. Half of the remaining third is the grace period. The other half is a
+ * margin so that SIGKILL takes effect before the session expires. */
 static int grace_ms(const struct supervisor *supervisor)
 {
     return corral_timeout_ms(supervisor->cli->client) / 6;
@@ -87,7 +88,9 @@ static void renew_deadlines(struct supervisor *supervisor)
 
         if (clock_monotonic_ms() >= job->kill_ms) {
             job_lose(supervisor, job);
-            if (job->exit_ms == 0) { /* The keeper may be suspended. */
+            if (job->exit_ms == 0) {
+                /* Kill the job directly, because the reaper process may be
+                 * suspended. */
                 (void)kill(-job->group, SIGKILL);
             }
         } else if (corral_time_left_ms(supervisor->cli->client) <= 0) {
@@ -107,7 +110,8 @@ static void forward(struct supervisor *supervisor,
     bool stops = forwarder_requests_stop(is_bound(supervisor), signal);
 
     if (stops) {
-        supervisor->suspended = false; /* The keepers also send SIGCONT. */
+        /* The reaper processes send SIGCONT along with the signal. */
+        supervisor->suspended = false;
         supervisor->cli->signal = signal.number;
         supervisor->cli->ctrl_c |= signal.number == SIGINT;
     }
@@ -138,7 +142,8 @@ static void forward_from_job(struct supervisor *supervisor,
     }
 }
 
-/* Works out whether the terminal sent a signal, and who else received it. */
+/* Determines whether the terminal sent a signal, and which process group has
+ * already received it. */
 static struct forwarded_signal classify(const struct signalfd_siginfo *info)
 {
     int number = (int)info->ssi_signo;
@@ -154,8 +159,8 @@ static struct forwarded_signal classify(const struct signalfd_siginfo *info)
 
 /* ---- job control --------------------------------------------------------- */
 
-/* Sends a job control signal directly, so that the order of these signals does
- * not depend on when the keeper runs. */
+/* Sends a job control signal directly to the job, so that the order of these
+ * signals does not depend on when the reaper process runs. */
 static void control_job(const struct job *job, int number)
 {
     if (job->group != getpgrp()) {
@@ -165,16 +170,18 @@ static void control_job(const struct job *job, int number)
     }
 }
 
-/* Returns true if no other process is likely to need the terminal: corral leads
- * its process group, so no script runs it, and it is not part of a pipeline. */
+/* Returns true if no other process is likely to need the terminal. This is the
+ * case if corral leads its process group (so it was not started by a script)
+ * and is not part of a pipeline. */
 static bool is_alone_at_terminal(void)
 {
     return getpgrp() == getpid() && isatty(STDIN_FILENO) == 1 &&
            isatty(STDOUT_FILENO) == 1;
 }
 
-/* Moves a job to the foreground before it asks. Some programs fail in the
- * background, or hide their progress output. */
+/* Moves a job to the foreground before the job tries to use the terminal,
+ * because some programs fail or hide their progress output in the
+ * background. */
 static void offer_terminal(struct supervisor *supervisor, const struct job *job)
 {
     if (job->foreground && job->monitor != 0 &&
@@ -199,8 +206,9 @@ static void resume(struct supervisor *supervisor)
         struct job *job = job_at(at);
 
         offer_terminal(supervisor, job);
-        /* The shell continues a job in our own group. A late second SIGCONT
-         * could undo the user's next Ctrl-Z. */
+        /* If the job shares this process's group, the shell has already
+         * continued it. A second, delayed SIGCONT could undo the user's next
+         * Ctrl-Z. */
         if (job->group != getpgrp() || job->paused) {
             control_job(job, SIGCONT);
         }
@@ -219,8 +227,9 @@ static void suspend_jobs(const struct supervisor *supervisor, pid_t except)
     }
 }
 
-/* Returns how long this process can be suspended without endangering its
- * session, or -1 if it has none. A request first extends the session. */
+/* Returns how long this process can be suspended before its session is at risk
+ * of expiring, or -1 if there is no session. First sends a request to extend
+ * the session. */
 static int suspension_limit_ms(struct supervisor *supervisor)
 {
     struct corral *client = supervisor->cli->client;
@@ -240,13 +249,16 @@ static int suspension_limit_ms(struct supervisor *supervisor)
     return left > 0 ? left : 0;
 }
 
-/* Suspends this process after its jobs, so that the shell regains control. */
+/* Suspends this process after a job has been suspended, so that the shell
+ * regains control. */
 static void suspend(struct supervisor *supervisor, int number, bool whole_group)
 {
     enum suspension result;
 
     if (sigismember(&supervisor->signals, number) != 1) {
-        supervisor->suspended = true; /* Only the jobs wait for "fg". */
+        /* This process ignores the signal, so only the jobs stay suspended
+         * until "fg". */
+        supervisor->suspended = true;
         return;
     }
     result = suspend_self(number, whole_group, suspension_limit_ms(supervisor));
@@ -260,8 +272,9 @@ static void suspend(struct supervisor *supervisor, int number, bool whole_group)
                !whole_group) {
         resume(supervisor);
     } else if (!supervisor->hung_up) {
-        /* No shell can give the job the terminal. Treat it as the kernel treats
-         * a suspended process in an orphaned process group. */
+        /* The process group is orphaned, so no shell can give the terminal to
+         * the job. Send SIGHUP, as the kernel does for a suspended process in
+         * an orphaned process group. */
         supervisor->hung_up = true;
         forward(supervisor, (struct forwarded_signal){SIGHUP, true, -1});
     } else {
@@ -279,7 +292,7 @@ static bool has_lent_terminal(const struct supervisor *supervisor)
     return false;
 }
 
-/* Handles a signal that asks this process's own group to suspend itself. */
+/* Handles a SIGTSTP, SIGTTIN or SIGTTOU that this process has received. */
 static void on_suspend_signal(struct supervisor *supervisor,
                               const struct signalfd_siginfo *info)
 {
@@ -290,8 +303,9 @@ static void on_suspend_signal(struct supervisor *supervisor,
         terminal_take_back(&supervisor->terminal);
     }
     if (number != SIGTSTP && terminal_is_ours(&supervisor->terminal)) {
-        /* Another process of the pipeline, such as a pager, needs the terminal.
-         * It can keep the terminal until the job asks for it again. */
+        /* Another process in the pipeline, such as a pager, needs the terminal.
+         * Let that process keep the terminal until the job tries to use it
+         * again. */
         (void)kill(0, SIGCONT);
         return;
     }
@@ -310,18 +324,21 @@ static void on_terminal_request(struct supervisor *supervisor,
         (void)terminal_lend(&supervisor->terminal, job->group);
         control_job(job, SIGCONT);
     } else if (!supervisor->suspended) {
-        /* This also asks an enclosing corral for the terminal. */
+        /* Suspending the whole group also requests the terminal from an
+         * enclosing corral process. */
         suspend(supervisor, number, true);
     }
 }
 
-/* Handles Ctrl-Z, or a job that suspends itself, while it has the terminal. */
+/* Handles a job that was suspended in the foreground, either by Ctrl-Z or by
+ * itself. */
 static void on_job_suspended(struct supervisor *supervisor,
                              const struct job *job, int number)
 {
     if (number == SIGTSTP && job->exit_ms == 0 &&
         process_ignores_signal(job->keeper.command, SIGTSTP)) {
-        (void)kill(job->monitor, SIGCONT); /* It is an interactive shell. */
+        /* The command is an interactive shell, so resume the monitor. */
+        (void)kill(job->monitor, SIGCONT);
     } else if (terminal_is_lent(&supervisor->terminal, job->group)) {
         terminal_take_back(&supervisor->terminal);
         suspend_jobs(supervisor, job->group);
@@ -329,7 +346,8 @@ static void on_job_suspended(struct supervisor *supervisor,
     }
 }
 
-/* Keeps a monitor in the job's process group if that is not our own group. */
+/* Ensures that a monitor runs in the job's process group, unless this process
+ * is in the same group. */
 static void place_monitor(struct supervisor *supervisor, struct job *job)
 {
     pid_t group = job->exit_ms != 0 || job->keeper.command == 0
@@ -345,7 +363,8 @@ static void place_monitor(struct supervisor *supervisor, struct job *job)
     job->monitored = job->group;
     job->monitor = monitor_start(job->group);
     if (job->monitor != 0) {
-        /* A process that already waits for the terminal now asks again. */
+        /* Continue the job, so that a process that was already waiting for the
+         * terminal tries again and the monitor notices. */
         control_job(job, SIGCONT);
     } else if (job->exit_ms != 0) {
         /* The group is empty, so Ctrl-C would no longer reach anyone. */
@@ -376,7 +395,8 @@ static struct forwarded_signal read_signals(struct supervisor *supervisor)
     while (read(supervisor->signal_fd, &info, sizeof(info)) == sizeof(info)) {
         int number = (int)info.ssi_signo;
 
-        /* Skip our own SIGCONT, and the SIGPIPE of a notice nobody reads. */
+        /* Ignore signals that this process caused: a SIGCONT that it sent, or a
+         * SIGPIPE from writing a notice to a closed pipe. */
         if (number == SIGCHLD || info.ssi_code == SI_TIMER ||
             (pid_t)info.ssi_pid == getpid()) {
             continue;
@@ -538,9 +558,10 @@ static char **make_environment(const struct job_options *options)
     return env;
 }
 
-/* Makes this process inherit the children of a killed keeper, unless they could
- * be confused with the jobs of a shell that has executed corral in its place.
- * The guard manages this setting itself. */
+/* Makes this process adopt the children of a reaper process that is killed.
+ * Adoption is disabled if a shell has executed corral in its place, because the
+ * adopted processes could be confused with that shell's jobs. Does nothing for
+ * the guard, which manages this setting separately. */
 static void adopt_orphans(const struct supervisor *supervisor, bool adopt)
 {
     if (is_bound(supervisor)) {
@@ -548,15 +569,16 @@ static void adopt_orphans(const struct supervisor *supervisor, bool adopt)
     }
 }
 
-/* Dismisses the job's keeper and monitor, removes the job from the list, and
- * returns the keeper's wait status. */
+/* Stops the job's reaper process and monitor, removes the job from the list,
+ * and returns the wait status of the reaper process. */
 static int dismiss_keeper(struct supervisor *supervisor, struct job *job,
                           bool kill_rest)
 {
     int how = 0;
 
     kill_rest = kill_rest && is_bound(supervisor);
-    adopt_orphans(supervisor, kill_rest); /* Daemons must not become ours. */
+    /* Do not adopt daemons that are meant to keep running. */
+    adopt_orphans(supervisor, kill_rest);
     if (job->keeper.pid != 0) {
         how = keeper_finish(&job->keeper, kill_rest);
     }
@@ -564,7 +586,8 @@ static int dismiss_keeper(struct supervisor *supervisor, struct job *job,
     (void)monitor_finish(&job->monitor);
     list_remove(&job->link);
     if (WIFSIGNALED(how) && is_bound(supervisor) && supervisor->cli->alone) {
-        /* The monitors are children too, and are replaced at the next poll. */
+        /* Stop the monitors first, because they are also children of this
+         * process. The next poll restarts them. */
         LIST_EACH (&supervisor->jobs, at, after) {
             (void)monitor_finish(&job_at(at)->monitor);
             job_at(at)->monitored = 0;
@@ -618,7 +641,8 @@ int job_start(struct supervisor *supervisor, const struct job_options *options,
         return CLI_OK;
     }
     (void)dismiss_keeper(supervisor, job, true);
-    /* The keeper receives the command's arguments too, hence E2BIG. */
+    /* E2BIG is the command's error even if the reaper process did not start,
+     * because the reaper process also receives the command's arguments. */
     if (err == EAGAIN || err == ECHILD ||
         (job->keeper.pid == 0 && err != E2BIG)) {
         return cli_error(cli, CLI_FAILED, "cannot create a process: %s",
@@ -628,7 +652,7 @@ int job_start(struct supervisor *supervisor, const struct job_options *options,
                      "%.512s: %s", options->command[0], strerror(err));
 }
 
-/* Returns true if the job's processes get no more time to shut down. */
+/* Returns true if the job's remaining processes must be killed immediately. */
 static bool must_kill(const struct job *job)
 {
     return job->lost || job->keeper_died ||
@@ -657,7 +681,8 @@ int job_finish(struct supervisor *supervisor, struct job *job)
         (void)kill(-job->group, SIGKILL);
     }
     keeper_how = dismiss_keeper(supervisor, job, must_kill(job));
-    /* The kernel kills a bound command together with its keeper. */
+    /* If the reaper process died first, the kernel has killed a bound command
+     * with SIGKILL. */
     how = job->exit_ms != 0      ? job->how
           : is_bound(supervisor) ? W_EXITCODE(0, SIGKILL)
                                  : keeper_how;
@@ -694,8 +719,9 @@ void supervisor_end(struct supervisor *supervisor)
     sigset_t late = supervisor->signals;
 
     CHECK(list_empty(&supervisor->jobs));
-    /* Discard signals that arrived too late for the jobs. They would terminate
-     * this process before it has released what the jobs held. */
+    /* Discard signals that arrived too late to be forwarded. They would
+     * terminate this process before it has released the jobs' resources, such
+     * as locks. */
     for (int number = 1; number < NSIG; number++) {
         if (sigismember(&supervisor->mask_before, number) == 1) {
             (void)sigdelset(&late, number);

@@ -21,13 +21,14 @@
 enum { SUPERVISOR_POLL_MS = 200 };
 
 enum supervision {
-    /* Jobs hold something exclusive, such as a lock. They are killed before the
-     * session of cli->client can expire. */
+    /* Jobs hold an exclusive resource, such as a lock. They are killed before
+     * the session of cli->client can expire. */
     SUPERVISE_HOLDER,
-    /* Jobs keep running without a session, but not without this process. */
+    /* Jobs keep running if the session is lost, but are killed if this process
+     * dies. */
     SUPERVISE_MEMBER,
-    /* Jobs share this process's group and survive it. They are not finished
-     * until all of their processes have exited. */
+    /* Jobs run in this process's process group and keep running if this process
+     * dies. A job is not finished until all of its processes have exited. */
     SUPERVISE_GUARD
 };
 
@@ -36,11 +37,11 @@ struct supervisor {
     enum supervision mode;
     struct list jobs;
     int signal_fd;        /* readable when supervisor_poll() has work */
-    sigset_t signals;     /* those that signal_fd receives */
+    sigset_t signals;     /* the signals that signal_fd receives */
     sigset_t mask_before; /* restored by supervisor_end() */
     struct terminal terminal;
     bool suspended; /* jobs are suspended until the user continues them */
-    bool hung_up;   /* jobs got SIGHUP because nobody can continue them */
+    bool hung_up;   /* jobs got SIGHUP because no shell can continue them */
 };
 
 /* A command and all processes that it starts. */
@@ -53,11 +54,11 @@ struct job {
     int64_t kill_ms;  /* the deadline, by clock_monotonic_ms() */
     int64_t exit_ms;  /* when the command exited; 0 while it runs */
     int how;          /* the command's status from waitpid() */
-    bool stopping;    /* a signal has asked it to stop */
-    bool foreground;  /* it gets the terminal without asking for it */
-    bool paused;      /* the supervisor has sent it SIGTSTP */
-    bool lost;        /* it no longer holds what it runs under */
-    bool tree_empty;  /* all of its processes have exited */
+    bool stopping;    /* a signal has requested the job to stop */
+    bool foreground;  /* the job gets the terminal before trying to use it */
+    bool paused;      /* the supervisor has sent SIGTSTP to the job */
+    bool lost;        /* the job's lock or other resource was lost */
+    bool tree_empty;  /* all of the job's processes have exited */
     bool keeper_died; /* the reaper process was killed */
     bool announced;   /* the user was told that processes remain */
 };
@@ -65,14 +66,16 @@ struct job {
 struct job_options {
     char *const *command;
     char *const *extra_env; /* "NAME=value", terminated by NULL; may be NULL */
-    /* Returns true for inherited variables to remove. May be NULL. */
+    /* Returns true if an inherited environment variable must be removed. May be
+     * NULL. */
     bool (*hides_variable)(const char *variable);
     int stdin_fd; /* -1 to inherit standard input */
     int state_fd; /* for SUPERVISE_GUARD: the locked state file */
 };
 
-/* Takes over all signals that were not ignored when the program started. Except
- * for SUPERVISE_GUARD, cli_signals_take() must have been called. */
+/* Takes over the handling of all signals that were not ignored when the program
+ * started. Unless mode is SUPERVISE_GUARD, the caller must call
+ * cli_signals_take() first. */
 void supervisor_begin(struct supervisor *supervisor, struct cli *cli,
                       enum supervision mode);
 /* Restores the signal mask. All jobs must have been finished. */
@@ -91,15 +94,16 @@ bool supervisor_owns(const struct supervisor *supervisor, pid_t pid);
  * same address until job_finish(). */
 int job_start(struct supervisor *supervisor, const struct job_options *options,
               struct job *job);
-/* Asks the job to stop with SIGTERM, and gives it as much time as it needs. */
+/* Sends SIGTERM to the job, without setting a deadline for it to exit. */
 void job_stop(struct job *job);
-/* Sends SIGTERM, and SIGKILL after a grace period, because another client may
- * take over what the job held. Further calls do nothing. */
+/* Sends SIGTERM to the job, followed by SIGKILL after a grace period, because
+ * another client may acquire the resource that the job held. Further calls do
+ * nothing. */
 void job_lose(const struct supervisor *supervisor, struct job *job);
 /* Returns true if the caller should call job_finish(). */
 bool job_is_done(const struct supervisor *supervisor, const struct job *job);
-/* Releases the job's resources and returns the command's exit status. Afterward
- * the caller may release what the job held. */
+/* Cleans up the job and returns the command's exit status. The caller may then
+ * release the lock or other resource that the job held. */
 int job_finish(struct supervisor *supervisor, struct job *job);
 
 #endif

@@ -44,8 +44,9 @@ bool terminal_is_lent(const struct terminal *terminal, pid_t group)
 {
     pid_t foreground = terminal->lent ? tcgetpgrp(terminal->fd) : -1;
 
-    /* The command may have passed the terminal on, possibly to a group that has
-     * exited since. The user's shell may also have taken it back. */
+    /* The command may have passed the terminal to another process group, which
+     * may have exited since. The user's shell may also have taken the terminal
+     * back. */
     return foreground > 1 && foreground != getpgrp() &&
            (foreground == group || process_is_descendant(foreground) ||
             (kill(-foreground, 0) != 0 && errno == ESRCH));
@@ -77,7 +78,8 @@ static _Noreturn void run_monitor(pid_t parent, long descriptors_max)
 
     (void)prctl(PR_SET_NAME, MONITOR_NAME);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    /* Other processes wait for the last copy of some descriptors to close. */
+    /* Close all descriptors, because other processes wait until every copy of
+     * certain descriptors is closed. */
     for (long fd = close_range(0, ~0U, 0) == 0 ? -1 : descriptors_max; fd >= 0;
          fd--) {
         (void)close((int)fd);
@@ -94,7 +96,8 @@ static _Noreturn void run_monitor(pid_t parent, long descriptors_max)
     (void)sigaddset(&awaited, SIGINT);
     (void)sigaddset(&awaited, SIGQUIT);
     (void)sigaddset(&awaited, SIGRTMAX);
-    /* Linux returns SIGRTMAX last, so no earlier signal is missed. */
+    /* Linux returns pending standard signals before SIGRTMAX, so the request to
+     * exit cannot overtake a terminal signal. */
     while (getppid() == parent) {
         if (sigwaitinfo(&awaited, &info) < 0) {
             continue;
@@ -179,7 +182,8 @@ static bool start_wake_timer(int ms, timer_t *timer)
     return true;
 }
 
-/* Consumes the pending SIGCONT, whose origin shows how a suspension ended. */
+/* Consumes any pending SIGCONT, and determines from its sender how the
+ * suspension ended. */
 static enum suspension take_continuation(void)
 {
     sigset_t set;

@@ -45,7 +45,8 @@ static void *watch_unread_signals(void *arg)
         if (number > 0) {
             (void)raise(number);
             (void)pthread_sigmask(SIG_UNBLOCK, set, NULL);
-            _exit(128 + number); /* Process 1 survives the signal. */
+            /* Reached only by PID 1, which is not terminated by the signal. */
+            _exit(128 + number);
         }
     }
     return NULL;

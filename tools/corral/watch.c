@@ -149,7 +149,8 @@ void cli_put_mail(struct cli *cli, const struct mail *mail)
 
 /* ---- waiting ------------------------------------------------------------- */
 
-/* group is the path of the watched group, or NULL. */
+/* Implements cli_follow() and cli_follow_group(). group is the path of the
+ * watched group, or NULL. */
 static int follow(struct cli *cli, int64_t events, const char *group)
 {
     struct mail *mail;

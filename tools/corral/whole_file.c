@@ -28,7 +28,7 @@ static int directory_length(const char *path)
     return slash == NULL ? 0 : (int)(slash - path) + 1;
 }
 
-/* Returns true if the link is in /proc, where it stands for an open file. */
+/* Returns true if the link is in /proc, where it refers to an open file. */
 static bool is_descriptor_link(const char *path)
 {
     char *directory = text_printf("%.*s.", directory_length(path), path);
@@ -45,9 +45,9 @@ static bool is_of_another_user(const struct stat *status)
     return status->st_uid != geteuid() && status->st_uid != 0;
 }
 
-/* Follows symbolic links from *path, which it replaces, even if the final
- * target does not exist yet. Stops at a link to an open descriptor. Returns
- * NULL, or the reason for a failure. */
+/* Follows symbolic links and replaces *path with the final target, which need
+ * not exist yet. Stops at a link to an open descriptor. Returns NULL on
+ * success, or the reason for the failure. */
 static const char *follow_links(char **path, bool *is_descriptor)
 {
     struct stat status;
@@ -61,7 +61,8 @@ static const char *follow_links(char **path, bool *is_descriptor)
         if (*is_descriptor) {
             return NULL;
         }
-        /* Another user could point the link at any file that we can replace. */
+        /* Refuse a link that another user owns, because that user could make
+         * this process overwrite an arbitrary file. */
         if (is_of_another_user(&status)) {
             return "the symbolic link belongs to another user (specify its "
                    "target instead)";
@@ -99,7 +100,7 @@ static int attach(const struct cli *cli, struct whole_file *file,
     }
     status = refuse(cli, path, strerror(errno));
     if (fd >= 0) {
-        (void)close(fd); /* Nothing has been written. */
+        (void)close(fd); /* Ignore errors because nothing was written. */
     }
     return status;
 }
@@ -186,7 +187,7 @@ int whole_file_end(const struct cli *cli, struct whole_file *file, int status)
         (fflush(file->file) != 0 || fsync(fileno(file->file)) != 0)) {
         status = fail(cli, file, status);
     }
-    /* main() checks stdout. */
+    /* Leave stdout open, because main() checks it for errors. */
     if (file->file != stdout && fclose(file->file) != 0) {
         status = fail(cli, file, status);
     }

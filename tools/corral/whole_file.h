@@ -23,8 +23,8 @@ struct whole_file {
  * reported, the caller must not call whole_file_end(). */
 int whole_file_begin(const struct cli *cli, const char *name, mode_t mode,
                      struct whole_file *file);
-/* Puts the file in place if status is CLI_OK, and removes the temporary file
- * otherwise. Returns the exit status. */
+/* Renames the temporary file to the target if status is CLI_OK, and removes the
+ * temporary file otherwise. Returns the exit status. */
 int whole_file_end(const struct cli *cli, struct whole_file *file, int status);
 
 #endif
