@@ -54,7 +54,7 @@ struct chapters {
     /* The store begins a new chapter after this many bytes of log. 0 disables
      * the limit. */
     atomic_uint_fast64_t chapter_bytes;
-    /* True if the history thread may have deleted files open. */
+    /* True if the history thread may be holding deleted files open. */
     atomic_bool files_open;
     /* The value of `removals` up to which the history thread has closed the
      * deleted files. */

@@ -96,8 +96,7 @@ void chapter_remove(const char *dir)
 }
 
 /* Returns true if the directory entry could belong to a chapter. Also accepts a
- * head file that is empty after a crash, or corrupted but still recognizable.
- */
+ * head file that is empty after a crash, or corrupted but recognizable. */
 static bool is_chapter_entry(const char *dir, const char *name)
 {
     char path[VOLUME_PATH_SIZE];
