@@ -94,8 +94,12 @@ static size_t whole_records(struct slice bytes)
     return at;
 }
 
-/* Skips ephemerals: all sessions end with a restore. */
-static int add_record(struct replica *r, const struct record_entry *entry)
+/* Validates a record. If the znode is to be restored, adds it to the tree and
+ * appends the record's bytes (raw) to staged, so that the tree and the disk
+ * agree. Ephemeral znodes are rejected, because a restore closes all sessions.
+ */
+static int add_record(struct replica *r, const struct record_entry *entry,
+                      struct slice raw, struct buf *staged)
 {
     struct restore *restore = r->restore;
     struct znode_record znode;
@@ -121,19 +125,42 @@ static int add_record(struct replica *r, const struct record_entry *entry)
      * ensemble. Clients send its record only to report the last zxid that they
      * know of. Also keep the current redactions, because the history survives a
      * restore. */
-    return slice_equal(znode.path, CONFIG_PATH) ||
-                   path_is_within(znode.path, SLICE_LITERAL(REDACTIONS_PATH))
-               ? 0
-               : tree_load(restore->tree, &znode);
+    if (slice_equal(znode.path, CONFIG_PATH) ||
+        path_is_within(znode.path, SLICE_LITERAL(REDACTIONS_PATH))) {
+        return 0;
+    }
+    buf_append(staged, raw);
+    return tree_load(restore->tree, &znode);
+}
+
+/* Adds a list of complete records to the tree and to the staged checkpoint. */
+static bool add_records(struct replica *r, struct slice list)
+{
+    struct record_entry entry;
+    struct buf staged = {0};
+    struct slice rest = list;
+    int err;
+
+    while ((err = record_next(&rest, &entry)) == 0) {
+        err = add_record(r, &entry, slice_make(list.ptr, list.len - rest.len),
+                         &staged);
+        if (err != 0) {
+            break;
+        }
+        list = rest;
+    }
+    if (err == ERR_NOT_FOUND) {
+        ask(r, STORE_SNAP_CHUNK, buf_bytes(&staged));
+    }
+    buf_finish(&staged);
+    return err == ERR_NOT_FOUND;
 }
 
 /* The bytes may end in the middle of a record. */
 static enum zk_code add(struct replica *r, struct slice bytes)
 {
     struct restore *restore = r->restore;
-    struct record_entry entry;
-    struct slice list, whole;
-    int err;
+    struct slice whole;
 
     if (status_disk_low(r)) {
         return ZK_QUOTA_EXCEEDED;
@@ -142,19 +169,11 @@ static enum zk_code add(struct replica *r, struct slice bytes)
         return ZK_BAD_ARGUMENTS;
     }
     buf_append(&restore->rest, bytes);
-    list = buf_bytes(&restore->rest);
-    list.len = whole_records(list);
-    whole = list;
-    while ((err = record_next(&list, &entry)) == 0) {
-        err = add_record(r, &entry);
-        if (err != 0) {
-            break;
-        }
-    }
-    if (err != ERR_NOT_FOUND) {
+    whole = buf_bytes(&restore->rest);
+    whole.len = whole_records(whole);
+    if (!add_records(r, whole)) {
         return ZK_BAD_ARGUMENTS;
     }
-    ask(r, STORE_SNAP_CHUNK, whole);
     restore->rest.len -= whole.len;
     memmove(restore->rest.data, restore->rest.data + whole.len,
             restore->rest.len);

@@ -136,6 +136,22 @@ def test_a_restore_keeps_the_redactions() -> None:
         equal(values(away.address, '/key'), [None, b'public'])
 
 
+def test_a_backup_with_redactions_restores_into_another_ensemble() -> None:
+    with CorralServer(CONFIG) as source:
+        backup = source.data_dir + '/backup'
+        leak(source.address, '/key')
+        redact(source.address, '/key')
+        Cli(source.hosts, CORRAL_AUTH='digest:' + SUPER)('backup', backup)
+        with CorralServer(CONFIG) as target:
+            Cli(target.hosts, CORRAL_AUTH='digest:' + SUPER)(
+                'restore', '--yes', backup)
+            equal(Cli(target.hosts)('get', '/key'), 'public')
+            target.kill()
+            cli = Cli(target.start().hosts)
+            equal(cli('get', '/key'), 'public')
+            assert 'redactions' not in cli('ls', '/zookeeper')
+
+
 def test_a_redaction_survives_a_server_without_a_history() -> None:
     with CorralServer(CONFIG + 'historyBytes=0\n') as server:
         leak(server.address, '/key')
