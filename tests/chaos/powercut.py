@@ -403,11 +403,14 @@ def disk_full():
                 raise Lost('no deletes on a full disk: %r' % (reply,))
         xid += 100
         world.disk.free_bytes(1 << 40)
+        paths = ['/n%d' % i for i in range(50, made)]
 
         def create():
             nonlocal xid
             xid += 1
             reply, _ = conn.call(xid, 'create', path='/m%d' % xid, data=data)
+            if reply[2] == 0:
+                paths.append('/m%d' % xid)
             return reply[2]
 
         corral_server.wait_for(lambda: create() == 0,
@@ -421,10 +424,15 @@ def disk_full():
         reply, _ = conn.call(1, 'getData', path='/n50')
         if reply[2] != 0:
             raise Lost('after a start on a full disk: %r' % (reply,))
-        corral_server.wait_for(lambda: create() == -125, 'a refused write')
-        for i in range(50, made):
+        # The start can free space by dropping the history and obsolete
+        # checkpoint files, so fill the disk again before deleting everything.
+        if not any(create() == -125 for _ in range(2000)):
+            raise Lost('no write was refused after a start on a full disk')
+        for path in list(paths):
             xid += 1
-            conn.call(xid, 'delete', path='/n%d' % i)
+            reply, _ = conn.call(xid, 'delete', path=path)
+            if reply[2] != 0:
+                raise Lost('no deletes on a full disk: %r' % (reply,))
         corral_server.wait_for(lambda: create() == 0, 'room by deletes')
         world.disk.free_bytes(1 << 40)
     print('disk-full: refused after %d creates, healed, started full' % made)
