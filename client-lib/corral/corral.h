@@ -41,8 +41,9 @@
  * CORRAL_INVALID_STATE, and closing or destroying them has no effect. The child
  * process can open a new client.
  *
- * Cancellation. The blocking forms are cancellation points. A canceled request
- * continues, and its result is discarded. See docs/client.md.
+ * Cancellation. The blocking forms are cancellation points, with the exceptions
+ * listed in docs/client.md. A canceled request continues, and its result is
+ * discarded.
  *
  * Compatibility. New releases add fields at the end of structs named
  * ..._options; 0 in a new field keeps the old behaviour. No other struct that
