@@ -39,6 +39,8 @@ void asking_finish(struct asking *asking)
     }
     buf_finish(&asking->window.bytes);
     buf_finish(&asking->parent.path);
+    buf_finish(&asking->unfenced_then.path);
+    buf_finish(&asking->unfenced_now.path);
     buf_finish(&asking->deleted);
     mem_free(asking->entries);
     arena_destroy(asking->scratch);
@@ -81,6 +83,10 @@ void asking_check(struct asking *asking)
 
         if (err != 0) {
             asking->err = err;
+            /* A walk may have skipped znodes that the index failed to read. */
+            for (size_t i = 0; i < SAVED_WALKS; i++) {
+                sources->saved_walks[i].expires_ms = 0;
+            }
         } else if (c->index != NULL) {
             chapter_trim_index(c);
         }

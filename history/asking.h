@@ -14,12 +14,27 @@ struct ancestor_check {
     int64_t expires_ms;
 };
 
+/* The progress of a state query that was interrupted before it found the first
+ * entry of its page. The next attempt continues from here. */
+#define SAVED_WALKS 8
+struct saved_walk {
+    uint64_t key; /* a hash of the request */
+    uint64_t conn_id;
+    zxid_t zxid;
+    size_t top_len; /* the length of the request's path */
+    /* The client may read all ancestors of this path from top_len on. */
+    struct buf path;
+    bool finished; /* No entries remain at or below the path. */
+    int64_t expires_ms;
+};
+
 /* What questions are answered from. */
 struct sources {
     struct shelf shelf;
     struct indexing indexing;
     struct forgotten forgotten;
     struct ancestor_check ancestor_checks[ANCESTOR_CHECKS];
+    struct saved_walk saved_walks[SAVED_WALKS];
     bool skip_acl;
 };
 
@@ -40,6 +55,15 @@ struct open_parent {
     zxid_t since;
 };
 
+/* The last path to which no subtree ACL denied access. Checks of related paths
+ * skip the ancestors that they share with this path. */
+struct unfenced_path {
+    const struct chapter *chapter;
+    zxid_t zxid;
+    enum zk_perm perm;
+    struct buf path;
+};
+
 struct asking {
     struct sources *sources;
     const struct history_question *question;
@@ -57,6 +81,7 @@ struct asking {
     size_t steps; /* changes or names that it has looked at */
     struct value_window window;
     struct open_parent parent;
+    struct unfenced_path unfenced_then, unfenced_now;
     /* The cache of rights_now(): the last deleted path that was checked, the
      * path length of its nearest existing ancestor, and whether the client may
      * read that ancestor. */

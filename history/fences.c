@@ -53,12 +53,63 @@ static bool refuses(struct asking *asking, struct sight sight,
                        asking->question->auth_count);
 }
 
+/* Returns the length of the longest common ancestor of two paths, which may be
+ * one of the paths itself. Returns 0 if either path is empty. */
+static size_t common_ancestor_len(struct slice a, struct slice b)
+{
+    size_t shorter = min_size(a.len, b.len), common = min_size(shorter, 1);
+
+    for (size_t len = 1; len <= shorter && a.ptr[len - 1] == b.ptr[len - 1];
+         len++) {
+        if ((len == a.len || a.ptr[len] == '/') &&
+            (len == b.len || b.ptr[len] == '/')) {
+            common = len;
+        }
+    }
+    return common;
+}
+
+/* Returns the path length of the outermost subtree ACL that denies access to
+ * sight.path, or 0 if there is none. */
+static size_t outermost_refusing(struct asking *asking, struct sight sight,
+                                 enum zk_perm perm)
+{
+    struct unfenced_path *known = sight.position.zxid == UINT64_MAX
+                                      ? &asking->unfenced_now
+                                      : &asking->unfenced_then;
+    struct slice subject = sight.path;
+    size_t passed = 0, refusing = 0;
+
+    if (known->chapter == sight.chapter && known->zxid == sight.position.zxid &&
+        known->perm == perm) {
+        passed = common_ancestor_len(buf_bytes(&known->path), subject);
+    }
+    for (size_t len = passed + 1;
+         refusing == 0 && len <= min_size(subject.len, FENCE_PATH_MAX); len++) {
+        if (len == 1 || len == subject.len || subject.ptr[len] == '/') {
+            sight.path = slice_make(subject.ptr, len);
+            if (refuses(asking, sight, perm)) {
+                refusing = len;
+            } else {
+                passed = len;
+            }
+        }
+    }
+    known->chapter = sight.chapter;
+    known->zxid = sight.position.zxid;
+    known->perm = perm;
+    buf_clear(&known->path);
+    buf_append(&known->path, slice_make(subject.ptr, passed));
+    return refusing;
+}
+
 size_t fences_refusing(struct asking *asking, struct sight sight,
                        enum zk_perm perm)
 {
     struct index *index = sight.chapter->index;
     struct slice subject = sight.path;
     struct past_node parent;
+    size_t len;
 
     sight.position = position_after(sight.position.zxid);
     if (asking->super || index_latest(index, FENCES, &parent) == NODE_UNKNOWN ||
@@ -71,14 +122,7 @@ size_t fences_refusing(struct asking *asking, struct sight sight,
     if (path_is_within(subject, QUOTA_ROOT)) {
         subject = slice_after(subject, QUOTA_ROOT.len);
     }
-    subject = subject.len == 0 ? SLICE_LITERAL("/") : subject;
-    for (size_t len = 1; len <= min_size(subject.len, FENCE_PATH_MAX); len++) {
-        if (len == 1 || len == subject.len || subject.ptr[len] == '/') {
-            sight.path = slice_make(subject.ptr, len);
-            if (refuses(asking, sight, perm)) {
-                return fences_existed(index, sight.position) ? len : 0;
-            }
-        }
-    }
-    return 0;
+    sight.path = subject.len == 0 ? SLICE_LITERAL("/") : subject;
+    len = outermost_refusing(asking, sight, perm);
+    return len > 0 && fences_existed(index, sight.position) ? len : 0;
 }

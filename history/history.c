@@ -44,6 +44,9 @@ void history_close(struct history *history)
         return;
     }
     followers_finish(&history->followers);
+    for (size_t i = 0; i < SAVED_WALKS; i++) {
+        buf_finish(&history->sources.saved_walks[i].path);
+    }
     forgotten_finish(&history->sources.forgotten);
     shelf_finish(&history->sources.shelf);
     mem_free(history);

@@ -143,6 +143,67 @@ Test(history_steps, the_ancestors_of_a_deep_path_are_checked_over_several_pages)
     buf_finish(&path);
 }
 
+/* Creates a chain of znodes below /, and returns the deepest path in *path. */
+static void create_chain(struct buf *path, int depth, int name_len)
+{
+    for (int i = 0; i < depth; i++) {
+        buf_printf(path, "/%0*d", name_len, 0);
+        change("create %s", buf_text(path));
+    }
+}
+
+Test(history_steps, a_state_returns_to_a_deep_path_in_several_attempts)
+{
+    struct zk_history_request request =
+        about(ZK_HISTORY_STATE, "/", ZK_HISTORY_NOW);
+    struct buf path = {0};
+
+    create_chain(&path, 400, 199);
+    change("create %.200s/sibling; create /z", buf_text(&path));
+    (void)log_of("/z");
+    request.next = buf_bytes(&path);
+    request.limit = 1;
+    (void)ask(request);
+    cr_expect_gt(past.tries, 1);
+    cr_assert_eq(past.reply.history.entries_count, 1);
+    cr_expect(slice_equal_text(
+        slice_after(past.reply.history.entries[0].path, 200), "/sibling"));
+
+    /* The walk must not skip the checks on its way down. */
+    change("create %s/secret", buf_text(&path));
+    change("acl %.70000s @anna", buf_text(&path));
+    (void)ask(request);
+    cr_expect_eq(past.reply.history.entries[0].path.len, 208);
+    past.user = "anna";
+    (void)ask(request);
+    cr_expect_eq(past.reply.history.entries[0].path.len, path.len + 7);
+    buf_finish(&path);
+}
+
+Test(history_steps, a_state_checks_each_ancestor_for_a_subtree_acl_only_once)
+{
+    struct zk_history_request request =
+        about(ZK_HISTORY_STATE, "/0", ZK_HISTORY_NOW);
+    struct buf path = {0};
+
+    change("create /other; create " FENCES_PATH);
+    change("create " FENCES_PATH "/%%2Fother @anna");
+    create_chain(&path, 300, 1);
+    (void)ask(request);
+    cr_expect_eq(past.reply.history.entries_count, 300);
+    cr_expect(slice_is_absent(past.reply.history.next));
+    buf_finish(&path);
+}
+
+Test(history_steps, a_subtree_acl_applies_after_a_path_with_the_same_prefix)
+{
+    change("create /t; create /t/a; create /t/a/x; create /t/ab open");
+    change("create /t/abc secret; create " FENCES_PATH);
+    change("create " FENCES_PATH "/%%2Ft%%2Fabc @anna");
+    expect_text(state_of("/t", ZK_HISTORY_NOW),
+                "/t, /t/a, /t/a/x, /t/ab=open, /t/abc closed");
+}
+
 Test(history_steps, a_session_with_long_paths_is_indexed_in_pieces)
 {
     enum { COUNT = 60, NAME_LEN = 100000 };
