@@ -11,8 +11,8 @@
 
 #define ARENA_SIZE ((size_t)16 << 10)
 #define SCRATCH_SIZE 512
-/* The work limit of one page, which takes a few tens of milliseconds. */
-#define PAGE_WORK (UINT64_C(24) << 20)
+/* Converts the units of base/budget.h to those of index_take_work(). */
+#define WORK_PER_BUDGET_UNIT 256
 
 void asking_init(struct asking *asking, struct sources *sources,
                  const struct history_question *question)
@@ -93,13 +93,29 @@ void asking_check(struct asking *asking)
     }
 }
 
-bool asking_has_worked(struct asking *asking, unsigned pages)
+uint64_t asking_work(struct asking *asking)
 {
     for (struct chapter *c = asking->sources->shelf.oldest; c != NULL;
          c = c->newer) {
         asking->work += c->index == NULL ? 0 : index_take_work(c->index);
     }
-    return asking->work > pages * PAGE_WORK;
+    return asking->work;
+}
+
+bool asking_has_worked(struct asking *asking, unsigned pages)
+{
+    return asking_work(asking) > pages * PAGE_WORK;
+}
+
+bool asking_acl_allows(struct asking *asking, const struct zk_acl *acl,
+                       size_t count, enum zk_perm perm)
+{
+    const struct history_question *question = asking->question;
+
+    asking->work += WORK_PER_BUDGET_UNIT *
+                    acl_allows_cost(count, acl_stored_bytes(acl, count),
+                                    question->auth_count);
+    return acl_allows(acl, count, perm, question->auth, question->auth_count);
 }
 
 bool asking_covers(const struct asking *asking, struct slice path)

@@ -4,8 +4,11 @@
 
 #include "history/forget.h"
 
-/* An ancestor_check records the progress of rights_parents() for one change to
- * a very deep path, so that the connection's next page can resume the check. */
+/* The work limit of one page, which takes a few tens of milliseconds. */
+#define PAGE_WORK (UINT64_C(24) << 20)
+
+/* An ancestor_check records the progress of an expensive rights_parents() for
+ * one change, so that the connection's next page can resume the check. */
 #define ANCESTOR_CHECKS 64
 struct ancestor_check {
     uint64_t conn_id;
@@ -105,10 +108,15 @@ bool asking_find_live(struct asking *asking);
 /* Drops indexes that have failed meanwhile, and sets asking->err then. Ends the
  * lifetime of the entries' ACLs. */
 void asking_check(struct asking *asking);
+/* Returns the work that the query has done so far. */
+uint64_t asking_work(struct asking *asking);
 /* Returns true if the query has exceeded `pages` times the work limit of a
  * page. Counting steps is not enough, because long paths and ACLs make the cost
  * of a step vary widely. */
 bool asking_has_worked(struct asking *asking, unsigned pages);
+/* Checks an ACL against the client's identities, and charges for the work. */
+bool asking_acl_allows(struct asking *asking, const struct zk_acl *acl,
+                       size_t count, enum zk_perm perm);
 bool asking_covers(const struct asking *asking, struct slice path);
 /* Sets the outcome ZK_HISTORY_UNKNOWN. */
 void asking_unknown(struct asking *asking, const char *reason);
@@ -142,7 +150,7 @@ bool rights_node(struct asking *asking, struct sight sight,
                  const struct past_node *node, enum zk_perm perm);
 /* Returns true if the client has READ permission on every ancestor of
  * sight.path within the requested subtree, both at sight.position and now. If
- * the check reaches the work limit of the page, returns false and sets
+ * the check alone exceeds the work limit of a page, returns false and sets
  * asking->interrupted. The caller must then end the page before this change. */
 bool rights_parents(struct asking *asking, struct sight sight);
 

@@ -5,7 +5,6 @@
 #include "history/asking.h"
 #include "proto/fence.h"
 #include "proto/path.h"
-#include "znode/acl.h"
 #include "znode/quota.h"
 
 #define FENCES SLICE_LITERAL(FENCES_PATH)
@@ -21,7 +20,7 @@ static bool fences_existed(struct index *index, struct position position)
     if (index_node_at(index, FENCES, position, &parent) != NODE_EXISTS) {
         return false;
     }
-    acl = index_acl(index, parent.acl, &count);
+    acl = index_peek_acl(index, parent.acl, &count);
     return parent.children.count > 0 && fence_is_parent_acl(acl, count);
 }
 
@@ -47,10 +46,9 @@ static bool refuses(struct asking *asking, struct sight sight,
         index_node_at(index, path, sight.position, &node) != NODE_EXISTS) {
         return false;
     }
-    acl = index_acl(index, node.acl, &count);
+    acl = index_peek_acl(index, node.acl, &count);
     return node.data.size > 0 || count == 0 ||
-           !acl_allows(acl, count, perm, asking->question->auth,
-                       asking->question->auth_count);
+           !asking_acl_allows(asking, acl, count, perm);
 }
 
 /* Returns the length of the longest common ancestor of two paths, which may be

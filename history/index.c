@@ -314,6 +314,7 @@ void index_flush(struct index *index)
 static void caches_init(struct index *index)
 {
     index->arena = arena_create(ARENA_SIZE);
+    index->peeked_acl = arena_create(ARENA_SIZE);
     map_init(&index->nodes, index->hash_seed);
     map_init(&index->acls_by_number, index->hash_seed);
     map_init(&index->acls_by_bytes, index->hash_seed);
@@ -324,6 +325,7 @@ static void caches_finish(struct index *index)
     map_finish(&index->nodes);
     map_finish(&index->acls_by_number);
     map_finish(&index->acls_by_bytes);
+    arena_destroy(index->peeked_acl);
     arena_destroy(index->arena);
 }
 

@@ -132,6 +132,10 @@ uint64_t index_add_acl(struct index *index, const struct zk_acl *acl,
 /* A list that refuses everybody if the index has failed. */
 const struct zk_acl *index_acl(struct index *index, uint64_t acl,
                                size_t *count);
+/* Like index_acl(), but does not add to a full cache. The result is valid only
+ * until the index is used again. */
+const struct zk_acl *index_peek_acl(struct index *index, uint64_t acl,
+                                    size_t *count);
 
 void index_add_change(struct index *index, struct slice path,
                       struct position position,

@@ -98,6 +98,7 @@ struct index {
     struct arena *arena;
     struct map nodes, acls_by_number, acls_by_bytes;
     struct cached_node *changed;
+    struct arena *peeked_acl; /* holds the result of index_peek_acl() */
     uint64_t hash_seed;
     struct child_search searches[SEARCHES];
     size_t searches_begun;

@@ -15,18 +15,30 @@ struct cached_acl {
     size_t count;
 };
 
-/* NULL: the bytes are no ACL. */
+/* Returns NULL if the bytes are not an ACL. The result points into them. */
+static struct cached_acl *parse_acl(struct index *index, struct slice bytes,
+                                    struct arena *arena)
+{
+    struct cached_acl *parsed = ARENA_NEW(arena, struct cached_acl, 1);
+    struct jute_reader reader;
+
+    jute_reader_init(&reader, bytes);
+    parsed->count = read_vector_acl(&reader, arena, &parsed->acl);
+    if (reader.err != 0) {
+        index_doubt(index, "an ACL does not parse");
+        return NULL;
+    }
+    return parsed;
+}
+
+/* Returns NULL if the bytes are not an ACL. */
 static struct cached_acl *cache_acl(struct index *index, uint64_t number,
                                     struct slice bytes)
 {
-    struct cached_acl *cached = ARENA_NEW(index->arena, struct cached_acl, 1);
     struct slice copy = arena_copy(index->arena, bytes);
-    struct jute_reader reader;
+    struct cached_acl *cached = parse_acl(index, copy, index->arena);
 
-    jute_reader_init(&reader, copy);
-    cached->count = read_vector_acl(&reader, index->arena, &cached->acl);
-    if (reader.err != 0) {
-        index_doubt(index, "an ACL does not parse");
+    if (cached == NULL) {
         return NULL;
     }
     map_add_number(&index->acls_by_number, &cached->by_number, number);
@@ -61,7 +73,8 @@ uint64_t index_add_acl(struct index *index, const struct zk_acl *acl,
     return index->progress.acls;
 }
 
-const struct zk_acl *index_acl(struct index *index, uint64_t acl, size_t *count)
+static const struct zk_acl *find_acl(struct index *index, uint64_t acl,
+                                     bool keep, size_t *count)
 {
     static const struct zk_acl nobody = {
         .id = {{(const uint8_t *)"world", 5}, {(const uint8_t *)"anyone", 6}}};
@@ -79,11 +92,26 @@ const struct zk_acl *index_acl(struct index *index, uint64_t acl, size_t *count)
     if (link != NULL) {
         cached = MAP_ENTRY(link, struct cached_acl, by_number);
     } else if (index_get(index)) {
-        cached = cache_acl(index, acl, buf_bytes(&index->value));
+        struct slice bytes = buf_bytes(&index->value);
+
+        arena_reset(index->peeked_acl);
+        cached = keep ? cache_acl(index, acl, bytes)
+                      : parse_acl(index, bytes, index->peeked_acl);
     }
     *count = cached == NULL ? 1 : cached->count;
     index->work += WORK_CACHED * *count; /* The caller checks every entry. */
     return cached == NULL ? &nobody : cached->acl;
+}
+
+const struct zk_acl *index_acl(struct index *index, uint64_t acl, size_t *count)
+{
+    return find_acl(index, acl, true, count);
+}
+
+const struct zk_acl *index_peek_acl(struct index *index, uint64_t acl,
+                                    size_t *count)
+{
+    return find_acl(index, acl, arena_used(index->arena) <= CACHE_BYTES, count);
 }
 
 /* Keys have their positions inverted: a seek finds the newest one first. */

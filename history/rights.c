@@ -2,12 +2,7 @@
  * index, so that the loop's tree is never needed. */
 #include "history/asking.h"
 #include "proto/path.h"
-#include "znode/acl.h"
 
-/* The minimum path length for which an ancestor check can be resumed. It
- * exceeds the length of any path for which a subtree ACL can produce an
- * event. */
-#define RESUMABLE_PATH_MIN 2048
 #define CHECK_LIFETIME_MS 10000
 
 bool rights_fences(struct asking *asking, struct sight sight, enum zk_perm perm)
@@ -24,9 +19,8 @@ bool rights_acl(struct asking *asking, struct chapter *chapter, uint64_t acl,
     if (asking->super || asking->sources->skip_acl) {
         return true;
     }
-    list = index_acl(chapter->index, acl, &count);
-    return acl_allows(list, count, perm, asking->question->auth,
-                      asking->question->auth_count);
+    list = index_peek_acl(chapter->index, acl, &count);
+    return asking_acl_allows(asking, list, count, perm);
 }
 
 /* For a node that the live chapter never had. If an older one ends with it, it
@@ -166,28 +160,37 @@ bool rights_node(struct asking *asking, struct sight sight,
            own_last_acl_allows(asking, sight, node->czxid, perm);
 }
 
-/* Returns the slot that stores the progress of this check, or NULL if the path
- * is too short to need a slot. If concurrent checks collide in one slot, they
- * repeat some work but remain correct. */
-static struct ancestor_check *find_check(struct asking *asking,
-                                         struct sight sight)
+/* Returns the path length from which an interrupted check of this change
+ * continues, or the length of the whole path if there is no such check. */
+static size_t restore_check(struct asking *asking, struct sight sight)
 {
-    int64_t now_ms = asking->sources->shelf.now.monotonic_ms;
-    uint64_t conn_id = asking->question->conn_id;
-    struct position at = sight.position;
-    struct ancestor_check *check;
+    for (size_t i = 0; i < ANCESTOR_CHECKS; i++) {
+        struct ancestor_check *check = &asking->sources->ancestor_checks[i];
 
-    if (sight.path.len < RESUMABLE_PATH_MIN) {
-        return NULL;
+        if (asking->sources->shelf.now.monotonic_ms < check->expires_ms &&
+            check->conn_id == asking->question->conn_id &&
+            check->position.zxid == sight.position.zxid &&
+            check->position.part == sight.position.part) {
+            check->expires_ms = 0;
+            return min_size(check->checked_len, sight.path.len);
+        }
     }
-    check =
-        &asking->sources->ancestor_checks[(conn_id + 7 * (at.zxid + at.part)) %
-                                          ANCESTOR_CHECKS];
-    if (check->conn_id != conn_id || check->position.zxid != at.zxid ||
-        check->position.part != at.part || now_ms >= check->expires_ms) {
-        *check = (struct ancestor_check){conn_id, at, sight.path.len, 0};
+    return sight.path.len;
+}
+
+/* Saves the progress of a check in the slot that expires first. */
+static void save_check(struct asking *asking, struct sight sight,
+                       size_t checked_len)
+{
+    struct ancestor_check *checks = asking->sources->ancestor_checks;
+    struct ancestor_check *check = checks;
+
+    for (size_t i = 1; i < ANCESTOR_CHECKS; i++) {
+        check = checks[i].expires_ms < check->expires_ms ? &checks[i] : check;
     }
-    return check;
+    *check = (struct ancestor_check){
+        asking->question->conn_id, sight.position, checked_len,
+        asking->sources->shelf.now.monotonic_ms + CHECK_LIFETIME_MS};
 }
 
 /* Subtree ACLs are checked only for the parent, because that check covers all
@@ -197,8 +200,11 @@ bool rights_parents(struct asking *asking, struct sight sight)
     struct open_parent *known = &asking->parent;
     struct index *index = sight.chapter->index;
     struct slice path = sight.path;
-    struct ancestor_check *check;
-    zxid_t since = 0;
+    /* The event of a subtree ACL has the position after its transaction, which
+     * does not identify a path. */
+    bool resumable = sight.position.part != UINT32_MAX;
+    uint64_t work_max;
+    zxid_t since;
 
     if (asking->super || path.len <= asking->request.path.len ||
         (known->chapter == sight.chapter &&
@@ -209,21 +215,14 @@ bool rights_parents(struct asking *asking, struct sight sight)
     if (!fences_allow_now(asking, path_parent(path), ZK_PERM_READ)) {
         return false;
     }
-    check = find_check(asking, sight);
-    if (check != NULL && check->checked_len < path.len) {
-        path.len = check->checked_len;
-        since = UINT64_MAX;
-    }
-    if (check != NULL) {
-        check->expires_ms = 0;
-    }
-    for (size_t start = path.len; path.len > asking->request.path.len;) {
+    work_max = asking_work(asking) + PAGE_WORK;
+    path.len = restore_check(asking, sight);
+    since = path.len < sight.path.len ? UINT64_MAX : 0;
+    while (path.len > asking->request.path.len) {
         struct past_node node;
 
-        if (check != NULL && path.len < start && asking_has_worked(asking, 1)) {
-            check->checked_len = path.len;
-            check->expires_ms =
-                asking->sources->shelf.now.monotonic_ms + CHECK_LIFETIME_MS;
+        if (resumable && asking_work(asking) > work_max) {
+            save_check(asking, sight, path.len);
             asking->interrupted = true;
             return false;
         }

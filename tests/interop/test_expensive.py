@@ -6,10 +6,11 @@ writing."""
 import os
 import sys
 import threading
-from typing import List, Optional
+from typing import List, Optional, Tuple
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import expensive_requests as table  # noqa: E402
+import history_wire as history  # noqa: E402
 import named_tests  # noqa: E402
 from corral_server import wait_for  # noqa: E402
 from ensemble import Ensemble, Member  # noqa: E402
@@ -125,6 +126,52 @@ def test_a_follower_that_applies_slowly_stays_within_its_memory() -> None:
                  int(follower.info(30).get('Zxid', '0'), 16) >= last,
                  'the follower to catch up', 120)
         assert follower.alive()
+
+
+def test_a_history_query_does_not_keep_the_acls_of_all_ancestors() -> None:
+    """The znodes no longer exist, but the query checks two large ACLs for each
+    of them. Together, the ACLs exceed the server's memory."""
+    paths = [table.DEEP[:2 * n] for n in range(1, 121)]
+
+    def acl(variant: int) -> List[Tuple[int, str, str]]:
+        return [(31, 'world', 'anyone')] + [
+            (31, 'digest', '%d-%s:hash' % (variant, table.user(n)))
+            for n in range(999)]
+
+    with table.start(servers=1) as ensemble:
+        server = ensemble.leader()
+        with history.Wire(server.address) as wire:
+            for n, path in enumerate(paths):
+                zxid = wire.must('create', path=path, acl=acl(n))[0]
+            for n, path in enumerate(reversed(paths)):
+                wire.must('setACL', path=path, acl=acl(-1 - n))
+                wire.must('delete', path=path)
+            wire.ask(history.LOG, '/none')  # builds the indexes
+        assert server.stop() == 0
+        if server.prefix:
+            server.prefix = ['prlimit', '--data=%d' % (256 << 20)]
+        server.start().wait_serving()
+        with history.Wire(server.address) as wire:
+            log = wire.ask(history.LOG, '/', depth=history.ALL, zxid=zxid,
+                           sinceZxid=zxid - 1)
+        assert [entry['path'] for entry in log['entries']] == [
+            paths[-1].encode()]
+
+
+def test_a_history_page_ends_when_acl_checks_are_expensive() -> None:
+    """Each check compares the ACL's entries with all of the client's ids."""
+    paths = [table.DEEP[:2 * n] for n in range(1, 201)]
+    with table.start(servers=1) as ensemble, \
+            history.Wire(ensemble.leader().address) as wire:
+        for n in range(60):
+            wire.must('auth', scheme='digest', auth=table.user(n) + ':secret')
+        for path in paths:
+            zxid = wire.must('create', path=path, acl=table.OWN_ACL)[0]
+        query = {'depth': history.ALL, 'zxid': zxid - 1}
+        page = wire.page(history.CHANGES, '/', **query)
+        assert page['entries'] == [] and page['next'] is not None
+        assert [entry['path'] for entry in wire.ask(
+            history.CHANGES, '/', **query)['entries']] == [paths[-1].encode()]
 
 
 if __name__ == '__main__':
