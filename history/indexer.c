@@ -9,12 +9,15 @@
 #include "proto/stored_value.h"
 #include "proto/txn.h"
 #include "store/checkpoint.h"
+#include "znode/acl.h"
 #include "znode/tree.h"
 
 #define BYTES_PER_UNIT 4096
 /* Long paths count as extra work, because each change stores its path in about
  * six keys and the whole batch is held in memory. */
 #define PATH_BYTES_PER_UNIT 256
+/* Unlike data, an ACL is copied into the batch and into the cache. */
+#define ACL_BYTES_PER_UNIT 512
 #define ARENA_SIZE ((size_t)16 << 10)
 
 struct base_loader {
@@ -23,6 +26,7 @@ struct base_loader {
     struct run_merge merge;
     struct arena *arena;
     struct position position; /* of the next node */
+    size_t acl_bytes;         /* of the last record */
 };
 
 /* One transaction. */
@@ -33,7 +37,7 @@ struct adding {
     struct change_listener listener;
     struct slice rest; /* of its payload: stored_value_next() */
     struct position position;
-    size_t path_bytes; /* the total path length of the changes so far */
+    size_t path_bytes, acl_bytes; /* of the changes so far */
 };
 
 /* in: the file, and the offset of message in it. */
@@ -160,6 +164,7 @@ static int add_entry(struct base_loader *loader, struct index *index)
         return volume_damage(&loader->volume, cursor->run->path, block.offset,
                              "a node does not parse");
     }
+    loader->acl_bytes = acl_stored_bytes(record.acl, record.acl_count);
     return add_znode(loader, index, &record,
                      place_of(stored_value_of_znode(entry.value),
                               cursor->block.data, block));
@@ -218,7 +223,9 @@ int base_loader_run(struct base_loader *loader, struct index *index,
         }
         done += entry->raw.len / BYTES_PER_UNIT +
                 entry->key.len / PATH_BYTES_PER_UNIT;
+        loader->acl_bytes = 0;
         err = add_entry(loader, index);
+        done += loader->acl_bytes / ACL_BYTES_PER_UNIT;
         err = err != 0 ? err : run_merge_next(&loader->merge);
     }
     return err;
@@ -230,6 +237,13 @@ const char *base_loader_failure(const struct base_loader *loader)
 }
 
 /* ---- transactions */
+
+static uint64_t add_acl(struct adding *adding, const struct zk_acl *acl,
+                        size_t count)
+{
+    adding->acl_bytes += acl_stored_bytes(acl, count);
+    return index_add_acl(adding->index, acl, count);
+}
 
 static void finish_change(struct adding *adding, struct slice path,
                           struct past_change *change)
@@ -258,8 +272,7 @@ static bool create(struct adding *adding, const struct txn *op,
                  .ctime_ms = adding->txn->time_ms,
                  .mtime_ms = adding->txn->time_ms,
                  .owner = op->create.ephemeral_owner,
-                 .acl = index_add_acl(adding->index, op->create.acl,
-                                      op->create.acl_count),
+                 .acl = add_acl(adding, op->create.acl, op->create.acl_count),
                  .acl_zxid = zxid,
                  .children.pzxid = zxid,
                  .data = data}};
@@ -324,8 +337,7 @@ static bool add_op(struct adding *adding, const struct txn *op)
     } else {
         change.kind = ZK_HISTORY_ACL_SET;
         change.acl_before = node->acl;
-        node->acl = index_add_acl(adding->index, op->set_acl.acl,
-                                  op->set_acl.acl_count);
+        node->acl = add_acl(adding, op->set_acl.acl, op->set_acl.acl_count);
         node->acl_zxid = adding->position.zxid;
         node->aversion = op->set_acl.version;
     }
@@ -393,5 +405,6 @@ size_t indexer_add(struct index *index, const struct reader *reader,
     index_progress(index)->zxid = walk->zxid;
     index_progress(index)->log = reader_place(reader);
     return 1 + adding.position.part + walk->payload.len / BYTES_PER_UNIT +
-           adding.path_bytes / PATH_BYTES_PER_UNIT;
+           adding.path_bytes / PATH_BYTES_PER_UNIT +
+           adding.acl_bytes / ACL_BYTES_PER_UNIT;
 }
