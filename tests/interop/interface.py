@@ -148,6 +148,16 @@ def fields_of(source: str, text: bytes) -> Set[str]:
             for value in values for name in fields(value)}
 
 
+def read_only_status() -> int:
+    """Returns the exit status of a write to a server without a quorum."""
+    with Ensemble(servers=2, config='readonlymode.enabled=true\n') as ensemble:
+        ensemble.start().wait_serving()
+        survivor, other = ensemble.servers
+        other.kill()
+        wait_for(lambda: survivor.mode() == 'read-only', 'read-only mode')
+        return Cli(survivor.hosts).result('--read-only', 'create', '/a')[0]
+
+
 class Build:
     """The programs of one build, with three servers running. For each of
     KINDS, a method takes names and returns those that exist."""
@@ -250,8 +260,9 @@ class Build:
         self.root('create', '/s/closed', '', 'digest:other:secret:cdrwa')
         self.root('quota', 'set', '/s', '-N', '2')
         anybody = Cli(self.leader.hosts)
-        return {'%s %d' % (name, anybody.result(*shlex.split(command.format(
-            nobody=self.nobody, corral=os.path.join(BUILD, 'corral'))))[0])
+        return {'read-only %d' % read_only_status()} | {
+            '%s %d' % (name, anybody.result(*shlex.split(command.format(
+                nobody=self.nobody, corral=os.path.join(BUILD, 'corral'))))[0])
             for name, command in SITUATIONS.items()}
 
     def json(self, _: Iterable[str]) -> Set[str]:
