@@ -105,24 +105,58 @@ static bool closes_sessions(const struct making *making)
     return may_have_lost_writes(making) && !making->options->keep_sessions;
 }
 
+static int read_configured_members(struct making *making,
+                                   struct member_list *members)
+{
+    struct buf text = {0};
+    const char *wrong;
+
+    config_members_text(making->config, &text);
+    wrong = members_text_read(arena_copy(making->arena, buf_bytes(&text)),
+                              making->arena, members);
+    buf_finish(&text);
+    return wrong == NULL ? 0 : fail(wrong);
+}
+
+/* Adds this server, which the last membership record no longer contains, with
+ * the address from its own configuration. */
+static int add_removed_self(struct making *making)
+{
+    struct member_list configured;
+    const struct member *self = NULL;
+
+    if (making->config->ensemble) {
+        int err = read_configured_members(making, &configured);
+
+        if (err != 0) {
+            return err;
+        }
+        self = members_find(&configured, making->config->my_id);
+    }
+    if (self == NULL) {
+        return fail("this server was removed from the ensemble and its address "
+                    "is unknown; add the server.N lines to its configuration");
+    }
+    if (making->members.count >= MEMBERS_RECORD_MAX) {
+        return fail("this server was removed, and the ensemble already has the "
+                    "maximum number of members; use another server's data");
+    }
+    making->members = members_with(&making->members, self, making->arena);
+    return 0;
+}
+
 /* Of the last record, or of zoo.cfg. In the middle of a change both lists
  * count. */
 static int find_members(struct making *making)
 {
     const struct durable_state *durable = making->durable;
-    struct buf text = {0};
     struct members found;
-    const char *wrong;
 
     if (!has_members(making)) {
         return 0;
     }
     if (durable->members_count == 0) {
-        config_members_text(making->config, &text);
-        wrong = members_text_read(arena_copy(making->arena, buf_bytes(&text)),
-                                  making->arena, &making->members);
-        buf_finish(&text);
-        return wrong == NULL ? 0 : fail(wrong);
+        return read_configured_members(making, &making->members);
     }
     if (members_decode(
             blob_bytes(durable->members[durable->members_count - 1].payload),
@@ -138,7 +172,7 @@ static int find_members(struct making *making)
     }
     return members_find(&making->members, making->config->my_id) != NULL
                ? 0
-               : fail("this server was removed from the ensemble");
+               : add_removed_self(making);
 }
 
 /* 0: not known. */

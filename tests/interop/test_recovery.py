@@ -11,7 +11,7 @@ from typing import Any, Union
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import named_tests  # noqa: E402
 import zkwire  # noqa: E402
-from corral_server import CorralServer  # noqa: E402
+from corral_server import CorralServer, wait_for  # noqa: E402
 from ensemble import Ensemble, Member, corral, corrald  # noqa: E402
 
 Server = Union[CorralServer, Member]
@@ -106,6 +106,25 @@ def test_a_new_ensemble_closes_all_sessions() -> None:
         for place in (old_cursor, hex(lost)):
             run(three, 'follow', '--once', '--from', place, '/',
                 status=TOO_OLD)
+
+
+def test_a_removed_server_can_start_a_new_ensemble() -> None:
+    with Ensemble() as e:
+        e.start()
+        one, two, three = e.servers
+        run(one, 'create', '/kept', 'value')
+        run(one, 'member', 'remove', '3')
+        wait_for(lambda: 'it was removed' in three.log_text(), 'the removal')
+        for server in e.servers:
+            server.kill()
+        recover(three)
+        three.start().wait_serving()
+        assert run(three, 'get', '/kept') == 'value'
+        # The former members remain as observers and can be promoted.
+        two.wipe()
+        two.start()
+        run(three, 'member', 'promote', '--wait', '60s', '2')
+        assert run(two, 'get', '/kept') == 'value'
 
 
 def test_sessions_can_be_kept_if_nothing_was_lost() -> None:
