@@ -96,6 +96,7 @@ void admit_frame(struct replica *r, const struct replica_input *input)
     }
     frame = frame_decode(input->frame, r->now_ms);
     r->counts.received++;
+    r->counts.traffic.bytes_received += sizeof(int32_t) + input->frame.len;
     conn->counts.received++;
     /* A frame extends its session even if it has to wait. */
     conn_touch(r, conn);

@@ -66,6 +66,7 @@ void checkpoint_start(struct replica *r)
     job->exclusive = true;
     buf_clear(&job->bytes);
     r->checkpoint.taking = r->zxid_delivered;
+    r->checkpoint.started_ms = r->now_ms;
     r->checkpoint.txns = 0;
     r->checkpoint.txn_bytes = 0;
     r->checkpoint.dirty_since_ms = 0;
@@ -166,7 +167,7 @@ void checkpoint_result(struct replica *r, const struct store_result *result)
     r->checkpoint.seq = 0;
     r->checkpoint.zxid = r->checkpoint.taking;
     r->checkpoint.wall_ms = r->wall_ms;
-    r->counts.checkpoints++;
+    count_checkpoint(r, r->now_ms - r->checkpoint.started_ms);
     if (r->load.tree_outdated) {
         return; /* the log now belongs to the received snapshot */
     }

@@ -99,3 +99,9 @@ void count_commit(struct replica *r, const struct txn *txn)
         histogram_add(&r->counts.commits, ms < 0 ? 0 : (uint64_t)ms);
     }
 }
+
+void count_checkpoint(struct replica *r, int64_t taken_ms)
+{
+    r->counts.checkpoints++;
+    summary_add(&r->counts.checkpoint_ms, taken_ms);
+}

@@ -19,6 +19,8 @@ struct counts {
     uint64_t received, sent;
     struct inspect_summary latency; /* from request to reply */
     uint64_t auth_failed, sessions_expired, checkpoints, connections_refused;
+    struct inspect_traffic traffic;
+    struct inspect_summary checkpoint_ms;
     uint64_t ops[CLIENT_OPS_COUNT]; /* replies by operation */
     struct inspect_times times;
     /* Latencies in ms. answers: by enum zk_op_kind. commits: of txns, from the
@@ -84,6 +86,7 @@ void counts_reset(struct replica *r);
 void counts_note_times(struct replica *r);
 void count_answer(struct replica *r, struct conn *conn, enum zk_op op,
                   int32_t xid, int64_t taken_ms);
+void count_checkpoint(struct replica *r, int64_t taken_ms);
 void count_commit(struct replica *r, const struct txn *txn);
 
 #endif

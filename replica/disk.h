@@ -12,6 +12,7 @@ struct checkpoint {
     /* Parts sent to the disk thread but not yet written. */
     unsigned parts_unwritten;
     zxid_t taking;          /* zxid of the checkpoint being collected */
+    int64_t started_ms;     /* when its collection began */
     zxid_t zxid;            /* zxid of the last durable checkpoint */
     int64_t wall_ms;        /* when that became durable; 0: before the start */
     uint64_t txns;          /* delivered since the last checkpoint began */

@@ -201,6 +201,7 @@ static void take(struct replica *r, uint64_t server_id, uint64_t via,
             }
             break;
         case PEER_REVALIDATE:
+            r->counts.traffic.learner_resumes++;
             owner_on_revalidate(r, server_id, msg);
             break;
         case PEER_RECLAIM:

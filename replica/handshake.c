@@ -221,6 +221,7 @@ enum frame_outcome handshake_take(struct replica *r, struct conn *conn,
     conn->has_read_only = connect.has_read_only;
     conn->session_id = connect.request.session_id;
     if (conn->session_id != 0) {
+        r->counts.traffic.resumes++;
         wait.kind = WAIT_RESUME;
         wait.zxid_seen = connect.request.last_zxid_seen;
     }

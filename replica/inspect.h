@@ -18,6 +18,14 @@ struct inspect_summary {
     uint64_t count, sum, min, max, last;
 };
 
+/* Totals since the start. The srst command does not reset them. */
+struct inspect_traffic {
+    uint64_t bytes_received;      /* in the frames of clients */
+    uint64_t connections_dropped; /* lost without a closeSession request */
+    uint64_t resumes;             /* requests of clients to resume a session */
+    uint64_t learner_resumes;     /* such requests that learners forwarded */
+};
+
 /* Steps of a write of this server's clients. */
 enum inspect_step {
     INSPECT_PROPOSED, /* the leader's proposal has arrived here */
@@ -70,6 +78,9 @@ struct inspect_server {
     uint64_t watches, watches_data, watch_paths, watch_conns;
     uint64_t tree_digest, session_digest;
     uint64_t auth_failed, sessions_expired, checkpoints;
+    struct inspect_traffic traffic;
+    struct inspect_summary
+        checkpoint_ms;            /* from the start until it is durable */
     uint64_t connections_refused; /* clients refused in the handshake */
     const uint64_t *ops;          /* replies by row of client_ops */
     /* Latencies in ms since the start. Reads and writes count from their

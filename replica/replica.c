@@ -190,6 +190,7 @@ static void conn_input(struct replica *r, const struct replica_input *input)
     if (input->type == REPLICA_CLIENT_CLOSED) {
         admit_last_frames(r, conn);
         if (conn->state != CONN_GONE) {
+            r->counts.traffic.connections_dropped++;
             conn_close(r, conn, NULL);
         }
     } else if (input->type == REPLICA_CLIENT_DRAINED) {

@@ -94,6 +94,22 @@ static void add_state(struct admin_job *job,
     metric(to, "stale_sessions_expired", server->sessions_expired);
 }
 
+/* Zabbix's template for ZooKeeper reads these metrics from every server, also
+ * from a standalone one. */
+static void add_traffic(const struct inspect_server *server, struct metrics *to)
+{
+    metric(to, "bytes_received_count", server->traffic.bytes_received);
+    metric(to, "connection_drop_count", server->traffic.connections_dropped);
+    metric(to, "connection_revalidate_count", server->traffic.resumes);
+    metric(to, "revalidate_count", server->traffic.learner_resumes);
+    if (server->standalone) { /* mntr_peers() covers an ensemble. */
+        metric(to, "looking_count", 0);
+        metric(to, "commit_count", server->zab.commits);
+        metric(to, "diff_count", 0);
+        metric(to, "snap_count", 0);
+    }
+}
+
 static void add_disk(const struct admin_job *job,
                      const struct inspect_server *server, struct metrics *to)
 {
@@ -107,6 +123,7 @@ static void add_disk(const struct admin_job *job,
         .max = &stats->sync_us_max};
 
     metric_times(to, "fsynctime", &syncs);
+    metric_summary(to, "snapshottime", &server->checkpoint_ms);
     /* Corral's own. */
     metric(to, "data_dir_bytes", stats->data_bytes);
     metric(to, "log_dir_bytes", stats->log_bytes);
@@ -194,6 +211,7 @@ void mntr_walk(struct admin_job *job, const struct inspect_server *server,
     if (to->format != METRICS_SCRAPE) { /* users choose the names of quotas */
         mntr_quotas(job, to);
     }
+    add_traffic(server, to);
     add_disk(job, server, to);
     mntr_history(&job->view.history, to);
     add_ops(server, to);
