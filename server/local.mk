@@ -25,6 +25,7 @@ server_libserver_a_SOURCES = \
 	server/ephemeral.c server/ephemeral.h \
 	server/event_log.c server/event_log.h \
 	server/history.c server/history.h \
+	server/journal.c server/journal.h \
 	server/line_writer.c server/line_writer.h \
 	server/log_writer.c server/log_writer.h \
 	server/loop.c server/loop.h server/loop_input.h \

@@ -8,11 +8,17 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "server/journal.h"
 #include "server/line_writer.h"
+
+#define LAST_TEXT_MAX 20000 /* enough for a backtrace */
+
+static bool to_journal; /* set before other threads start */
 
 static size_t lost_line(char *text, uint64_t lines)
 {
     struct log_line line;
+    size_t prefix = to_journal ? JOURNAL_PREFIX_LEN : 0;
 
     log_begin(&line, LOG_WARN, "log_lines_lost");
     log_int(&line, "lines", (int64_t)lines);
@@ -20,8 +26,9 @@ static size_t lost_line(char *text, uint64_t lines)
         return 0;
     }
     line.text[line.len++] = '\n';
-    memcpy(text, line.text, line.len);
-    return line.len;
+    memcpy(text, JOURNAL_WARNING, prefix);
+    memcpy(text + prefix, line.text, line.len);
+    return prefix + line.len;
 }
 
 /* One writer, as base/log.h has one sink. */
@@ -33,7 +40,14 @@ static struct line_writer writer = {.fd = STDERR_FILENO,
 
 void log_writer_put(struct slice lines)
 {
+    struct buf marked = {0};
+
+    if (to_journal) {
+        journal_append(lines, &marked);
+        lines = buf_bytes(&marked);
+    }
     line_writer_put(&writer, lines);
+    buf_finish(&marked);
 }
 
 static void take_line(void *arg, struct slice line)
@@ -44,6 +58,16 @@ static void take_line(void *arg, struct slice line)
 
 void log_writer_last(const char *text, size_t len)
 {
+    static atomic_flag used = ATOMIC_FLAG_INIT;
+    static char marked[LAST_TEXT_MAX] = JOURNAL_ERROR;
+
+    /* The text reports a crash, so the heap must not be used. */
+    if (to_journal && len > 0 && !atomic_flag_test_and_set(&used)) {
+        len = min_size(len, sizeof(marked) - JOURNAL_PREFIX_LEN);
+        memcpy(marked + JOURNAL_PREFIX_LEN, text, len);
+        text = marked;
+        len += JOURNAL_PREFIX_LEN;
+    }
     line_writer_last(&writer, text, len);
 }
 
@@ -58,6 +82,7 @@ int log_writer_start(const char *file)
     char *copy = file != NULL ? mem_copy_text(file) : NULL;
 
     writer.file = copy;
+    to_journal = file == NULL && journal_reads(STDERR_FILENO);
     if (line_writer_start(&writer) != 0) {
         int err = errno;
 

@@ -25,6 +25,7 @@
 #include "server/config/config.h"
 #include "server/downgrade.h"
 #include "server/ephemeral.h"
+#include "server/journal.h"
 #include "server/log_writer.h"
 #include "server/loop.h"
 #include "server/new_ensemble.h"
@@ -394,8 +395,15 @@ static void hold_line(void *arg, struct slice line)
 static void print_held(void *arg)
 {
     struct buf *held = arg;
+    struct buf marked = {0};
+    const struct buf *lines = held;
 
-    (void)fwrite(held->data, 1, held->len, stderr);
+    if (journal_reads(STDERR_FILENO)) {
+        journal_append(buf_bytes(held), &marked);
+        lines = &marked;
+    }
+    (void)fwrite(lines->data, 1, lines->len, stderr);
+    buf_finish(&marked);
     buf_clear(held);
 }
 
@@ -479,7 +487,7 @@ static void say_ready(void *arg, uint16_t port, const char *page)
     const char *address = given != NULL ? given : "*";
     struct pollfd out = {.fd = STDOUT_FILENO, .events = POLLOUT};
     bool six = strchr(address, ':') != NULL;
-    struct buf text = {0};
+    struct buf text = {0}, marked = {0};
     char *line;
 
     log_event(LOG_INFO, "serving", "port=%u", port);
@@ -495,7 +503,11 @@ static void say_ready(void *arg, uint16_t port, const char *page)
     if (config->file == NULL && isatty(STDOUT_FILENO) == 1) {
         put_next_command(service, port, &text);
     }
-    line = text_copy(buf_bytes(&text));
+    if (journal_reads(STDOUT_FILENO)) {
+        journal_append(buf_bytes(&text), &marked);
+    }
+    line = text_copy(buf_bytes(marked.len > 0 ? &marked : &text));
+    buf_finish(&marked);
     buf_finish(&text);
     if (poll(&out, 1, 0) == 1) {
         (void)print_ready(line);
