@@ -16,6 +16,7 @@ struct forwarded_signal {
     int number;
     bool from_terminal; /* a key such as Ctrl-C, or a hangup */
     pid_t received_by;  /* the group that the terminal has signaled, or -1 */
+    bool from_manager;  /* systemd has sent it, perhaps to the command too */
 };
 
 struct forwarder {

@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "client-lib/helper.h"
 #include "guard/helper_main.h"
+#include "guard/service_manager.h"
 
 /* Its names in ps. A kill of all that is called corral does not hit them. */
 #define FREE_NAME "guard-keeper"
@@ -30,6 +31,8 @@ enum {
     /* For keepers and helpers among the processes that are killed, which free
      * the locks of those. */
     SPARE_MS = 1000,
+    /* For systemd to signal the rest of a unit after its main process. */
+    MANAGER_MS = 250,
     WAIT_MAX_MS = 3600000,
 };
 
@@ -44,6 +47,11 @@ struct keeping {
     bool leave_rest, kill_rest; /* set by the final order from the starter */
     int64_t until_ms;           /* when the processes are killed */
     int64_t killed_ms;          /* when the killing began; 0: not yet */
+    /* The signals that the keeper has received from systemd itself. */
+    sigset_t from_manager;
+    /* A signal that the starter has received from systemd; number 0: none. */
+    struct forwarded_signal deferred;
+    int64_t deferred_until_ms;
 };
 
 int keeper_status(int how)
@@ -228,6 +236,34 @@ static int start_command(struct keeping *keeping, char *const *command,
 
 /* ---- the main loop ------------------------------------------------------- */
 
+static void forward(struct keeping *keeping, struct forwarded_signal signal)
+{
+    /* The ID of an empty process group may have been reused. */
+    if (!keeping->reported_empty) {
+        forwarder_send(&keeping->forwarder, signal);
+    }
+}
+
+/* Forwards a signal from systemd, unless the keeper has received it too. In
+ * that case systemd is signaling the whole unit (KillMode=control-group), and
+ * many programs abandon their orderly shutdown at a second SIGTERM. */
+static void settle_deferred(struct keeping *keeping, bool wait)
+{
+    int number = keeping->deferred.number;
+
+    if (number == 0) {
+        return;
+    }
+    if (sigismember(&keeping->from_manager, number) == 1) {
+        CHECK(sigdelset(&keeping->from_manager, number) == 0);
+    } else if (wait && clock_monotonic_ms() < keeping->deferred_until_ms) {
+        return;
+    } else {
+        forward(keeping, keeping->deferred);
+    }
+    keeping->deferred.number = 0;
+}
+
 static void take_order(struct keeping *keeping,
                        const struct keeper_order *order)
 {
@@ -236,9 +272,12 @@ static void take_order(struct keeping *keeping,
             keeping->until_ms = order->until_ms;
             return;
         case KEEPER_FORWARD:
-            /* The ID of an empty process group may have been reused. */
-            if (!keeping->reported_empty) {
-                forwarder_send(&keeping->forwarder, order->signal);
+            settle_deferred(keeping, false);
+            if (order->signal.from_manager) {
+                keeping->deferred = order->signal;
+                keeping->deferred_until_ms = clock_monotonic_ms() + MANAGER_MS;
+            } else {
+                forward(keeping, order->signal);
             }
             return;
         case KEEPER_LEAVE_REST:
@@ -288,8 +327,10 @@ static void read_signals(struct keeping *keeping, int fd)
         if (info.ssi_code != SI_USER) {
             continue;
         }
-        if (keeping->bound && keeping->forwarder.command != 0 &&
-            (pid_t)info.ssi_pid == keeping->forwarder.command) {
+        if (service_manager_is((pid_t)info.ssi_pid)) {
+            CHECK(sigaddset(&keeping->from_manager, number) == 0);
+        } else if (keeping->bound && keeping->forwarder.command != 0 &&
+                   (pid_t)info.ssi_pid == keeping->forwarder.command) {
             /* A signal that the command sends to its parent is intended for the
              * starter. */
             signal_starter(keeping, number);
@@ -316,6 +357,7 @@ static void keep(struct keeping *keeping, int signal_fd)
 
         read_orders(keeping);
         read_signals(keeping, signal_fd);
+        settle_deferred(keeping, true);
         if (keeping->leave_rest) {
             return;
         }
@@ -331,6 +373,9 @@ static void keep(struct keeping *keeping, int signal_fd)
         if ((keeping->kill_rest && !killed) ||
             (keeping->starter_fd < 0 && !left)) {
             return;
+        }
+        if (keeping->deferred.number != 0 && wait_ms > AGAIN_MS) {
+            wait_ms = AGAIN_MS;
         }
         fds[1].fd = keeping->starter_fd;
         (void)poll(fds, 2,
@@ -374,6 +419,7 @@ int keeper_main(char *const *words)
         (void)fputs("corral: " KEEPER_WORD " is for corral itself\n", stderr);
         return 2;
     }
+    CHECK(sigemptyset(&keeping.from_manager) == 0);
     CHECK(sigfillset(&set) == 0);
     CHECK(pthread_sigmask(SIG_BLOCK, &set, &before) == 0);
     (void)signal(SIGCHLD, SIG_DFL); /* when ignored, children leave no status */

@@ -1,5 +1,7 @@
 EXTRA_DIST += tests/interop/test_smoke.py
 EXTRA_DIST += tests/interop/test_service.py
+EXTRA_DIST += tests/interop/test_systemd_protocols.py
+EXTRA_DIST += tests/interop/test_zabbix.py
 EXTRA_DIST += tests/interop/test_expensive.py tests/interop/expensive_requests.py
 EXTRA_DIST += tests/interop/test_recovery.py
 EXTRA_DIST += tests/packages/debian.py tests/packages/test_arm64.py \

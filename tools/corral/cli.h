@@ -95,6 +95,7 @@ struct cli {
     int signal;        /* the signal that asks us to end, or 0 */
     bool ctrl_c;       /* INT came since this was cleared */
     bool interrupted;  /* the last command ended by INT */
+    int fatal_signal;  /* the signal that has ended a command, or 0 */
     bool had_terminal; /* that command got the INT, and we did not */
     pthread_mutex_t log_mutex;
     char log_line[256]; /* the client's last warning */

@@ -14,6 +14,7 @@
 #include "base/text_file.h"
 #include "client-lib/sasl.h"
 #include "client-lib/secure.h"
+#include "guard/notify_relay.h"
 #include "guard/relay.h"
 #include "guard/timer.h"
 #include "proto/client.h"
@@ -51,6 +52,7 @@ struct guard {
     struct state state;
     struct event_base *base;
     struct relay *relay;
+    struct notify_relay *notify_relay; /* NULL without a service manager */
     struct supervisor supervisor;
     struct job job;
     struct event *signals;
@@ -332,10 +334,16 @@ static char *servers_variable(const struct guard *guard)
                        port, (int)chroot.len, (const char *)chroot.ptr);
 }
 
-/* The command needs no secret of ours, and its way to the relay is plain. */
-static bool is_access_variable(const char *variable)
+/* The command needs no secret of ours, and its way to the relay is plain.
+ * WATCHDOG_PID would tell the command that the watchdog is meant for the guard.
+ */
+static bool is_hidden_variable(const char *variable)
 {
-    return access_is_variable(variable) ||
+    char watchdog[32];
+
+    (void)snprintf(watchdog, sizeof(watchdog), "WATCHDOG_PID=%d",
+                   (int)getpid());
+    return access_is_variable(variable) || strcmp(variable, watchdog) == 0 ||
            slice_starts_with(slice_from_text(variable),
                              SLICE_LITERAL("CORRAL_AUTH="));
 }
@@ -343,10 +351,14 @@ static bool is_access_variable(const char *variable)
 static int start_command(struct guard *guard)
 {
     struct session_file *file = &guard->state.file;
-    char *env[] = {servers_variable(guard), NULL};
+    char *env[] = {servers_variable(guard),
+                   guard->notify_relay != NULL
+                       ? notify_relay_variable(guard->notify_relay)
+                       : NULL,
+                   NULL};
     const struct job_options options = {.command = guard->args->command,
                                         .extra_env = env,
-                                        .hides_variable = is_access_variable,
+                                        .hides_variable = is_hidden_variable,
                                         .stdin_fd = -1,
                                         .state_fd = guard->state.fd};
     int status = job_start(&guard->supervisor, &options, &guard->job);
@@ -394,6 +406,18 @@ static int start_relay(struct guard *guard)
                      guard->adopted ? " (does the guard of this command still "
                                       "run? --state is for a second one)"
                                     : "");
+}
+
+static int start_notify_relay(struct guard *guard)
+{
+    int err = notify_relay_create(guard->base, guard->users, guard->users_count,
+                                  &guard->notify_relay);
+
+    return err == 0 ? CLI_OK
+                    : cli_error(guard->cli, CLI_FAILED,
+                                "guard: cannot create a socket for the "
+                                "command's messages to systemd: %s",
+                                strerror(err));
 }
 
 /* Ends what the file has. False: some are left, as no server has answered. */
@@ -481,6 +505,7 @@ static int run_command(struct guard *guard)
 
     if (!guard->adopted) {
         status = prepare(guard);
+        status = status == CLI_OK ? start_notify_relay(guard) : status;
         status = status == CLI_OK ? start_command(guard) : status;
     }
     if (status != CLI_OK) {
@@ -524,9 +549,8 @@ static void release(struct guard *guard)
 static int final_status(struct guard *guard, int signalled)
 {
     if (!guard->adopted) {
-        return guard->status > 128
-                   ? cli_signalled(guard->cli, guard->status - 128)
-                   : guard->status;
+        return guard->status == 128 + SIGINT ? cli_signalled(guard->cli, SIGINT)
+                                             : guard->status;
     }
     return signalled != 0
                ? cli_signalled(guard->cli, signalled)
@@ -577,6 +601,7 @@ static int run_guard(struct cli *cli, const struct cli_args *args)
         keeper_adopt_orphans(true);
         take_signals(&guard);
         status = guard_command(&guard);
+        notify_relay_destroy(guard.notify_relay);
         relay_destroy(guard.relay);
         event_free(guard.signals);
         event_free(guard.timer);

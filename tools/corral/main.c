@@ -12,6 +12,7 @@
 #include "client-lib/helper.h"
 #include "guard/helper_main.h"
 #include "guard/keeper.h"
+#include "guard/service_manager.h"
 #include "tools/corral/names.h"
 #include "tools/corral/output.h"
 
@@ -118,6 +119,22 @@ static bool has_json_option(char *const *words)
     return false;
 }
 
+/* systemd considers a service stopped cleanly if it dies from one of these
+ * signals, but failed if it exits with 128 plus the signal's number. */
+static void die_for_service_manager(int number)
+{
+    sigset_t set;
+
+    if ((number == SIGTERM || number == SIGHUP || number == SIGPIPE) &&
+        service_manager_is(getppid())) {
+        (void)signal(number, SIG_DFL);
+        (void)sigemptyset(&set);
+        (void)sigaddset(&set, number);
+        (void)pthread_sigmask(SIG_UNBLOCK, &set, NULL);
+        (void)raise(number);
+    }
+}
+
 static int run(int argc, char **argv)
 {
     struct cli cli = {.tables = tables,
@@ -145,6 +162,9 @@ static int run(int argc, char **argv)
         (void)signal(SIGINT, SIG_DFL);
         /* Ctrl-C at a terminal goes to the whole foreground group. */
         (void)kill(cli.had_terminal ? 0 : getpid(), SIGINT);
+    }
+    if (status == 128 + cli.fatal_signal) {
+        die_for_service_manager(cli.fatal_signal);
     }
     return status;
 }

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "guard/service_manager.h"
 #include "tools/corral/output.h"
 
 enum {
@@ -138,7 +139,9 @@ static void forward_from_job(struct supervisor *supervisor,
     if (number != 0 && sigismember(&supervisor->signals, number) == 1 &&
         (number == SIGHUP || !is_interactive_shell(job))) {
         forward(supervisor,
-                (struct forwarded_signal){number, true, job->group});
+                (struct forwarded_signal){.number = number,
+                                          .from_terminal = true,
+                                          .received_by = job->group});
     }
 }
 
@@ -153,8 +156,12 @@ static struct forwarded_signal classify(const struct signalfd_siginfo *info)
     /* A hangup is reported to the session leader alone. */
     bool alone = number == SIGHUP && getsid(0) == getpid();
 
-    return (struct forwarded_signal){number, from_terminal,
-                                     alone ? -1 : getpgrp()};
+    return (struct forwarded_signal){
+        .number = number,
+        .from_terminal = from_terminal,
+        .received_by = alone ? -1 : getpgrp(),
+        .from_manager = info->ssi_code == SI_USER &&
+                        service_manager_is((pid_t)info->ssi_pid)};
 }
 
 /* ---- job control --------------------------------------------------------- */
@@ -276,7 +283,9 @@ static void suspend(struct supervisor *supervisor, int number, bool whole_group)
          * the job. Send SIGHUP, as the kernel does for a suspended process in
          * an orphaned process group. */
         supervisor->hung_up = true;
-        forward(supervisor, (struct forwarded_signal){SIGHUP, true, -1});
+        forward(supervisor, (struct forwarded_signal){.number = SIGHUP,
+                                                      .from_terminal = true,
+                                                      .received_by = -1});
     } else {
         supervisor->suspended = true;
     }

@@ -159,6 +159,7 @@ int cli_wait(struct cli *cli, int fd, int timeout_ms)
 int cli_signalled(struct cli *cli, int number)
 {
     cli->interrupted = number == SIGINT;
+    cli->fatal_signal = number;
     return 128 + number;
 }
 
