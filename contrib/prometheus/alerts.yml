@@ -10,6 +10,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} does not answer'
+      # The other critical alerts need the metrics of a running server. This
+      # alert also fires when service discovery has removed all targets.
+      - alert: CorralUnavailable
+        expr: >-
+          max by (job) (up{job="corral"}) == 0 or absent(up{job="corral"})
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: 'no server of {{ $labels.job }} responds to Prometheus'
       - alert: CorralNotServing
         expr: corral_serving == 0
         for: 1m

@@ -132,6 +132,17 @@ def served_by_a_leader(config: str) -> str:
         return ask(http_port(ensemble.leader()), '/metrics').text
 
 
+def test_rules_with_promtool() -> None:
+    tests = os.path.join(os.path.dirname(ALERTS), 'alerts-test.yml')
+    with open(tests) as file:
+        tested = set(re.findall(r'alertname="(\w+)"', file.read()))
+    assert tested == set(alerts()), tested ^ set(alerts())
+    if shutil.which('promtool') is None:
+        raise named_tests.Skip('promtool is missing (Debian: prometheus)')
+    subprocess.run(['promtool', 'test', 'rules', tests], check=True,
+                   timeout=300)
+
+
 def test_expressions_of_contrib() -> None:
     if shutil.which('prometheus') is None:
         raise named_tests.Skip('Debian: apt install prometheus')
