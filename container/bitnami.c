@@ -117,17 +117,32 @@ static void put_users(struct settings *settings)
     }
 }
 
-/* The image gives "/" an ACL that lets only these users in. */
+/* Bitnami's image starts without ALLOW_ANONYMOUS_LOGIN. Refuse to start only if
+ * another variable shows that the user expects authentication. */
+static void report_missing_authentication(struct settings *settings)
+{
+    if (settings_has(settings, "ALLOW_ANONYMOUS_LOGIN") ||
+        settings_has(settings, "ZOO_SERVER_USERS")) {
+        settings_error(settings, mem_copy_text("ZOO_ENABLE_AUTH is not yes: if "
+                                               "everybody may connect, set "
+                                               "ALLOW_ANONYMOUS_LOGIN=yes"));
+        return;
+    }
+    settings_note(settings,
+                  mem_copy_text("clients can connect without authentication "
+                                "(set ZOO_ENABLE_AUTH=yes to require it, or "
+                                "ALLOW_ANONYMOUS_LOGIN=yes to confirm)"));
+}
+
+/* Bitnami's image sets an ACL on "/" for these users. Corral instead requires
+ * every session to authenticate, which also protects the znodes below "/". */
 static void take_users(struct settings *settings)
 {
     bool open = settings_is_yes(settings, "ALLOW_ANONYMOUS_LOGIN");
 
     if (!settings_is_yes(settings, "ZOO_ENABLE_AUTH")) {
         if (!open) {
-            settings_error(settings,
-                           mem_copy_text("ZOO_ENABLE_AUTH is not yes: if "
-                                         "everybody may connect, set "
-                                         "ALLOW_ANONYMOUS_LOGIN=yes"));
+            report_missing_authentication(settings);
         }
         return;
     }
@@ -205,10 +220,12 @@ static void take_tls(struct settings *settings)
         {"ZOO_TLS_PORT_NUMBER", "secureClientPort", "3181", false},
         {"ZOO_TLS_CLIENT_AUTH", "ssl.clientAuth", NULL, false},
         {"ZOO_TLS_CLIENT_KEYSTORE_FILE", "ssl.keyStore.location", NULL, false},
+        {"ZOO_TLS_CLIENT_KEYSTORE_TYPE", "ssl.keyStore.type", NULL, false},
         {"ZOO_TLS_CLIENT_KEYSTORE_PASSWORD", "ssl.keyStore.password", NULL,
          false},
         {"ZOO_TLS_CLIENT_TRUSTSTORE_FILE", "ssl.trustStore.location", NULL,
          false},
+        {"ZOO_TLS_CLIENT_TRUSTSTORE_TYPE", "ssl.trustStore.type", NULL, false},
         {"ZOO_TLS_CLIENT_TRUSTSTORE_PASSWORD", "ssl.trustStore.password", NULL,
          false},
     };
@@ -217,10 +234,14 @@ static void take_tls(struct settings *settings)
         {"ZOO_TLS_QUORUM_CLIENT_AUTH", "ssl.quorum.clientAuth", NULL, false},
         {"ZOO_TLS_QUORUM_KEYSTORE_FILE", "ssl.quorum.keyStore.location", NULL,
          false},
+        {"ZOO_TLS_QUORUM_KEYSTORE_TYPE", "ssl.quorum.keyStore.type", NULL,
+         false},
         {"ZOO_TLS_QUORUM_KEYSTORE_PASSWORD", "ssl.quorum.keyStore.password",
          NULL, false},
         {"ZOO_TLS_QUORUM_TRUSTSTORE_FILE", "ssl.quorum.trustStore.location",
          NULL, false},
+        {"ZOO_TLS_QUORUM_TRUSTSTORE_TYPE", "ssl.quorum.trustStore.type", NULL,
+         false},
         {"ZOO_TLS_QUORUM_TRUSTSTORE_PASSWORD", "ssl.quorum.trustStore.password",
          NULL, false},
     };
@@ -275,7 +296,7 @@ void bitnami_take(struct settings *settings)
         {"ZOO_RECONFIG_ENABLED", "reconfigEnabled", NULL, true},
         {"ZOO_LISTEN_ALLIPS_ENABLED", "quorumListenOnAllIPs", NULL, true},
         {"ZOO_PEER_TYPE", "peerType", NULL, false},
-        {"ZOO_ENABLE_ADMIN_SERVER", "admin.enableServer", "false", true},
+        {"ZOO_ENABLE_ADMIN_SERVER", "admin.enableServer", "true", true},
         {"ZOO_ADMIN_SERVER_ADDRESS", "admin.serverAddress", NULL, false},
         {"ZOO_ADMIN_SERVER_PORT_NUMBER", "admin.serverPort", NULL, false},
         {"ZOO_FIPS_MODE", "fips-mode", NULL, true},
@@ -290,6 +311,13 @@ void bitnami_take(struct settings *settings)
     settings->my_id =
         mem_copy_text(settings_get(settings, "ZOO_SERVER_ID", "1"));
     settings_set_text(settings, "dataDir", "/bitnami/zookeeper/data");
+    /* Health checks expect the admin port, which Bitnami enables by default.
+     * Because it also serves the HTTP API, expose it only on request. */
+    if (!settings_has(settings, "ZOO_ENABLE_ADMIN_SERVER") &&
+        !settings_has(settings, "ZOO_CFG_admin_enableServer") &&
+        settings_find(settings, "admin.serverAddress") == NULL) {
+        settings_set_text(settings, "admin.serverAddress", "127.0.0.1");
+    }
     SETTINGS_TAKE_ROWS(settings, rows);
     settings_take_level(settings, "ZOO_LOG_LEVEL");
     if (has_several(servers)) {

@@ -38,27 +38,49 @@ enum image image_only(unsigned images)
     return (images & (images - 1)) == 0 ? (enum image)images : IMAGE_NONE;
 }
 
+static bool has_official_id(const struct settings *settings)
+{
+    return settings_has(settings, "ZOO_MY_ID") &&
+           !settings_has(settings, "ZOO_SERVER_ID") &&
+           !settings_has(settings, "ZOOKEEPER_SERVER_ID");
+}
+
+/* Bitnami's image needs no variable at all, so its volume or a setting that
+ * only this image understands is enough. Release 0.3.0 treated such a container
+ * as one of the official image, and the data that it wrote must stay in use. */
+static bool suggests_bitnami(const struct settings *settings)
+{
+    static const char *const names[] = {"ZOO_TLS_CLIENT_ENABLE",
+                                        "ZOO_TLS_QUORUM_ENABLE",
+                                        "ZOO_ENABLE_QUORUM_AUTH", NULL};
+    const struct settings_input *input = settings->input;
+    const char *servers = settings_peek(settings, "ZOO_SERVERS", "");
+
+    if (input->official_in_use || has_official_id(settings)) {
+        return false;
+    }
+    return input->mounted_for == IMAGE_BITNAMI ||
+           input->filled_by == IMAGE_BITNAMI || has_any(settings, names) ||
+           (strpbrk(servers, ",; ") != NULL && strchr(servers, '=') == NULL);
+}
+
 /* The images that would start with these variables. */
 static unsigned find_possible(const struct settings *settings)
 {
-    /* The first two of each are those without which that image does not start.
-     */
     static const char *const confluent[] = {"ZOOKEEPER_CLIENT_PORT",
                                             "ZOOKEEPER_SECURE_CLIENT_PORT",
                                             "ZOOKEEPER_SERVER_ID", NULL};
     static const char *const bitnami[] = {"ALLOW_ANONYMOUS_LOGIN",
                                           "ZOO_ENABLE_AUTH", "ZOO_SERVER_ID",
                                           "ZOO_PORT_NUMBER", NULL};
+    unsigned images = IMAGE_OFFICIAL;
 
-    return IMAGE_OFFICIAL | (has_any(settings, bitnami) ? IMAGE_BITNAMI : 0U) |
-           (has_any(settings, confluent) ? IMAGE_CONFLUENT : 0U);
-}
-
-static bool has_official_id(const struct settings *settings)
-{
-    return settings_has(settings, "ZOO_MY_ID") &&
-           !settings_has(settings, "ZOO_SERVER_ID") &&
-           !settings_has(settings, "ZOOKEEPER_SERVER_ID");
+    if (has_any(settings, confluent)) {
+        images |= IMAGE_CONFLUENT;
+    } else if (suggests_bitnami(settings)) {
+        images |= IMAGE_BITNAMI;
+    }
+    return images | (has_any(settings, bitnami) ? IMAGE_BITNAMI : 0U);
 }
 
 static bool differs(const struct settings *settings, const char *name,

@@ -10,8 +10,11 @@ container_libcontainer_a_SOURCES = \
 # In the image alone: `make install` leaves it out.
 noinst_PROGRAMS += corral-container
 corral_container_SOURCES = \
+	container/health.c container/health.h \
+	container/layout.c container/layout.h \
 	container/main.c \
 	container/prepare.c container/prepare.h \
+	container/program.c container/program.h \
 	container/volumes.c container/volumes.h
 corral_container_LDADD = container/libcontainer.a $(server_libs)
 corral_container_LDFLAGS = $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) $(CORRAL_LTO)

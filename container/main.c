@@ -1,18 +1,17 @@
 /* corral-container: what the container's image starts. Under the names of
  * ZooKeeper's scripts it does what health checks and commands want of them. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/buf.h"
-#include "base/log.h"
 #include "base/mem.h"
+#include "container/health.h"
+#include "container/layout.h"
 #include "container/prepare.h"
-#include "server/config/config.h"
+#include "container/program.h"
 
-enum { EXIT_USAGE = 2, EXIT_NOT_FOUND = 127 };
+enum { EXIT_USAGE = 2 };
 
 static const char usage[] =
     "usage: corral-container [COMMAND [arguments]]\n"
@@ -24,25 +23,6 @@ static const char usage[] =
     "\n"
     "Called zkServer.sh it knows start-foreground, status and version.\n";
 
-/* Returns only if it fails. */
-static int run(const char *const *words)
-{
-    size_t count = 0;
-    char **copies;
-
-    while (words[count] != NULL) {
-        count++;
-    }
-    copies = MEM_ARRAY(char *, count + 1);
-    for (size_t i = 0; i < count; i++) {
-        copies[i] = mem_copy_text(words[i]);
-    }
-    (void)execvp(copies[0], copies);
-    (void)fprintf(stderr, "corral-container: %s: %s\n", words[0],
-                  strerrordesc_np(errno));
-    return EXIT_NOT_FOUND;
-}
-
 /* file replaces the zoo.cfg; NULL: none does. */
 static int serve(const char *file)
 {
@@ -51,35 +31,12 @@ static int serve(const char *file)
     if (config == NULL) {
         return EXIT_FAILURE;
     }
-    return run((const char *[]){"corrald", "--import-first",
-                                file != NULL ? file : config, NULL});
-}
-
-/* Asks the server for "srvr", whose answer has "Mode: leader". Status 0: it
- * serves clients. */
-static int ask_status(const char *file)
-{
-    struct config config = {0};
-    const char *host;
-    char *hosts;
-
-    log_set_level(LOG_ERROR);
-    if (config_read(&config, file != NULL ? file : prepare_find(), NULL) != 0) {
+    config = file != NULL ? file : config;
+    if (!layout_check(config)) {
         return EXIT_FAILURE;
     }
-    if (config.client_port == 0) {
-        (void)fputs("zkServer.sh: the server has no port without TLS\n",
-                    stderr);
-        return EXIT_FAILURE;
-    }
-    host = config.client_address;
-    if (host == NULL || config_is_any(host)) {
-        host = "127.0.0.1";
-    }
-    hosts = text_printf(strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host,
-                        config.client_port);
-    return run((const char *[]){"corral", "--timeout", "4s", "--servers", hosts,
-                                "word", "srvr", NULL});
+    return program_exec(
+        (const char *[]){"corrald", "--import-first", config, NULL});
 }
 
 /* Gives the file that these arguments mean; NULL: none. */
@@ -113,10 +70,10 @@ static int act_as_server_script(const char *const *words)
         return serve(file);
     }
     if (strcmp(what, "status") == 0) {
-        return ask_status(file);
+        return health_check(file);
     }
     if (strcmp(what, "version") == 0) {
-        return run((const char *[]){"corrald", "--version", NULL});
+        return program_exec((const char *[]){"corrald", "--version", NULL});
     }
     (void)fputs(
         "usage: zkServer.sh [--config DIR] start-foreground|status [zoo.cfg]\n"
@@ -145,7 +102,7 @@ static int act_as_client_script(const char *const *words, size_t count)
     mem_free(password);
     all[0] = "corral";
     memcpy(all + 1, words, count * sizeof(*words));
-    return run(all);
+    return program_exec(all);
 }
 
 /* Kafka's and Confluent's zkCli.sh: zookeeper-shell HOST:PORT [COMMAND]. */
@@ -170,8 +127,9 @@ static int act_as_utility_belt(const char *const *words, size_t count)
         (void)fputs("usage: cub zk-ready HOST:PORT SECONDS\n", stderr);
         return EXIT_USAGE;
     }
-    return run((const char *[]){"corral", "--servers", words[1], "--timeout",
-                                words[2], "sync", "/", NULL});
+    return program_exec((const char *[]){"corral", "--servers", words[1],
+                                         "--timeout", words[2], "sync", "/",
+                                         NULL});
 }
 
 static int start(const char *const *words, size_t count)
@@ -201,7 +159,7 @@ static int start(const char *const *words, size_t count)
     }
     mem_free(config);
     (void)setenv(PREPARED_VARIABLE, "yes", 1);
-    return run(words);
+    return program_exec(words);
 }
 
 int main(int argc, char **argv)
@@ -228,7 +186,7 @@ int main(int argc, char **argv)
         return serve(NULL);
     }
     if (strcmp(name, "healthcheck.sh") == 0) { /* Bitnami's */
-        return ask_status(NULL);
+        return health_check(NULL);
     }
     return start(words, count);
 }

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text_file.h"
+#include "container/layout.h"
 #include "container/settings.h"
 #include "container/volumes.h"
 #include "server/config/config.h"
@@ -65,11 +66,13 @@ static void report_nothing(void *arg, bool error, const char *line)
 static void read_variables(struct settings *settings,
                            void (*reporter)(void *, bool, const char *))
 {
-    const struct settings_input input = {.environment = environ,
-                                         .read_file = read_variable_file,
-                                         .report = reporter,
-                                         .mounted_for = volumes_mounted_for(),
-                                         .filled_by = volumes_filled_by()};
+    const struct settings_input input = {
+        .environment = environ,
+        .read_file = read_variable_file,
+        .report = reporter,
+        .mounted_for = volumes_mounted_for(),
+        .filled_by = volumes_filled_by(),
+        .official_in_use = volumes_have_state(VOLUMES_OFFICIAL_DATA)};
 
     settings_read(settings, &input);
 }
@@ -424,29 +427,6 @@ static bool can_write(const char *dir)
 
 /* ---- all ---- */
 
-/* Would a first start serve an empty tree, while a volume has ZooKeeper's data?
- * Then it says so. */
-static bool overlooks_data(const char *data_dir, const char *log_dir)
-{
-    char *lock = text_printf("%s/lock", data_dir), *other = NULL;
-
-    if (access(lock, F_OK) != 0 && !volumes_have_data(data_dir) &&
-        !volumes_have_data(log_dir)) {
-        other = volumes_find_data();
-    }
-    mem_free(lock);
-    if (other == NULL) {
-        return false;
-    }
-    (void)fprintf(stderr,
-                  "corral-container: ZooKeeper's data are in %s, but this "
-                  "server's are to be in %s. Mount them there to take them "
-                  "over, or leave their volume out to begin without them\n",
-                  other, data_dir);
-    mem_free(other);
-    return true;
-}
-
 /* False: the reason was printed. */
 static bool write_files(const struct settings *settings, const char *log_dir,
                         char **config)
@@ -460,13 +440,62 @@ static bool write_files(const struct settings *settings, const char *log_dir,
     return *config != NULL && make_id(settings);
 }
 
+/* Creates a directory for the user. If it replaces another directory that has
+ * ZooKeeper's files, the import must be able to read those too. */
+static void provide_directory(const char *dir, const char *replaced,
+                              struct user user)
+{
+    make_directory(dir);
+    /* Also if it is the user's: a server may have run there as root. */
+    give_directory(dir, user);
+    if (strcmp(dir, replaced) != 0 && volumes_have_data(replaced)) {
+        layout_link_zookeeper_data(replaced, dir);
+        give_directory(replaced, user);
+    }
+}
+
+/* Creates the directories and files. *config is the path of a mounted zoo.cfg,
+ * or NULL to generate one. Returns false after printing the reason. */
+static bool provide(struct settings *settings, bool serves, char **config)
+{
+    char *named_data = mem_copy_text(settings_find(settings, "dataDir"));
+    char *named_log = mem_copy_text(layout_log_dir(settings));
+    const char *data_dir, *log_dir;
+    struct user user;
+    bool done;
+
+    if (*config == NULL) {
+        layout_choose(settings);
+    }
+    data_dir = settings_find(settings, "dataDir");
+    log_dir = layout_log_dir(settings);
+    done = !serves || *config != NULL ||
+           !layout_overlooks_data(settings, named_data, named_log);
+    if (done) {
+        user = choose_user(access(data_dir, F_OK) == 0 ? data_dir : named_data);
+        provide_directory(data_dir, named_data, user);
+        provide_directory(log_dir, named_log, user);
+        /* Files that are mounted into the image's own one keep their owner. */
+        if (!belongs_to(settings->config_dir, user)) {
+            give_directory(settings->config_dir, user);
+        }
+        begin_user(user);
+        done = write_files(settings, log_dir, config);
+        end_user();
+    }
+    if (done && serves) {
+        become_user(user);
+    }
+    mem_free(named_data);
+    mem_free(named_log);
+    return done;
+}
+
 char *prepare(bool serves)
 {
     struct settings settings;
-    const char *data_dir, *log_dir;
-    struct user user;
     char *config;
-    bool whole;
+    bool done;
 
     read_variables(&settings, report_nothing);
     config = find_mounted(&settings);
@@ -483,33 +512,11 @@ char *prepare(bool serves)
                   "variables\"",
                   config);
     }
-    data_dir = settings_find(&settings, "dataDir");
-    log_dir = settings_find(&settings, "dataLogDir");
-    log_dir = log_dir != NULL ? log_dir : data_dir;
-    if (serves && config == NULL && overlooks_data(data_dir, log_dir)) {
-        settings_finish(&settings);
-        return NULL;
-    }
-    user = choose_user(data_dir);
-    make_directory(data_dir);
-    make_directory(log_dir);
-    /* Also if they are the user's: a server may have run there as root. */
-    give_directory(data_dir, user);
-    give_directory(log_dir, user);
-    /* Files that are mounted into the image's own one keep their owner. */
-    if (!belongs_to(settings.config_dir, user)) {
-        give_directory(settings.config_dir, user);
-    }
-    begin_user(user);
-    whole = write_files(&settings, log_dir, &config);
-    end_user();
+    done = provide(&settings, serves, &config);
     settings_finish(&settings);
-    if (!whole) {
+    if (!done) {
         mem_free(config);
         return NULL;
-    }
-    if (serves) {
-        become_user(user);
     }
     return config;
 }
@@ -526,6 +533,7 @@ char *prepare_find(void)
     }
     if (access(path, F_OK) != 0) {
         mem_free(path);
+        layout_choose(&settings);
         path = text_printf("%s/zoo.cfg", settings_find(&settings, "dataDir"));
     }
     settings_finish(&settings);
@@ -552,6 +560,7 @@ int prepare_check(void)
 
     read_variables(&settings, report);
     if (settings.errors == 0) {
+        layout_choose(&settings);
         settings_print(&settings, settings.config_dir, (struct slice){NULL, 0},
                        &text);
         (void)fwrite(text.data, 1, text.len, stdout);

@@ -29,6 +29,7 @@ struct settings_input {
     /* Files often have variables of several images. Then the volumes tell: see
      * volumes.h. */
     enum image mounted_for, filled_by;
+    bool official_in_use; /* Corral has data in the official image's /data */
 };
 
 struct settings {

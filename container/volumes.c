@@ -1,6 +1,7 @@
 /* Reads the mounts of a container. */
 #include "container/volumes.h"
 
+#include <dirent.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,16 +14,17 @@ static const struct {
     enum image image;
     const char *top, *dir; /* a volume is at the top, or below it */
 } places[] = {
-    {IMAGE_OFFICIAL, "/data", "/data"},
-    {IMAGE_OFFICIAL, "/datalog", "/datalog"},
-    {IMAGE_BITNAMI, "/bitnami", "/bitnami/zookeeper/data"},
-    {IMAGE_CONFLUENT, "/var/lib/zookeeper", "/var/lib/zookeeper/data"},
-    {IMAGE_CONFLUENT, "/var/lib/zookeeper", "/var/lib/zookeeper/log"},
+    {IMAGE_OFFICIAL, VOLUMES_OFFICIAL_DATA, VOLUMES_OFFICIAL_DATA},
+    {IMAGE_OFFICIAL, VOLUMES_OFFICIAL_LOG, VOLUMES_OFFICIAL_LOG},
+    {IMAGE_BITNAMI, "/bitnami", VOLUMES_BITNAMI_DATA},
+    {IMAGE_CONFLUENT, VOLUMES_CONFLUENT_TOP, VOLUMES_CONFLUENT_DATA},
+    {IMAGE_CONFLUENT, VOLUMES_CONFLUENT_TOP, VOLUMES_CONFLUENT_LOG},
 };
 #define PLACES_COUNT (sizeof(places) / sizeof(places[0]))
 
 struct mount {
     char source[PATH_MAX], place[PATH_MAX];
+    bool special; /* read-only or in memory */
 };
 
 static FILE *open_mounts(void)
@@ -33,11 +35,17 @@ static FILE *open_mounts(void)
 /* False: there are no more, and the file is closed. */
 static bool next_mount(FILE *mounts, struct mount *mount)
 {
+    char options[PATH_MAX];
+
     if (mounts == NULL) {
         return false;
     }
-    if (fscanf(mounts, "%*s %*s %*s %4095s %4095s%*[^\n]", mount->source,
-               mount->place) == 2) {
+    if (fscanf(mounts, "%*s %*s %*s %4095s %4095s %4095[^\n]%*[^\n]",
+               mount->source, mount->place, options) == 3) {
+        /* A bind mount of a directory in a tmpfs outlives the container. */
+        mount->special = strncmp(options, "ro", 2) == 0 ||
+                         (strstr(options, " - tmpfs ") != NULL &&
+                          strcmp(mount->source, "/") == 0);
         return true;
     }
     (void)fclose(mounts); /* read only */
@@ -58,7 +66,7 @@ static bool is_nameless(const char *source)
     return false;
 }
 
-static bool is_in(const char *path, const char *dir)
+bool volumes_path_is_in(const char *path, const char *dir)
 {
     size_t len = strlen(dir);
 
@@ -74,7 +82,7 @@ enum image volumes_mounted_for(void)
 
     while (next_mount(mounts, &mount)) {
         for (size_t i = 0; i < PLACES_COUNT; i++) {
-            if (is_in(mount.place, places[i].top) &&
+            if (volumes_path_is_in(mount.place, places[i].top) &&
                 !is_nameless(mount.source)) {
                 images |= places[i].image;
             }
@@ -121,4 +129,74 @@ char *volumes_find_data(void)
         }
     }
     return found;
+}
+
+/* Returns path with the symbolic links of its existing part resolved. The
+ * caller must free the result. */
+static char *resolve(const char *path)
+{
+    char *existing = mem_copy_text(path), *slash, *result;
+    char real[PATH_MAX];
+
+    while (realpath(existing, real) == NULL) {
+        slash = strrchr(existing, '/');
+        if (slash == NULL || slash == existing) {
+            mem_free(existing);
+            return mem_copy_text(path);
+        }
+        *slash = '\0';
+    }
+    result = text_printf("%s%s", real, path + strlen(existing));
+    mem_free(existing);
+    return result;
+}
+
+enum storage volumes_storage_of(const char *dir)
+{
+    FILE *mounts = open_mounts();
+    char *path = resolve(dir);
+    enum storage storage = STORAGE_TEMPORARY;
+    struct mount mount;
+    size_t longest = 0;
+
+    /* The innermost mount applies. The root directory never matches. */
+    while (next_mount(mounts, &mount)) {
+        if (!volumes_path_is_in(path, mount.place) ||
+            strlen(mount.place) < longest) {
+            continue;
+        }
+        longest = strlen(mount.place);
+        storage = is_nameless(mount.source) ? STORAGE_TEMPORARY
+                  : mount.special           ? STORAGE_SPECIAL
+                                            : STORAGE_DURABLE;
+    }
+    mem_free(path);
+    return storage;
+}
+
+static bool has_file_with_prefix(const char *dir, const char *prefix)
+{
+    DIR *listing = opendir(dir);
+    const struct dirent *entry;
+    bool found = false;
+
+    if (listing == NULL) {
+        return false;
+    }
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
+    while (!found && (entry = readdir(listing)) != NULL) {
+        found = strncmp(entry->d_name, prefix, strlen(prefix)) == 0;
+    }
+    (void)closedir(listing);
+    return found;
+}
+
+bool volumes_have_state(const char *dir)
+{
+    return has_file_with_prefix(dir, "state.");
+}
+
+bool volumes_have_log(const char *dir)
+{
+    return has_file_with_prefix(dir, "log.");
 }

@@ -7,13 +7,13 @@
 
 Test(container_bitnami, without_others)
 {
-    rig_expect_all(OPEN,
-                   "dataDir=/bitnami/zookeeper/data\nclientPort=2181\n"
-                   "tickTime=2000\ninitLimit=10\nsyncLimit=5\n"
-                   "maxClientCnxns=60\nmaxSessionTimeout=40000\n"
-                   "4lw.commands.whitelist=srvr, mntr\n"
-                   "admin.enableServer=false\nadmin.serverAddress=0.0.0.0\n"
-                   "myid=1\n");
+    rig_expect_all(OPEN, "dataDir=/bitnami/zookeeper/data\n"
+                         "admin.serverAddress=127.0.0.1\nclientPort=2181\n"
+                         "tickTime=2000\ninitLimit=10\nsyncLimit=5\n"
+                         "maxClientCnxns=60\nmaxSessionTimeout=40000\n"
+                         "4lw.commands.whitelist=srvr, mntr\n"
+                         "admin.enableServer=true\n"
+                         "myid=1\n");
 }
 
 Test(container_bitnami, variables)
@@ -37,7 +37,9 @@ Test(container_bitnami, variables)
         {"ZOO_RECONFIG_ENABLED=yes", "reconfigEnabled=true"},
         {"ZOO_LISTEN_ALLIPS_ENABLED=1", "quorumListenOnAllIPs=true"},
         {"ZOO_PEER_TYPE=participant", "peerType=participant"},
-        {"ZOO_ENABLE_ADMIN_SERVER=yes", "admin.enableServer=true"},
+        {"ZOO_ENABLE_ADMIN_SERVER=yes",
+         "admin.enableServer=true\nadmin.serverAddress=0.0.0.0"},
+        {"ZOO_ENABLE_ADMIN_SERVER=no", "admin.enableServer=false"},
         {"ZOO_ADMIN_SERVER_ADDRESS=127.0.0.1", "admin.serverAddress=127.0.0.1"},
         {"ZOO_ADMIN_SERVER_PORT_NUMBER=8081", "admin.serverPort=8081"},
         {"ZOO_ENABLE_PROMETHEUS_METRICS=yes", "metricsProvider.httpPort=7000"},
@@ -76,18 +78,22 @@ Test(container_bitnami, servers)
     rig_expect_all((const char *const[]){"ALLOW_ANONYMOUS_LOGIN=yes",
                                          "ZOO_SERVERS=zookeeper:2888:3888",
                                          NULL},
-                   "dataDir=/bitnami/zookeeper/data\nclientPort=2181\n"
+                   "dataDir=/bitnami/zookeeper/data\n"
+                   "admin.serverAddress=127.0.0.1\nclientPort=2181\n"
                    "tickTime=2000\ninitLimit=10\nsyncLimit=5\n"
                    "maxClientCnxns=60\nmaxSessionTimeout=40000\n"
                    "4lw.commands.whitelist=srvr, mntr\n"
-                   "admin.enableServer=false\nadmin.serverAddress=0.0.0.0\n"
+                   "admin.enableServer=true\n"
                    "myid=1\n");
 }
 
-Test(container_bitnami, who_may_connect_is_never_left_open)
+Test(container_bitnami, authentication_is_never_left_out_silently)
 {
     static const struct rig_row none[] = {
-        {"ZOO_SERVER_ID=1",
+        {"ZOO_SERVER_ID=1", "N clients can connect without authentication (set "
+                            "ZOO_ENABLE_AUTH=yes to require it, or "
+                            "ALLOW_ANONYMOUS_LOGIN=yes to confirm)"},
+        {"ALLOW_ANONYMOUS_LOGIN=no",
          "E ZOO_ENABLE_AUTH is not yes: if everybody may connect, set "
          "ALLOW_ANONYMOUS_LOGIN=yes"},
         {"ZOO_ENABLE_AUTH=yes",
@@ -105,14 +111,22 @@ Test(container_bitnami, who_may_connect_is_never_left_open)
     };
     static const struct rig_row one[] = {
         {"ZOO_SERVER_PASSWORDS=\"x\"", "    user_bob=\"\\\"x\\\"\";"},
+        {"ZOO_CFG_sessionRequireClientSASLAuth=false",
+         "sessionRequireClientSASLAuth=false"},
         {"ZOO_SERVER_PASSWORDS_FILE=/run/secret",
          "    user_bob=\"from-a-file\";"},
         {"ALLOW_ANONYMOUS_LOGIN=yes", "N ALLOW_ANONYMOUS_LOGIN has no effect "
                                       "beside ZOO_ENABLE_AUTH: clients "
                                       "must log in"},
     };
+    static const struct rig_row forgotten[] = {
+        {"ZOO_SERVER_USERS=bob",
+         "E ZOO_ENABLE_AUTH is not yes: if everybody may connect, set "
+         "ALLOW_ANONYMOUS_LOGIN=yes"},
+    };
 
     RIG_EXPECT(((const char *const[]){NULL}), none);
+    RIG_EXPECT(((const char *const[]){"ZOO_SERVER_ID=1", NULL}), forgotten);
     RIG_EXPECT(((const char *const[]){"ZOO_ENABLE_AUTH=yes",
                                       "ZOO_SERVER_USERS=bob,alice", NULL}),
                users);
@@ -149,6 +163,8 @@ Test(container_bitnami, tls)
          "ssl.keyStore.password=from-a-file"},
         {"ZOO_TLS_CLIENT_TRUSTSTORE_FILE=/t", "ssl.trustStore.location=/t"},
         {"ZOO_TLS_CLIENT_TRUSTSTORE_PASSWORD=p", "ssl.trustStore.password=p"},
+        {"ZOO_TLS_CLIENT_KEYSTORE_TYPE=PEM", "ssl.keyStore.type=PEM"},
+        {"ZOO_TLS_CLIENT_TRUSTSTORE_TYPE=JKS", "ssl.trustStore.type=JKS"},
         {"ZOO_TLS_CLIENT_AUTH=want", "ssl.clientAuth=want"},
         {"ZOO_TLS_PORT_NUMBER=3182", "secureClientPort=3182"},
     };
@@ -161,6 +177,9 @@ Test(container_bitnami, tls)
          "ssl.quorum.trustStore.location=/t"},
         {"ZOO_TLS_QUORUM_TRUSTSTORE_PASSWORD=p",
          "ssl.quorum.trustStore.password=p"},
+        {"ZOO_TLS_QUORUM_KEYSTORE_TYPE=PEM", "ssl.quorum.keyStore.type=PEM"},
+        {"ZOO_TLS_QUORUM_TRUSTSTORE_TYPE=JKS",
+         "ssl.quorum.trustStore.type=JKS"},
         {"ZOO_TLS_QUORUM_CLIENT_AUTH=need", "ssl.quorum.clientAuth=need"},
     };
 

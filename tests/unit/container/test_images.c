@@ -75,3 +75,28 @@ Test(container_images, and_less_than_a_filled_one)
     expect_dir("ZOOKEEPER_CLIENT_PORT=32181", IMAGE_OFFICIAL, IMAGE_OFFICIAL,
                OFFICIAL);
 }
+
+Test(container_images, bitnami_needs_no_variable)
+{
+    expect_dir("", IMAGE_BITNAMI, IMAGE_NONE, BITNAMI);
+    expect_dir("", IMAGE_NONE, IMAGE_BITNAMI, BITNAMI);
+    expect_dir("ZOO_SERVER_ID=2", IMAGE_NONE, IMAGE_NONE, BITNAMI);
+    expect_dir("ZOO_TLS_CLIENT_ENABLE=yes", IMAGE_NONE, IMAGE_NONE, BITNAMI);
+    expect_dir("ZOO_SERVERS=a:2888:3888,b:2888:3888", IMAGE_NONE, IMAGE_NONE,
+               BITNAMI);
+    expect_dir("ZOO_MY_ID=2", IMAGE_BITNAMI, IMAGE_NONE, OFFICIAL);
+}
+
+Test(container_images, existing_data_in_the_official_directory_stays_in_use)
+{
+    char *environment[] = {NULL};
+    const struct settings_input input = {.environment = environment,
+                                         .report = ignore,
+                                         .mounted_for = IMAGE_BITNAMI,
+                                         .official_in_use = true};
+    struct settings settings;
+
+    settings_read(&settings, &input);
+    cr_expect_str_eq(settings_find(&settings, "dataDir"), OFFICIAL);
+    settings_finish(&settings);
+}
