@@ -21,11 +21,12 @@ MOSTLYCLEANFILES =
 EXTRA_DIST = LICENSE README.md HACKING.md quickstart runtests \
 	contrib/grafana/corral.json contrib/kubernetes/corral-pod \
 	contrib/kubernetes/corral.yaml contrib/kubernetes/chart \
-	contrib/prometheus/alerts.yml contrib/test-suites/java \
+	contrib/prometheus/alerts.yml contrib/prometheus/alerts-test.yml \
+	contrib/test-suites/java \
 	contrib/test-suites/TestingServer.java \
 	scripts/common.sh scripts/ensemble.sh scripts/packages \
 	scripts/testbuild.sh \
-	.clang-format .clang-tidy
+	Dockerfile .dockerignore compose.yaml .clang-format .clang-tidy
 noinst_LIBRARIES =
 noinst_LTLIBRARIES =
 lib_LTLIBRARIES =

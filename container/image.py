@@ -3,12 +3,17 @@
 It needs Debian, but no engine, and root only to install what is missing.
 
     container/image.py [--build DIR] [--out FILE]
+    container/image.py --build DIR --overlay DIR
 
 Without --build the programs are built in ./build.
 
-The image has our programs, busybox, bash, nc, getent, the libraries that these
-need and the time zones, from the packages of this machine's Debian, with their
-licences."""
+The image has our programs, busybox, bash, curl, nc, getent, the libraries that
+these need and the time zones, from the packages of this machine's Debian, with
+their licences.
+
+The Dockerfile uses --overlay, which writes only the files that Corral adds to
+a base image, and lists the packages that they need in
+usr/share/doc/corral/packages."""
 
 import argparse
 import glob
@@ -27,7 +32,7 @@ from typing import Any, Dict, List, Optional, Set
 SOURCE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 OURS = 'corrald', 'corral', 'corral-container'
 DEBIANS = ('/usr/bin/busybox', '/usr/bin/bash', '/usr/bin/nc.openbsd',
-           '/usr/bin/getent')
+           '/usr/bin/getent', '/usr/bin/curl')
 USER = 1000  # of ZooKeeper's official image
 
 # Where the images of ZooKeeper have what people call by its path.
@@ -37,7 +42,6 @@ LINKS = {
     'usr/bin/zkCli.sh': 'corral-container',
     'usr/bin/zookeeper-shell': 'corral-container',
     'usr/bin/cub': 'corral-container',
-    'usr/bin/nc': 'nc.openbsd',
     'entrypoint.sh': '/usr/bin/corral-container',
     'run.sh': '/usr/bin/corral-container',
     'opt/bitnami/zookeeper/bin': '/usr/bin',
@@ -47,8 +51,11 @@ LINKS = {
     'opt/bitnami/scripts/zookeeper/healthcheck.sh':
         '/usr/bin/corral-container',
     'etc/confluent/docker/run': '/usr/bin/corral-container',
+}
+# A base image has these links already.
+SYSTEM_LINKS = {
     'bin': 'usr/bin', 'sbin': 'usr/sbin', 'lib': 'usr/lib',
-    'lib64': 'usr/lib64',
+    'lib64': 'usr/lib64', 'usr/bin/nc': 'nc.openbsd',
 }
 # The official image has its release in this path, which health checks call.
 LAST_RELEASES = {'3.5': 10, '3.6': 4, '3.7': 2, '3.8': 9, '3.9': 9}
@@ -60,7 +67,7 @@ VOLUMES = ['/data', '/datalog', '/var/lib/zookeeper/data',
 # Anybody may write there: the engine gives a new volume the same mode.
 WRITABLE = [path[1:] for path in VOLUMES] + [
     'var/lib/zookeeper',  # the dataDir of many a zoo.cfg
-    'conf', 'logs', 'tmp', 'bitnami/zookeeper/data',
+    'conf', 'logs', 'bitnami/zookeeper/data',
     'opt/bitnami/zookeeper/conf']
 DIRECTORIES = 'dev', 'proc', 'run', 'sys', 'root', 'usr/sbin'
 FILES = {
@@ -187,8 +194,6 @@ class Tree:
             path = '/usr/share/common-licenses/' + licence.decode()
             if os.path.exists(path):
                 self.file(path[1:], read(path))
-        self.file('usr/share/doc/corral/copyright',
-                  read(os.path.join(SOURCE, 'debian', 'copyright')))
 
     def tar(self) -> bytes:
         """The same bytes for the same files."""
@@ -200,24 +205,48 @@ class Tree:
         return out.getvalue()
 
 
-def tree_of(build: str, made: int) -> Tree:
+def own_files(build: str, made: int) -> Tree:
+    """Returns Corral's programs, and the paths of ZooKeeper's images."""
     tree = Tree(made)
     for path, target in LINKS.items():
         tree.link(path, target)
-    for path in DIRECTORIES:
-        tree.add(path, tarfile.DIRTYPE, 0o755)
     for path in WRITABLE:
-        tree.add(path, tarfile.DIRTYPE, 0o1777, 0 if path == 'tmp' else USER)
-    for path, text in FILES.items():
-        tree.file(path, text.encode())
+        tree.add(path, tarfile.DIRTYPE, 0o1777, USER)
     with tempfile.TemporaryDirectory() as directory:
         for name in OURS:
             stripped = os.path.join(directory, name)
             output('strip', '-o', stripped, os.path.join(build, name))
             tree.file('usr/bin/' + name, read(stripped), 0o755)
-            tree.libraries(stripped)
     pod = 'contrib/kubernetes/corral-pod'
     tree.file('usr/bin/corral-pod', read(os.path.join(SOURCE, pod)), 0o755)
+    tree.file('usr/share/doc/corral/copyright',
+              read(os.path.join(SOURCE, 'debian', 'copyright')))
+    return tree
+
+
+def write_overlay(build: str, made: int, directory: str) -> None:
+    """Writes Corral's files and the list of the packages that they need."""
+    tree, needed = own_files(build, made), Tree(made)
+    for name in OURS:
+        needed.libraries(os.path.join(build, name))
+    tree.file('usr/share/doc/corral/packages',
+              ''.join(name + '\n' for name in needed.packages()).encode())
+    os.makedirs(directory, exist_ok=True)
+    subprocess.run(['tar', '-xpf', '-', '-C', directory], input=tree.tar(),
+                   check=True)
+
+
+def tree_of(build: str, made: int) -> Tree:
+    tree = own_files(build, made)
+    for path, target in SYSTEM_LINKS.items():
+        tree.link(path, target)
+    for path in DIRECTORIES:
+        tree.add(path, tarfile.DIRTYPE, 0o755)
+    tree.add('tmp', tarfile.DIRTYPE, 0o1777)
+    for path, text in FILES.items():
+        tree.file(path, text.encode())
+    for name in OURS:
+        tree.libraries(os.path.join(build, name))
     for program in DEBIANS:
         real = os.path.realpath(program)
         tree.file(program[1:], read(real), 0o755)
@@ -287,11 +316,16 @@ def main(arguments: Optional[List[str]] = None) -> None:
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument('--build', help='has the programs')
     parser.add_argument('--out', help='the archive (corral-VERSION.tar)')
+    parser.add_argument('--overlay', metavar='DIR',
+                        help='write files for a base image, not an archive')
     options = parser.parse_args(arguments)
     build = options.build or built()
     version = output(os.path.join(build, 'corrald'), '--version').split()[1]
     made = int(os.environ.get('SOURCE_DATE_EPOCH') or
                os.path.getmtime(os.path.join(build, 'corrald')))
+    if options.overlay:
+        write_overlay(build, made, options.overlay)
+        return
     archive = archive_of(tree_of(build, made), version)
     path = options.out or 'corral-%s.tar' % version
     with open(path, 'wb') as out:

@@ -1,0 +1,47 @@
+# Builds the Corral image, which replaces ZooKeeper's images (docs/container.md):
+#
+#     docker build -t corral .
+#
+# BASE must be a Debian or a derivative with a merged /usr. Both stages use it,
+# so that the programs run with the libraries that they were built against.
+ARG BASE=debian:12-slim
+
+FROM ${BASE} AS build
+ARG DEBIAN_FRONTEND=noninteractive
+COPY scripts/packages /src/scripts/packages
+RUN apt-get update && \
+    apt-get install -y --no-install-recommends python3 \
+        $(sed -n 's/^build: //p' /src/scripts/packages)
+COPY . /src
+WORKDIR /src
+ARG CONFIGURE_FLAGS=
+RUN autoreconf -fi && \
+    mkdir build && cd build && \
+    ../configure --disable-tests ${CONFIGURE_FLAGS} && \
+    make -j"$(nproc)" corrald corral corral-container
+RUN container/image.py --build build --overlay /overlay
+
+FROM ${BASE}
+ARG DEBIAN_FRONTEND=noninteractive
+COPY --from=build /overlay/usr/share/doc/corral/packages /usr/share/doc/corral/
+# Existing health checks call curl, nc and wget, which busybox provides.
+RUN apt-get update && \
+    apt-get install -y --no-install-recommends busybox curl netcat-openbsd \
+        tzdata $(cat /usr/share/doc/corral/packages) && \
+    apt-get clean && rm -rf /var/lib/apt/lists/* && \
+    busybox --install -s /usr/bin && \
+    groupadd --non-unique --gid 1000 zookeeper && \
+    useradd --non-unique --uid 1000 --gid 1000 --home-dir /data zookeeper
+COPY --from=build /overlay/ /
+
+LABEL org.opencontainers.image.title=corral \
+      org.opencontainers.image.licenses=Apache-2.0
+ENV ZOOCFGDIR=/conf
+WORKDIR /apache-zookeeper-3.9.9-bin
+VOLUME /data /datalog /var/lib/zookeeper/data /var/lib/zookeeper/log
+EXPOSE 2181 2888 3888 8080
+HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 \
+    CMD ["zkServer.sh", "status"]
+# The entrypoint prepares the volumes as root and then switches to their owner.
+ENTRYPOINT ["/docker-entrypoint.sh"]
+CMD ["zkServer.sh", "start-foreground"]
