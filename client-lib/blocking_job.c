@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "client-lib/client.h"
 #include "threads/thread.h"
+#include "tls/tls.h"
 
 struct blocking_job {
     struct blocking_work work; /* its arg is the thread's until done is set */
@@ -39,6 +40,7 @@ static void *run(void *arg)
     }
     (void)pthread_mutex_unlock(&job->lock);
     unref(job);
+    tls_thread_finish();
     return NULL;
 }
 

@@ -67,6 +67,7 @@ static struct stamp stamp_of(const char *file)
 static int load(struct secure *secure)
 {
     struct tls_settings settings = {
+        .hosted = true,
         .own = {.file = secure->files[FILE_CERT], .password = secure->password},
         .own_key = secure->files[FILE_KEY],
         /* PKCS12 has one, too; PEM needs none. */

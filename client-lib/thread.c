@@ -5,6 +5,7 @@
 #include "client-lib/loop.h"
 #include "client-lib/reason.h"
 #include "client-lib/sized.h"
+#include "tls/tls.h"
 
 SIZED_IS_FULL(struct corral_options, helper);
 
@@ -33,6 +34,7 @@ static void *run(void *arg)
     if (closed != NULL) {
         closed(closed_arg);
     }
+    tls_thread_finish();
     return NULL;
 }
 

@@ -226,13 +226,12 @@ static int fail(const char *name, const char *cause, struct buf *why)
     return ERR_INVALID;
 }
 
-int tls_context_create(const struct tls_settings *settings,
-                       struct tls_context **context, struct buf *why)
+static int create_context(const struct tls_settings *settings,
+                          struct tls_context **context, struct buf *why)
 {
     SSL_CTX *ssl;
     int err;
 
-    *context = NULL;
     ERR_clear_error(); /* of others on this thread */
     ssl = create(settings);
     if (ssl == NULL) {
@@ -262,7 +261,20 @@ int tls_context_create(const struct tls_settings *settings,
     *context = MEM_NEW(struct tls_context);
     (*context)->ssl = ssl;
     (*context)->server = settings->server;
+    (*context)->hosted = settings->hosted;
     return 0;
+}
+
+int tls_context_create(const struct tls_settings *settings,
+                       struct tls_context **context, struct buf *why)
+{
+    int err;
+
+    *context = NULL;
+    err = host_enter(settings->hosted) ? create_context(settings, context, why)
+                                       : fail(NULL, HOST_EXITING, why);
+    host_leave(settings->hosted);
+    return err;
 }
 
 int tls_digests_check(struct buf *why)
@@ -305,7 +317,10 @@ int tls_context_days_left(const struct tls_context *context)
 void tls_context_destroy(struct tls_context *context)
 {
     if (context != NULL) {
-        SSL_CTX_free(context->ssl);
+        if (host_enter(context->hosted)) {
+            SSL_CTX_free(context->ssl);
+        }
+        host_leave(context->hosted);
         mem_free(context);
     }
 }

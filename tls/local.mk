@@ -4,6 +4,7 @@ tls_sources = \
 	tls/context.c \
 	tls/der.c \
 	tls/errors.c \
+	tls/host.c \
 	tls/id_rule.c \
 	tls/jks.c \
 	tls/names.c \

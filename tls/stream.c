@@ -18,9 +18,11 @@
 #define NAME_SIZE 256 /* of a host, which has 253 characters at most */
 
 struct tls_stream {
-    SSL *ssl;
+    SSL *ssl; /* NULL if OpenSSL was shut down before the stream was created */
     int fd;
-    struct buf out; /* encrypted, from out_at on not yet sent */
+    bool hosted;
+    bool established; /* application data has been received */
+    struct buf out;   /* encrypted, from out_at on not yet sent */
     size_t out_at;
     bool ended;        /* the other end closed its socket */
     bool drained;      /* what was received is no whole record */
@@ -129,16 +131,18 @@ static void expect_host(SSL *ssl, const char *host)
     (void)SSL_set_tlsext_host_name(ssl, (char *)(uintptr_t)host);
 }
 
-struct tls_stream *tls_stream_create(const struct tls_context *context, int fd,
-                                     const char *host)
+static void create_ssl(struct tls_stream *stream,
+                       const struct tls_context *context, const char *host)
 {
-    struct tls_stream *stream = MEM_NEW(struct tls_stream);
     BIO *bio;
 
     CHECK(pthread_once(&method_once, make_method) == 0);
     bio = BIO_new(method);
     stream->ssl = SSL_new(context->ssl);
-    stream->fd = fd;
+    if (stream->ssl == NULL && OPENSSL_init_crypto(0, NULL) != 1) {
+        BIO_free(bio); /* OpenSSL's cleanup has just begun. */
+        return;
+    }
     CHECK(stream->ssl != NULL && bio != NULL);
     BIO_set_data(bio, stream);
     BIO_set_init(bio, 1);
@@ -151,6 +155,19 @@ struct tls_stream *tls_stream_create(const struct tls_context *context, int fd,
     } else {
         SSL_set_connect_state(stream->ssl);
     }
+}
+
+struct tls_stream *tls_stream_create(const struct tls_context *context, int fd,
+                                     const char *host)
+{
+    struct tls_stream *stream = MEM_NEW(struct tls_stream);
+
+    stream->fd = fd;
+    stream->hosted = context->hosted;
+    if (host_enter(stream->hosted)) {
+        create_ssl(stream, context, host);
+    }
+    host_leave(stream->hosted);
     return stream;
 }
 
@@ -164,6 +181,20 @@ static void set_reason(struct tls_stream *stream, const char *text)
         errors_take(NULL, &stream->reason);
     }
     buf_append(&stream->reason, slice_make("", 1));
+}
+
+/* Calls host_enter(), and returns false with errno set if the stream can no
+ * longer be used. After OpenSSL's cleanup, an established stream still has the
+ * ciphers that it needs, so an atexit() handler can close its session. */
+static bool enter(struct tls_stream *stream)
+{
+    if ((host_enter(stream->hosted) && stream->ssl != NULL) ||
+        stream->established) {
+        return true;
+    }
+    set_reason(stream, HOST_EXITING);
+    errno = EPROTO;
+    return false;
 }
 
 bool tls_has_output(const struct tls_stream *stream)
@@ -200,12 +231,15 @@ void tls_stream_destroy(struct tls_stream *stream)
     if (stream == NULL) {
         return;
     }
-    if (stream->reason.len == 0 && SSL_is_init_finished(stream->ssl)) {
-        (void)SSL_shutdown(stream->ssl);
-        (void)tls_flush(stream);
+    if (host_enter(stream->hosted) && stream->ssl != NULL) {
+        if (stream->reason.len == 0 && SSL_is_init_finished(stream->ssl)) {
+            (void)SSL_shutdown(stream->ssl);
+            (void)tls_flush(stream);
+        }
+        forget_errors();
+        SSL_free(stream->ssl);
     }
-    forget_errors();
-    SSL_free(stream->ssl);
+    host_leave(stream->hosted);
     buf_finish(&stream->out);
     buf_finish(&stream->reason);
     mem_free(stream);
@@ -245,7 +279,7 @@ static int outcome(struct tls_stream *stream, int returned)
     return -1;
 }
 
-int tls_handshake(struct tls_stream *stream)
+static int handshake(struct tls_stream *stream)
 {
     int done, result = 0;
 
@@ -268,7 +302,15 @@ int tls_handshake(struct tls_stream *stream)
     return result;
 }
 
-ssize_t tls_recv(struct tls_stream *stream, void *bytes, size_t size)
+int tls_handshake(struct tls_stream *stream)
+{
+    int result = enter(stream) ? handshake(stream) : ERR_CLOSED;
+
+    host_leave(stream->hosted);
+    return result;
+}
+
+static ssize_t decrypt(struct tls_stream *stream, void *bytes, size_t size)
 {
     size_t got = 0;
 
@@ -292,7 +334,17 @@ ssize_t tls_recv(struct tls_stream *stream, void *bytes, size_t size)
     return (ssize_t)got;
 }
 
-ssize_t tls_encrypt(struct tls_stream *stream, const void *bytes, size_t size)
+ssize_t tls_recv(struct tls_stream *stream, void *bytes, size_t size)
+{
+    ssize_t got = enter(stream) ? decrypt(stream, bytes, size) : -1;
+
+    host_leave(stream->hosted);
+    stream->established |= got > 0;
+    return got;
+}
+
+static ssize_t encrypt_records(struct tls_stream *stream, const void *bytes,
+                               size_t size)
 {
     size_t taken = 0;
 
@@ -318,6 +370,14 @@ ssize_t tls_encrypt(struct tls_stream *stream, const void *bytes, size_t size)
     return (ssize_t)taken;
 }
 
+ssize_t tls_encrypt(struct tls_stream *stream, const void *bytes, size_t size)
+{
+    ssize_t taken = enter(stream) ? encrypt_records(stream, bytes, size) : -1;
+
+    host_leave(stream->hosted);
+    return taken;
+}
+
 ssize_t tls_send(struct tls_stream *stream, const void *bytes, size_t size)
 {
     ssize_t taken;
@@ -334,7 +394,8 @@ ssize_t tls_send(struct tls_stream *stream, const void *bytes, size_t size)
 
 bool tls_has_input(const struct tls_stream *stream)
 {
-    return !stream->drained && SSL_has_pending(stream->ssl) == 1;
+    return !stream->drained && stream->ssl != NULL &&
+           SSL_has_pending(stream->ssl) == 1;
 }
 
 size_t tls_memory(const struct tls_stream *stream)

@@ -40,7 +40,8 @@ struct tls_store {
 enum tls_versions { TLS_1_2_AND_1_3, TLS_1_2, TLS_1_3 };
 
 struct tls_settings {
-    bool server;          /* this end accepts connections */
+    bool server; /* this end accepts connections */
+    bool hosted; /* runs in a program that may fork or exit at any time */
     struct tls_store own; /* our certificate, its chain and its key */
     const char *own_key;  /* PEM file with the key; NULL: it is in own */
     struct tls_store
@@ -60,6 +61,9 @@ struct tls_settings {
 /* ERR_INVALID: why says it in one line, with the file. */
 int tls_context_create(const struct tls_settings *settings,
                        struct tls_context **context, struct buf *why);
+/* Frees OpenSSL's state of the calling thread. A thread that may have used a
+ * hosted context calls this before it exits. */
+void tls_thread_finish(void);
 /* ERR_INVALID: why names the cipher suite that is unknown. */
 int tls_ciphers_check(const char *ciphers, struct buf *why);
 /* Gives another one like it, for a thread or an object of its own. */

@@ -10,7 +10,18 @@
 struct tls_context {
     SSL_CTX *ssl; /* each stream holds a reference of its own */
     bool server;
+    bool hosted;
 };
+
+/* ---- host.c ---- */
+
+#define HOST_EXITING "OpenSSL has been shut down because the process is exiting"
+
+/* Enclose all use of OpenSSL in these two calls, which do nothing unless hosted
+ * is true. The calls must not be nested. host_enter() returns false if OpenSSL
+ * has been shut down; host_leave() is required in that case, too. */
+bool host_enter(bool hosted);
+void host_leave(bool hosted);
 
 /* What a file holds. */
 struct contents {

@@ -28,7 +28,7 @@ compat_libs = client-lib/compat/libcompat.la $(client_libs)
 # Functions call one another without a detour; data may be copied into programs.
 # No static ones: those would show the program what is inside.
 compat_ldflags = $(AM_LDFLAGS) -shared -version-info 2:0:0 \
-	-Wl,-Bsymbolic-functions
+	-Wl,-Bsymbolic-functions $(client_ldflags)
 
 libzookeeper_mt_la_SOURCES = client-lib/compat/mt.c \
 	client-lib/compat/mt_interest.c client-lib/compat/sync.c

@@ -8,6 +8,7 @@
 #include "client-lib/client.h"
 #include "client-lib/compat/adaptor.h"
 #include "client-lib/result.h"
+#include "tls/tls.h"
 
 struct adaptor {
     pthread_t thread;
@@ -78,6 +79,7 @@ static void *run(void *arg)
         destroy(zh);
         handle_free(zh);
     }
+    tls_thread_finish();
     return NULL;
 }
 

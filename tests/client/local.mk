@@ -33,6 +33,9 @@ EXTRA_DIST += tests/interop/claim_agent.py \
 EXTRA_DIST += tests/client/tls_event.c tests/interop/apache_c_client.py \
 	tests/interop/test_tls_frames.py
 
+# The test of exit() and fork() with TLS.
+EXTRA_DIST += tests/client/tls_host.c tests/interop/test_tls_host.py
+
 # What test_reconfig.py compiles.
 EXTRA_DIST += tests/client/reconfig.c tests/interop/test_reconfig.py
 

@@ -1,0 +1,133 @@
+/* Exits or forks while libcorral's threads use OpenSSL. The exit status is 0 if
+ * the scenario succeeds.
+ *
+ * Usage: tls-host HOSTS CA CERT SCENARIO [NUMBER] */
+#include <corral/corral.h>
+#include <corral/recipes.h>
+#include <openssl/ssl.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define CHILD_DEADLINE_S 20
+
+static struct corral_options options;
+static struct corral *client;
+
+static void check(const char *operation, int code)
+{
+    if (code != CORRAL_OK) {
+        fprintf(stderr, "%s failed: %s: %s\n", operation,
+                corral_code_text(code), corral_reason());
+        _exit(1);
+    }
+}
+
+static struct corral *open_client(void)
+{
+    struct corral *opened;
+
+    check("open", corral_open(&options, &opened));
+    return opened;
+}
+
+static void use_new_client(void)
+{
+    struct corral *opened = open_client();
+
+    check("sync", corral_sync_wait(opened, "/"));
+    corral_close(opened);
+}
+
+static void close_client(void)
+{
+    corral_close(client);
+}
+
+static void expect_refusal(void)
+{
+    struct corral *opened;
+
+    if (corral_open(&options, &opened) == CORRAL_OK ||
+        strstr(corral_reason(), "exiting") == NULL) {
+        _exit(1);
+    }
+}
+
+/* Gives the client's thread the opportunity to connect. The outcome depends on
+ * how far the connection had come, so only a crash is a failure. */
+static void linger(void)
+{
+    (void)corral_barrier_wait(client, "/absent", 200);
+    corral_close(client);
+}
+
+static void *use_clients_forever(void *arg)
+{
+    for (;;) {
+        use_new_client();
+    }
+    return arg;
+}
+
+static void fork_children(int count)
+{
+    pthread_t thread;
+
+    for (int i = 0; i < 3; i++) {
+        pthread_create(&thread, NULL, use_clients_forever, NULL);
+    }
+    for (int i = 0; i < count; i++) {
+        pid_t child = fork();
+        int status;
+
+        if (child == 0) {
+            alarm(CHILD_DEADLINE_S);
+            use_new_client();
+            _exit(0);
+        }
+        if (waitpid(child, &status, 0) != child || status != 0) {
+            fprintf(stderr, "child %d hung or failed\n", i);
+            _exit(1);
+        }
+    }
+    _exit(0);
+}
+
+/* Exit handlers run in reverse order, so those that are registered here run
+ * after OpenSSL's own handler. */
+int main(int argc, char **argv)
+{
+    const char *scenario = argv[4];
+
+    options = (struct corral_options){.hosts = argv[1],
+                                      .timeout_ms = 600000,
+                                      .tls = CORRAL_TLS_ON,
+                                      .tls_ca = argv[2],
+                                      .tls_cert = argv[3]};
+    if (strcmp(scenario, "fork") == 0 && argc == 6) {
+        fork_children((int)strtol(argv[5], NULL, 10));
+    } else if (strcmp(scenario, "connect-at-exit") == 0) {
+        atexit(use_new_client);
+        use_new_client();
+    } else if (strcmp(scenario, "connecting-at-cleanup") == 0) {
+        atexit(linger);
+        OPENSSL_init_ssl(0, NULL);
+        client = open_client();
+    } else if (strcmp(scenario, "holding-at-cleanup") == 0) {
+        struct corral_create_options ephemeral = {.kind = CORRAL_EPHEMERAL};
+
+        atexit(expect_refusal);
+        atexit(close_client);
+        OPENSSL_init_ssl(0, NULL);
+        client = open_client();
+        check("create",
+              corral_create_wait(client, "/held", "", 0, &ephemeral, NULL));
+    } else {
+        return 2;
+    }
+    return 0;
+}

@@ -1,0 +1,90 @@
+/* Protects OpenSSL from a host program that calls fork() or exit() while the
+ * client library's threads are using it.
+ *
+ * OpenSSL has no fork handlers, so a child process would inherit the locks that
+ * those threads hold, and its own TLS connections would hang. OpenSSL also
+ * frees its global state in an atexit() handler without waiting for them. */
+#include <errno.h>
+#include <openssl/ssl.h>
+#include <pthread.h>
+
+#include "base/check.h"
+#include "tls/tls_internal.h"
+
+/* Threads hold the read lock while they use OpenSSL. Writers take precedence,
+ * so that busy clients cannot delay fork() indefinitely. */
+static pthread_rwlock_t lock;
+static bool shut_down; /* protected by lock */
+static _Thread_local bool used;
+
+static void init_lock(void)
+{
+    lock = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
+}
+
+static void exclude_users(void)
+{
+    (void)pthread_rwlock_wrlock(&lock);
+}
+
+static void unlock(void)
+{
+    (void)pthread_rwlock_unlock(&lock);
+}
+
+static void on_openssl_cleanup(void)
+{
+    exclude_users();
+    shut_down = true;
+    unlock();
+}
+
+/* Disables OpenSSL's cleanup at exit. That has no effect if the program has
+ * already initialized OpenSSL, so the cleanup must also be detected. */
+static void init(void)
+{
+    init_lock();
+    /* A child has a new thread ID, so it cannot release the write lock. */
+    CHECK(pthread_atfork(exclude_users, unlock, init_lock) == 0);
+    exclude_users();
+    if (OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) == 1) {
+        (void)OPENSSL_atexit(on_openssl_cleanup);
+    } else {
+        shut_down = true;
+    }
+    unlock();
+}
+
+bool host_enter(bool hosted)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    if (!hosted) {
+        return true;
+    }
+    (void)pthread_once(&once, init);
+    (void)pthread_rwlock_rdlock(&lock);
+    used = true;
+    return !shut_down;
+}
+
+void host_leave(bool hosted)
+{
+    int error = errno;
+
+    if (hosted) {
+        unlock();
+    }
+    errno = error;
+}
+
+/* OpenSSL would free the state by itself, but outside the lock. */
+void tls_thread_finish(void)
+{
+    if (used) {
+        if (host_enter(true)) {
+            OPENSSL_thread_stop();
+        }
+        host_leave(true);
+    }
+}
