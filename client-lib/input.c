@@ -148,14 +148,20 @@ static void on_auth(struct corral *client, int32_t code)
     handshake_tell_helper(client);
 }
 
-/* The answer to a request that is too long has the server's limit after the
- * header (docs/wire-protocol.md). */
+/* The size of the error result and the end marker of a rejected multi. */
+#define MULTI_ERROR_SIZE 22
+
+/* Sets the reason for a reply's code. The reply to an oversized request ends
+ * with the server's limit (docs/wire-protocol.md). */
 static void set_reason(const struct pending *pending, struct slice frame,
                        int32_t code)
 {
-    if (code == CORRAL_BAD_ARGUMENTS && frame.len == ZK_REPLY_HEADER_SIZE + 4) {
+    size_t body = frame.len - ZK_REPLY_HEADER_SIZE;
+
+    if (code == CORRAL_BAD_ARGUMENTS &&
+        (body == 4 || body == MULTI_ERROR_SIZE + 4)) {
         (void)reason_too_big(pending->size - 4,
-                             bytes_load32(frame.ptr + ZK_REPLY_HEADER_SIZE),
+                             bytes_load32(frame.ptr + frame.len - 4),
                              "jute.maxbuffer of the server");
     } else if (code == CORRAL_QUOTA_EXCEEDED) {
         reason_set(REASON_NO_ROOM);

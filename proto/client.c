@@ -458,10 +458,22 @@ static void write_replies(struct jute_writer *writer,
     write_end(writer);
 }
 
+/* Returns true if a multi was rejected as a whole. Its reply repeats the error
+ * as the result of the first operation, because zoo_multi() in Apache's C
+ * client ignores the header. That function aborts the process if the reply has
+ * no body, and reports success if no result contains an error. */
+static bool is_rejected_multi(const struct client_reply *reply)
+{
+    return reply->code != ZK_OK && reply->op == ZK_OP_MULTI;
+}
+
 size_t client_reply_size(const struct client_reply *reply)
 {
-    return LENGTH_SIZE + ZK_REPLY_HEADER_SIZE +
-           (reply->code == ZK_OK ? reply_size(reply) : 0);
+    size_t body = reply->code == ZK_OK       ? reply_size(reply)
+                  : is_rejected_multi(reply) ? 2 * MULTI_HEADER_SIZE + 4
+                                             : 0;
+
+    return LENGTH_SIZE + ZK_REPLY_HEADER_SIZE + body;
 }
 
 void client_reply_write(const struct client_reply *reply, uint8_t *to)
@@ -472,6 +484,10 @@ void client_reply_write(const struct client_reply *reply, uint8_t *to)
     client_write_reply_header(&writer, reply->xid, reply->zxid, reply->code);
     if (reply->code == ZK_OK) {
         write_reply(&writer, reply);
+    } else if (is_rejected_multi(reply)) {
+        write_part_header(&writer, ZK_OP_ERROR, reply->code);
+        jute_write_int(&writer, reply->code);
+        write_end(&writer);
     }
     /* Writing the length last saves computing it before. */
     size = (size_t)(writer.at - to) - LENGTH_SIZE;

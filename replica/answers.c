@@ -26,11 +26,19 @@ void answer_reply(struct replica *r, struct conn *conn,
     }
 }
 
+enum zk_op refused_op(const struct client_frame *frame)
+{
+    return frame->header.type == ZK_OP_MULTI ||
+                   frame->header.type == REPLICA_MULTI_TOO_BIG
+               ? ZK_OP_MULTI
+               : ZK_OP_ERROR;
+}
+
 void answer_refusal(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, enum zk_code code)
 {
     struct client_reply reply = {.xid = frame->header.xid,
-                                 .op = ZK_OP_ERROR,
+                                 .op = refused_op(frame),
                                  .zxid = r->zxid_delivered,
                                  .code = code};
 

@@ -30,20 +30,31 @@ static bool has_proved(const struct replica *r, const struct conn *conn)
     return false;
 }
 
-/* The reply to a failed SASL token has a body, a null token; other errors have
- * none. */
-static void send_error(struct replica *r, struct conn *conn, int32_t xid,
-                       enum zk_code code, bool with_token)
+/* Reports a failed SASL token. Unlike most errors, this reply has a body, which
+ * is a null token. */
+static void send_sasl_error(struct replica *r, struct conn *conn, int32_t xid,
+                            enum zk_code code)
 {
-    size_t size = 4 + ZK_REPLY_HEADER_SIZE + (with_token ? 4 : 0);
+    size_t size = 4 + ZK_REPLY_HEADER_SIZE + 4;
     uint8_t *packet = packet_alloc(r, size);
     struct jute_writer writer = {.at = packet};
 
     jute_write_int(&writer, (int32_t)size - 4);
     client_write_reply_header(&writer, xid, 0, code);
-    if (with_token) {
-        jute_write_int(&writer, -1);
-    }
+    jute_write_int(&writer, -1);
+    packet_send(r, conn, slice_make(packet, size));
+}
+
+static void refuse_unauthenticated(struct replica *r, struct conn *conn,
+                                   const struct client_frame *frame)
+{
+    struct client_reply reply = {.xid = frame->header.xid,
+                                 .op = refused_op(frame),
+                                 .code = ZK_SESSION_CLOSED_REQUIRE_SASL};
+    size_t size = client_reply_size(&reply);
+    uint8_t *packet = packet_alloc(r, size);
+
+    client_reply_write(&reply, packet);
     packet_send(r, conn, slice_make(packet, size));
 }
 
@@ -62,8 +73,7 @@ bool auth_admits(struct replica *r, struct conn *conn,
         (frame->op->op == ZK_OP_AUTH || frame->op->op == ZK_OP_SASL)) {
         return true;
     }
-    send_error(r, conn, frame->header.xid, ZK_SESSION_CLOSED_REQUIRE_SASL,
-               false);
+    refuse_unauthenticated(r, conn, frame);
     r->counts.auth_failed++;
     conn_close(r, conn, "no authentication of a scheme that is required");
     *taken = FRAME_TAKEN;
@@ -125,9 +135,8 @@ static void sasl_failed(struct replica *r, struct conn *conn, int32_t xid)
         send_token(r, conn, xid, (struct slice){NULL, 0});
         return;
     }
-    send_error(r, conn, xid,
-               required ? ZK_SESSION_CLOSED_REQUIRE_SASL : ZK_AUTH_FAILED,
-               true);
+    send_sasl_error(r, conn, xid,
+                    required ? ZK_SESSION_CLOSED_REQUIRE_SASL : ZK_AUTH_FAILED);
     conn_close(r, conn, "SASL authentication failed");
 }
 

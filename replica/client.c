@@ -1,4 +1,5 @@
 /* Dispatches the requests of an open session by their kind. */
+#include "base/bytes.h"
 #include "proto/jute.h"
 #include "replica/replica_internal.h"
 
@@ -34,19 +35,22 @@ static void take_session_op(struct replica *r, struct conn *conn,
     }
 }
 
-/* The reply carries the limit; no other error has a body. Clients that do not
- * know it ignore it. */
+/* Rejects an oversized request. The reply ends with the size limit, which
+ * clients that do not expect it ignore. */
 static void refuse_size(struct replica *r, struct conn *conn,
                         const struct client_frame *frame)
 {
-    uint8_t bytes[4 + ZK_REPLY_HEADER_SIZE + 4];
-    struct slice packet = slice_make(bytes, sizeof(bytes));
-    struct jute_writer writer = {.at = bytes};
+    struct client_reply reply = {.xid = frame->header.xid,
+                                 .op = refused_op(frame),
+                                 .zxid = r->zxid_delivered,
+                                 .code = ZK_BAD_ARGUMENTS};
+    size_t limit_at = client_reply_size(&reply);
+    uint8_t *bytes = arena_alloc(r->arena, limit_at + 4, 1);
+    struct slice packet = slice_make(bytes, limit_at + 4);
 
-    jute_write_int(&writer, sizeof(bytes) - 4);
-    client_write_reply_header(&writer, frame->header.xid, r->zxid_delivered,
-                              ZK_BAD_ARGUMENTS);
-    jute_write_int(&writer, (int32_t)r->config.frame_size_max);
+    client_reply_write(&reply, bytes);
+    bytes_store32(bytes + limit_at, r->config.frame_size_max);
+    bytes_store32(bytes, (uint32_t)packet.len - 4);
     count_answer(r, conn, ZK_OP_ERROR, frame->header.xid, frame->taken_ms);
     if (conn_idle(conn)) {
         reply_send_packet(r, conn, packet);
@@ -74,7 +78,8 @@ enum frame_outcome client_take(struct replica *r, struct conn *conn,
         return taken;
     }
     if (frame->op == NULL) {
-        if (frame->header.type == REPLICA_TOO_BIG) {
+        if (frame->header.type == REPLICA_TOO_BIG ||
+            frame->header.type == REPLICA_MULTI_TOO_BIG) {
             refuse_size(r, conn, frame);
         } else {
             answer_refusal(r, conn, frame, ZK_UNIMPLEMENTED);

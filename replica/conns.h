@@ -385,6 +385,8 @@ void linear_abandon(struct replica *r);
 /* Sends a reply in request order: at once when no other is queued. */
 void answer_reply(struct replica *r, struct conn *conn,
                   struct client_reply *reply, int64_t taken_ms);
+/* Returns the op that gives an error reply to the frame its correct form. */
+enum zk_op refused_op(const struct client_frame *frame);
 void answer_refusal(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, enum zk_code code);
 /* Sends the reply to a request that went to the leader or to our disk. */

@@ -62,15 +62,10 @@ void read_only_end(struct replica *r)
 void read_only_refuse(struct replica *r, struct conn *conn,
                       const struct client_frame *frame)
 {
-    struct client_reply reply = {.xid = frame->header.xid,
-                                 .op = ZK_OP_ERROR,
-                                 .zxid = r->zxid_delivered,
-                                 .code = ZK_NOT_READ_ONLY};
-
     if (frame->header.type == ZK_OP_CLOSE_SESSION &&
         session_find(r->sessions, conn->session_id) == NULL) {
         local_close(r, conn, frame);
     } else {
-        answer_reply(r, conn, &reply, frame->taken_ms);
+        answer_refusal(r, conn, frame, ZK_NOT_READ_ONLY);
     }
 }

@@ -130,6 +130,8 @@ enum replica_input_type {
  * over frame_size_max. The request is answered in order, with ZK_BAD_ARGUMENTS
  * and the limit. */
 #define REPLICA_TOO_BIG (INT32_MIN + 1)
+/* The same for a multi, whose error reply has a different form. */
+#define REPLICA_MULTI_TOO_BIG (INT32_MIN + 2)
 
 /* Result of a client's SASL token. */
 enum replica_sasl_outcome {

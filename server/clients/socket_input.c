@@ -117,7 +117,9 @@ static size_t refuse_frame(struct client_socket *sock, struct slice bytes)
                                        "jute.maxbuffer"});
     memcpy(head, bytes.ptr, sizeof(head));
     bytes_store32(head, HEAD_SIZE - LENGTH_SIZE);
-    bytes_store32(head + 8, (uint32_t)REPLICA_TOO_BIG);
+    bytes_store32(head + 8, bytes_load32(head + 8) == ZK_OP_MULTI
+                                ? (uint32_t)REPLICA_MULTI_TOO_BIG
+                                : (uint32_t)REPLICA_TOO_BIG);
     sock->skipped = len - (HEAD_SIZE - LENGTH_SIZE);
     client_socket_notify(sock, CONN_FRAMES, slice_make(head, sizeof(head)));
     return HEAD_SIZE;

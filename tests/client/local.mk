@@ -60,3 +60,6 @@ EXTRA_DIST += tests/interop/test_api_calls.py \
 	tests/client/api_corral.c tests/client/api_dropin.c
 
 EXTRA_DIST += tests/interop/libcorral.py tests/interop/test_recipe_errors.py
+
+# The test of multis that are rejected as a whole.
+EXTRA_DIST += tests/client/rejected_multi.c tests/interop/test_rejected_multi.py

@@ -26,7 +26,9 @@ static void check_reply(struct slice frame, enum zk_op op)
 
     if (client_reply_decode(frame, op, arena, &reply) == 0) {
         size = client_reply_size(&reply);
-        CHECK(size <= frame.len + 4);
+        /* The error result of a rejected multi is optional when reading. */
+        CHECK(op == ZK_OP_MULTI && reply.code != ZK_OK ? size == 42
+                                                       : size <= frame.len + 4);
         /* At the end of its memory, for the sanitizer. */
         written = arena_alloc(arena, size, 1);
         client_reply_write(&reply, written);

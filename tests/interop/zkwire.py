@@ -262,6 +262,10 @@ def parse_reply(data, op_of_xid):
         if r.data[r.at:] == MULTI_END and \
                 op_of_xid(xid) in ('multi', 'multiRead'):
             r.take(len(MULTI_END))
+        # Corral repeats the error of a rejected multi as its first result.
+        rejected = struct.pack('>i?ii', -1, False, err, err) + MULTI_END
+        if r.data[r.at:] == rejected and op_of_xid(xid) == 'multi':
+            r.take(len(rejected))
     else:
         body = parse_body(op_of_xid(xid), r)
     r.end()

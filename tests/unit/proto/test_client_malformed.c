@@ -66,6 +66,9 @@ Test(proto_client_malformed, no_prefix_of_a_reply_is_a_reply)
 
         buf_clear(&out);
         client_reply_write(reply, buf_extend(&out, size));
+        if (reply->code != ZK_OK) {
+            size = 4 + ZK_REPLY_HEADER_SIZE; /* The decoder needs no more. */
+        }
         for (size_t len = 0; len < size - 4; len++) {
             cr_assert_eq(client_reply_decode(slice_make(out.data + 4, len),
                                              reply->op, arena, &back),

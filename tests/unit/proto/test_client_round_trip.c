@@ -93,13 +93,14 @@ Test(proto_client_round_trip, every_operation_of_clients_has_samples)
     }
 }
 
-Test(proto_client_round_trip, an_error_reply_is_a_header_alone)
+Test(proto_client_round_trip, only_a_multi_has_a_body_after_an_error)
 {
     for (size_t i = 0; i < client_sample_replies_count; i++) {
         struct client_reply reply = client_sample_replies[i];
 
         reply.code = ZK_NO_AUTH;
-        cr_assert_eq(client_reply_size(&reply), 20);
+        cr_assert_eq(client_reply_size(&reply),
+                     reply.op == ZK_OP_MULTI ? 42 : 20);
     }
 }
 
