@@ -578,6 +578,20 @@ def test_reasons_name_the_cause() -> None:
         assert 'refused' in reason(), reason()
 
 
+def test_command_reports_an_expired_session() -> None:
+    with new_world() as world:
+        holder = Cli(world.hosts).start(
+            'lock', '/t/lock', '--', 'sh', '-c', 'echo; exec sleep 60',
+            text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        assert holder.stdout and holder.stdout.readline()
+        backup = os.path.join(world.server.directory, 'backup')
+        world.root('backup', backup)
+        world.root('restore', '--yes', backup)
+        assert 'lost because the session has expired;' in \
+            holder.communicate(timeout=DEADLINE_S)[1]
+        equal(holder.returncode, 120)
+
+
 def fill_queues(world: World) -> Any:
     kazoo = start_kazoo(world)
     for _ in range(3):

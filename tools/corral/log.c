@@ -122,7 +122,9 @@ static int run_forget(struct cli *cli, const struct cli_args *args)
         }
     }
     if (!path_is_valid(slice_from_text(path))) {
-        return cli_error_about(cli, CLI_USAGE, "log: --forget needs a path",
+        return cli_error_about(cli, CLI_USAGE,
+                               "log: --forget needs a path that is absolute "
+                               "and valid, such as /app/password",
                                path);
     }
     whole = text_printf("%s%s", chroot,

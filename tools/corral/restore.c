@@ -251,10 +251,11 @@ static int find_leader(struct cli *cli, struct restore *restore)
     if (status == CLI_OK && !found && restore->again) {
         status = CLI_UNREACHABLE;
     } else if (status == CLI_OK && !found) {
-        status = cli_error(cli, CLI_UNREACHABLE,
-                           "restore: the leader is not among the servers of "
-                           "%.300s",
-                           given);
+        status =
+            cli_error(cli, CLI_UNREACHABLE,
+                      "restore: the leader is not among the servers of "
+                      "%.300s (list all servers of the ensemble in --servers)",
+                      given);
     }
     return status;
 }

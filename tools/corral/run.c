@@ -23,11 +23,15 @@ static void read_mail(struct cli *cli, const struct cli_holding *holding,
 
 static void report_loss(const struct cli *cli)
 {
+    const char *cause = "no server has replied in time";
+
+    if (corral_state(cli->client) == CORRAL_STATE_EXPIRED) {
+        cause = "the session has expired";
+    } else if (corral_time_left_ms(cli->client) > 0) {
+        cause = "its znode was deleted or became inaccessible";
+    }
     (void)cli_error(cli, CLI_LOST, "lost because %s; terminating the command",
-                    corral_time_left_ms(cli->client) > 0
-                        ? "its znode was deleted or became inaccessible"
-                        : "the session has expired or no server has replied "
-                          "in time");
+                    cause);
 }
 
 static int supervise(struct supervisor *supervisor,
