@@ -70,9 +70,19 @@ static int open_data(struct making *making)
     int err;
 
     if (!store_is_in(config->data_dir)) {
-        return fail("the dataDir has no data");
+        (void)snprintf(error, sizeof(error),
+                       "dataDir %.300s has no data; pass the zoo.cfg of the "
+                       "server that you want to recover",
+                       config->data_dir);
+        return fail(error);
     }
     err = store_open(&options, &making->store, error, sizeof(error));
+    if (err == ERR_BUSY) {
+        size_t len = strlen(error);
+
+        (void)snprintf(error + len, sizeof(error) - len,
+                       "; stop that server first");
+    }
     if (err != 0) {
         return fail(error[0] != '\0' ? error : err_text(err));
     }
@@ -318,7 +328,7 @@ static int ask(const struct making *making)
     (void)fflush(stdout);
     if (fgets(answer, sizeof(answer), stdin) == NULL ||
         strcmp(answer, "yes\n") != 0) {
-        return fail("not confirmed");
+        return fail("not confirmed (type yes, or use --yes in a script)");
     }
     return 0;
 }

@@ -200,6 +200,29 @@ def test_a_restore_into_another_ensemble() -> None:
         assert token(newer) > first
 
 
+def test_refusals_name_the_next_step() -> None:
+    with CorralServer() as server:
+        assert 'stop that server first' in recover(server, status=1)
+        server.stop()
+        unconfirmed = subprocess.run(
+            [corrald(), '--new-ensemble',
+             os.path.join(server.directory, 'zoo.cfg')],
+            input='', capture_output=True, text=True, timeout=60)
+        assert 'use --yes' in unconfirmed.stderr, unconfirmed
+        shutil.rmtree(server.data_dir)
+        assert server.data_dir + ' has no data; pass the zoo.cfg' in recover(
+            server, status=1)
+
+
+def test_a_restore_through_a_follower_names_the_next_step() -> None:
+    with Ensemble() as e:
+        e.start().wait_serving()
+        follower, backup = e.followers()[0], os.path.join(e.directory, 'copy')
+        run(follower, 'backup', backup)
+        assert 'list all servers' in run(follower, 'restore', '--yes', backup,
+                                         status=7)
+
+
 def test_an_invalid_zxid_changes_nothing() -> None:
     with CorralServer() as server:
         backup = os.path.join(server.directory, 'backup')
