@@ -158,6 +158,12 @@ def test_death_by_sigterm_is_reported_as_such() -> None:
                 with wrapped(server, wrapper, ['sh', '-c', script],
                              env) as main:
                     assert main.wait(60) == status, (wrapper, script, env)
+            script = 'trap "exit 143" TERM; echo; while sleep 0.1; do :; done'
+            with wrapped(server, wrapper, ['bash', '-c', script],
+                         UNIT) as main:
+                line_of(main)
+                main.terminate()
+                assert main.wait(60) == -signal.SIGTERM, wrapper
 
 
 if __name__ == '__main__':

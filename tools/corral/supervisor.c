@@ -114,6 +114,8 @@ static void forward(struct supervisor *supervisor,
         /* The reaper processes send SIGCONT along with the signal. */
         supervisor->suspended = false;
         supervisor->cli->signal = signal.number;
+        /* A shell or a nested wrapper turns the signal into an exit status. */
+        supervisor->cli->fatal_signal = signal.number;
         supervisor->cli->ctrl_c |= signal.number == SIGINT;
     }
     LIST_EACH (&supervisor->jobs, at, after) {
