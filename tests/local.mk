@@ -33,6 +33,7 @@ include $(srcdir)/tests/released/local.mk
 include $(srcdir)/tests/threads/local.mk
 include $(srcdir)/tests/fuzz/local.mk
 include $(srcdir)/tests/interop/local.mk
+include $(srcdir)/tests/real/local.mk
 include $(srcdir)/tests/lint/local.mk
 
 # Assertions take long to optimise and no time to run: what only has tests is
@@ -124,15 +125,11 @@ EXTRA_DIST += \
 	tests/interop/apache_server.py \
 	tests/interop/certificates.py \
 	tests/interop/corral_server.py \
-	tests/interop/control_plane.py \
 	tests/interop/differential.py \
 	tests/interop/ensemble.py \
-	tests/interop/manifest.py \
 	tests/interop/named_tests.py \
-	tests/interop/pods.py \
 	tests/interop/session_writer.py \
 	tests/interop/sessions.py \
-	tests/interop/statefulset.py \
 	tests/interop/java/Client.java \
 	tests/interop/test_clients.py \
 	tests/interop/test_commits.py \
@@ -145,7 +142,6 @@ EXTRA_DIST += \
 	tests/interop/maven.py \
 	tests/interop/test_ghosts.py \
 	tests/interop/test_kafka.py \
-	tests/interop/test_kubernetes.py \
 	tests/interop/test_audit.py \
 	tests/interop/test_large.py \
 	tests/interop/test_limits.py \
@@ -155,9 +151,7 @@ EXTRA_DIST += \
 	tests/interop/test_names.py \
 	tests/interop/test_links.py \
 	tests/interop/test_peer_ports.py \
-	tests/interop/test_pods.py \
-	tests/interop/test_rollout.py \
-	tests/interop/test_statefulset.py \
+	tests/interop/test_pod_script.py \
 	tests/interop/test_suites.py \
 	tests/interop/test_process.py \
 	tests/interop/test_recipes.py \

@@ -23,7 +23,7 @@ CORES, AT_ONCE = 2, 4
 EACH_TIME = re.compile(
     'build-(gcc|asan)|lint|format|tidy|mutants-record|bench-builds|unit-|'
     'sim-|every-order|asan-|differential|powercut-|recover|chaos-[0-9]|'
-    'interop-test_(smoke|members|ensemble|rolling|examples|statefulset|tools|'
+    'interop-test_(smoke|members|ensemble|rolling|examples|pod_script|tools|'
     'lost_quorum|interface)(-[12])?$')
 # A build is made for all of its tests, or for none.
 TOGETHER = {'build-tsan': 'threads', 'tsan-': 'threads', 'build-fuzz': 'fuzz',

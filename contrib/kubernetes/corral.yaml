@@ -15,7 +15,63 @@ spec:
       app.kubernetes.io/instance: corral
 ---
 # Source: corral/templates/corral.yaml
-# For clients.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: corral
+  labels:
+    app.kubernetes.io/name: corral
+    app.kubernetes.io/instance: corral
+---
+# Source: corral/templates/corral.yaml
+# Permits the creation of one ensemble. The pods add the key "created" as soon as
+# the ensemble exists, and from then on a pod with an empty volume can only join.
+# The key is absent here, so that upgrading or reapplying preserves it.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: corral-bootstrap
+  labels:
+    app.kubernetes.io/name: corral
+    app.kubernetes.io/instance: corral
+---
+# Source: corral/templates/corral.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: corral
+  labels:
+    app.kubernetes.io/name: corral
+    app.kubernetes.io/instance: corral
+rules:
+  # The membership of the ensemble follows the desired replica count.
+  - apiGroups: [apps]
+    resources: [statefulsets/scale]
+    resourceNames: [corral]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [corral-bootstrap]
+    verbs: [get, patch]
+---
+# Source: corral/templates/corral.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: corral
+  labels:
+    app.kubernetes.io/name: corral
+    app.kubernetes.io/instance: corral
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: corral
+subjects:
+  - kind: ServiceAccount
+    name: corral
+---
+# Source: corral/templates/corral.yaml
+# Clients connect to this Service.
 apiVersion: v1
 kind: Service
 metadata:
@@ -32,7 +88,7 @@ spec:
       port: 2181
 ---
 # Source: corral/templates/corral.yaml
-# The pods' names, by which they find each other before they are ready.
+# Publishes the DNS names that the pods use to find each other before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -65,7 +121,8 @@ metadata:
 spec:
   replicas: 3
   serviceName: corral-headless
-  # All begin at once. An update still changes one pod after the other.
+  # No pod is ready without a quorum, so the pods must start together. Updates
+  # still replace one pod at a time.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -77,7 +134,8 @@ spec:
         app.kubernetes.io/name: corral
         app.kubernetes.io/instance: corral
     spec:
-      automountServiceAccountToken: false
+      serviceAccountName: corral
+      automountServiceAccountToken: true
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -100,17 +158,14 @@ spec:
           imagePullPolicy: IfNotPresent
           command: [corral-pod, start]
           lifecycle:
-            postStart:
-              exec:
-                command: [corral-pod, join]
             preStop:
               exec:
                 command: [corral-pod, leave]
           env:
             - name: SERVICE
               value: corral-headless
-            - name: REPLICAS
-              value: "3"
+            - name: BOOTSTRAP_CONFIGMAP
+              value: corral-bootstrap
             - name: PASSWORD
               valueFrom:
                 secretKeyRef:
@@ -121,27 +176,29 @@ spec:
             - name: CONFIG
               value: |
                 admin.serverAddress=0.0.0.0
+                quorumListenOnAllIPs=true
+                readyWithoutVotersMs=0
           ports:
             - name: client
               containerPort: 2181
             - name: http
               containerPort: 8080
-          # Reading the data takes as long as there are data.
+          # Allows up to an hour for loading a large data set.
           startupProbe:
             httpGet:
               path: /livez
               port: http
             periodSeconds: 1
             failureThreshold: 3600
-          # "I am broken": the process does not answer. It is started again.
+          # Restarts a server that has stopped responding.
           livenessProbe:
             httpGet:
               path: /livez
               port: http
             timeoutSeconds: 5
             failureThreshold: 6
-          # "My peers are gone": clients go to other pods, and this one waits. One
-          # with a full disk still serves reads and keeps sessions.
+          # A pod is ready while it can serve clients. A server with a full disk
+          # stays ready, because it still serves reads and keeps sessions alive.
           readinessProbe:
             httpGet:
               path: /readyz?exclude=disk

@@ -1,4 +1,4 @@
-"""A client of an ensemble of pods that writes all the time, in one session.
+"""A client of an ensemble that writes all the time, in one session.
 Without kazoo the program ends with status 77."""
 
 import logging
@@ -8,7 +8,6 @@ import time
 from typing import List
 
 from corral_server import wait_for
-from pods import Pod, address
 
 try:
     from kazoo import exceptions
@@ -52,9 +51,6 @@ class Writer:
                 pass
             except Exception as e:
                 self.error = repr(e)
-
-    def check(self, pods: List[Pod]) -> None:
-        self.check_at([address(pod.number) for pod in pods])
 
     def check_at(self, hosts: List[str]) -> None:
         """Everything is on each of them."""

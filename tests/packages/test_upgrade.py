@@ -10,27 +10,21 @@ OLD is a clone of that release. Exit status 77 without it."""
 
 import contextlib
 import os
-import random
 import re
 import shutil
 import signal
 import sys
 import tempfile
 import time
-from base64 import b64encode
-from hashlib import sha1
-from typing import Dict, Iterator, List, Tuple
+from typing import Iterator, List
 
 import container  # first: it knows where the modules below are
 import debian
 import named_tests
 import netns
-import pods
 from container import Container
-from corral_server import wait_for
-from pods import Names, Pod
+from corral_server import binary, wait_for
 from session_writer import Writer
-from statefulset import Controller
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 RELEASED = os.environ.get('CORRALD_RELEASED', '')
@@ -42,7 +36,6 @@ def add_old_release(root: str) -> None:
     """To the image, in /old."""
     build = os.path.dirname(os.path.abspath(RELEASED))
     os.mkdir(root + '/old')
-    shutil.copy(build + '/../contrib/kubernetes/corral-pod', root + '/old')
     for name in 'corrald', 'corral':
         program = shutil.copy(os.path.join(build, name), root + '/old')
         for library in re.findall(r'=> (/\S+)', debian.run('ldd', program)):
@@ -100,7 +93,7 @@ def official() -> Iterator[List[Container]]:
     with tempfile.TemporaryDirectory(prefix='upgrade-') as place, \
             open(os.path.join(HERE, 'compose', 'official.yml')) as file, \
             netns.Network(SERVERS) as network, \
-            container.compose(pods.image(), file, place, network) as services:
+            container.compose(IMAGE, file, place, network) as services:
         try:
             yield list(services.values())
         except BaseException:
@@ -137,57 +130,6 @@ def test_compose() -> None:
         writer.end()
 
 
-def update(control: Controller, template: Dict[str, str], lost: List[int],
-           rng: random.Random) -> None:
-    """The pods in lost are killed when the second pod has the new template."""
-    control.template = template
-    control.until(lambda: control.made.get(1) == template, 'the update', rng)
-    for number in lost:
-        control.lose(number, 0)
-    control.settle(rng)
-
-
-def upgrade_pods(hosts: Names, replicas: str) -> None:
-    """replicas: REPLICAS, which release 0.2.0 did not have."""
-    auth = 'super:' + pods.PASSWORD.strip()
-    old = {'PATH': '/old:/usr/bin', 'REPLICAS': '',
-           'CORRAL_AUTH': 'digest:' + auth, 'SUPER_DIGEST':
-           'super:' + b64encode(sha1(auth.encode()).digest()).decode()}
-    new = dict(old, PATH='/usr/bin', REPLICAS=replicas)
-    addresses = [pods.address(n) for n in range(SERVERS)]
-    steps: List[Tuple[Dict[str, str], List[int]]] = [
-        (new, [1]), (old, []), (new, [0, 1, 2])]
-    rng = random.Random(1)
-    with tempfile.TemporaryDirectory(prefix='upgrade-') as place:
-        three = [Pod(n, place, hosts) for n in range(SERVERS)]
-        control = Controller(three, hosts, True, SERVERS, SERVERS)
-        control.template = old
-        try:
-            control.settle(rng)
-            writer = Writer(','.join(addresses))
-            fill(writer)
-            for template, lost in steps:
-                update(control, template, lost, rng)
-                check(writer, addresses)
-            writer.end()
-        except BaseException:
-            for pod in three:
-                if os.path.exists(pod.log):
-                    with open(pod.log) as log:
-                        print('pod %d: %s' % (pod.number, log.read()[-3000:]))
-            raise
-        finally:
-            pods.end_all(three)
-            for number in range(SERVERS):
-                hosts.set(number, False)
-
-
-def test_pods() -> None:
-    hosts = Names()
-    for replicas in '', str(SERVERS):
-        upgrade_pods(hosts, replicas)
-
-
 if __name__ == '__main__':
     if os.getuid() != 0 or not RELEASED:
         print('skipped: needs root and CORRALD_RELEASED')
@@ -197,5 +139,10 @@ if __name__ == '__main__':
     if why is not None:
         print('skipped: ' + why)
         sys.exit(77)
-    add_old_release(pods.image().root)
-    sys.exit(named_tests.main(globals()))
+    with tempfile.TemporaryDirectory(prefix='image-') as directory:
+        archive = os.path.join(directory, 'image.tar')
+        debian.run(os.path.join(HERE, '..', '..', 'container', 'image.py'),
+                   '--build', os.path.dirname(binary()), '--out', archive)
+        IMAGE = container.Image(archive, directory)
+        add_old_release(IMAGE.root)
+        sys.exit(named_tests.main(globals()))

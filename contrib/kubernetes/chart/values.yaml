@@ -1,19 +1,20 @@
+# The number of servers. Use an odd number.
 replicas: 3
 image: corral
-# The Secret with the superuser's password, under the key "password".
+# The name of the Secret whose key "password" holds the superuser's password.
 secret: corral
 storage:
   size: 10Gi
-  class: null # the cluster's default
+  class: null # Uses the cluster's default storage class.
 resources:
   requests:
     cpu: 100m
     memory: 256Mi
-# Lines of the zoo.cfg: docs/configuration.md.
+# Additional lines for zoo.cfg. See docs/configuration.md.
 config: ""
-# A Secret with tls-combined.pem (a certificate and its key) and ca.crt, as
-# cert-manager makes it: clients also find port 2281, with TLS.
+# The name of a Secret with tls-combined.pem (a certificate and its key) and
+# ca.crt. If it is set, the servers also accept TLS connections on port 2281.
 tls: null
-# The user and group of the process. null: the cluster chooses them, as OpenShift
-# does.
+# The user and group ID of the process. With null, the cluster assigns them, as
+# OpenShift does.
 uid: 1000

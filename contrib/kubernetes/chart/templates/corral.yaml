@@ -3,6 +3,54 @@
 app.kubernetes.io/name: corral
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end -}}
+# Permits the creation of one ensemble. The pods add the key "created" as soon as
+# the ensemble exists, and from then on a pod with an empty volume can only join.
+# The key is absent here, so that upgrading or reapplying preserves it.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-bootstrap
+  labels:
+    {{- include "corral.labels" . | nindent 4 }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "corral.labels" . | nindent 4 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "corral.labels" . | nindent 4 }}
+rules:
+  # The membership of the ensemble follows the desired replica count.
+  - apiGroups: [apps]
+    resources: [statefulsets/scale]
+    resourceNames: [{{ $name }}]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [{{ $name }}-bootstrap]
+    verbs: [get, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "corral.labels" . | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: {{ $name }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ $name }}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -15,7 +63,7 @@ spec:
     matchLabels:
       {{- include "corral.labels" . | nindent 6 }}
 ---
-# For clients.
+# Clients connect to this Service.
 apiVersion: v1
 kind: Service
 metadata:
@@ -33,7 +81,7 @@ spec:
       port: 2281
     {{- end }}
 ---
-# The pods' names, by which they find each other before they are ready.
+# Publishes the DNS names that the pods use to find each other before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -62,7 +110,8 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-headless
-  # All begin at once. An update still changes one pod after the other.
+  # No pod is ready without a quorum, so the pods must start together. Updates
+  # still replace one pod at a time.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -72,7 +121,8 @@ spec:
       labels:
         {{- include "corral.labels" . | nindent 8 }}
     spec:
-      automountServiceAccountToken: false
+      serviceAccountName: {{ $name }}
+      automountServiceAccountToken: true
       securityContext:
         runAsNonRoot: true
         {{- with .Values.uid | int64 }}
@@ -96,17 +146,14 @@ spec:
           imagePullPolicy: IfNotPresent
           command: [corral-pod, start]
           lifecycle:
-            postStart:
-              exec:
-                command: [corral-pod, join]
             preStop:
               exec:
                 command: [corral-pod, leave]
           env:
             - name: SERVICE
               value: {{ $name }}-headless
-            - name: REPLICAS
-              value: {{ .Values.replicas | quote }}
+            - name: BOOTSTRAP_CONFIGMAP
+              value: {{ $name }}-bootstrap
             - name: PASSWORD
               valueFrom:
                 secretKeyRef:
@@ -117,6 +164,8 @@ spec:
             - name: CONFIG
               value: |
                 admin.serverAddress=0.0.0.0
+                quorumListenOnAllIPs=true
+                readyWithoutVotersMs=0
                 {{- if .Values.tls }}
                 secureClientPort=2281
                 ssl.keyStore.location=/tls/tls-combined.pem
@@ -130,22 +179,22 @@ spec:
               containerPort: 2181
             - name: http
               containerPort: 8080
-          # Reading the data takes as long as there are data.
+          # Allows up to an hour for loading a large data set.
           startupProbe:
             httpGet:
               path: /livez
               port: http
             periodSeconds: 1
             failureThreshold: 3600
-          # "I am broken": the process does not answer. It is started again.
+          # Restarts a server that has stopped responding.
           livenessProbe:
             httpGet:
               path: /livez
               port: http
             timeoutSeconds: 5
             failureThreshold: 6
-          # "My peers are gone": clients go to other pods, and this one waits. One
-          # with a full disk still serves reads and keeps sessions.
+          # A pod is ready while it can serve clients. A server with a full disk
+          # stays ready, because it still serves reads and keeps sessions alive.
           readinessProbe:
             httpGet:
               path: /readyz?exclude=disk

@@ -1,0 +1,136 @@
+"""Starts the cluster of kubernetes-cluster.sh for a test, and controls it."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+import time
+from typing import Any, Callable, NoReturn, Optional, TypeVar
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+SOURCE = os.path.dirname(os.path.dirname(HERE))
+SCRIPT = os.path.join(HERE, 'kubernetes-cluster.sh')
+# The script sets this variable for the commands that run in the cluster.
+RUNNING = os.environ.get('CORRAL_TEST_CLUSTER')
+DIRECTORY = RUNNING or os.path.join(SOURCE, 'build-tests', 'cluster')
+STATE = os.path.join(DIRECTORY, 'state')
+NODES = 'node1', 'node2', 'node3'
+
+T = TypeVar('T')
+
+
+class CommandFailed(Exception):
+    pass
+
+
+def run(*command: str, stdin: Optional[str] = None) -> str:
+    done = subprocess.run(command, input=stdin or '', capture_output=True,
+                          text=True, timeout=600)
+    if done.returncode != 0:
+        raise CommandFailed('%s exited with status %d: %s%s' % (
+            ' '.join(command), done.returncode, done.stdout, done.stderr))
+    return done.stdout
+
+
+def wait_for(condition: Callable[[], Optional[T]], what: str,
+             seconds: float = 300) -> T:
+    """Polls slowly, because most conditions have to start kubectl. A command
+    that fails counts as a condition that is not met yet."""
+    deadline = time.monotonic() + seconds
+    while True:
+        failure = None
+        try:
+            result = condition()
+            if result:
+                return result
+        except CommandFailed as error:
+            failure = error
+        if time.monotonic() > deadline:
+            raise TimeoutError('timed out waiting for ' + what) from failure
+        time.sleep(1)
+
+
+def control(*words: str) -> str:
+    return run(SCRIPT, DIRECTORY, *words)
+
+
+def create(*objects: Any) -> None:
+    run('kubectl', 'apply', '-f', '-', stdin=json.dumps(
+        {'apiVersion': 'v1', 'kind': 'List', 'items': objects}))
+
+
+def add_volumes(prefix: str, count: int) -> str:
+    """Creates persistent volumes that any node can mount. Returns the
+    directory that contains them."""
+    directory = os.path.join(STATE, 'volumes', prefix)
+    volumes = []
+    for number in range(count):
+        name = '%s-%d' % (prefix, number)
+        os.makedirs(os.path.join(directory, name, 'lost+found'))
+        volumes.append({
+            'apiVersion': 'v1', 'kind': 'PersistentVolume',
+            'metadata': {'name': name, 'labels': {'test': prefix}},
+            'spec': {
+                'storageClassName': 'local',
+                'capacity': {'storage': '20Gi'},
+                'accessModes': ['ReadWriteOnce'],
+                'local': {'path': os.path.join(directory, name)},
+                'nodeAffinity': {'required': {'nodeSelectorTerms': [{
+                    'matchExpressions': [{'key': 'kubernetes.io/os',
+                                          'operator': 'Exists'}]}]}}}})
+    create(*volumes, {
+        'apiVersion': 'storage.k8s.io/v1', 'kind': 'StorageClass',
+        'provisioner': 'kubernetes.io/no-provisioner',
+        'allowVolumeExpansion': True,
+        'metadata': {'name': 'local', 'annotations': {
+            'storageclass.kubernetes.io/is-default-class': 'true'}}})
+    return directory
+
+
+def load_image(source: str, *options: str) -> None:
+    """Builds the image of a source tree and imports it on every node, with
+    the tags corral:VERSION and corral:latest."""
+    archive = os.path.join(STATE, 'image-%d.tar' % os.getpid())
+    subprocess.run([os.path.join(source, 'container', 'image.py'), *options,
+                    '--out', archive], check=True)
+    for node in NODES:
+        control('exec', node, 'ctr', '-n', 'k8s.io', 'images', 'import',
+                archive)
+    os.remove(archive)
+
+
+def load_current_image() -> None:
+    load_image(SOURCE, '--build', os.path.dirname(os.environ['CORRALD']))
+
+
+def skip(reason: str) -> NoReturn:
+    print('skipped: ' + reason)
+    sys.exit(77)
+
+
+def enter() -> None:
+    """Starts a cluster and runs this program again inside it. Returns only
+    there, after loading the image of the programs next to $CORRALD."""
+    if RUNNING:
+        load_current_image()
+        return
+    if os.geteuid() != 0:
+        skip('a Kubernetes cluster requires root')
+    for program in 'micromamba', 'apt-get':
+        if not shutil.which(program):
+            skip('%s is required to download Kubernetes' % program)
+    try:
+        run('unshare', '--net', '--mount', '--pid', '--cgroup', '--fork',
+            'findmnt', '-t', 'cgroup2')
+    except CommandFailed:
+        skip('a Kubernetes cluster requires namespaces and cgroup v2')
+    if subprocess.call([SCRIPT, DIRECTORY, 'tools']) != 0:
+        skip('cannot download Kubernetes from Debian and conda-forge')
+    control('down')  # A test that was killed leaves its cluster running.
+    try:
+        status = subprocess.call([SCRIPT, DIRECTORY, 'up']) or subprocess.call(
+            [SCRIPT, DIRECTORY, 'run', sys.executable, *sys.argv])
+    finally:
+        control('down')
+    sys.exit(status)

@@ -1,0 +1,447 @@
+#!/usr/bin/python3
+"""Tests the chart and the manifest on a real three-node Kubernetes cluster,
+under the "restricted" Pod Security profile.
+
+    CORRALD=BUILD/corrald test_kubernetes.py [TEST...]
+
+The upgrade tests build release 0.3.0 from the Git history, unless
+CORRALD_RELEASED is the path of that release's corrald. The exit status is 77
+if the cluster cannot be installed."""
+
+import contextlib
+import functools
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from typing import Any, Callable, List
+
+import kubernetes_cluster as cluster
+from kubernetes_cluster import CommandFailed, run, wait_for
+from kubernetes_installation import (
+    CHART, MANIFEST, Installation, Session, installation, is_ready)
+
+sys.path.append(os.path.join(cluster.SOURCE, 'tests', 'interop'))
+import named_tests  # noqa: E402
+from certificates import Authority  # noqa: E402
+
+RELEASE_COMMIT = '765da80d'  # 0.3.0
+CHART_PATH = 'contrib/kubernetes/chart'
+TEMPLATE = 'templates/corral.yaml'
+
+
+def refused(command: Callable[[], Any]) -> str:
+    """Returns the error message of a command that has to fail."""
+    try:
+        command()
+    except CommandFailed as error:
+        return str(error)
+    raise AssertionError('the command succeeded')
+
+
+def read(corral: Installation, path: str, ordinal: int = 0) -> str:
+    corral.exec(ordinal, 'corral', 'sync', '/')
+    return corral.exec(ordinal, 'corral', 'get', path)
+
+
+def wait_for_log(corral: Installation, ordinal: int, text: str) -> None:
+    wait_for(lambda: text in corral.log(ordinal),
+             'corral-%d to log "%s"' % (ordinal, text))
+
+
+def assert_unavailable(corral: Installation) -> None:
+    for ordinal, pod in corral.pods().items():
+        assert not is_ready(pod), ordinal
+        assert 'status 7' in refused(lambda: corral.exec(
+            ordinal, 'corral', '--timeout', '2s', 'ls', '/'))
+
+
+# ---- Rendering ----
+
+def test_manifest_matches_chart() -> None:
+    with open(MANIFEST) as file:
+        assert file.read() == run('helm', 'template', 'corral', CHART), \
+            'run: helm template corral contrib/kubernetes/chart ' \
+            '>contrib/kubernetes/corral.yaml'
+
+
+def test_values() -> None:
+    """Helm reads the numbers in a values file as floats."""
+    def render(values: str) -> str:
+        return run('helm', 'template', 'corral', CHART, '--values', '-',
+                   stdin=values)
+
+    with installation() as corral:
+        corral.kubectl('label', 'namespace', corral.namespace,
+                       'pod-security.kubernetes.io/warn=restricted')
+        every_value = render(
+            '{replicas: 5, image: "registry.example/corral:1", secret: other,'
+            ' storage: {size: 20Gi, class: fast}, tls: certificates,'
+            ' uid: null, resources: {limits: {memory: 1Gi}}}')
+        windows = render('uid: 1000680000\r\nsecret: "2026"\r\nconfig: |\r\n'
+                         '  tickTime=1000\r\n  maxClientCnxns=0\r\n')
+        assert 'runAsUser: 1000680000\n' in windows, windows
+        for text in every_value, windows:
+            corral.kubectl('apply', '--dry-run=server', '--warnings-as-errors',
+                           '-f', '-', stdin=text)
+    for key, values in (('replicaCount', 'replicaCount: 5'),
+                        ('image', 'image: {tag: "0.3.0"}'),
+                        ('config', 'config: {tickTime: 1000}'),
+                        ('size', 'storage: {size: 10}'),
+                        ('tls', 'tls: true')):
+        assert key in refused(lambda: render(values)), values
+
+
+# ---- One session through the life of an installation ----
+
+def exercise(corral: Installation, session: Session,
+             scale: Callable[[int], Any]) -> None:
+    def step(name: str, count: int = 3) -> None:
+        corral.settle(count)
+        session.check(corral, name)
+
+    step('installation')
+    members = read(corral, '/zookeeper/config')
+    corral.kubectl('rollout', 'restart', 'statefulset', 'corral')
+    step('a rolling update')
+    corral.kubectl('delete', 'pod', 'corral-2')
+    step('a deleted pod')
+    node = corral.pods()[1]['spec']['nodeName']
+    try:
+        corral.kubectl('drain', node, '--timeout=300s')
+        step('a drain')
+    finally:
+        corral.kubectl('uncordon', node)
+    # The text includes the version, so even a temporary removal would show.
+    assert read(corral, '/zookeeper/config') == members
+    scale(5)
+    step('scaling to 5', 5)
+    scale(3)
+    step('scaling to 3')
+    volume = corral.volume(0)
+    corral.delete_volumes(0)
+    step('a deleted volume')
+    assert corral.volume(0) != volume
+
+
+def exercise_chart(corral: Installation, address: str, values: List[str],
+                   **options: Any) -> None:
+    corral.helm('install', 'corral', CHART, '--wait', *values)
+    assert all(map(is_ready, corral.pods().values()))
+    with contextlib.closing(Session(address, **options)) as session:
+        exercise(corral, session, lambda count: corral.helm(
+            'upgrade', 'corral', CHART, '--wait', *values,
+            '--set=replicas=%d' % count))
+    assert corral.get('configmap', 'corral-bootstrap')['data']['created']
+
+
+def test_session_with_chart() -> None:
+    with installation() as corral:
+        exercise_chart(corral, corral.service, [])
+
+
+def test_session_with_chart_and_tls() -> None:
+    with installation() as corral, tempfile.TemporaryDirectory() as directory:
+        authority = Authority(directory)
+        corral.kubectl(
+            'create', 'secret', 'generic', 'certificates',
+            '--from-file=ca.crt=' + authority.file,
+            '--from-file=tls-combined.pem=' +
+            authority.issue('server', san='DNS:' + corral.service))
+        identity = authority.issue('client')
+        exercise_chart(corral, corral.service + ':2281',
+                       ['--set=tls=certificates'], use_ssl=True,
+                       ca=authority.file, certfile=identity, keyfile=identity)
+
+
+def test_session_with_manifest() -> None:
+    with installation() as corral:
+        corral.kubectl('apply', '-f', MANIFEST)
+        corral.settle(3)
+        with contextlib.closing(Session(corral.service)) as session:
+            exercise(corral, session, corral.scale)
+            corral.kubectl('apply', '-f', MANIFEST)
+            corral.settle(3)
+            session.check(corral, 'reapplying the manifest')
+            # The remaining pod is not a quorum of the old membership.
+            corral.scale(1)
+            corral.settle(1)
+            session.check(corral, 'scaling to 1')
+            corral.kubectl('apply', '-f', MANIFEST)
+            corral.settle(3)
+            session.check(corral, 'scaling to 3 with the old volumes')
+
+
+# ---- Creating an ensemble, and losing volumes ----
+
+def test_empty_pods_never_create_a_second_ensemble() -> None:
+    """The first three pods lose their volumes while the other two are stopped,
+    and the manifest is applied again."""
+    with installation() as corral:
+        corral.kubectl('apply', '-f', MANIFEST)
+        corral.settle(3)
+        corral.scale(5)
+        corral.settle(5)
+        corral.exec(4, 'corral', 'create', '/kept', 'value')
+        corral.stop()
+        corral.delete_volumes(0, 1, 2)
+        corral.kubectl('apply', '-f', MANIFEST)
+        for ordinal in range(3):
+            wait_for_log(corral, ordinal, 'all others are empty, too')
+        assert_unavailable(corral)
+        assert 'has no data' in refused(
+            lambda: corral.exec(0, 'corral-pod', 'new-ensemble'))
+        corral.scale(5)
+        wait_for_log(corral, 4, 'too many voters have lost their data')
+        corral.exec(4, 'corral-pod', 'new-ensemble')
+        corral.settle(5)
+        assert read(corral, '/kept') == 'value'
+
+
+def test_creation_is_refused_if_a_pod_has_data() -> None:
+    """Reinstalling resets the ConfigMap, but one volume has survived."""
+    with installation() as corral:
+        corral.helm('install', 'corral', CHART, '--wait')
+        corral.exec(2, 'corral', 'create', '/kept', 'value')
+        corral.helm('uninstall', 'corral', '--wait')
+        wait_for(lambda: not corral.pods(), 'all pods to stop')
+        corral.delete_volumes(0, 1)
+        corral.helm('install', 'corral', CHART)
+        wait_for_log(corral, 2, 'too many voters have lost their data')
+        assert_unavailable(corral)
+        corral.exec(2, 'corral-pod', 'new-ensemble')
+        corral.settle(3)
+        assert read(corral, '/kept') == 'value'
+
+
+def test_starting_over_with_a_single_pod() -> None:
+    with installation() as corral:
+        corral.helm('install', 'corral', CHART, '--wait', '--set=replicas=1')
+        corral.exec(0, 'corral', 'create', '/lost')
+        backup = os.path.join(corral.volumes, 'backup')
+        kubectl = 'kubectl -n %s exec -i corral-0 -- ' % corral.namespace
+        run('sh', '-c', kubectl + 'corral backup - >"$0"', backup)
+        wait_for(lambda: corral.get('configmap', 'corral-bootstrap').get(
+            'data'), 'the creation to be recorded')
+        corral.delete_volumes(0)
+        wait_for_log(corral, 0, 'event=waiting')
+        assert_unavailable(corral)
+        corral.kubectl('patch', 'configmap', 'corral-bootstrap', '--patch',
+                       '{"data": {"created": null}}')
+        wait_for(lambda: is_ready(corral.pods()[0]), 'an empty ensemble')
+        assert corral.exec(0, 'corral', 'ls', '/') == 'zookeeper\n'
+        run('sh', '-c', kubectl + 'corral restore --yes - <"$0"', backup)
+        corral.scale(3)
+        corral.settle(3)
+        assert read(corral, '/lost', 2) == ''
+
+
+def test_stopped_pods_remain_members() -> None:
+    """All pods are stopped one at a time, and the last one loses its volume.
+    In between, a pod without a quorum is not ready."""
+    with installation() as corral:
+        corral.kubectl('apply', '-f', MANIFEST)
+        corral.settle(3)
+        corral.exec(0, 'corral', 'create', '/kept', 'value')
+        corral.kubectl('cordon', *cluster.NODES)
+        try:
+            corral.kubectl('delete', 'pod', 'corral-2')
+            assert corral.voters() == [0, 1, 2]
+            corral.kubectl('delete', 'pod', 'corral-1')
+            wait_for(lambda: not is_ready(corral.pods()[0]), 'the probe')
+            # This outlasts the default of readyWithoutVotersMs in a pod.
+            assert 'timed out' in refused(lambda: corral.kubectl(
+                'wait', '--for=condition=Ready', 'pod/corral-0',
+                '--timeout=12s'))
+            corral.delete_volumes(0)
+        finally:
+            corral.kubectl('uncordon', *cluster.NODES)
+        corral.settle(3)
+        assert read(corral, '/kept') == 'value'
+
+
+def test_members_without_a_pod_are_removed() -> None:
+    """No preStop hook runs for pods that are already stopped."""
+    with installation() as corral:
+        corral.helm('install', 'corral', CHART, '--wait', '--set=replicas=5')
+        corral.settle(5)
+        corral.stop()
+        corral.scale(3)
+        corral.settle(3)
+        corral.exec(0, 'corral', 'member', 'remove', '3')
+        corral.settle(3)
+
+
+# ---- Maintenance ----
+
+def evict(corral: Installation, ordinal: int) -> None:
+    name = 'corral-%d' % ordinal
+    corral.kubectl(
+        'create', '-f', '-', '--raw',
+        '/api/v1/namespaces/%s/pods/%s/eviction' % (corral.namespace, name),
+        stdin=json.dumps({'apiVersion': 'policy/v1', 'kind': 'Eviction',
+                          'metadata': {'name': name}}))
+
+
+def test_maintenance() -> None:
+    """Follows the procedures in docs/kubernetes.md."""
+    with installation() as corral:
+        corral.helm('install', 'corral', CHART, '--wait')
+        with contextlib.closing(Session(corral.service)) as session:
+            corral.kubectl('patch', 'secret', 'corral', '--patch',
+                           '{"stringData": {"password": "changed"}}')
+            corral.kubectl('rollout', 'restart', 'statefulset', 'corral')
+            corral.settle(3)
+            session.check(corral, 'a new password')
+
+            for ordinal in range(3):
+                corral.kubectl(
+                    'patch', 'pvc', 'data-corral-%d' % ordinal, '--patch',
+                    '{"spec": {"resources": {"requests": '
+                    '{"storage": "20Gi"}}}}')
+            corral.kubectl('delete', 'statefulset', 'corral',
+                           '--cascade=orphan')
+            corral.helm('upgrade', 'corral', CHART, '--wait',
+                        '--set=storage.size=20Gi,replicas=4')
+            corral.settle(4)
+            session.check(corral, 'larger volumes')
+            assert corral.kubectl(
+                'get', 'pvc', '-o', 'jsonpath={..requests.storage}'
+            ).split() == ['20Gi'] * 4
+
+            # The disruption budget allows one eviction at a time.
+            evict(corral, 0)
+            assert 'disruption budget' in refused(lambda: evict(corral, 1))
+
+
+def test_full_volume() -> None:
+    """The pod stays ready, and accepts writes again when its volume grows."""
+    def on_every_node(script: str) -> None:
+        for node in cluster.NODES:
+            cluster.control('exec', node, 'sh', '-ec', script, corral.volumes)
+
+    def write() -> str:
+        return corral.exec(0, 'sh', '-c', 'head -c 500000 /dev/urandom | '
+                           'corral create --sequential --file - /big-')
+
+    def is_full() -> bool:
+        corral.exec(0, 'sh', '-c', 'for i in $(seq 20); do '
+                    'head -c 500000 /dev/urandom | '
+                    'corral create --sequential --file - /big-; done; true')
+        return 'disk failed' in corral.exec(0, 'curl', '-s',
+                                            'localhost:8080/readyz')
+
+    with installation() as corral:
+        on_every_node('names=$(ls "$0"); mount -t tmpfs -o size=40m none "$0";'
+                      'cd "$0"; mkdir $names')
+        try:
+            corral.helm('install', 'corral', CHART, '--wait',
+                        '--set=replicas=1,config=preAllocSize=1024')
+            wait_for(is_full, 'the volume to fill up')
+            refused(write)
+            assert 'timed out' in refused(lambda: corral.kubectl(
+                'wait', '--for=condition=Ready=false', 'pod/corral-0',
+                '--timeout=10s'))
+            on_every_node('mount -o remount,size=400m "$0"')
+            wait_for(write, 'a write')
+            status, = corral.pods()[0]['status']['containerStatuses']
+            assert status['restartCount'] == 0
+        finally:
+            on_every_node('umount --lazy "$0"')
+
+
+# ---- Upgrading from release 0.3.0 ----
+
+@functools.lru_cache(None)
+def released_source() -> str:
+    """Loads the image corral:0.3.0, and returns that release's source."""
+    source = os.path.join(cluster.DIRECTORY, 'release-0.3.0')
+    if not os.path.exists(source):
+        archive = subprocess.run(
+            ['git', '-C', cluster.SOURCE, 'archive', RELEASE_COMMIT],
+            stdout=subprocess.PIPE)
+        if archive.returncode != 0:
+            raise named_tests.Skip('the Git history lacks release 0.3.0')
+        os.mkdir(source)
+        subprocess.run(['tar', '-xC', source], input=archive.stdout,
+                       check=True)
+    corrald = os.environ.get('CORRALD_RELEASED')
+    cluster.load_image(
+        source, *(['--build', os.path.dirname(corrald)] if corrald else []))
+    cluster.load_current_image()  # Takes back the tag corral:latest.
+    return source
+
+
+def without_start_hook(path: str) -> str:
+    """Returns a template of release 0.3.0 without the postStart hook, which
+    prevents its pods from starting."""
+    with open(os.path.join(released_source(), path)) as file:
+        text, count = re.subn(r' +postStart:\n.*\n.*\n', '', file.read())
+    assert count == 1
+    return text
+
+
+def check_upgrade(corral: Installation, upgrade: Callable[[], Any]) -> None:
+    corral.settle(3)
+    assert ' 0.3.0' in corral.exec(0, 'corrald', '--version')
+    corral.exec(0, 'corral', 'create', '/old', 'value')
+    with contextlib.closing(Session(corral.service)) as session:
+        upgrade()
+        corral.settle(3)
+        session.check(corral, 'the upgrade')
+        for ordinal in range(3):
+            assert ' 0.3.0' not in corral.exec(ordinal, 'corrald', '--version')
+            assert read(corral, '/old', ordinal) == 'value'
+        assert corral.get('configmap', 'corral-bootstrap')['data']['created']
+        corral.delete_volumes(0)
+        corral.settle(3)
+        session.check(corral, 'a deleted volume after the upgrade')
+
+
+def test_upgrade_of_manifest() -> None:
+    """The old pods still leave the ensemble whenever they are stopped."""
+    old = without_start_hook('contrib/kubernetes/corral.yaml')
+    with installation() as corral:
+        corral.kubectl('apply', '-f', '-', stdin=old.replace(
+            'image: corral\n', 'image: corral:0.3.0\n'))
+        check_upgrade(corral, lambda: corral.kubectl('apply', '-f', MANIFEST))
+
+
+def test_upgrade_of_chart() -> None:
+    """The old pods have no hooks, so their membership has never changed."""
+    old = re.sub(r' +lifecycle:\n.*\n.*\n.*\n', '',
+                 without_start_hook(os.path.join(CHART_PATH, TEMPLATE)))
+    with installation() as corral, tempfile.TemporaryDirectory() as directory:
+        chart = os.path.join(directory, 'chart')
+        shutil.copytree(os.path.join(released_source(), CHART_PATH), chart)
+        with open(os.path.join(chart, TEMPLATE), 'w') as file:
+            file.write(old)
+        corral.helm('install', 'corral', chart, '--set=image=corral:0.3.0')
+        check_upgrade(corral, lambda: corral.helm(
+            'upgrade', 'corral', CHART, '--wait', '--set=image=corral'))
+
+
+def test_released_manifest_with_current_image() -> None:
+    """The manifest of 0.3.0 stands for any StatefulSet that uses REPLICAS and
+    has no access to the API. This one also starts its pods in order."""
+    path = os.path.join(released_source(), 'contrib/kubernetes/corral.yaml')
+    with installation() as corral, open(path) as file:
+        corral.kubectl('apply', '-f', '-', stdin=file.read().replace(
+            'Parallel', 'OrderedReady'))
+        corral.settle(3)
+        corral.exec(0, 'corral', 'create', '/kept', 'value')
+        corral.scale(4)
+        corral.settle(4)
+        corral.stop()
+        corral.delete_volumes(0)
+        corral.scale(3)
+        wait_for(lambda: read(corral, '/kept') == 'value', 'the data')
+        corral.settle(3)
+
+
+if __name__ == '__main__':
+    cluster.enter()
+    sys.exit(named_tests.main(globals()))
