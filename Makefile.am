@@ -2,7 +2,8 @@
 ACLOCAL_AMFLAGS = -I m4
 
 corral_includes = -I$(top_srcdir) -I$(top_builddir) -I$(top_srcdir)/client-lib
-AM_CPPFLAGS = $(corral_includes) -D_GNU_SOURCE $(CORRAL_FORTIFY)
+AM_CPPFLAGS = $(corral_includes) -D_GNU_SOURCE $(CORRAL_FORTIFY) \
+	$(EVENT_CFLAGS) $(PROTOBUF_C_CFLAGS) $(SSL_CFLAGS) $(ZLIB_CFLAGS)
 # Of every object; the strict warnings are for our own code only.
 corral_code_cflags = $(CORRAL_CODE) $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) \
 	$(CORRAL_FUZZ)
@@ -25,7 +26,7 @@ EXTRA_DIST = LICENSE README.md HACKING.md quickstart runtests \
 	contrib/test-suites/java \
 	contrib/test-suites/TestingServer.java \
 	scripts/common.sh scripts/ensemble.sh scripts/packages \
-	scripts/testbuild.sh \
+	scripts/requirements scripts/testbuild.sh \
 	Dockerfile .dockerignore compose.yaml .clang-format .clang-tidy
 noinst_LIBRARIES =
 noinst_LTLIBRARIES =
@@ -41,7 +42,10 @@ check_LTLIBRARIES =
 TESTS =
 fuzz_programs =
 pkgconfigdir = $(libdir)/pkgconfig
-pkgconfig_DATA = corral.pc libcorral.pc
+pkgconfig_DATA = libcorral.pc
+if SERVER
+pkgconfig_DATA += corral.pc
+endif
 corralincludedir = $(includedir)/corral
 corralinclude_HEADERS =
 dist_check_SCRIPTS =

@@ -1,4 +1,4 @@
-AC_PREREQ([2.71])
+AC_PREREQ([2.69])
 AC_INIT([corral], [0.4.0], [], [corral])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([m4])
@@ -44,6 +44,20 @@ AC_ARG_WITH([systemdsystemunitdir],
 AC_SUBST([systemdsystemunitdir], [$with_systemdsystemunitdir])
 AC_ARG_ENABLE([tests],
     [AS_HELP_STRING([--disable-tests], [no unit tests: Criterion not needed])])
+AC_ARG_ENABLE([server],
+    [AS_HELP_STRING([--disable-server],
+        [build only libcorral and the client tools, which do not need LevelDB
+         or Snappy; implies --disable-tests])])
+AC_ARG_WITH([sasl],
+    [AS_HELP_STRING([--without-sasl],
+        [build without SASL authentication, so that GNU SASL and Kerberos are
+         not needed; implies --disable-tests])])
+AS_IF([test "x$enable_server" = xno || test "x$with_sasl" = xno], [
+    AS_IF([test "x$enable_tests" = xyes], [AC_MSG_ERROR([the unit tests need \
+the server and SASL: omit --enable-tests])])
+    enable_tests=no])
+AM_CONDITIONAL([SERVER], [test "x$enable_server" != xno])
+AM_CONDITIONAL([SASL], [test "x$with_sasl" != xno])
 
 # Compiler flags: ours are strict, those of tests and generated code plain.
 CORRAL_CHECK_CFLAGS([CORRAL_WARNINGS], [ \
@@ -88,27 +102,45 @@ AM_CONDITIONAL([SANITIZED], [test "x$sanitized" = xyes])
 AM_CONDITIONAL([SANITIZE_THREAD],
     [AS_CASE([$enable_sanitize], [*thread*], [true], [false])])
 
+# The C library. Before glibc 2.34, these functions were in separate libraries.
+AC_SEARCH_LIBS([pthread_create], [pthread])
+AC_SEARCH_LIBS([dlopen], [dl])
+AC_SEARCH_LIBS([timer_create], [rt])
+# base/portable.c has fallbacks for these functions.
+AC_CHECK_FUNCS([backtrace malloc_trim mallopt sem_clockwait strerrordesc_np])
+# These functions are not in POSIX.1-2008 either, but have no fallback.
+AC_CHECK_FUNCS([accept4 eventfd explicit_bzero fallocate flock getauxval \
+    getopt_long getpagesize getpass getrandom inet_aton madvise memfd_create \
+    memmem memrchr mkostemp pipe2 prctl pthread_setname_np qsort_r setgroups \
+    signalfd statfs strcasestr strchrnul strsep sync_file_range syscall timegm \
+    timerfd_create usleep], [],
+    [AC_MSG_ERROR([the C library lacks $ac_func(): Corral needs glibc 2.28 or \
+later, or musl 1.2.3 or later])])
+
 # Libraries
 PKG_CHECK_MODULES([EVENT], [libevent_core >= 2.1])
 PKG_CHECK_MODULES([EDIT], [libedit >= 3.1])
 PKG_CHECK_MODULES([CJSON], [libcjson >= 1.7])
 PKG_CHECK_MODULES([ZLIB], [zlib >= 1.2.9])
-PKG_CHECK_MODULES([PROTOBUF_C], [libprotobuf-c >= 1.4])
+PKG_CHECK_MODULES([PROTOBUF_C], [libprotobuf-c >= 1.3])
 PKG_CHECK_MODULES([CRYPTO], [libcrypto >= 3.0])
 PKG_CHECK_MODULES([SSL], [libssl >= 3.0 libcrypto >= 3.0])
-PKG_CHECK_MODULES([GSASL], [libgsasl >= 2.2])
-PKG_CHECK_MODULES([GSSAPI], [krb5-gssapi])
+AS_IF([test "x$with_sasl" != xno], [
+    PKG_CHECK_MODULES([GSASL], [libgsasl >= 2.2], [],
+        [sasl_missing="GNU SASL 2.2"])
+    PKG_CHECK_MODULES([GSSAPI], [krb5-gssapi], [],
+        [sasl_missing="MIT Kerberos"])
+    AS_IF([test -n "$sasl_missing"], [AC_MSG_ERROR([$sasl_missing is missing: install \
+its development package, or configure with --without-sasl])])])
 AC_PATH_PROG([PROTOC_C], [protoc-c])
 AS_IF([test -z "$PROTOC_C"], [AC_MSG_ERROR([protoc-c is missing])])
-# LevelDB has no .pc file.
-AC_CHECK_HEADER([leveldb/c.h], [], [AC_MSG_ERROR([leveldb/c.h is missing])])
-AC_CHECK_LIB([leveldb], [leveldb_open], [LEVELDB_LIBS=-lleveldb],
-    [AC_MSG_ERROR([libleveldb is missing])])
+# LevelDB and Snappy do not have pkg-config files on every system.
+AS_IF([test "x$enable_server" != xno], [
+    CORRAL_SERVER_LIBRARY([LevelDB], [leveldb/c.h], [leveldb], [leveldb_open])
+    CORRAL_SERVER_LIBRARY([Snappy], [snappy-c.h], [snappy], [snappy_uncompress])
+    LEVELDB_LIBS=-lleveldb
+    SNAPPY_LIBS=-lsnappy])
 AC_SUBST([LEVELDB_LIBS])
-# Nor does snappy, which LevelDB uses too.
-AC_CHECK_HEADER([snappy-c.h], [], [AC_MSG_ERROR([snappy-c.h is missing])])
-AC_CHECK_LIB([snappy], [snappy_uncompress], [SNAPPY_LIBS=-lsnappy],
-    [AC_MSG_ERROR([libsnappy is missing])])
 AC_SUBST([SNAPPY_LIBS])
 
 # Apache's C client, beside which ours is measured. Optional. Past libtool, which

@@ -23,6 +23,7 @@ base_libbase_a_SOURCES = \
 	base/mem_more.c \
 	base/pool.c base/pool.h \
 	base/prefetch.h \
+	base/portable.c base/portable.h \
 	base/prng.c base/prng.h \
 	base/ring.c base/ring.h \
 	base/slice.h \

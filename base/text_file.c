@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/utf8.h"
 
 #define LINE_FILE_MAX ((size_t)64 * 1024)
@@ -174,7 +175,7 @@ int text_file_read(const char *path, size_t size_max, struct buf *text,
     int err = text_file_bytes(path, size_max, &bytes);
 
     if (err != 0) {
-        *why = strerrordesc_np(errno);
+        *why = errno_text(errno);
     } else if (bytes.len > size_max) {
         *why = "it is too long";
         err = ERR_TOO_BIG;

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/reason.h"
 #include "client-lib/result.h"
 #include "client-lib/sasl.h"
@@ -42,13 +43,13 @@ static int init_shared(struct corral *client)
         timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     if (client->wake.fd < 0 || client->sleep.fd < 0) {
         (void)reason_bad("cannot create a file descriptor: %s",
-                         strerrordesc_np(errno));
+                         errno_text(errno));
         client_log(client, CORRAL_LOG_ERROR, "%s", corral_reason());
         close_fds(client);
         return CORRAL_SYSTEM_ERROR;
     }
     CHECK(pthread_mutex_init(&client->lock, NULL) == 0);
-    CHECK(pthread_cond_init(&client->changed, NULL) == 0);
+    CHECK(portable_cond_init_monotonic(&client->changed) == 0);
     list_init(&client->posts);
     list_init(&client->listeners.all);
     client->asked.next_xid = 1;

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/blocking_job.h"
 #include "client-lib/client.h"
 #include "client-lib/names.h"
@@ -91,7 +92,7 @@ const char *conn_reason(struct conn *conn)
     struct link *link = &conn->link;
 
     if (link->tls == NULL || errno != EPROTO) {
-        return strerrordesc_np(errno);
+        return errno_text(errno);
     }
     (void)snprintf(search->reason_text, sizeof(search->reason_text), "TLS: %s",
                    tls_reason(link->tls));

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/blocking_job.h"
 #include "client-lib/client.h"
 #include "client-lib/find_server.h"
@@ -211,7 +212,7 @@ void dial_done(struct corral *client)
         err = errno;
     }
     if (err != 0) {
-        conn_break(client, strerrordesc_np(err));
+        conn_break(client, errno_text(err));
     } else if (is_itself(link->fd)) {
         conn_break(client, "nobody listens");
     } else if (conn->secure == NULL) {
@@ -258,7 +259,7 @@ static void dial(struct corral *client, const struct host_address *address,
     link->fd =
         socket(addr->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (link->fd < 0) {
-        conn_break(client, strerrordesc_np(errno));
+        conn_break(client, errno_text(errno));
         return;
     }
     (void)setsockopt(link->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
@@ -266,7 +267,7 @@ static void dial(struct corral *client, const struct host_address *address,
     if (connect(link->fd, addr, address->len) == 0) {
         dial_done(client);
     } else if (errno != EINPROGRESS) {
-        conn_break(client, strerrordesc_np(errno));
+        conn_break(client, errno_text(errno));
     }
 }
 

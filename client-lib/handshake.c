@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/client.h"
 #include "client-lib/reason.h"
 #include "client-lib/watches.h"
@@ -103,7 +104,7 @@ void handshake_tell_helper(struct corral *client)
                       corral_timeout_ms(client))) {
         client_log(client, CORRAL_LOG_WARN,
                    "state_file: %s; the next start will not know this session",
-                   strerrordesc_np(errno));
+                   errno_text(errno));
     }
     if (client->guarded.helper == NULL) {
         return;

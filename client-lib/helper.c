@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/reason.h"
 #include "client-lib/state_file.h"
 
@@ -212,13 +213,13 @@ int helper_start(const char *program, enum helper_kind kind,
 
     *helper = NULL;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
-        return failed(program, strerrordesc_np(errno));
+        return failed(program, errno_text(errno));
     }
     err = spawn(program, kind, fds[1], &child);
     (void)close(fds[1]);
     if (err != 0) {
         (void)close(fds[0]);
-        return failed(program, strerrordesc_np(err));
+        return failed(program, errno_text(err));
     }
     made = MEM_NEW(struct helper);
     *made = (struct helper){.fd = descriptor_move_up(fds[0]), .child = child};

@@ -3,7 +3,7 @@
 client_pure_sources = \
 	base/arena.c base/base64.c base/buf.c base/bytes.h base/check.c \
 	base/clock.c base/err.c base/hash.c base/hash_table.c base/log.c base/map.c \
-	base/mem.c base/mem_more.c base/prng.c base/slice.h \
+	base/mem.c base/mem_more.c base/portable.c base/prng.c base/slice.h \
 	base/text_file.c base/utf8.c \
 	proto/client.c proto/client_op.c proto/digest_md5.c proto/frame.c \
 	proto/jute.c proto/owner.c proto/path.c proto/session_file.c
@@ -31,7 +31,6 @@ client_sources = \
 	client-lib/history_page.c client-lib/history_page.h \
 	client-lib/hosts.c client-lib/hosts.h \
 	client-lib/input.c \
-	client-lib/kerberos.c client-lib/kerberos.h \
 	client-lib/library.c client-lib/library.h \
 	client-lib/listen.c \
 	client-lib/login.c \
@@ -47,7 +46,7 @@ client_sources = \
 	client-lib/quota_text.c client-lib/quota_text.h \
 	client-lib/reason.c client-lib/reason.h client-lib/report.h \
 	client-lib/released.c \
-	client-lib/sasl.c client-lib/sasl.h \
+	client-lib/sasl.h \
 	client-lib/secure.c client-lib/secure.h \
 	client-lib/sent.c client-lib/sent.h \
 	client-lib/sized.c client-lib/sized.h \
@@ -59,6 +58,11 @@ client_sources = \
 	client-lib/watch_audit.h \
 	client-lib/watches.c client-lib/watches.h \
 	client-lib/word.c client-lib/word.h
+if SASL
+client_sources += client-lib/kerberos.c client-lib/kerberos.h client-lib/sasl.c
+else
+client_sources += client-lib/sasl_disabled.c
+endif
 corralinclude_HEADERS += client-lib/corral/corral.h client-lib/corral/follow.h \
 	client-lib/corral/history.h \
 	client-lib/corral/recipes.h client-lib/corral/revert.h

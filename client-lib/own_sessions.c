@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/reason.h"
 #include "client-lib/state_file.h"
 
@@ -115,7 +116,7 @@ static int take_file(struct own_sessions *own, const char *path)
     file->processes[0] = self;
     file->port = 0;
     if (!save(own)) {
-        return reason_bad("state_file: %s: %s", strerrordesc_np(errno), path);
+        return reason_bad("state_file: %s: %s", errno_text(errno), path);
     }
     CHECK(fcntl(own->state.fd, F_SETFD, 0) == 0); /* children inherit it */
     return CORRAL_OK;

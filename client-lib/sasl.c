@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/kerberos.h"
 #include "client-lib/library.h"
 #include "client-lib/reason.h"
@@ -79,7 +80,7 @@ static int check(const struct corral_options *options, const char **mechanism)
         if (options->sasl_keytab != NULL &&
             !kerberos_can_read(options->sasl_keytab)) {
             return reason_bad("SASL: %s: %s", options->sasl_keytab,
-                              strerrordesc_np(errno));
+                              errno_text(errno));
         }
         return options->sasl_user == NULL || options->sasl_keytab != NULL
                    ? CORRAL_OK

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/portable.h"
 #include "base/text_file.h"
 
 /* Programs count from 0, and shells use the numbers up to 255. */
@@ -69,7 +70,7 @@ static int read_text(struct state *state, const char **why)
     state->written = 0;
     session_file_finish(&state->file);
     err = n < 0 ? ERR_IO : session_file_parse(buf_bytes(&text), &state->file);
-    *why = n < 0 ? strerrordesc_np(errno) : "another kind of file";
+    *why = n < 0 ? errno_text(errno) : "another kind of file";
     buf_wipe(&text);
     return err;
 }
@@ -81,7 +82,7 @@ static int read_file(struct state *state, const char **why)
     int err;
 
     if (fstat(state->fd, &status) != 0) {
-        *why = strerrordesc_np(errno);
+        *why = errno_text(errno);
         return ERR_IO;
     }
     if (!S_ISREG(status.st_mode)) {
@@ -122,7 +123,7 @@ int state_open(const char *path, struct state *state, const char **why)
     *state = (struct state){
         .fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600)};
     if (state->fd < 0) {
-        *why = strerrordesc_np(errno);
+        *why = errno_text(errno);
         return ERR_IO;
     }
     state->fd = descriptor_move_up(state->fd);

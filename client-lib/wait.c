@@ -32,8 +32,8 @@ static int wait_until_connected(struct corral *client, int timeout_ms)
             state == CORRAL_STATE_READ_ONLY) {
             return code;
         }
-        if (pthread_cond_clockwait(&client->changed, &client->lock,
-                                   CLOCK_MONOTONIC, &until) == ETIMEDOUT) {
+        if (pthread_cond_timedwait(&client->changed, &client->lock, &until) ==
+            ETIMEDOUT) {
             return CORRAL_OPERATION_TIMEOUT;
         }
     }

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/client.h"
 #include "client-lib/result.h"
 #include "client-lib/wait.h"
@@ -159,7 +160,7 @@ int waiter_end_within(struct waiter *waiter, struct corral *client, int code,
     }
     cancel_block();
     do {
-        err = sem_clockwait(&waiter->done, CLOCK_MONOTONIC, &until);
+        err = portable_sem_wait_until(&waiter->done, &until);
     } while (err != 0 && errno == EINTR);
     cancel_unblock();
     if (err != 0 && !atomic_exchange(&client->unresponsive, true)) {

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/portable.h"
 #include "client-lib/secure.h"
 #include "tls/tls.h"
 
@@ -47,7 +48,7 @@ static bool dial(struct talk *talk, const struct host_address *address)
 
     if (connect(talk->fd, (const void *)&address->addr, address->len) != 0) {
         if (errno != EINPROGRESS) {
-            talk->why = strerrordesc_np(errno);
+            talk->why = errno_text(errno);
             return false;
         }
         if (!wait_for(talk, POLLOUT)) {
@@ -56,7 +57,7 @@ static bool dial(struct talk *talk, const struct host_address *address)
     }
     if (getsockopt(talk->fd, SOL_SOCKET, SO_ERROR, &err, &len) != 0 ||
         err != 0) {
-        talk->why = strerrordesc_np(err != 0 ? err : errno);
+        talk->why = errno_text(err != 0 ? err : errno);
         return false;
     }
     return true;
@@ -102,8 +103,8 @@ static bool read_all(struct talk *talk, struct buf *answer)
         }
         if (got < 0 && errno != EAGAIN && errno != EINTR) {
             /* A server refuses our certificate after the handshake. */
-            talk->why = talk->tls != NULL ? keep_reason(talk->tls)
-                                          : strerrordesc_np(errno);
+            talk->why =
+                talk->tls != NULL ? keep_reason(talk->tls) : errno_text(errno);
             return false;
         }
         if (got < 0) {
@@ -151,7 +152,7 @@ static int ask_address(const struct word_server *server, struct slice question,
     talk.fd = socket(server->address->addr.ss_family,
                      SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (talk.fd < 0) {
-        *why = strerrordesc_np(errno);
+        *why = errno_text(errno);
         return ERR_IO;
     }
     if (dial(&talk, server->address)) {

@@ -1,5 +1,7 @@
 # The pure part is a library of its own, for its tests.
+if SERVER
 noinst_LIBRARIES += container/libcontainer.a
+endif
 container_libcontainer_a_SOURCES = \
 	container/bitnami.c \
 	container/confluent.c \
@@ -8,7 +10,9 @@ container_libcontainer_a_SOURCES = \
 	container/settings.c container/settings.h
 
 # In the image alone: `make install` leaves it out.
+if SERVER
 noinst_PROGRAMS += corral-container
+endif
 corral_container_SOURCES = \
 	container/health.c container/health.h \
 	container/layout.c container/layout.h \

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fts.h>
+#include <ftw.h>
 #include <grp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/text_file.h"
 #include "container/layout.h"
 #include "container/settings.h"
@@ -250,7 +251,7 @@ static char *make_config(const struct settings *settings)
                       ? "cannot generate the configuration because it would "
                         "replace your zoo.cfg, " SETTINGS_JAAS_FILE
                         " or " SETTINGS_SECRET_FILE " (move that file away)"
-                      : strerrordesc_np(err));
+                      : errno_text(err));
     return NULL;
 }
 
@@ -299,7 +300,7 @@ static bool make_id(const struct settings *settings)
     }
     if (err != 0) {
         (void)fprintf(stderr, "corral-container: %s: %s\n", path,
-                      strerrordesc_np(err));
+                      errno_text(err));
     }
     buf_finish(&before);
     buf_finish(&text);
@@ -350,30 +351,31 @@ static bool belongs_to(const char *path, struct user user)
     return stat(path, &status) == 0 && status.st_uid == user.id;
 }
 
+/* nftw() cannot pass an argument to change_owner(). */
+static struct user new_owner;
+
+static int change_owner(const char *path, const struct stat *status, int type,
+                        struct FTW *position)
+{
+    (void)position;
+    if (type != FTW_NS && status->st_uid != new_owner.id) {
+        (void)!lchown(path, new_owner.id, new_owner.group);
+    }
+    return 0;
+}
+
 /* With all that is in it, and the directory itself last: the container may be
  * killed meanwhile. Without the right to do so the server will say what it
  * cannot write. */
 static void give_directory(const char *path, struct user user)
 {
-    char *copy = mem_copy_text(path);
-    char *const paths[] = {copy, NULL};
-    FTS *tree = NULL;
-    const FTSENT *entry;
+    enum { DESCRIPTORS = 8 };
 
     if (getuid() == 0) {
-        tree = fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+        new_owner = user;
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
+        (void)nftw(path, change_owner, DESCRIPTORS, FTW_DEPTH | FTW_PHYS);
     }
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
-    while (tree != NULL && (entry = fts_read(tree)) != NULL) {
-        if (entry->fts_info != FTS_D && entry->fts_info != FTS_NS &&
-            entry->fts_statp->st_uid != user.id) {
-            (void)!lchown(entry->fts_path, user.id, user.group);
-        }
-    }
-    if (tree != NULL) {
-        (void)fts_close(tree);
-    }
-    mem_free(copy);
 }
 
 /* Until end_user() files are made as this user. Root without the right to
@@ -419,7 +421,7 @@ static bool can_write(const char *dir)
                   "corral-container: user %u cannot write into %s, which "
                   "belongs to user %u: %s. %s\n",
                   (unsigned)geteuid(), dir, (unsigned)status.st_uid,
-                  strerrordesc_np(err),
+                  errno_text(err),
                   err == EROFS ? "Mount a volume there"
                                : "Change its owner, or the container's user");
     return false;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/portable.h"
 
 enum { EXIT_NOT_FOUND = 127 };
 
@@ -25,7 +26,7 @@ int program_exec(const char *const *words)
     }
     (void)execvp(copies[0], copies);
     (void)fprintf(stderr, "corral-container: %s: %s\n", words[0],
-                  strerrordesc_np(errno));
+                  errno_text(errno));
     return EXIT_NOT_FOUND;
 }
 

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/secure.h"
 #include "guard/timer.h"
 #include "threads/resolver.h"
@@ -240,7 +241,7 @@ static bool begin_connect(struct dial *dial, const struct host_address *address)
     dial->fd = socket(address->addr.ss_family,
                       SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (dial->fd < 0) {
-        dial->why = strerrordesc_np(errno);
+        dial->why = errno_text(errno);
         return false;
     }
     (void)setsockopt(dial->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
@@ -249,7 +250,7 @@ static bool begin_connect(struct dial *dial, const struct host_address *address)
         errno == EINPROGRESS) {
         return true;
     }
-    dial->why = strerrordesc_np(errno);
+    dial->why = errno_text(errno);
     hang_up(dial);
     return false;
 }
@@ -300,7 +301,7 @@ static void on_connected(evutil_socket_t fd, short what, void *arg)
     stop_waiting(dial);
     if ((what & EV_WRITE) == 0 ||
         getsockopt(fd, SOL_SOCKET, SO_ERROR, &err, &len) != 0 || err != 0) {
-        dial->why = strerrordesc_np(err);
+        dial->why = errno_text(err);
         hang_up(dial);
         advance(dial);
     } else if (dial->only_looks || dial->servers->settings.secure == NULL) {

@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/text_file.h"
 #include "client-lib/client.h"
 #include "client-lib/state_file.h"
@@ -180,7 +181,7 @@ int helper_main(char *const *words)
     pid_t pid;
 
     /* Nobody shall wait for the end of a pipe or for a lock because of us. */
-    for (int fd = close_range(STDOUT_FILENO, ~0U, 0) == 0
+    for (int fd = portable_close_range(STDOUT_FILENO, ~0U) == 0
                       ? STDERR_FILENO
                       : (int)sysconf(_SC_OPEN_MAX);
          fd > STDIN_FILENO; fd--) {

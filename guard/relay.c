@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "guard/link.h"
 #include "guard/peer_user.h"
 #include "guard/timer.h"
@@ -134,7 +135,7 @@ static bool may_connect(struct relay *relay, int fd)
             (void)snprintf(text, sizeof(text),
                            "refused a connection, as the kernel does not say "
                            "whose it is: %s",
-                           strerrordesc_np(errno));
+                           errno_text(errno));
         }
         settings->warn(settings->arg, text);
     }
@@ -308,7 +309,7 @@ int relay_create(const struct relay_settings *settings, struct relay **relay,
     made->settings = *settings;
     made->fds[IPV4] = made->fds[IPV6] = -1;
     if (!listen_at(made, settings->port)) {
-        *why = strerrordesc_np(errno);
+        *why = errno_text(errno);
         mem_free(made);
         return ERR_IO;
     }

@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
+#include "base/portable.h"
 #include "store/chapters.h"
 
 /* Probe with two threads, to leave a margin in case another thread starts
@@ -26,7 +27,7 @@ static void *run_probe(void *arg)
 {
     struct probe *probe = arg;
 
-    probe->tid = gettid();
+    probe->tid = portable_gettid();
     (void)pthread_mutex_lock(probe->gate);
     (void)pthread_mutex_unlock(probe->gate);
     return NULL;
@@ -38,7 +39,7 @@ static bool await_exit(const struct probe *probe)
 {
     (void)pthread_join(probe->thread, NULL);
     for (int i = 0; i < EXIT_WAITS_MAX; i++) {
-        if (tgkill(getpid(), probe->tid, 0) != 0) {
+        if (portable_tgkill(getpid(), probe->tid, 0) != 0) {
             return true;
         }
         (void)usleep(EXIT_WAIT_US);

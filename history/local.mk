@@ -1,4 +1,6 @@
+if SERVER
 noinst_LIBRARIES += history/libhistory.a
+endif
 history_libhistory_a_SOURCES = \
 	history/answer_changes.c \
 	history/answer_log.c \

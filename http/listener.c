@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "http/http_internal.h"
 #include "threads/thread.h"
 
@@ -114,7 +115,7 @@ static int bind_port(const struct http_settings *settings, struct buf *why)
         return bind_port(&four, why);
     }
     if (fd < 0) {
-        buf_append_text(why, strerrordesc_np(err));
+        buf_append_text(why, errno_text(err));
     }
     return fd;
 }

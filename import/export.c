@@ -12,6 +12,7 @@
 #include "apache/snapshot.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/text_file.h"
 #include "import/as_owner.h"
 #include "import/corral_data.h"
@@ -37,7 +38,7 @@ struct exporting {
 static int fail(struct exporting *exporting, const char *path)
 {
     (void)snprintf(exporting->text, sizeof(exporting->text), "%s: %s", path,
-                   strerrordesc_np(errno));
+                   errno_text(errno));
     return ERR_IO;
 }
 
@@ -308,7 +309,7 @@ static void remove_made(struct exporting *exporting)
         path = (const char *)made->data + made->len;
         if (remove(path) != 0 && errno != ENOENT) {
             (void)fprintf(stderr, "corrald: %s stays: %s\n", path,
-                          strerrordesc_np(errno));
+                          errno_text(errno));
         }
     }
 }

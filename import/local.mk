@@ -1,4 +1,6 @@
+if SERVER
 noinst_LIBRARIES += import/libimport.a
+endif
 import_libimport_a_SOURCES = \
 	import/as_owner.c import/as_owner.h \
 	import/export.c \

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "import/import.h"
 #include "import/progress.h"
 #include "store/remove_tree.h"
@@ -33,7 +34,7 @@ struct saving {
 static int fail(struct saving *saving, const char *path)
 {
     (void)snprintf(saving->text, APACHE_TEXT_SIZE, "%s: %s", path,
-                   strerrordesc_np(errno));
+                   errno_text(errno));
     return ERR_IO;
 }
 

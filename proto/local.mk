@@ -47,9 +47,11 @@ EXTRA_DIST += proto/peer.proto proto/record.proto
 proto/peer.pb-c.c: proto/peer.proto
 	$(AM_V_GEN)$(MKDIR_P) proto && \
 	$(PROTOC_C) --proto_path=$(srcdir) --c_out=. proto/peer.proto
+# protoc-c 1.3 prefixes the struct tags that pb.h declares with an underscore.
 proto/record.pb-c.c: proto/record.proto
 	$(AM_V_GEN)$(MKDIR_P) proto && \
-	$(PROTOC_C) --proto_path=$(srcdir) --c_out=. proto/record.proto
+	$(PROTOC_C) --proto_path=$(srcdir) --c_out=. proto/record.proto && \
+	$(SED) -i 's/ _Disk__/ Disk__/' proto/record.pb-c.h
 # Made by the same run; a lost one is made anew.
 proto/peer.pb-c.h: proto/peer.pb-c.c
 	@test -f $@ || { rm -f proto/peer.pb-c.c && \

@@ -1,4 +1,6 @@
+if SERVER
 noinst_LIBRARIES += replica/libreplica.a
+endif
 replica_libreplica_a_SOURCES = \
 	replica/access.c \
 	replica/activity.c replica/activity.h \

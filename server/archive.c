@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/portable.h"
 #include "server/config/config.h"
 #include "store/archive.h"
 #include "threads/thread.h"
@@ -114,17 +115,12 @@ static void *run(void *arg)
 
 void archive_start(const struct config *config)
 {
-    pthread_condattr_t clock;
-
     if (config->archive_dir == NULL) {
         return;
     }
     state.on = true;
     state.config = config;
-    CHECK(pthread_condattr_init(&clock) == 0);
-    CHECK(pthread_condattr_setclock(&clock, CLOCK_MONOTONIC) == 0);
-    CHECK(pthread_cond_init(&state.stop, &clock) == 0);
-    CHECK(pthread_condattr_destroy(&clock) == 0);
+    CHECK(portable_cond_init_monotonic(&state.stop) == 0);
     thread_start(&state.thread, run, NULL);
 }
 

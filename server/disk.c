@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/ring.h"
 #include "server/recent.h"
 #include "threads/thread.h"
@@ -234,7 +235,7 @@ static void *run_checkpointer(void *arg)
 {
     struct disk *disk = arg;
 
-    atomic_store(&disk->pulses[DISK_CHECKPOINT].tid, gettid());
+    atomic_store(&disk->pulses[DISK_CHECKPOINT].tid, portable_gettid());
     while (checkpointer_waits(disk)) {
         atomic_fetch_add(&disk->pulses[DISK_CHECKPOINT].moves, 1);
         store_run_checkpoint(disk->store, &disk->checkpointer_op,
@@ -488,7 +489,7 @@ static bool wait_for_work(struct disk *disk)
     while (!has_news(disk) && !late) {
         disk->shared.waiting = true;
         CHECK(pthread_mutex_unlock(&disk->shared.mutex) == 0);
-        if (sem_clockwait(&disk->work, CLOCK_MONOTONIC, &until) != 0) {
+        if (portable_sem_wait_until(&disk->work, &until) != 0) {
             CHECK(errno == ETIMEDOUT || errno == EINTR);
             late = errno == ETIMEDOUT;
         }
@@ -511,7 +512,7 @@ static void *run(void *arg)
     struct disk *disk = arg;
     bool busy = false;
 
-    atomic_store(&disk->pulses[DISK_LOG].tid, gettid());
+    atomic_store(&disk->pulses[DISK_LOG].tid, portable_gettid());
     for (;;) {
         struct ring swap;
         bool idle = false;

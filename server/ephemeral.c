@@ -10,13 +10,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "server/config/config.h"
 #include "store/remove_tree.h"
 #include "store/store.h"
@@ -115,7 +115,7 @@ static int find_starter(void)
         (!S_ISFIFO(out.st_mode) && !S_ISSOCK(out.st_mode)) || parent <= 1) {
         return -1;
     }
-    return pidfd_open(parent, 0);
+    return portable_pidfd_open(parent);
 }
 
 int ephemeral_begin(struct ephemeral *ephemeral)

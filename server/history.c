@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "history/history.h"
 #include "replica/inspect.h"
 #include "replica/replica.h"
@@ -182,7 +183,7 @@ static void *run(void *arg)
     bool followed = false;
 
     /* LevelDB's thread inherits it. Without it the history only competes. */
-    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICENESS);
+    (void)setpriority(PRIO_PROCESS, (id_t)portable_gettid(), NICENESS);
     for (;;) {
         struct message *message = message_take(&thread->questions);
         int64_t now_ms;

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "store/owner.h"
 #include "threads/thread.h"
 
@@ -81,7 +82,7 @@ static void open_again(struct line_writer *writer)
     }
     log_begin(&line, LOG_ERROR, writer->failed);
     log_text(&line, "file", writer->file);
-    log_text(&line, "reason", strerrordesc_np(errno));
+    log_text(&line, "reason", errno_text(errno));
     log_end(&line);
 }
 
@@ -169,13 +170,13 @@ static void *run(void *arg)
     struct line_writer *writer = arg;
     uint64_t lost = 0;
 
-    atomic_store(&writer->tid, gettid());
+    atomic_store(&writer->tid, portable_gettid());
     for (;;) {
         struct timespec until = clock_after(LOOK_MS);
         uint64_t asked;
 
         /* an early or late wake-up does no harm */
-        (void)sem_clockwait(&writer->wake, CLOCK_MONOTONIC, &until);
+        (void)portable_sem_wait_until(&writer->wake, &until);
         if (writer->turn != NULL) {
             writer->turn();
         }
@@ -265,7 +266,7 @@ void line_writer_last(struct line_writer *writer, const char *text, size_t len)
     uint64_t round;
 
     if (!atomic_load(&writer->started) ||
-        atomic_load(&writer->tid) == gettid()) {
+        atomic_load(&writer->tid) == portable_gettid()) {
         (void)!write(writer->fd, text, len); /* no thread does */
         return;
     }

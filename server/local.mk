@@ -5,7 +5,9 @@ include $(srcdir)/server/migrate/local.mk
 include $(srcdir)/server/peers/local.mk
 include $(srcdir)/server/sasl/local.mk
 
+if SERVER
 noinst_LIBRARIES += server/libserver.a
+endif
 server_libserver_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) $(GSASL_CFLAGS) \
 	$(GSSAPI_CFLAGS)
 server_libserver_a_SOURCES = \
@@ -57,9 +59,11 @@ server_libs = server/libserver.a http/libgateway.a http/libhttp.a \
 	$(client_libs) $(CJSON_LIBS) $(EVENT_LIBS) $(GSASL_LIBS) \
 	$(GSSAPI_LIBS) -lpthread
 
+if SERVER
 bin_PROGRAMS += corrald
+dist_man_MANS += man/corrald.8
+endif
 corrald_SOURCES = server/main.c
 corrald_LDADD = $(server_libs)
 corrald_LDFLAGS = $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) $(CORRAL_LTO)
 EXTRA_DIST += server/README
-dist_man_MANS += man/corrald.8

@@ -5,7 +5,6 @@
 #include <event2/event.h>
 #include <event2/event_struct.h>
 #include <limits.h>
-#include <malloc.h>
 #include <string.h>
 
 #include "base/bytes.h"
@@ -14,6 +13,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "replica/inspect.h"
 #include "server/admin/admin.h"
 #include "server/asleep.h"
@@ -567,7 +567,7 @@ static void serve(struct loop *loop, bool on)
         net_client_serve(loop->clients);
     }
     if (on && loop->ready != NULL) {
-        (void)malloc_trim(0); /* frees what loading the tree needed */
+        portable_trim_heap(); /* frees what loading the tree needed */
         loop->ready(loop->ready_arg, net_client_port(loop->clients),
                     web_page(loop->web));
         loop->ready = NULL;

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
-#include <malloc.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +15,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "import/import.h"
 #include "proto/recovery.h"
 #include "proto/server_id.h"
@@ -127,11 +127,7 @@ static void raise_fd_limit(void)
  * of that size come again. */
 static void tune_malloc(void)
 {
-    /* NOLINTBEGIN(concurrency-mt-unsafe): there is one thread yet */
-    (void)mallopt(M_ARENA_MAX, 2);
-    (void)mallopt(M_MMAP_THRESHOLD, 1024 * 1024);
-    (void)mallopt(M_TRIM_THRESHOLD, 8 * 1024 * 1024);
-    /* NOLINTEND(concurrency-mt-unsafe) */
+    portable_tune_heap(2, 1024 * 1024, 8 * 1024 * 1024);
 }
 
 static bool parse_number(const char *text, long max, int *number)
@@ -417,7 +413,7 @@ static int begin_log(const struct config *config, struct buf *held)
 
         log_flush();
         (void)fprintf(stderr, "corrald: logFile %s: %s\n", config->log_file,
-                      strerrordesc_np(err));
+                      errno_text(err));
         return -1;
     }
     log_begin(&line, LOG_INFO, "starting");
@@ -439,7 +435,7 @@ static int begin_audit(const struct config *config)
 
         log_begin(&line, LOG_ERROR, "audit_not_opened");
         log_text(&line, "file", config->audit_file);
-        log_text(&line, "reason", strerrordesc_np(err));
+        log_text(&line, "reason", errno_text(err));
         log_end(&line);
         return -1;
     }

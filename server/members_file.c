@@ -13,6 +13,7 @@
 #include "base/buf.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/text_file.h"
 #include "proto/server_id.h"
 #include "replica/inspect.h"
@@ -204,7 +205,7 @@ static void do_job(const struct job *job)
               err == 0 ? "members_written" : "members_not_written");
     log_text(&line, "file", dynamic);
     if (err != 0) {
-        log_text(&line, "reason", strerrordesc_np(err));
+        log_text(&line, "reason", errno_text(err));
     }
     if (is_foreign(job->kept_file)) {
         log_text(&line, "foreign_file", job->kept_file);

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "store/owner.h"
 
 #define PASSWORD_SIZE 24
@@ -57,7 +58,7 @@ void operator_password(const char *data_dir, struct buf *out)
         buf_append(out, slice_make(line.data + from, line.len - from - 1));
     } else {
         log_event(LOG_WARN, "operator_file_not_written", "reason=\"%s\"",
-                  strerrordesc_np(err));
+                  errno_text(err));
     }
     explicit_bzero(line.data, line.len);
     explicit_bzero(password, sizeof(password));

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "server/disk.h"
 #include "server/notify.h"
 #include "threads/thread.h"
@@ -160,8 +161,8 @@ static void *run(void *arg)
 
         CHECK(pthread_mutex_lock(&watchdog->mutex) == 0);
         while (!watchdog->stopping && err == 0) {
-            err = pthread_cond_clockwait(&watchdog->stop, &watchdog->mutex,
-                                         CLOCK_MONOTONIC, &until);
+            err = pthread_cond_timedwait(&watchdog->stop, &watchdog->mutex,
+                                         &until);
             CHECK(err == 0 || err == ETIMEDOUT);
         }
         stopping = watchdog->stopping;
@@ -187,7 +188,7 @@ struct watchdog *watchdog_start(struct disk *disk, int64_t limit_ms, bool fatal)
     watchdog->disk_watched[DISK_LOG].name = "disk";
     watchdog->disk_watched[DISK_CHECKPOINT].name = "checkpoint";
     CHECK(pthread_mutex_init(&watchdog->mutex, NULL) == 0);
-    CHECK(pthread_cond_init(&watchdog->stop, NULL) == 0);
+    CHECK(portable_cond_init_monotonic(&watchdog->stop) == 0);
     thread_start(&watchdog->thread, run, watchdog);
     return watchdog;
 }

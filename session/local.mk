@@ -1,4 +1,6 @@
+if SERVER
 noinst_LIBRARIES += session/libsession.a
+endif
 session_libsession_a_SOURCES = \
 	session/auth.c session/auth.h \
 	session/expiry.c \

@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "proto/backup.h"
 #include "proto/cluster_id.h"
 #include "proto/record.h"
@@ -44,8 +45,7 @@ static int find(struct archive *archive, struct job *job)
     archive->waiting = 0;
     if (dir == NULL) {
         (void)snprintf(archive->error, sizeof(archive->error),
-                       "open %.400s: %s", archive->log_dir,
-                       strerrordesc_np(errno));
+                       "open %.400s: %s", archive->log_dir, errno_text(errno));
         return ERR_IO;
     }
     (void)snprintf(job->volume.data_dir, sizeof(job->volume.data_dir), "%s",

@@ -1,4 +1,6 @@
+if SERVER
 noinst_LIBRARIES += store/libstore.a
+endif
 store_libstore_a_SOURCES = \
 	store/archive.c store/archive.h \
 	store/changes.c store/changes.h \

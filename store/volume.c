@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/portable.h"
 #include "store/owner.h"
 
 static void keep(struct volume *volume, int err, const char *text)
@@ -25,11 +26,10 @@ static void keep(struct volume *volume, int err, const char *text)
 int volume_fail(struct volume *volume, const char *operation, const char *file)
 {
     int error = errno;
-    char why[128];
     char text[VOLUME_TEXT_SIZE];
 
     (void)snprintf(text, sizeof(text), "%.20s %.300s: %.120s", operation, file,
-                   strerror_r(error, why, sizeof(why)));
+                   errno_text(error));
     keep(volume, ERR_IO, text);
     errno = error;
     return ERR_IO;

@@ -3,11 +3,13 @@
 service_files = systemd/corral.service systemd/corral.conf systemd/zoo.cfg
 EXTRA_DIST += $(service_files:=.in)
 CLEANFILES += $(service_files)
-systemdsystemunit_DATA = systemd/corral.service
 sysusersdir = $(prefix)/lib/sysusers.d
+if SERVER
+systemdsystemunit_DATA = systemd/corral.service
 sysusers_DATA = systemd/corral.conf
 noinst_DATA = systemd/zoo.cfg
 dist_pkglibexec_SCRIPTS = systemd/corral-ports
+endif
 
 $(service_files): Makefile
 	$(AM_V_GEN)$(MKDIR_P) systemd && $(SED) -e 's|@bindir[@]|$(bindir)|' \
@@ -20,9 +22,11 @@ systemd/corral.conf: systemd/corral.conf.in
 systemd/zoo.cfg: systemd/zoo.cfg.in
 
 zoo_cfg = $(DESTDIR)$(sysconfdir)/corral/zoo.cfg
+if SERVER
 install-data-hook:
 	@test -f "$(zoo_cfg)" || { $(MKDIR_P) "$(DESTDIR)$(sysconfdir)/corral" && \
 		$(INSTALL_DATA) systemd/zoo.cfg "$(zoo_cfg)"; }
 # One that was changed stays.
 uninstall-hook:
 	@if cmp -s systemd/zoo.cfg "$(zoo_cfg)"; then rm -f "$(zoo_cfg)"; fi
+endif

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/portable.h"
 
 bool thread_try(pthread_t *thread, void *(*run)(void *arg), void *arg)
 {
@@ -19,7 +20,7 @@ bool thread_try(pthread_t *thread, void *(*run)(void *arg), void *arg)
         CHECK(sigdelset(&most, faults[i]) == 0);
     }
     CHECK(pthread_sigmask(SIG_SETMASK, &most, &before) == 0);
-    err = pthread_create(thread, NULL, run, arg);
+    err = portable_thread_create(thread, run, arg);
     CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
     return err == 0;
 }

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/portable.h"
 #include "base/text_file.h"
 #include "tls/tls_internal.h"
 
@@ -36,7 +37,7 @@ static int read_bytes(const struct tls_store *store, struct buf *bytes,
                       struct buf *why)
 {
     if (text_file_bytes(store->file, FILE_SIZE_MAX, bytes) != 0) {
-        return contents_fail(store, strerrordesc_np(errno), why);
+        return contents_fail(store, errno_text(errno), why);
     }
     return bytes->len > FILE_SIZE_MAX
                ? contents_fail(store, "is too long for certificates", why)

@@ -7,6 +7,7 @@
 #include <openssl/ssl.h>
 #include <string.h>
 
+#include "base/portable.h"
 #include "tls/tls_internal.h"
 
 /* OpenSSL's words for these do not say what to do. */
@@ -109,9 +110,8 @@ void errors_take(const char *password, struct buf *out)
         }
         best = weight;
         if (words == NULL) {
-            words = ERR_SYSTEM_ERROR(error)
-                        ? strerrordesc_np(ERR_GET_REASON(error))
-                        : ERR_reason_error_string(error);
+            words = ERR_SYSTEM_ERROR(error) ? errno_text(ERR_GET_REASON(error))
+                                            : ERR_reason_error_string(error);
         }
         buf_clear(&text);
         buf_append_text(&text, words != NULL ? words : "unknown to OpenSSL");

@@ -9,6 +9,7 @@
 #include <pthread.h>
 
 #include "base/check.h"
+#include "base/portable.h"
 #include "tls/tls_internal.h"
 
 /* Threads hold the read lock while they use OpenSSL. Writers take precedence,
@@ -19,7 +20,7 @@ static _Thread_local bool used;
 
 static void init_lock(void)
 {
-    lock = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
+    CHECK(portable_rwlock_init_writers_first(&lock) == 0);
 }
 
 static void exclude_users(void)

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "tls/tls_internal.h"
 
 /* Encrypted bytes that are collected for one send(). */
@@ -214,7 +215,7 @@ int tls_flush(struct tls_stream *stream)
         if (sent < 0) {
             if (errno != EAGAIN) {
                 stream->error = errno;
-                set_reason(stream, strerrordesc_np(errno));
+                set_reason(stream, errno_text(errno));
                 errno = stream->error;
             }
             return -1;
@@ -258,7 +259,7 @@ static int outcome(struct tls_stream *stream, int returned)
         return 0;
     }
     if (stream->error != 0) {
-        set_reason(stream, strerrordesc_np(stream->error));
+        set_reason(stream, errno_text(stream->error));
         errno = stream->error;
         return -1;
     }

@@ -1,4 +1,6 @@
+if SERVER
 noinst_LIBRARIES += zab/libzab.a
+endif
 zab_libzab_a_SOURCES = \
 	zab/act.c \
 	zab/barrier.c \

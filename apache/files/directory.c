@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 
 /* Gives DIR/version-2, or DIR if there is none. */
 static char *find_version(const char *dir)
@@ -77,7 +78,7 @@ static int read_names(const char *dir, const char *prefix,
 
     if (listing == NULL) {
         (void)snprintf(text, APACHE_TEXT_SIZE, "%s: %s", dir,
-                       strerrordesc_np(errno));
+                       errno_text(errno));
         return ERR_IO;
     }
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): nobody else reads this dir */

@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 
 enum {
     PIECE_SIZE = 256 * 1024,
@@ -43,7 +44,7 @@ static bool ends_in(const char *path, const char *end)
 static int fail(const struct apache_file *file, char text[APACHE_TEXT_SIZE])
 {
     (void)snprintf(text, APACHE_TEXT_SIZE, "%s: %s", file->path,
-                   strerrordesc_np(errno));
+                   errno_text(errno));
     return ERR_IO;
 }
 

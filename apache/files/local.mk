@@ -1,4 +1,6 @@
+if SERVER
 noinst_LIBRARIES += apache/libapachefiles.a
+endif
 apache_libapachefiles_a_SOURCES = \
 	apache/files/directory.c apache/files/directory.h \
 	apache/files/file.c apache/files/file.h \

@@ -2,6 +2,7 @@
  * its texts. */
 #include <string.h>
 
+#include "base/portable.h"
 #include "client-lib/compat/zookeeper/zookeeper.h"
 
 const int ZOO_PERM_READ = 1;
@@ -108,8 +109,5 @@ const char *zerror(int c)
             return texts[i].text;
         }
     }
-    if (c > 0 && strerrordesc_np(c) != NULL) {
-        return strerrordesc_np(c);
-    }
-    return "unknown error";
+    return c > 0 ? errno_text(c) : "unknown error";
 }

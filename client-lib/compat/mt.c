@@ -5,6 +5,7 @@
 
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/client.h"
 #include "client-lib/compat/adaptor.h"
 #include "client-lib/result.h"
@@ -94,7 +95,7 @@ int adaptor_open(zhandle_t *zh, const struct corral_options *options)
     (void)pthread_mutex_init(&adaptor->lock, NULL);
     (void)pthread_cond_init(&adaptor->some, NULL);
     (void)pthread_rwlock_init(&adaptor->calls, NULL);
-    if (pthread_create(&adaptor->thread, NULL, run, zh) != 0) {
+    if (portable_thread_create(&adaptor->thread, run, zh) != 0) {
         destroy(zh);
         return CORRAL_SYSTEM_ERROR;
     }

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/feed.h"
 #include "client-lib/history.h"
 #include "client-lib/reason.h"
@@ -373,7 +374,7 @@ static void create(struct corral *client, const char *path,
     made->bell =
         (struct history_bell){.path = made->path, .fn = on_bell, .arg = made};
     list_init(&made->bell.link);
-    CHECK(pthread_cond_init(&made->changed, NULL) == 0);
+    CHECK(portable_cond_init_monotonic(&made->changed) == 0);
     recipe_timer_init(&made->pause, &made->recipe, on_rung);
     recipe_timer_init(&made->mark, &made->recipe, on_mark_due);
     recipe_init(&made->recipe, client, &type);
@@ -478,9 +479,9 @@ static int wait_for_event(struct corral_follower *follower, int wait_ms,
             code = CORRAL_WOULD_DEADLOCK;
         } else if (wait_ms < 0) {
             (void)pthread_cond_wait(&follower->changed, &recipe->mutex);
-        } else if (wait_ms == 0 || pthread_cond_clockwait(
-                                       &follower->changed, &recipe->mutex,
-                                       CLOCK_MONOTONIC, &until) == ETIMEDOUT) {
+        } else if (wait_ms == 0 ||
+                   pthread_cond_timedwait(&follower->changed, &recipe->mutex,
+                                          &until) == ETIMEDOUT) {
             code = CORRAL_OPERATION_TIMEOUT;
         }
     }

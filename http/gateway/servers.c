@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/hosts.h"
 #include "client-lib/secure.h"
 #include "client-lib/word.h"
@@ -91,7 +92,7 @@ static void *ask_server(void *arg)
             server->state.problem, sizeof(server->state.problem), "%s%s",
             strncmp(why, "no answer", 9) == 0 ? "" : "no answer: ", why);
         server->state.advice = advice_for_silence(why);
-        server->refused = strstr(why, strerrordesc_np(ECONNREFUSED)) != NULL;
+        server->refused = strstr(why, errno_text(ECONNREFUSED)) != NULL;
     } else {
         bool more = ask(question, "mntr", &mntr, &ignored) &&
                     strncmp((char *)mntr.data, "zk_", 3) == 0;

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/portable.h"
 #include "proto/address.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
@@ -177,7 +178,7 @@ static int bind_name(const struct net_endpoint *place,
     }
     count = bind_each(place, found, fds);
     freeaddrinfo(found);
-    *why = count < 0 ? strerrordesc_np(-count) : NULL;
+    *why = count < 0 ? errno_text(-count) : NULL;
     return count == -EADDRNOTAVAIL ? 0 : count;
 }
 
@@ -242,7 +243,7 @@ int net_listen_open(const struct net_endpoint *place,
         int err = bind_any(place, &fds[0]);
 
         count = err == 0 ? 1 : 0;
-        why = strerrordesc_np(-err);
+        why = errno_text(-err);
     } else {
         count = bind_name_patiently(place, fds, &why);
         log_hidden(place, fds, count);

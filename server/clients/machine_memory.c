@@ -97,16 +97,16 @@ uint64_t memory_cgroup_max(const char *root)
 
 uint64_t memory_usable(void)
 {
-    static const int kinds[] = {RLIMIT_AS, RLIMIT_DATA};
     uint64_t max =
         (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
     struct rlimit limit;
 
-    for (size_t i = 0; i < 2; i++) {
-        if (getrlimit((__rlimit_resource_t)kinds[i], &limit) == 0 &&
-            limit.rlim_cur != RLIM_INFINITY) {
-            max = least(max, limit.rlim_cur);
-        }
+    if (getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
+        max = least(max, limit.rlim_cur);
+    }
+    if (getrlimit(RLIMIT_DATA, &limit) == 0 &&
+        limit.rlim_cur != RLIM_INFINITY) {
+        max = least(max, limit.rlim_cur);
     }
     return least(max, memory_cgroup_max(""));
 }

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/text_file.h"
 #include "server/config/config_internal.h"
 #include "server/config/secrets.h"
@@ -430,7 +431,7 @@ static void check_secret_file(struct config_parser *parser, const char *key,
     }
     if (stat(file, &status) != 0) {
         config_warning(parser, config_line(parser, key), "%s: %s", key,
-                       strerrordesc_np(errno));
+                       errno_text(errno));
     } else if ((status.st_mode & S_IROTH) != 0) {
         config_warning(parser, config_line(parser, key),
                        "%s: everybody can read it", key);
@@ -507,8 +508,7 @@ int config_read(struct config *config, const char *file, const char *data_dir)
     char *name = mem_copy_text(file); /* file may belong to config */
 
     if (text_file_bytes(file, CONFIG_FILE_MAX, &bytes) != 0) {
-        (void)fprintf(stderr, "corrald: %s: %s\n", file,
-                      strerrordesc_np(errno));
+        (void)fprintf(stderr, "corrald: %s: %s\n", file, errno_text(errno));
         buf_finish(&bytes);
         mem_free(name);
         return ERR_IO;

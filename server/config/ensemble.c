@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/text_file.h"
 #include "proto/members_text.h"
 #include "proto/server_id.h"
@@ -66,7 +67,7 @@ static void read_dynamic(struct config_parser *parser, const char *path)
 
     parser->name = path;
     if (text_file_bytes(path, CONFIG_FILE_MAX, &bytes) != 0) {
-        config_problem(parser, 0, "%s%s", strerrordesc_np(errno),
+        config_problem(parser, 0, "%s%s", errno_text(errno),
                        config_find_typo(path));
     } else {
         (void)config_entries_add(parser, buf_bytes(&bytes)); /* reported */
@@ -430,7 +431,7 @@ static void read_my_id(struct config_parser *parser)
             take_my_id(parser, buf_bytes(&text), parser->servers[0].file);
         }
     } else if (errno != ENOENT) {
-        config_problem(parser, 0, "%s", strerrordesc_np(errno));
+        config_problem(parser, 0, "%s", errno_text(errno));
     } else if (config->ensemble) {
         config_problem(parser, 0,
                        "there is no such file: it holds the N of this server's "

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/text_file.h"
 #include "server/config/config_internal.h"
 #include "server/config/jaas.h"
@@ -300,7 +301,7 @@ static void take_kerberos(struct config_parser *parser,
                        config_shown(principal == NULL ? "" : principal, shown));
     } else if (keytab != NULL && access(without_scheme(keytab), R_OK) != 0) {
         config_problem(parser, module->line, "keyTab %s: %s",
-                       config_shown(keytab, shown), strerrordesc_np(errno));
+                       config_shown(keytab, shown), errno_text(errno));
     } else {
         replace(&sasl->principal, principal);
         if (keytab != NULL) {
@@ -429,7 +430,7 @@ void config_sasl_read(struct config_parser *parser)
     if (text_file_bytes(path, CONFIG_FILE_MAX, &bytes) != 0) {
         config_problem(parser, config_line(parser, FILE_KEY),
                        FILE_KEY " %s: %s", config_shown(path, shown),
-                       strerrordesc_np(errno));
+                       errno_text(errno));
     } else {
         parser->name = path;
         config_sasl_take(parser, buf_bytes(&bytes));

@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/portable.h"
 #include "base/text_file.h"
 
 #define FILE_SIZE_MAX ((size_t)8192)
@@ -107,7 +108,7 @@ int config_secrets_read(const char *file, struct config_secrets *secrets,
 
     *secrets = (struct config_secrets){0};
     if (err != 0) {
-        buf_printf(why, "%s: %s", file, strerrordesc_np(errno));
+        buf_printf(why, "%s: %s", file, errno_text(errno));
     } else if (bytes.len > FILE_SIZE_MAX) {
         buf_printf(why, "%s: too long for a file of secrets", file);
         err = ERR_INVALID;

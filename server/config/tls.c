@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/text_file.h"
 #include "server/config/config_internal.h"
 #include "tls/tls.h"
@@ -152,7 +153,7 @@ static int read_password(const char *file, struct opened *opened,
     struct buf *password = &opened->password, *saved = &opened->saved;
 
     if (text_file_bytes(file, PASSWORD_MAX, saved) != 0) {
-        *wrong = strerrordesc_np(errno);
+        *wrong = errno_text(errno);
         return ERR_IO;
     }
     if (saved->len > PASSWORD_MAX) {

@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "server/config/config.h"
 #include "threads/resolver.h"
 #include "tls/tls.h"
@@ -61,12 +62,12 @@ static int connect_to(struct link *link, const struct addrinfo *at)
     link->fd =
         socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (link->fd < 0) {
-        return fail(link, strerrordesc_np(errno));
+        return fail(link, errno_text(errno));
     }
     (void)setsockopt(link->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     if (connect(link->fd, at->ai_addr, at->ai_addrlen) < 0 &&
         errno != EINPROGRESS) {
-        return fail(link, strerrordesc_np(errno));
+        return fail(link, errno_text(errno));
     }
     err = wait_for(link, link->fd, POLLOUT, CONNECT_MS);
     if (err != 0) {
@@ -74,7 +75,7 @@ static int connect_to(struct link *link, const struct addrinfo *at)
     }
     if (getsockopt(link->fd, SOL_SOCKET, SO_ERROR, &err, &len) < 0 ||
         err != 0) {
-        return fail(link, strerrordesc_np(err));
+        return fail(link, errno_text(err));
     }
     return 0;
 }
@@ -167,7 +168,7 @@ int link_fill(struct link *link, int timeout_ms)
         }
         if (errno != EAGAIN && errno != EINTR) {
             return fail(link, link->tls != NULL ? tls_reason(link->tls)
-                                                : strerrordesc_np(errno));
+                                                : errno_text(errno));
         }
         err = wait_for(link, link->fd, POLLIN, timeout_ms);
         if (err != 0) {
@@ -231,7 +232,7 @@ int link_write(struct link *link, struct slice left)
         } else if (errno == EAGAIN || errno == EINTR) {
             err = wait_for(link, link->fd, POLLOUT, SEND_MS);
         } else {
-            return fail(link, strerrordesc_np(errno));
+            return fail(link, errno_text(errno));
         }
         if (err != 0) {
             return err == ERR_BUSY ? fail(link, "it takes no bytes") : err;

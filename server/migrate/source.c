@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "proto/server_id.h"
 #include "server/config/config.h"
 #include "server/migrate/login.h"
@@ -240,7 +241,6 @@ struct source *source_start(struct event_base *base,
                             source_event_fn *on_event, void *arg)
 {
     struct source *source = MEM_NEW(struct source);
-    pthread_condattr_t monotonic;
 
     source->config = config;
     source->on_event = on_event;
@@ -253,10 +253,7 @@ struct source *source_start(struct event_base *base,
                        EV_READ | EV_PERSIST, on_events, source) == 0);
     CHECK(event_add(&source->event, NULL) == 0);
     CHECK(pthread_mutex_init(&source->mutex, NULL) == 0);
-    CHECK(pthread_condattr_init(&monotonic) == 0);
-    CHECK(pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0);
-    CHECK(pthread_cond_init(&source->begun_cond, &monotonic) == 0);
-    CHECK(pthread_condattr_destroy(&monotonic) == 0);
+    CHECK(portable_cond_init_monotonic(&source->begun_cond) == 0);
     thread_start(&source->thread, run, source);
     return source;
 }

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/portable.h"
 #include "proto/address.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
@@ -232,7 +233,7 @@ static void log_failed(const struct net_peer *net, uint16_t port, int err)
     log_text(&line, "address",
              is_on_all(net) ? "*" : net->members[net->self].line.host);
     log_int(&line, "port", port);
-    log_text(&line, "reason", strerrordesc_np(-err));
+    log_text(&line, "reason", errno_text(-err));
     log_end(&line);
 }
 

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/portable.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
 
@@ -53,13 +54,13 @@ static bool dial_address(struct peer_dial *dial, const char **why)
 
     dial->address = member->name.at[dial->next++];
     if (fd < 0) {
-        *why = strerrordesc_np(errno);
+        *why = errno_text(errno);
         return false;
     }
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     if (connect(fd, (const struct sockaddr *)&at, sizeof(at)) < 0 &&
         errno != EINPROGRESS) {
-        *why = strerrordesc_np(errno);
+        *why = errno_text(errno);
         (void)close(fd);
         return false;
     }
@@ -210,7 +211,7 @@ void peer_dial_connected(struct peer_conn *conn)
         err = errno;
     }
     if (err != 0) {
-        peer_link_end(conn, strerrordesc_np(err));
+        peer_link_end(conn, errno_text(err));
         return;
     }
     peer_address_text(&conn->at, conn->net->members[conn->member].address);

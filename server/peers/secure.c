@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/portable.h"
 #include "server/certificates.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
@@ -249,8 +250,8 @@ static bool choose(struct peer_conn *conn)
         return false;
     }
     if (n <= 0) {
-        peer_link_end(conn, n == 0 ? "closed by the other end"
-                                   : strerrordesc_np(errno));
+        peer_link_end(conn,
+                      n == 0 ? "closed by the other end" : errno_text(errno));
         return false;
     }
     if (first != PEER_TLS_FIRST_BYTE) {
@@ -374,7 +375,7 @@ bool peer_secure_has_output(const struct peer_conn *conn)
 const char *peer_secure_why(const struct peer_conn *conn)
 {
     return conn->tls != NULL ? keep(conn->net, tls_reason(conn->tls))
-                             : strerrordesc_np(errno);
+                             : errno_text(errno);
 }
 
 void peer_secure_end(struct peer_conn *conn)

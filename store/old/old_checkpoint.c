@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/err.h"
+#include "base/portable.h"
 #include "store/checkpoint.h"
 #include "store/old/leveldb_scan.h"
 
@@ -67,8 +68,8 @@ int old_checkpoint_fail(struct volume *volume, const char *dir, char *text)
 {
     int err;
 
-    if (strstr(text, strerrordesc_np(ENOSPC)) != NULL ||
-        strstr(text, strerrordesc_np(EDQUOT)) != NULL) {
+    if (strstr(text, errno_text(ENOSPC)) != NULL ||
+        strstr(text, errno_text(EDQUOT)) != NULL) {
         err = ERR_BUSY;
     } else if (strncmp(text, "Corruption", 10) == 0) {
         err = volume_damage(volume, dir, 0, text);

@@ -57,7 +57,9 @@ check() {
 extra_for() {
     case $1 in
         base/clock.[ch]) echo time ;;
-        base/check.c) echo execinfo fcntl unistd ;;
+        base/check.c) echo unistd ;;
+        base/portable.[ch]) echo errno execinfo fcntl locale malloc pthread \
+            semaphore sys/syscall sys/types time unistd ;;
         base/log.c) echo pthread time unistd ;;
         base/mem.c) echo sys/mman ;;
         base/text_file.c) echo errno fcntl unistd ;;
@@ -167,6 +169,15 @@ if grep -n '#include "client-lib/' client-lib/recipes/*.[ch] |
 fi
 if grep -nE '#include "client-lib/(recipes|compat)/' client-lib/*.[ch]; then
     echo 'client-lib/: nothing of recipes/ or compat/'
+    failed=1
+fi
+# These functions are missing from a supported C library, or differ there.
+unportable='strerrordesc_np|strerror_r|gettid|tgkill|close_range|pidfd_open'
+unportable="$unportable|[a-z_]+_clock(wait|lock)|backtrace|mallopt|malloc_trim"
+# shellcheck disable=SC2086 # a list of directories
+if grep -rnE --include='*.[ch]' "(^|[^a-z_])($unportable|fts_open)\\(" $checked |
+    grep -v '^base/portable\.[ch]:'; then
+    echo 'these calls are not portable: use base/portable.h'
     failed=1
 fi
 # A release has only the headers that a local.mk names.

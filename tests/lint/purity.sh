@@ -11,9 +11,9 @@ for lib in base proto apache zab znode session replica; do
         echo "$archive is missing"
         exit 1
     }
-    # base/'s clock, log, check and text_file are for the world above.
+    # base/'s clock, log, check, portable and text_file are for the world above.
     nm -A "$archive" 2>/dev/null |
-        grep -v -E '(clock|log|check|text_file)\.o:|pb-c\.o:' >"$build/purity.tmp"
+        grep -v -E '(clock|log|check|portable|text_file)\.o:|pb-c\.o:' >"$build/purity.tmp"
     if grep -E " U ($banned)\$" "$build/purity.tmp"; then
         echo "$lib/: calls into the world"
         failed=1
@@ -21,7 +21,7 @@ for lib in base proto apache zab znode session replica; do
     # Sections, not nm's letter: .data.rel.ro is constant after loading.
     if objdump -t "$archive" 2>/dev/null | awk -v lib="$lib" '
         /^lib|\.o:/ { object = $1 }
-        object ~ /(clock|log|check|text_file)\.o:/ || object ~ /pb-c\.o:/ { next }
+        object ~ /(clock|log|check|portable|text_file)\.o:/ || object ~ /pb-c\.o:/ { next }
         $0 ~ / O \.(data|bss|tdata|tbss)[ \t]/ || $0 ~ / O \*COM\*/ {
             print lib "/ " object " " $0; found = 1
         }

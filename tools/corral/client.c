@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/client.h"
 #include "client-lib/result.h"
 #include "guard/keeper.h"
@@ -42,7 +43,7 @@ static void keep_log_line(void *arg, enum corral_log_level level,
         cli->attempts++;
         cli->hopeless += may_pass(reason + 2) ? 0 : 1;
         cli->unheard +=
-            strcmp(reason + 2, strerrordesc_np(ECONNREFUSED)) == 0 ? 1 : 0;
+            strcmp(reason + 2, errno_text(ECONNREFUSED)) == 0 ? 1 : 0;
     }
     (void)pthread_mutex_unlock(&cli->log_mutex);
 }
@@ -258,7 +259,7 @@ static struct corral *connected(struct cli *cli, struct corral *client,
                 cli, CLI_UNREACHABLE,
                 "nothing listens at %.300s (%s): start a server there, or name "
                 "another one with -s HOST:PORT",
-                cli->hosts, strerrordesc_np(ECONNREFUSED));
+                cli->hosts, errno_text(ECONNREFUSED));
             break;
         case REFUSED_FOR_GOOD:
             *status = cli_error(cli, CLI_UNREACHABLE,

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/portable.h"
 #include "base/text_file.h"
 #include "base/utf8.h"
 
@@ -60,7 +61,7 @@ static bool read_bytes(struct cli_lines *lines)
     if (bytes->len >= LINE_SIZE_MAX) {
         lines->error = "a line of over 64 MB";
     } else if (ferror(lines->file)) {
-        lines->error = strerrordesc_np(errno);
+        lines->error = errno_text(errno);
     }
     return lines->error == NULL && bytes->len > mark;
 }

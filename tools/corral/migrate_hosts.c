@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "tools/corral/migrate.h"
 
 #define CONNECT_MS 1000
@@ -133,8 +134,7 @@ static bool run_shell(struct move_host *host, char *command,
     (void)close(out[0]);
     host->why[0] = '\0';
     if (err != 0) {
-        (void)snprintf(host->why, sizeof(host->why), "%s",
-                       strerrordesc_np(err));
+        (void)snprintf(host->why, sizeof(host->why), "%s", errno_text(err));
     } else if (status != 0) {
         (void)snprintf(
             host->why, sizeof(host->why), "the shell ended with status %d",

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "proto/fence.h"
 #include "proto/redaction.h"
 #include "tools/corral/text.h"
@@ -19,7 +20,7 @@ void cli_pipe_init(struct cli_pipe *pipe, struct cli *cli, const char *what)
 {
     *pipe = (struct cli_pipe){.cli = cli, .what = what};
     (void)pthread_mutex_init(&pipe->mutex, NULL);
-    (void)pthread_cond_init(&pipe->changed, NULL);
+    (void)portable_cond_init_monotonic(&pipe->changed);
     cli_progress_begin(cli, &pipe->progress);
     cli_signals_take(cli);
 }
@@ -29,8 +30,7 @@ void cli_pipe_pause(struct cli_pipe *pipe)
     struct timespec until = clock_after(PAUSE_MS);
 
     cli_progress_set(&pipe->progress, pipe->what, pipe->done, pipe->total);
-    (void)pthread_cond_clockwait(&pipe->changed, &pipe->mutex, CLOCK_MONOTONIC,
-                                 &until);
+    (void)pthread_cond_timedwait(&pipe->changed, &pipe->mutex, &until);
     if (cli_interrupted(pipe->cli)) {
         pipe->stop = true;
     }

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "guard/service_manager.h"
 #include "tools/corral/output.h"
 
@@ -695,7 +696,7 @@ int job_finish(struct supervisor *supervisor, struct job *job)
     /* If the reaper process died first, the kernel has killed a bound command
      * with SIGKILL. */
     how = job->exit_ms != 0      ? job->how
-          : is_bound(supervisor) ? W_EXITCODE(0, SIGKILL)
+          : is_bound(supervisor) ? WAIT_STATUS_SIGNALED(SIGKILL)
                                  : keeper_how;
     return WIFSIGNALED(how) ? cli_signalled(cli, WTERMSIG(how))
                             : WEXITSTATUS(how);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/portable.h"
 #include "guard/process_tree.h"
 
 #define MONITOR_NAME "tty-monitor"
@@ -80,8 +81,8 @@ static _Noreturn void run_monitor(pid_t parent, long descriptors_max)
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     /* Close all descriptors, because other processes wait until every copy of
      * certain descriptors is closed. */
-    for (long fd = close_range(0, ~0U, 0) == 0 ? -1 : descriptors_max; fd >= 0;
-         fd--) {
+    for (long fd = portable_close_range(0, ~0U) == 0 ? -1 : descriptors_max;
+         fd >= 0; fd--) {
         (void)close((int)fd);
     }
     (void)signal(SIGTTIN, SIG_DFL);

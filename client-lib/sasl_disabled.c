@@ -1,0 +1,72 @@
+/* Replaces sasl.c in a build that was configured with --without-sasl. */
+#include "base/check.h"
+#include "client-lib/reason.h"
+#include "client-lib/sasl.h"
+
+int sasl_user_create(const struct corral_options *options,
+                     struct sasl_user **user)
+{
+    *user = NULL;
+    if (options->sasl == NULL && options->sasl_user == NULL &&
+        options->sasl_password == NULL && options->sasl_service == NULL &&
+        options->sasl_keytab == NULL) {
+        return CORRAL_OK;
+    }
+    return reason_bad("cannot use SASL: this libcorral was built with "
+                      "--without-sasl (use a build with SASL support)");
+}
+
+void sasl_user_destroy(struct sasl_user *user)
+{
+    CHECK(user == NULL);
+}
+
+void sasl_destroy(struct sasl *sasl)
+{
+    CHECK(sasl == NULL);
+}
+
+/* The remaining functions need a user, which this build never creates. */
+
+const char *sasl_user_name(const struct sasl_user *user)
+{
+    (void)user;
+    UNREACHABLE();
+}
+
+struct sasl *sasl_create(const struct sasl_user *user, const char *host)
+{
+    (void)user;
+    (void)host;
+    UNREACHABLE();
+}
+
+enum sasl_turn sasl_step(struct sasl *sasl, struct slice token, struct buf *out)
+{
+    (void)sasl;
+    (void)token;
+    (void)out;
+    UNREACHABLE();
+}
+
+const char *sasl_reason(const struct sasl *sasl)
+{
+    (void)sasl;
+    UNREACHABLE();
+}
+
+struct blocking_work sasl_work(struct sasl *sasl, struct slice token)
+{
+    (void)sasl;
+    (void)token;
+    UNREACHABLE();
+}
+
+enum sasl_turn sasl_work_result(void *arg, struct sasl **sasl,
+                                struct slice *token)
+{
+    (void)arg;
+    (void)sasl;
+    (void)token;
+    UNREACHABLE();
+}
