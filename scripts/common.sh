@@ -11,8 +11,45 @@ die() {
     exit 1
 }
 
+# available KIND NAME: succeeds if a requirement of scripts/requirements is met.
+available() {
+    case $1 in
+        program) command -v "$2" ;;
+        module) pkg-config --exists "$2" ;;
+        header)
+            # shellcheck disable=SC2086 # several words
+            printf '#include <%s>\n' "$2" | ${CC:-cc} ${CPPFLAGS-} -E -
+            ;;
+    esac >/dev/null 2>&1
+}
+
+# Exits if a build requirement is missing, and names the packages to install.
+check_requirements() {
+    missing='' for_dnf='' for_apk=''
+    while read -r kind name dnf apk; do
+        case $kind in '#'* | '') continue ;; esac
+        if ! available "$kind" "$name"; then
+            missing="$missing $name"
+            for_dnf="$for_dnf $dnf"
+            for_apk="$for_apk $apk"
+        fi
+    done <"$root/scripts/requirements"
+    [ -z "$missing" ] || die "cannot build Corral without:$missing
+On Fedora, or on RHEL with the EPEL and CRB repositories enabled, run:
+    sudo dnf install$for_dnf
+On Alpine, run:
+    sudo apk add$for_apk"
+}
+
 # need PURPOSE...: installs the packages of scripts/packages that are missing.
+# On a system without dpkg, it only checks the build requirements.
 need() {
+    if ! command -v dpkg-query >/dev/null 2>&1; then
+        check_requirements
+        [ "$*" = build ] ||
+            say 'install the equivalents of the packages in scripts/packages yourself'
+        return 0
+    fi
     wanted=
     for purpose in "$@"; do
         wanted="$wanted $(sed -n "s/^$purpose: //p" "$root/scripts/packages" |

@@ -136,6 +136,33 @@ def test_the_build_systems_of_the_guide() -> None:
         runs(os.path.join(place, 'build', 'lock'), user_env())
 
 
+def test_the_installed_manual_has_no_dead_links():
+    manual = installed('share', 'doc', 'corral')
+    targets = set()
+    for page in glob.glob(manual + '/**/*.md', recursive=True):
+        with open(page) as file:
+            for link in re.findall(r'\]\(([\w./-]+)(?:#[^)]*)?\)',
+                                   file.read()):
+                targets.add(os.path.join(os.path.dirname(page), link))
+    dead = [path for path in targets if not os.path.exists(path)]
+    assert not dead, dead
+    assert manual + '/examples/lock.c' in targets
+    assert os.path.exists(manual + '/contrib/prometheus/alerts.yml')
+    assert os.access(manual + '/contrib/test-suites/java', os.X_OK)
+
+
+def test_quickstart_names_missing_packages_without_dpkg():
+    """The PATH contains neither dpkg nor protoc-c."""
+    tools = os.path.join(PLACE, 'tools')
+    os.mkdir(tools)
+    for name in ('dirname', 'cc', 'make', 'autoreconf', 'automake',
+                 'libtoolize', 'pkg-config'):
+        os.symlink(shutil.which(name), os.path.join(tools, name))
+    said = run([os.path.join(SOURCE, 'quickstart')], {'PATH': tools}, status=1)
+    assert 'sudo dnf install protobuf-c-compiler\n' in said, said
+    assert 'sudo apk add protobuf-c-compiler\n' in said, said
+
+
 def test_all_examples_compile_as_their_comments_say():
     flags = pkg_config('--cflags', '--libs', 'libcorral')
     if sanitized():
