@@ -170,6 +170,8 @@ EXTRA_DIST += \
 	tests/mutants/record.py \
 	tests/sim/mutants.py \
 	tests/lint/tidy.sh \
+	tests/portable/test_platforms.py \
+	tests/portable/toolchains.py \
 	tests/support/shim.c \
 	tests/support/shim_journal.h \
 	tests/support/step.h

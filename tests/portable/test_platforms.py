@@ -1,0 +1,149 @@
+#!/usr/bin/python3
+"""Builds and runs Corral with other C libraries and without its optional
+parts. The musl test needs CORRALD, the path of a server.
+
+Usage: test_platforms.py [name...]"""
+
+import concurrent.futures
+import contextlib
+import functools
+import glob
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from typing import Iterator
+
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), '..', 'interop'))
+import named_tests  # noqa: E402
+import toolchains  # noqa: E402
+from corral_server import CorralServer  # noqa: E402
+from toolchains import JOBS, SOURCE, run  # noqa: E402
+
+WORK = tempfile.TemporaryDirectory(prefix='corral-portable-')
+
+
+@functools.lru_cache(None)
+def source() -> str:
+    """Returns a copy of the source tree that was prepared with Autoconf 2.69,
+    the version of RHEL 8 and 9."""
+    path = WORK.name + '/source'
+    os.mkdir(path)
+    run('sh', '-ec', 'git ls-files -z | xargs -0 cp --parents -t "$0"', path,
+        cwd=SOURCE)
+    tools = toolchains.conda() + '/bin/'
+    run(tools + 'autoreconf', '-fi', cwd=path, env={
+        name.upper(): tools + name
+        for name in ('autoconf', 'autoheader', 'autom4te')})
+    assert 'Autoconf 2.69' in run(path + '/configure', '--version')
+    return path
+
+
+@contextlib.contextmanager
+def configured(*arguments: str) -> Iterator[str]:
+    with tempfile.TemporaryDirectory(dir=WORK.name) as build:
+        run(source() + '/configure', '--enable-werror', '--disable-lto',
+            '--disable-static', '--disable-dependency-tracking', 'CFLAGS=-O2',
+            '--prefix=%s/prefix' % build, *arguments, cwd=build)
+        yield build
+
+
+def test_everything_runs_with_glibc_2_28_and_protobuf_c_1_3() -> None:
+    with configured('--disable-tests', *toolchains.glibc_2_28()) as build:
+        run('make', JOBS, cwd=build)
+        run('make', 'install', cwd=build)
+        programs = build + '/prefix/bin/'
+        for program in glob.glob(programs + '*'):
+            versions = re.findall(r'GLIBC_2\.(\d+)',
+                                  run('readelf', '-V', program))
+            assert max(map(int, versions)) <= 28, program
+        for script in 'test_smoke.py', 'test_corral.py':
+            run(sys.executable, SOURCE + '/tests/interop/' + script, env={
+                'CORRALD': programs + 'corrald',
+                'CORRAL': programs + 'corral'})
+
+
+def compile_with_musl(build: str, file: str) -> None:
+    """Compiles without optimization, at which two warnings are spurious."""
+    include = toolchains.musl_prefix() + '/include'
+    output = '%s/%s.o' % (build, file.replace('/', '-'))
+    run('musl-gcc', '-std=c11', '-D_GNU_SOURCE', '-DBUILD_TIME=""', '-Wall',
+        '-Wextra', '-Werror', '-Wno-maybe-uninitialized',
+        '-Wno-format-truncation', '-c', '-o', output, '-I.', '-Iclient-lib',
+        '-I' + build, '-isystem', include, '-isystem', include + '/cjson',
+        file, cwd=source())
+
+
+def test_the_library_takes_a_lock_with_musl_and_all_sources_compile() -> None:
+    with configured('--disable-server', '--without-sasl',
+                    *toolchains.musl()) as build:
+        run('make', JOBS, 'examples/lock', 'proto/peer.pb-c.h',
+            'proto/record.pb-c.h', cwd=build)
+        assert 'ld-musl' in run('readelf', '-l',
+                                build + '/examples/.libs/lock')
+        with CorralServer() as server, \
+                concurrent.futures.ThreadPoolExecutor(2) as pool:
+            outputs = list(pool.map(
+                lambda _: run(build + '/examples/lock', server.hosts,
+                              '/locks/musl', '1'), range(2)))
+        tokens = re.findall(r'step 1 with token (\w+)', ''.join(outputs))
+        assert len(set(tokens)) == 2, outputs
+
+        files = [file for file in glob.glob('**/*.c', root_dir=source(),
+                                            recursive=True)
+                 if not file.startswith(('tests/', 'bench/'))]
+        assert 'server/main.c' in files
+        with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+            list(pool.map(functools.partial(compile_with_musl, build), files))
+
+
+def test_the_client_tools_build_without_leveldb() -> None:
+    without_leveldb = 'ac_cv_header_leveldb_c_h=no'
+    with tempfile.TemporaryDirectory() as build:
+        assert '--disable-server' in run(
+            source() + '/configure', without_leveldb, cwd=build, status=1)
+    with configured('--disable-server', without_leveldb) as build:
+        run('make', JOBS, 'install', cwd=build)
+        programs = build + '/prefix/bin/'
+        assert sorted(os.listdir(programs)) == ['corral', 'corral-bench']
+        assert not os.path.exists(build + '/prefix/etc')
+        assert not glob.glob(build + '/store/*.o')
+        with CorralServer() as server:
+            assert 'zookeeper' in run(programs + 'corral', '-s', server.hosts,
+                                      'ls', '/')
+        run('make', 'uninstall', cwd=build)
+        assert run('find', build + '/prefix', '!', '-type', 'd') == ''
+
+
+def test_a_build_without_sasl_refuses_sasl_settings() -> None:
+    with configured('--without-sasl') as build:
+        run('make', JOBS, cwd=build)
+        assert not re.search('gsasl|krb5', run('ldd', build + '/corrald'))
+        with subprocess.Popen([build + '/corrald', '--ephemeral'], text=True,
+                              stdout=subprocess.PIPE) as server:
+            assert server.stdout is not None
+            try:
+                ls = (build + '/corral', '-s',
+                      server.stdout.readline().strip(), 'ls', '/')
+                assert 'zookeeper' in run(*ls)
+                assert '--without-sasl' in run(
+                    *ls, status=2, env={'CORRAL_SASL': 'DIGEST-MD5:user',
+                                        'CORRAL_SASL_PASSWORD': 'secret'})
+            finally:
+                server.terminate()
+
+        with open(build + '/jaas.conf', 'w') as file:
+            file.write('Server { org.apache.zookeeper.server.auth.'
+                       'DigestLoginModule required user_a="secret"; };\n')
+        with open(build + '/zoo.cfg', 'w') as file:
+            file.write('dataDir=%s/data\nclientPort=0\n'
+                       'clientPortAddress=127.0.0.1\n'
+                       'java.security.auth.login.config=%s/jaas.conf\n'
+                       % (build, build))
+        assert '--without-sasl' in run(build + '/corrald', build + '/zoo.cfg',
+                                       status=1)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))
