@@ -128,7 +128,6 @@ EXTRA_DIST += \
 	tests/interop/differential.py \
 	tests/interop/ensemble.py \
 	tests/interop/named_tests.py \
-	tests/interop/session_writer.py \
 	tests/interop/sessions.py \
 	tests/interop/java/Client.java \
 	tests/interop/test_clients.py \

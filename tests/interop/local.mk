@@ -6,10 +6,6 @@ EXTRA_DIST += tests/interop/test_expensive.py tests/interop/expensive_requests.p
 EXTRA_DIST += tests/interop/test_recovery.py
 EXTRA_DIST += tests/packages/debian.py tests/packages/test_arm64.py \
 	tests/packages/test_commands.py tests/packages/test_packages.py
-EXTRA_DIST += tests/packages/container.py tests/packages/test_container.py \
-	tests/packages/test_upgrade.py \
-	tests/packages/compose/alone.yml tests/packages/compose/bitnami.yml \
-	tests/packages/compose/confluent.yml tests/packages/compose/official.yml
 EXTRA_DIST += tests/interop/test_exposure.py
 EXTRA_DIST += tests/interop/test_http_consistency.py
 EXTRA_DIST += tests/interop/test_corral_json.py

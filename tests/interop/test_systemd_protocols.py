@@ -144,17 +144,19 @@ def test_command_gets_one_sigterm_in_each_kill_mode() -> None:
                     # Real-time signals are read after SIGTERM, so a forwarded
                     # SIGTERM would be reported before this one is fatal.
                     main.send_signal(signal.SIGRTMIN)
-                    assert main.stdout is not None
-                    assert main.stdout.read() == b'', (wrapper, whole_unit)
+                    main.wait(60)
+                    rest, _ = main.communicate(timeout=60)
+                    assert rest == b'', (wrapper, whole_unit, rest)
 
 
 def test_death_by_sigterm_is_reported_as_such() -> None:
     """systemd counts exit status 143 as a failure, and SIGTERM as a stop."""
     with CorralServer() as server:
         for wrapper in 'guard', 'lock':
-            for script, env, status in (('kill $$', UNIT, -signal.SIGTERM),
-                                        ('exit 143', UNIT, 143),
-                                        ('kill $$', {}, 143)):
+            for script, in_unit, status in (('kill $$', True, -signal.SIGTERM),
+                                            ('exit 143', True, 143),
+                                            ('kill $$', False, 143)):
+                env = UNIT if in_unit else {'MANAGERPID': '0'}
                 with wrapped(server, wrapper, ['sh', '-c', script],
                              env) as main:
                     assert main.wait(60) == status, (wrapper, script, env)

@@ -36,11 +36,12 @@ def monitor(server: Any) -> Dict[str, Any]:
 
 def check_items(server: Any) -> None:
     metrics = monitor(server)
-    names = EVERY_SERVER + {'standalone': [], 'follower': MEMBER,
-                            'leader': MEMBER + LEADER}[metrics['server_state']]
+    state = metrics['server_state']
+    names = EVERY_SERVER + (MEMBER if state != 'standalone' else []) + \
+        (LEADER if state == 'leader' else [])
     missing = [name for name in names
                if not isinstance(metrics.get(name), (int, float))]
-    assert not missing, (metrics['server_state'], missing)
+    assert not missing, (state, missing)
     assert re.match(r'[0-9.]+', metrics['version'])
 
 

@@ -4,3 +4,15 @@ EXTRA_DIST += \
 	tests/real/kubernetes_installation.py \
 	tests/real/test_kubernetes.py \
 	tests/real/test_kubernetes_faults.py
+EXTRA_DIST += \
+	tests/real/compose/alone.yml \
+	tests/real/compose/bitnami.yml \
+	tests/real/compose/confluent.yml \
+	tests/real/compose/official.yml \
+	tests/real/docker-engine.sh \
+	tests/real/docker_compose.py \
+	tests/real/real_system.py \
+	tests/real/systemd-machine.sh \
+	tests/real/test_docker.py \
+	tests/real/test_dockerfile.py \
+	tests/real/test_systemd.py

@@ -1,0 +1,103 @@
+#!/bin/bash
+# Runs a Docker engine for the tests: Debian's dockerd, containerd and runc, and
+# Compose from conda-forge. Requires root, apt and micromamba.
+#
+#   docker-engine.sh DIR tools        unpacks the programs into DIR/tools
+#   docker-engine.sh DIR up           starts the engine
+#   docker-engine.sh DIR run COMMAND  runs a command in the engine's network,
+#                                     with docker and docker-compose
+#   docker-engine.sh DIR down         stops the engine and deletes its state
+#
+# The engine has its own network, mount, PID and cgroup namespaces. It has a
+# private /run and no route to other machines, and the machine's sysctls are
+# read-only in it. Memory and CPU limits are not enforced, because its cgroup
+# has no controllers.
+set -eu
+usage="usage: $0 DIR tools|up|run COMMAND|down"
+self=$(realpath "$0")
+mkdir -p "${1:?$usage}"
+dir=$(realpath "$1") verb=${2:?$usage}
+shift 2
+tools=$dir/tools state=$dir/state
+libs=$tools/usr/lib/$(uname -m)-linux-gnu
+export PATH=$tools/bin:$tools/usr/sbin:$tools/usr/bin:$tools/sbin:$PATH
+export DOCKER_HOST=unix:///run/docker.sock DOCKER_CONFIG=$state/client
+
+case $verb in
+tools)
+    [ ! -e "$tools/complete" ] || exit 0
+    rm -rf "$tools"
+    mkdir -p "$tools/debs/partial" "$tools/bin"
+    apt-get -qq -y -o DPkg::Lock::Timeout=600 -o "Dir::Cache::archives=$tools/debs" \
+        --download-only --reinstall --no-install-recommends \
+        install docker.io containerd runc iptables tini
+    for deb in "$tools"/debs/*.deb; do dpkg -x "$deb" "$tools"; done
+    micromamba create -q -y -p "$tools/compose" -c conda-forge docker-compose
+    ln -sf "$(find "$tools/compose" -name docker-compose -type f | head -n 1)" "$tools/bin/"
+    for name in ip{,6}tables{,-save,-restore}; do
+        ln -sf ../usr/sbin/xtables-nft-multi "$tools/bin/$name"
+    done
+    ln -sf ../usr/bin/tini-static "$tools/bin/docker-init"
+    touch "$tools/complete"
+    ;;
+up)
+    mkdir "$state"
+    group=$(findmnt -n -t cgroup2 -o TARGET | head -n 1)$(sed -n 's/^0:://p' /proc/self/cgroup)
+    group=${group%/}/corral-docker-$$
+    mkdir "$group"
+    echo "$group" >"$state/cgroup"
+    (
+        echo $BASHPID >"$group/cgroup.procs"
+        exec setsid unshare --net --mount --pid --uts --ipc --cgroup --fork --mount-proc \
+            "$self" "$dir" inside
+    ) </dev/null >"$state/log" 2>&1 &
+    echo $! >"$state/pid"
+    for _ in $(seq 240); do
+        sleep 0.5
+        kill -0 $! || break
+        [ -e "$state/isolated" ] && "$self" "$dir" run docker version >/dev/null 2>&1 && exit
+    done
+    tail "$state/log" >&2
+    exit 1
+    ;;
+inside) # This is process 1 of the namespaces.
+    [ $$ = 1 ]
+    mount --bind /proc/sys /proc/sys
+    mount --bind /proc/sys/net /proc/sys/net # These belong to the namespace.
+    mount -o remount,bind,ro /proc/sys
+    mount -t sysfs -o ro sysfs /sys
+    mount -t cgroup2 cgroup2 /sys/fs/cgroup
+    mount -t tmpfs tmpfs /run
+    mount -t tmpfs tmpfs /opt # containerd creates a directory there.
+    : >"$state/resolv.conf"
+    mount --bind "$state/resolv.conf" /etc/resolv.conf
+    mount --make-rshared /
+    ip link set lo up
+    echo "{\"deprecated-key-path\": \"$state/key.json\"}" >"$state/daemon.json"
+    touch "$state/isolated"
+    LD_LIBRARY_PATH=$libs:$tools/lib/${libs##*/} XTABLES_LIBDIR=$libs/xtables \
+        dockerd --config-file "$state/daemon.json" --data-root "$state/data" --group root \
+        --exec-opt native.cgroupdriver=cgroupfs --oom-score-adjust 0 --dns 127.0.0.1 &
+    while :; do # Waiting also reaps orphaned processes.
+        sleep 3600 &
+        wait $!
+    done
+    ;;
+run)
+    first=$(pgrep -P "$(cat "$state/pid")")
+    echo $$ >"$(cat "$state/cgroup")/cgroup.procs"
+    exec nsenter -t "$first" --net --mount --pid --uts --ipc --cgroup --wdns="$PWD" "$@"
+    ;;
+down)
+    if [ -e "$state/cgroup" ] && group=$(cat "$state/cgroup") && [ -d "$group" ]; then
+        echo 1 >"$group/cgroup.kill"
+        until grep -q 'populated 0' "$group/cgroup.events"; do sleep 0.2; done
+        find "$group" -depth -type d -exec rmdir {} +
+    fi
+    rm -rf "$state"
+    ;;
+*)
+    echo "$usage" >&2
+    exit 2
+    ;;
+esac

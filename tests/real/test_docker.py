@@ -1,0 +1,639 @@
+#!/usr/bin/python3
+"""Runs the image on a real Docker engine, in place of ZooKeeper's official
+image, Bitnami's and Confluent's.
+
+Run as root: CORRALD=.../corrald tests/real/test_docker.py [TEST...]
+
+Most upgrade tests also need CORRALD_RELEASED, the absolute path of the corrald
+in the build directory of an earlier release."""
+
+import contextlib
+import glob
+import os
+import re
+import shutil
+import sys
+import tempfile
+import time
+from typing import Any, Callable, Dict, Iterator, List, Tuple
+
+import docker_compose  # This import makes the modules below available.
+import apache_server
+import certificates
+import named_tests
+from corral_server import binary, wait_for
+from docker_compose import IMAGE, Project, Server, client, read_services
+from docker_compose import single
+from kazoo.client import KazooClient
+from real_system import SOURCE, attempt, run
+
+RELEASED = os.environ.get('CORRALD_RELEASED', '')
+HAS_RELEASED_IMAGE = RELEASED != '' and os.path.exists(
+    os.path.join(os.path.dirname(RELEASED), 'corral-container'))
+RELEASED_IMAGE = 'corral-released'
+CONFLUENT = {'ZOOKEEPER_CLIENT_PORT': 2181}
+TEMPORARY = 'will be lost when the container is removed'
+
+
+def alone(name: str) -> Any:
+    return single(**read_services('alone')[name])
+
+
+def create(server: Server, path: str) -> None:
+    result = server.exec('corral', 'create', path, 'value')
+    assert result.returncode == 0, result
+
+
+def exists(server: Server, path: str) -> bool:
+    return server.exec('corral', 'get', path).stdout.strip() == 'value'
+
+
+# ---- ensembles ----
+
+def check_ensemble(name: str, port: int = 2181) -> None:
+    """The ensemble survives a crash of each server, and "down" and "up"."""
+    with Project(read_services(name)) as project:
+        servers = project.up()
+        with client(*servers, port=port) as kazoo:
+            kazoo.create('/a', b'1')
+            session = kazoo.client_id
+            for server in servers:
+                server.kill()
+                kazoo.retry(kazoo.set, '/a', server.name.encode())
+                server.up().wait_healthy()
+            kazoo.retry(kazoo.sync, '/')
+            assert kazoo.client_id == session
+        assert [server.stop() for server in servers] == [0, 0, 0]
+        for server in project.down_and_up():
+            with client(server, port=port) as kazoo:
+                kazoo.sync('/')
+                assert kazoo.get('/a')[0] == servers[-1].name.encode()
+            assert TEMPORARY not in server.log()
+
+
+def test_official() -> None:
+    check_ensemble('official')
+
+
+def test_bitnami() -> None:
+    check_ensemble('bitnami')
+
+
+def test_confluent() -> None:
+    check_ensemble('confluent', 22181)
+
+
+def test_compose_file_of_the_repository() -> None:
+    compose = ['docker-compose', '--project-directory', SOURCE]
+    corral = [os.environ['CORRAL'], '--servers']
+    try:
+        run(*compose, 'up', '--detach', '--wait')
+        run(*corral, 'localhost:2181', 'create', '/a', 'value')
+        run(*compose, 'down')
+        run(*compose, 'up', '--detach', '--wait')
+        for port in 2181, 2182, 2183:
+            assert run(*corral, 'localhost:%d' % port, 'get', '/a') == 'value'
+        run('curl', '--fail', 'http://localhost:8080/readyz')
+    finally:
+        run(*compose, 'down', '--volumes')
+
+
+# ---- volumes ----
+
+def test_any_one_volume_keeps_the_data() -> None:
+    cases: List[Tuple[str, Dict[str, Any]]] = [
+        ('/data', {}), ('/datalog', {}), ('/bitnami', {}),
+        ('/bitnami/zookeeper', {'ZOO_SERVER_ID': 1}),
+        ('/bitnami', {'ZOO_DATA_LOG_DIR': '/logs'}),
+        ('/bitnami', {'ZOO_MY_ID': 1}),
+        ('/var/lib/zookeeper/data', CONFLUENT),
+        ('/var/lib/zookeeper/log', CONFLUENT),
+        ('/var/lib/zookeeper', CONFLUENT),
+        ('/var/lib/zookeeper/data', {}),
+        ('/srv/zk', {'ZOO_DATA_DIR': '/srv/zk/data'})]
+    with Project({'zk%d' % number: {
+            'image': IMAGE, 'environment': variables,
+            'volumes': ['only%d:%s' % (number, path)]}
+            for number, (path, variables) in enumerate(cases)}) as project:
+        for server in project.up():
+            create(server, '/kept')
+            server.kill()
+        for server, case in zip(project.down_and_up(), cases):
+            assert exists(server, '/kept'), case
+            assert TEMPORARY not in server.log(), case
+
+
+def test_volume_added_later_hides_no_data() -> None:
+    for first, second in ('/data', '/datalog'), ('/datalog', '/data'):
+        with single(volumes=['first:' + first], read_only=True) as server:
+            create(server.up().wait_healthy(), '/kept')
+            server.service['volumes'].append('second:' + second)
+            server.project.down_and_up()
+            assert exists(server, '/kept'), first
+
+
+def test_no_volume_is_reported() -> None:
+    with single() as server:
+        log = server.up().wait_healthy().log()
+        assert re.search('dataDir /data .*' + TEMPORARY, log), log
+
+
+def test_lost_log_stops_the_start() -> None:
+    """The entrypoint cannot change the directories of a mounted zoo.cfg."""
+    with single(volumes=['data:/data']) as server:
+        server.mount_file('/conf/zoo.cfg', b'clientPort=2181\ndataDir=/data\n'
+                          b'dataLogDir=/datalog\n')
+        create(server.up().wait_healthy(), '/kept')
+        assert re.search('dataLogDir /datalog .*' + TEMPORARY, server.log())
+        server.kill()
+        server.project.compose('down')
+        assert server.up().wait() == 1
+        assert 'transaction log is missing from /datalog' in server.log()
+
+
+def test_member_without_its_log_resynchronizes() -> None:
+    with Project(read_services('official')) as project:
+        server = project.up()[0]
+        create(server, '/kept')
+        server.stop()
+        run('find', server.mounts()['/datalog'], '-mindepth', '1', '-delete')
+        server.up()
+        wait_for(lambda: exists(server, '/kept'), 'the znode', 120)
+        assert 'transaction log is missing from /datalog' in server.log()
+
+
+def test_variables_of_another_image_hide_no_data() -> None:
+    with single(volumes=['data:/data']) as server:
+        create(server.up().wait_healthy(), '/kept')
+        server.service['environment'] = {'ZOO_PORT_NUMBER': 2999}
+        assert server.up().wait() == 1
+        assert "/data has Corral's data" in server.log()
+
+
+@contextlib.contextmanager
+def data_of_zookeeper() -> Iterator[Tuple[str, str]]:
+    """Yields the snapshots and the log that a real server has written."""
+    if not apache_server.available():
+        raise named_tests.Skip('Apache ZooKeeper is not installed')
+    with tempfile.TemporaryDirectory(prefix='corral-apache-') as place:
+        with apache_server.ApacheServer(
+                config=['dataLogDir=%s/log' % place]) as apache:
+            kazoo = KazooClient('%s:%d' % apache.address)
+            kazoo.start(30)
+            kazoo.create('/old', b'value')
+            kazoo.stop()
+            kazoo.close()
+            shutil.copytree(apache.dir + '/data', place + '/data')
+        yield place + '/data/version-2', place + '/log/version-2'
+
+
+def test_volumes_of_zookeeper() -> None:
+    """The data is imported once, and ZooKeeper's files stay in place."""
+    with data_of_zookeeper() as (snapshots, log):
+        for name, port, data_dir, log_dir, owner in (
+                ('official', 2181, '/data', '/datalog', 1000),
+                ('bitnami', 2181, '/bitnami/zookeeper/data',
+                 '/bitnami/zookeeper/data', 1001),
+                ('confluent', 22181, '/var/lib/zookeeper/data',
+                 '/var/lib/zookeeper/log', 1000)):
+            with Project(read_services(name)) as project:
+                for server in project.servers:
+                    server.fill(data_dir, snapshots, owner)
+                    server.fill(log_dir, log, owner)
+                servers = project.up()
+                assert [server.user() for server in servers] == [owner] * 3
+                with client(*servers, port=port) as kazoo:
+                    assert kazoo.get('/old')[0] == b'value'
+                    kazoo.delete('/old')
+                with client(*project.down_and_up(), port=port) as kazoo:
+                    assert not kazoo.exists('/old'), 'imported again'
+                left = servers[0].exec('ls', log_dir + '/version-2').stdout
+                assert 'log.1' in left, left
+
+
+def test_data_of_zookeeper_in_unusual_places() -> None:
+    with data_of_zookeeper() as (snapshots, log):
+        for volume in '/data', '/datalog':  # The other volume is anonymous.
+            with single(volumes=['only:' + volume]) as server:
+                server.fill('/data', snapshots, 1000)
+                server.fill('/datalog', log, 1000)
+                create(server.up().wait_healthy(), '/new')
+                server.project.down_and_up()
+                assert exists(server, '/old') and exists(server, '/new')
+        with alone('kafkas') as server:  # It ran the official image.
+            server.fill('/data', snapshots, 1000)
+            server.fill('/datalog', log, 1000)
+            assert exists(server.up().wait_healthy(), '/old')
+        with alone('leftovers') as server:
+            for part in snapshots, log:
+                server.fill('/bitnami/zookeeper/data', part, 1001)
+            assert exists(server.up().wait_healthy(), '/old')
+        with single(volumes=['other:/opt/zookeeper/data']) as server:
+            server.fill('/opt/zookeeper/data', snapshots, 0)
+            assert server.up().wait() == 1
+            assert 'data are in /opt/zookeeper/data' in server.log()
+
+
+def test_myid_that_a_power_cut_left_empty() -> None:
+    with single(environment={'ZOO_STANDALONE_ENABLED': 'false'}) as server:
+        empty = os.path.join(server.project.directory, 'myid')
+        open(empty, 'w').close()
+        server.fill('/data', empty, 1000)
+        server.up().wait_healthy()
+
+
+def test_files_of_root_in_the_users_volumes() -> None:
+    """A server that ran as root in another image leaves such files."""
+    with single() as server:
+        create(server.up().wait_healthy(), '/a')
+        server.stop()
+        run('find', *server.mounts().values(), '-mindepth', '1', '-exec',
+            'chown', '0:0', '{}', '+')
+        assert exists(server.up().wait_healthy(), '/a')
+
+
+def test_read_only_root_without_a_volume() -> None:
+    with alone('users') as server:
+        server.service['read_only'] = True
+        assert server.up().wait() == 1
+        assert 'Mount a volume there' in server.log()
+
+
+def test_full_volume() -> None:
+    """The server starts and reads, and writes once there is free space."""
+    with tempfile.TemporaryDirectory(prefix='corral-full-') as volume, \
+            contextlib.ExitStack() as stack:
+        run('mount', '-t', 'tmpfs', '-o', 'size=64M', 'none', volume)
+        stack.callback(run, 'umount', volume)
+        server = stack.enter_context(single(
+            volumes=[volume + ':/data'],
+            environment={'ZOO_DATA_LOG_DIR': '/data',
+                         'ZOO_CFG_EXTRA': 'preAllocSize=1024'}))
+        create(server.up().wait_healthy(), '/a')
+        server.stop()
+        with contextlib.suppress(OSError), \
+                open(volume + '/full', 'wb', 0) as full:
+            while full.write(b'x' * 65536) == 65536:
+                pass
+        assert exists(server.up().wait_healthy(), '/a')
+        os.remove(volume + '/full')
+        wait_for(lambda: server.exec('corral', 'create', '/b').returncode == 0,
+                 'writes to work')
+
+
+def test_history_on_volumes_of_different_sizes() -> None:
+    for sizes in ('10G', '1G'), ('100M', '1G'):
+        with alone('hardened') as server:
+            server.service['tmpfs'] = ['/data:mode=1777,size=%s' % sizes[0],
+                                       '/datalog:mode=1777,size=%s' % sizes[1]]
+            create(server.up().wait_healthy(), '/a')
+            log = server.exec('corral', 'log', '/a')
+            assert 'created' in log.stdout, (sizes, log)
+
+
+# ---- upgrades ----
+
+def test_volumes_of_each_release() -> None:
+    """Each archive contains the files of a server that was killed."""
+    for archive in glob.glob(SOURCE + '/tests/released/*/data.tar.xz'):
+        with single(volumes=['data:/data', 'log:/datalog']) as server:
+            data = server.project.directory + '/data'
+            run('tar', '-xf', archive, '-C', server.project.directory)
+            for log in glob.glob(data + '/log.*'):
+                server.fill('/datalog', log, 0)
+                os.remove(log)
+            server.fill('/data', data + '/.', 0)
+            create(server.up().wait_healthy(), '/new')
+            with client(*server.project.down_and_up()) as kazoo:
+                assert kazoo.get('/n2')[0] == b'last', archive
+                assert kazoo.exists('/n398') and kazoo.exists('/new'), archive
+
+
+def require_released_image() -> None:
+    if not HAS_RELEASED_IMAGE:
+        raise named_tests.Skip('CORRALD_RELEASED does not name the corrald of '
+                               'release 0.3.0 or later')
+
+
+def kill_during_starts(server: Server) -> None:
+    server.project.compose('create', server.name)
+    for seconds in 0, 0.05, 0.2:
+        run('docker', 'start', server.container)
+        time.sleep(seconds)  # This varies the point of the crash.
+        server.kill()
+
+
+def check_upgrade(old: Callable[[Dict[str, Any]], Dict[str, Any]]) -> None:
+    """Upgrades, rolls back and upgrades again under one session. old returns
+    the definition of a service for the old release."""
+    new = read_services('official')
+    with Project({name: old(new[name]) for name in new}) as project:
+        servers = project.up()
+        with client(*servers) as kazoo:
+            kazoo.create('/session', ephemeral=True)
+            for reply in [kazoo.create_async('/old%d' % n, b'x' * 1000)
+                          for n in range(5000)]:
+                reply.get(120)
+            for step in range(3):
+                for server in servers:
+                    if server is servers[1]:
+                        server.kill()
+                    service = new[server.name]
+                    server.service = old(service) if step == 1 else service
+                    if step == 0:
+                        kill_during_starts(server)
+                    server.up().wait_healthy()
+                    kazoo.retry(kazoo.ensure_path,
+                                '/new-%d-%s' % (step, server.name))
+            owner = kazoo.retry(kazoo.exists, '/session').ephemeralOwner
+            assert owner == kazoo.client_id[0]
+        for server in servers:
+            server.kill()
+        for server in project.down_and_up():
+            with client(server) as kazoo:
+                kazoo.sync('/')
+                names = set(kazoo.get_children('/')) - {'session', 'zookeeper'}
+                assert len(names) == 5000 + 9
+
+
+def test_upgrade_from_the_released_image() -> None:
+    require_released_image()
+    check_upgrade(lambda service: dict(service, image=RELEASED_IMAGE))
+
+
+def test_upgrade_from_an_image_of_the_user() -> None:
+    """Release 0.2.0 had no image, so its users ran corrald as root."""
+    if not RELEASED:
+        raise named_tests.Skip('CORRALD_RELEASED is not set')
+    script = """echo $$ZOO_MY_ID >/data/myid
+        printf '%s\\n' dataDir=/data dataLogDir=/datalog initLimit=10 \\
+            syncLimit=5 $$ZOO_SERVERS >/conf/zoo.cfg
+        exec /old-corrald /conf/zoo.cfg"""
+    check_upgrade(lambda service: dict(
+        service, entrypoint=['sh', '-ec', script], healthcheck={},
+        volumes=[*service['volumes'], RELEASED + ':/old-corrald:ro']))
+
+
+def test_upgrade_with_data_in_anonymous_volumes() -> None:
+    """Release 0.3.0 ignored a volume at /bitnami without variables, and kept
+    the log in an anonymous volume if only /data had a name."""
+    require_released_image()
+    for volume in '/bitnami', '/data':
+        with single(image=RELEASED_IMAGE,
+                    volumes=['only:' + volume]) as server:
+            create(server.up().wait_healthy(), '/kept')
+            server.service['image'] = IMAGE
+            assert exists(server.up().wait_healthy(), '/kept')
+            assert TEMPORARY in server.log()
+            server.stop()
+            target = '/data' if volume == '/data' else \
+                '/bitnami/zookeeper/data'
+            copies = ['cp -a /datalog %s/corral-log' % target]
+            if volume == '/bitnami':
+                copies.insert(0, 'cp -a /data/. ' + target)
+            run('docker', 'run', '--rm', '--volumes-from', server.container,
+                '--entrypoint', 'sh', IMAGE, '-c', ' && '.join(copies))
+            server.project.down_and_up()
+            assert exists(server, '/kept') and TEMPORARY not in server.log()
+
+
+# ---- variables and commands ----
+
+def test_single_servers() -> None:
+    with Project(read_services('alone')) as project:
+        servers = {server.name: server for server in project.up()}
+        for words in (['status'], ['status', 'zoo.cfg'],
+                      ['status', '/conf/zoo.cfg'],
+                      ['--config', '/conf', 'status']):
+            status = servers['plain'].exec('zkServer.sh', *words)
+            assert 'Mode: standalone' in status.stdout, (words, status)
+        assert servers['plain'].user() == 1000
+        assert servers['hardened'].user() == 4711
+        for name, data_dir in (('kafkas', '/var/lib/zookeeper/data'),
+                               ('mixed', '/data')):
+            found = servers[name].exec('ls', data_dir + '/state.0')
+            assert found.returncode == 0, (name, found)
+        shell = servers['kafkas'].exec('zookeeper-shell', 'localhost:2181',
+                                       'ls', '/')
+        assert shell.stdout == 'zookeeper\n', shell
+        cli = servers['users'].exec('zkCli.sh', 'create', '/a', 'b')
+        assert cli.returncode == 0, cli
+        cli = servers['users'].exec('corral', 'ls', '/')
+        assert cli.returncode != 0 and 'auth' in cli.stderr.lower(), cli
+
+
+def test_variables_that_contradict() -> None:
+    with single(environment={'ZOO_MY_ID': 1, 'ZOO_SERVER_ID': 2}) as server:
+        assert server.up().wait() == 1
+        assert 'is this server 2, or 1 as ZOO_MY_ID says?' in server.log()
+
+
+def test_wrong_server_id_is_not_stored() -> None:
+    """A stored ID would take precedence over the corrected variable."""
+    with single(volumes=['data:/data'], environment={
+            'ZOO_MY_ID': 4, 'ZOO_STANDALONE_ENABLED': 'false',
+            'ZOO_SERVERS': 'server.1=zk:2888:3888;2181'}) as server:
+        assert server.up().wait() == 1
+        assert 'this is server 4, but' in server.log()
+        server.service['environment']['ZOO_MY_ID'] = 1
+        server.up().wait_healthy()
+
+
+def test_check_reports_a_wrong_value() -> None:
+    result = attempt('docker', 'run', '--rm', '--env', 'ZOO_TICK_TIME=two',
+                     IMAGE, '--check')
+    assert result.returncode == 1, result
+    assert 'tickTime: "two" is not a number' in result.stderr, result
+
+
+def test_password_from_a_windows_file() -> None:
+    with single(environment={
+            'ZOO_ENABLE_AUTH': 'yes', 'ZOO_SERVER_USERS': 'a',
+            'ZOO_CLIENT_USER': 'a',
+            'ZOO_SERVER_PASSWORDS_FILE': '/run/secrets/password',
+            'ZOO_CLIENT_PASSWORD_FILE': '/run/secrets/password'}) as server:
+        server.mount_file('/run/secrets/password', 'pw\r\n'.encode('utf-16'))
+        cli = server.up().wait_healthy().exec('zkCli.sh', 'create', '/a')
+        assert cli.returncode == 0, cli
+
+
+def test_mounted_config_overrides_variables_of_another_image() -> None:
+    with single(environment={'ALLOW_ANONYMOUS_LOGIN': 'yes'}) as server:
+        server.mount_file('/conf/zoo.cfg', b'\xef\xbb\xbfclientPort=2999\r\n'
+                          b'dataDir=/var/lib/zookeeper')
+        with client(server.up().wait_healthy(), port=2999) as kazoo:
+            kazoo.create('/a')
+
+
+def test_with_ipv6_and_without() -> None:
+    for off, host in (1, '127.0.0.1'), (0, '[::1]'):
+        with single(sysctls={'net.ipv6.conf.all.disable_ipv6': off}) as server:
+            result = server.up().wait_healthy().exec(
+                'wget', '-O-', 'http://%s:8080/livez' % host)
+            assert result.returncode == 0, result
+
+
+def test_times_use_the_zone_in_tz() -> None:
+    """The C library silently uses UTC if a zone has no file."""
+    with single() as server:
+        server.up().wait_healthy()
+        for zone, hour in (('Europe/Berlin', 13), ('America/New_York', 19),
+                           ('Arctic/Longyearbyen', 13)):  # This is a link.
+            result = server.exec('env', 'TZ=' + zone, 'corral', 'ls', '/',
+                                 '--at', '2020-01-31 14:30')
+            assert '2020-01-31T%d:30:00' % hour in result.stderr, result
+
+
+def test_operator_commands_of_the_manual() -> None:
+    """The log is on another file system, so the history cannot link to it."""
+    with open(os.path.join(SOURCE, 'docs', 'container.md')) as page:
+        login, = re.findall(r'^    (export CORRAL_AUTH=.*)', page.read(),
+                            re.MULTILINE)
+    with alone('hardened') as server:
+        server.service['tmpfs'] = ['/datalog:mode=1777']
+        server.service['environment'] = {'ZOO_CFG_EXTRA': 'preAllocSize=64'}
+        with client(server.up().wait_healthy()) as kazoo:
+            kazoo.create('/app/color', b'red', makepath=True)
+            kazoo.delete('/app', recursive=True)
+
+            def has_left_the_log() -> bool:
+                for _ in range(10):
+                    kazoo.set('/', b'x' * 30000)
+                return server.exec('ls', '/datalog/history/log.1.100000001',
+                                   '/datalog/log.1.100000001').stdout == \
+                    '/datalog/history/log.1.100000001\n'
+
+            wait_for(has_left_the_log, 'the first segment to be purged', 120)
+            result = server.exec('sh', '-ec', login + '; corral log -R /app; '
+                                 'corral revert --deleted /app --yes')
+            assert 'deleted  /app/color  from ' in result.stdout, result
+            assert kazoo.get('/app/color')[0] == b'red', result
+
+
+def test_missing_programs_are_named() -> None:
+    with tempfile.TemporaryDirectory(prefix='corral-empty-') as empty:
+        result = attempt(os.path.join(SOURCE, 'container', 'image.py'),
+                         '--build', empty)
+    assert result.returncode == 1
+    assert result.stderr == \
+        'image.py: %s/corrald: No such file or directory\n' % empty, result
+
+
+# ---- health checks and TLS ----
+
+def test_health_checks_with_curl() -> None:
+    check = {'test': 'curl -fs http://localhost:8080/commands/ruok | '
+                     'grep -q \'"error" *: *null\''}
+    with Project({name: {'image': IMAGE, 'environment': variables,
+                         'healthcheck': check}
+                  for name, variables in (
+                      ('official', {}), ('confluent', CONFLUENT),
+                      ('bitnami', {'ZOO_SERVER_ID': 1}))}) as project:
+        reachable = [attempt('curl', 'http://%s:8080/livez' % server.address)
+                     .returncode == 0 for server in project.up()]
+        assert reachable == [True, True, False]
+
+
+@contextlib.contextmanager
+def tls_only(settings: str, own_ca: bool = True) -> \
+        Iterator[Tuple[Server, certificates.Authority]]:
+    """Yields a server without a plaintext port, and the CA of its clients."""
+    with single() as server:
+        directory = os.path.join(server.project.directory, 'tls')
+        os.mkdir(directory)
+        clients = certificates.Authority(directory, 'clients')
+        issuer = clients if own_ca else certificates.Authority(directory)
+        pem = issuer.issue('server')
+        # Java 8 encrypts key stores with RC2, which needs an OpenSSL module.
+        certificates.openssl('pkcs12', '-export', '-legacy', '-in', pem,
+                             '-passout', 'pass:secret', '-out',
+                             directory + '/server.p12')
+        for file in glob.glob(directory + '/*'):
+            os.chmod(file, 0o644)
+        server.service['volumes'] = [directory + ':/tls:ro']
+        server.service['environment'] = {'ZOO_CFG_EXTRA': (
+            'clientPort=0 secureClientPort=2281 '
+            'ssl.keyStore.location=/tls/server.p12 '
+            'ssl.keyStore.password=secret '
+            'ssl.trustStore.location=/tls/clients.crt ' + settings)}
+        yield server, clients
+
+
+def test_health_check_without_a_plaintext_port() -> None:
+    for settings, own_ca, output in (
+            ('admin.enableServer=false', True, 'Mode: standalone'),
+            ('admin.enableServer=false ssl.clientAuth=none', False, 'Mode: '),
+            ('admin.enableServer=true', False, 'ok')):
+        with tls_only(settings, own_ca) as (server, _):
+            status = server.up().wait_healthy().exec('zkServer.sh', 'status')
+            assert output in status.stdout, (settings, status)
+            assert server.exec('nc', '-z', 'localhost', '2181').returncode != 0
+
+
+def test_tls_server_without_a_quorum_is_unhealthy() -> None:
+    with tls_only('server.1=zk:2888:3888 server.2=zk:2889:3889') as (
+            server, _):
+        server.up()
+        wait_for(lambda: server.exec('nc', '-z', 'localhost', '2281')
+                 .returncode == 0, 'the TLS port')
+        status = server.exec('zkServer.sh', 'status')
+        assert status.returncode == 1 and 'quorum' in status.stderr, status
+
+
+def test_http_api_is_not_more_open_than_mutual_tls() -> None:
+    with tls_only('admin.portUnification=true') as (server, clients):
+        address = server.up().wait_healthy().address
+        stranger = certificates.Authority(server.project.directory)
+
+        def status(scheme: str, *options: str) -> str:
+            return attempt('curl', '-ks', '-o', server.project.directory +
+                           '/reply', '-w', '%{http_code}', *options,
+                           '%s://%s:8080/v1/whoami' % (scheme, address)).stdout
+
+        assert status('http') == '403'
+        assert status('https') == '403'
+        assert status('https', '--cert', stranger.issue('eve')) in ('000',
+                                                                    '403')
+        assert status('https', '--cert', clients.issue('alice')) == '200'
+        local = server.exec('curl', '-f', 'http://localhost:8080/v1/whoami')
+        assert '403' in local.stderr, local
+
+
+# ---- corral as process 1 ----
+
+def test_docker_stop_of_a_wrapped_command() -> None:
+    """The worker needs a second to shut down, and its shell does not wait for
+    it. It must get one SIGTERM, and hold its znode until it has finished."""
+    worker = ('trap "echo terminated; stop=1" TERM; echo working; '
+              'until [ "$stop" ]; do sleep 0.1; done; sleep 1; '
+              'echo holders: $(corral ls /lock | wc -l)')
+    with single() as server:
+        servers = server.up().wait_healthy().address + ':2181'
+        lock = ['lock', '/lock', '--']
+        for wrapper in lock, ['guard', '--state', '/tmp/state', '--',
+                              'corral', *lock]:
+            name = run('docker', 'run', '--detach', '--network',
+                       server.project.name + '_default', '--env',
+                       'CORRAL_SERVERS=' + servers, '--entrypoint', 'corral',
+                       IMAGE, *wrapper, 'sh', '-c', 'sh -c "$0" & wait',
+                       worker).strip()
+            try:
+                wait_for(lambda: 'working' in run('docker', 'logs', name),
+                         'the worker')
+                run('docker', 'stop', '--time', '60', name)
+                assert run('docker', 'wait', name) == '143\n'
+                log = run('docker', 'logs', name)
+                assert log == 'working\nterminated\nholders: 1\n', log
+                assert server.exec('corral', 'ls', '/lock').stdout == ''
+            finally:
+                run('docker', 'rm', '--force', '--volumes', name)
+
+
+if __name__ == '__main__':
+    docker_compose.enter_engine()
+    # Java cannot read the limits of a cgroup that has no controllers.
+    os.environ['JAVA_TOOL_OPTIONS'] = '-XX:-UseContainerSupport'
+    if HAS_RELEASED_IMAGE:
+        docker_compose.load_image(os.path.dirname(RELEASED), RELEASED_IMAGE)
+    docker_compose.load_image(os.path.dirname(binary()), IMAGE)
+    sys.exit(named_tests.main(globals()))
