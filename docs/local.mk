@@ -17,7 +17,6 @@ dist_doc_DATA = \
 	docs/http.md \
 	docs/install.md \
 	docs/kubernetes.md \
-	docs/kubernetes.md \
 	docs/life-of-a-write.md \
 	docs/locks.md \
 	docs/members.md \
