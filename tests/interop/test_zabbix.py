@@ -78,6 +78,7 @@ def test_standalone_server() -> None:
 def test_session_that_moves_in_an_ensemble() -> None:
     with Ensemble(3, config=ADMIN) as ensemble:
         ensemble.start()
+        wait_for(lambda: len(ensemble.followers()) == 2, 'two followers')
         leader, (first, second) = ensemble.leader(), ensemble.followers()
         for server in ensemble.servers:
             check_items(server)
