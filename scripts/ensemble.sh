@@ -164,17 +164,21 @@ tell_leaders() {
     mkfifo "$logs" || exit 1
     tail -q -n +1 -F "$dir"/*/corrald.log >"$logs" 2>/dev/null &
     pid_tail=$!
-    grep --line-buffered '^ts=[^ ]* level=info event=role role=leading ' \
-        <"$logs" | {
+    {
         next="Now try, in another terminal:
     $(dirname "$bin")/corral -s $hosts status"
-        while read -r line; do
+        # The shell filters the lines, because not every grep can flush each one.
+        while read -r _ line; do
+            case $line in
+                'level=info event=role role=leading '*) ;;
+                *) continue ;;
+            esac
             line=${line#* leader=}
             say "server ${line%% *} leads${next:+
 $next}"
             next=
         done
-    } &
+    } <"$logs" &
     pid_leaders=$!
 }
 

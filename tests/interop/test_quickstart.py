@@ -49,7 +49,8 @@ class Run:
     """One quickstart in a session of its own, as a terminal would have it.
     reads: so many lines, then nobody does."""
 
-    def __init__(self, directory, base, servers=3, observers=0, reads=None):
+    def __init__(self, directory, base, servers=3, observers=0, reads=None,
+                 env=None):
         self.lines = []
         self.reads = reads
         self.process = subprocess.Popen(
@@ -57,7 +58,7 @@ class Run:
              '--observers', str(observers), '--base-port', str(base),
              '--data', os.path.join(directory, 'data')],
             cwd=directory, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, start_new_session=True,
+            stderr=subprocess.STDOUT, start_new_session=True, env=env,
             # Tests that run in the background ignore it, and so would a shell.
             preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
         self.reader = threading.Thread(target=self.read, daemon=True)
@@ -248,6 +249,21 @@ def test_one_command_runs_an_ensemble_until_ctrl_c():
             os.kill(run.process.pid, signal.SIGTERM)
             assert run.end() == 0, run.text()
             assert run.members() == [], run.members()
+
+
+def test_an_ensemble_runs_with_the_utilities_of_busybox() -> None:
+    """Alpine has no GNU utilities by default."""
+    busybox = shutil.which('busybox')
+    if busybox is None:
+        raise named_tests.Skip('busybox is not installed')
+    with tempfile.TemporaryDirectory(prefix='corral-test-') as place:
+        tools = os.path.join(place, 'tools')
+        os.mkdir(tools)
+        subprocess.run([busybox, '--install', '-s', tools], check=True)
+        with Run(place, free_base(3), env=dict(os.environ, PATH=tools)) as run:
+            run.wait_line('server [123] leads|BusyBox')
+            assert 'BusyBox' not in run.text(), run.text()
+            assert run.interrupt() == 0, run.text()
 
 
 def test_death_of_a_server_is_told_and_the_others_go_on():
