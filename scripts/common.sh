@@ -42,9 +42,9 @@ On Alpine, run:
 }
 
 # need PURPOSE...: installs the packages of scripts/packages that are missing.
-# On a system without dpkg, it only checks the build requirements.
+# On a system that dpkg does not manage, it only checks the build requirements.
 need() {
-    if ! command -v dpkg-query >/dev/null 2>&1; then
+    if ! dpkg-query -W dpkg >/dev/null 2>&1; then
         check_requirements
         [ "$*" = build ] ||
             say 'install the equivalents of the packages in scripts/packages yourself'

@@ -152,15 +152,22 @@ def test_the_installed_manual_has_no_dead_links():
 
 
 def test_quickstart_names_missing_packages_without_dpkg():
-    """The PATH contains neither dpkg nor protoc-c."""
+    """The PATH lacks protoc-c. In the second run, dpkg is installed but does
+    not manage the system, as is possible on Fedora and Alpine."""
     tools = os.path.join(PLACE, 'tools')
     os.mkdir(tools)
     for name in ('dirname', 'cc', 'make', 'autoreconf', 'automake',
                  'libtoolize', 'pkg-config'):
         os.symlink(shutil.which(name), os.path.join(tools, name))
-    said = run([os.path.join(SOURCE, 'quickstart')], {'PATH': tools}, status=1)
+    env = {'PATH': tools, 'DPKG_ADMINDIR': tempfile.mkdtemp(dir=PLACE)}
+    quickstart = [os.path.join(SOURCE, 'quickstart')]
+    said = run(quickstart, env, status=1)
     assert 'sudo dnf install protobuf-c-compiler\n' in said, said
     assert 'sudo apk add protobuf-c-compiler\n' in said, said
+    for name in 'dpkg-query', 'grep', 'sed', 'tr':
+        if shutil.which(name):
+            os.symlink(shutil.which(name), os.path.join(tools, name))
+    assert run(quickstart, env, status=1) == said
 
 
 def test_all_examples_compile_as_their_comments_say():
