@@ -4,6 +4,13 @@
 set -e
 source_dir=$1
 shift
+# Check for the tools first, because a pipeline hides the failure of a command.
+for tool in cksum gzip od sed tr; do
+    if ! command -v $tool >/dev/null; then
+        echo "cannot embed the console: install $tool" >&2
+        exit 1
+    fi
+done
 bytes() { # NAME: stdin becomes an array
     echo "static const unsigned char $1[] = {"
     od -An -v -tx1 | sed 's/ \(..\)/0x\1,/g'

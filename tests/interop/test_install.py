@@ -170,6 +170,17 @@ def test_quickstart_names_missing_packages_without_dpkg():
     assert run(quickstart, env, status=1) == said
 
 
+def test_the_console_is_not_embedded_without_its_tools() -> None:
+    """A missing tool would otherwise produce empty files or empty ETags."""
+    needed = {'cksum', 'gzip', 'od', 'sed', 'tr'}
+    embed = [SOURCE + '/http/console/embed.sh', SOURCE, 'docs/size.svg']
+    for missing in needed:
+        tools = tempfile.mkdtemp(dir=PLACE)
+        for name in needed - {missing}:
+            os.symlink(shutil.which(name) or name, os.path.join(tools, name))
+        assert 'install ' + missing in run(embed, {'PATH': tools}, status=1)
+
+
 def test_all_examples_compile_as_their_comments_say():
     flags = pkg_config('--cflags', '--libs', 'libcorral')
     if sanitized():
