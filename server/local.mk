@@ -66,4 +66,5 @@ endif
 corrald_SOURCES = server/main.c
 corrald_LDADD = $(server_libs)
 corrald_LDFLAGS = $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) $(CORRAL_LTO)
-EXTRA_DIST += server/README
+# Automake distributes a conditional man page only if the condition is true.
+EXTRA_DIST += server/README man/corrald.8

@@ -81,11 +81,13 @@ EXTRA_DIST += \
 	bench/compare.py \
 	bench/failover.py \
 	bench/import.py \
+	bench/instructions.py \
 	bench/moved.py \
 	bench/names.py \
 	bench/rig.py \
 	bench/threads.py \
 	bench/three.py \
+	bench/tls.py \
 	tests/mutants/README.md \
 	tests/unit/scenarios/README.md \
 	tests/chaos/bitflip.py \

@@ -112,6 +112,9 @@ def test_the_client_tools_build_without_leveldb() -> None:
         with CorralServer() as server:
             assert 'zookeeper' in run(programs + 'corral', '-s', server.hosts,
                                       'ls', '/')
+        run('make', 'distdir', 'distdir=dist', cwd=build)
+        assert set(os.listdir(build + '/dist/man')) == set(
+            os.listdir(source() + '/man'))
         run('make', 'uninstall', cwd=build)
         assert run('find', build + '/prefix', '!', '-type', 'd') == ''
 

@@ -4,4 +4,4 @@ dist_man_MANS += man/corral-dump.1
 endif
 corral_dump_SOURCES = tools/dump/main.c
 corral_dump_LDADD = $(store_libs)
-EXTRA_DIST += tools/dump/README
+EXTRA_DIST += tools/dump/README man/corral-dump.1
