@@ -82,8 +82,8 @@ struct client_request {
     };
 };
 
-/* One reply, or one part of a multi's. With code != ZK_OK there is no body (in
- * a part of a multi: the code as an int). Only the member for the record in
+/* One reply, or one part of a multi. With code != ZK_OK, only a multi or a part
+ * has a body, which repeats the code. Only the member for the record in
  * client_ops.def is set. A part with op ERROR is written as an error even if
  * its code is ZK_OK: these are the parts before the failed one. */
 struct client_reply {
