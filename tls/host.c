@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
+#include <signal.h>
 
 #include "base/check.h"
 #include "base/portable.h"
@@ -17,15 +18,11 @@
 static pthread_rwlock_t lock;
 static bool shut_down; /* protected by lock */
 static _Thread_local bool used;
+static _Thread_local volatile sig_atomic_t reading; /* holds the read lock */
 
 static void init_lock(void)
 {
     CHECK(portable_rwlock_init_writers_first(&lock) == 0);
-}
-
-static void exclude_users(void)
-{
-    (void)pthread_rwlock_wrlock(&lock);
 }
 
 static void unlock(void)
@@ -33,11 +30,41 @@ static void unlock(void)
     (void)pthread_rwlock_unlock(&lock);
 }
 
+/* Waits until the other threads have left OpenSSL. The calling thread can hold
+ * the read lock itself if it calls exit() or fork() in a signal handler. */
+static void exclude_users(void)
+{
+    if (reading) {
+        unlock();
+    }
+    (void)pthread_rwlock_wrlock(&lock);
+}
+
+static void restore_read_lock(void)
+{
+    if (reading) {
+        (void)pthread_rwlock_rdlock(&lock);
+    }
+}
+
+static void admit_users(void)
+{
+    unlock();
+    restore_read_lock();
+}
+
+/* A child has a new thread ID, so it cannot release the write lock. */
+static void admit_users_in_child(void)
+{
+    init_lock();
+    restore_read_lock();
+}
+
 static void on_openssl_cleanup(void)
 {
     exclude_users();
     shut_down = true;
-    unlock();
+    admit_users();
 }
 
 /* Disables OpenSSL's cleanup at exit. That has no effect if the program has
@@ -45,15 +72,15 @@ static void on_openssl_cleanup(void)
 static void init(void)
 {
     init_lock();
-    /* A child has a new thread ID, so it cannot release the write lock. */
-    CHECK(pthread_atfork(exclude_users, unlock, init_lock) == 0);
+    CHECK(pthread_atfork(exclude_users, admit_users, admit_users_in_child) ==
+          0);
     exclude_users();
     if (OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) == 1) {
         (void)OPENSSL_atexit(on_openssl_cleanup);
     } else {
         shut_down = true;
     }
-    unlock();
+    admit_users();
 }
 
 bool host_enter(bool hosted)
@@ -65,6 +92,7 @@ bool host_enter(bool hosted)
     }
     (void)pthread_once(&once, init);
     (void)pthread_rwlock_rdlock(&lock);
+    reading = true;
     used = true;
     return !shut_down;
 }
@@ -74,6 +102,7 @@ void host_leave(bool hosted)
     int error = errno;
 
     if (hosted) {
+        reading = false;
         unlock();
     }
     errno = error;

@@ -4,11 +4,16 @@
  * Usage: tls-host HOSTS CA CERT SCENARIO [NUMBER] */
 #include <corral/corral.h>
 #include <corral/recipes.h>
+#include <fcntl.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
+#include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -97,6 +102,60 @@ static void fork_children(int count)
     _exit(0);
 }
 
+static void exit_on_signal(int number)
+{
+    (void)number;
+    exit(0);
+}
+
+static void fork_on_signal(int number)
+{
+    pid_t child = fork();
+    int status;
+
+    (void)number;
+    if (child == 0) {
+        _exit(0);
+    }
+    _exit(waitpid(child, &status, 0) != child || status != 0);
+}
+
+/* Signals the main thread when it has read a byte from the FIFO. Any earlier,
+ * the thread could be in malloc(), where no handler can exit or fork. */
+static void *interrupt_loading(void *main_thread)
+{
+    int fd = open(options.tls_ca, O_WRONLY), unread = 1;
+
+    if (write(fd, "-", 1) != 1) {
+        _exit(1);
+    }
+    while (unread > 0 && ioctl(fd, FIONREAD, &unread) == 0) {
+        sched_yield();
+    }
+    pthread_kill(*(pthread_t *)main_thread, SIGUSR1);
+    return NULL;
+}
+
+/* Runs the handler while the library is using OpenSSL on this thread. */
+static void signal_during_open(void (*handler)(int))
+{
+    static char fifo[4096];
+    pthread_t self = pthread_self(), thread;
+
+    snprintf(fifo, sizeof(fifo), "%s.%d", options.tls_ca, (int)getpid());
+    if (mkfifo(fifo, 0600) != 0) {
+        _exit(1);
+    }
+    options.tls_ca = fifo;
+    OPENSSL_init_ssl(0, NULL);
+    signal(SIGUSR1, handler);
+    alarm(CHILD_DEADLINE_S);
+    pthread_create(&thread, NULL, interrupt_loading, &self);
+    pthread_detach(thread);
+    (void)open_client();
+    _exit(1);
+}
+
 /* Exit handlers run in reverse order, so those that are registered here run
  * after OpenSSL's own handler. */
 int main(int argc, char **argv)
@@ -126,6 +185,10 @@ int main(int argc, char **argv)
         client = open_client();
         check("create",
               corral_create_wait(client, "/held", "", 0, &ephemeral, NULL));
+    } else if (strcmp(scenario, "exit-on-signal") == 0) {
+        signal_during_open(exit_on_signal);
+    } else if (strcmp(scenario, "fork-on-signal") == 0) {
+        signal_during_open(fork_on_signal);
     } else {
         return 2;
     }

@@ -36,8 +36,10 @@ def run(*scenario: str, times: int = 1) -> None:
     authority, ports = Authority(SCRATCH.name), Ports()
     port = ports.take()
     certificate = authority.issue('client')
-    # The scenarios exit without freeing everything.
+    # The scenarios exit without freeing everything, even in signal handlers.
     env = dict(os.environ, LSAN_OPTIONS='detect_leaks=0')
+    env['TSAN_OPTIONS'] = env.get('TSAN_OPTIONS', '') + \
+        ' report_signal_unsafe=0'
     with CorralServer({
             'forceSync': 'no', 'maxClientCnxns': 0,
             'maxSessionTimeout': 600000, 'secureClientPort': port,
@@ -64,6 +66,14 @@ def test_handshake_during_the_cleanup_of_openssl() -> None:
 
 def test_session_is_closed_after_the_cleanup_of_openssl() -> None:
     run('holding-at-cleanup')
+
+
+def test_signal_handler_can_exit() -> None:
+    run('exit-on-signal')
+
+
+def test_signal_handler_can_fork() -> None:
+    run('fork-on-signal')
 
 
 def test_child_process_can_connect() -> None:
