@@ -116,9 +116,9 @@ def glibc_2_28() -> List[str]:
     libc = prefix + '/x86_64-conda-linux-gnu/sysroot/lib64'
     return [
         'CC=' + old_compiler(), 'CPPFLAGS=-isystem %s/include' % prefix,
-        'LDFLAGS=-L%s/lib -Wl,--disable-new-dtags -Wl,-rpath,%s:%s/lib '
-        '-Wl,--dynamic-linker=%s/ld-linux-x86-64.so.2'
-        % (prefix, libc, prefix, libc),
+        'LDFLAGS=-L{0}/lib -Wl,-rpath-link,{0}/lib -Wl,--disable-new-dtags '
+        '-Wl,-rpath,{1}:{0}/lib -Wl,--dynamic-linker={1}/ld-linux-x86-64.so.2'
+        .format(prefix, libc),
         'PKG_CONFIG_LIBDIR=%s/lib/pkgconfig' % prefix,
         'ac_cv_path_PROTOC_C=%s/protoc-c' % old,
         'PROTOBUF_C_CFLAGS=-isystem %s/usr/include' % old,
