@@ -68,6 +68,16 @@ int portable_pidfd_open(pid_t process)
     return (int)syscall(SYS_pidfd_open, process, 0);
 }
 
+/* Before glibc 2.29, duplicating a descriptor onto itself did not clear
+ * FD_CLOEXEC, so the action duplicates a copy instead. */
+int portable_spawn_inherit(posix_spawn_file_actions_t *actions, int fd,
+                           int *copy)
+{
+    *copy = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    return *copy < 0 ? errno
+                     : posix_spawn_file_actions_adddup2(actions, *copy, fd);
+}
+
 int portable_thread_create(pthread_t *thread, void *(*run)(void *arg),
                            void *arg)
 {
@@ -168,8 +178,9 @@ size_t portable_backtrace(char *text, size_t size)
     (void)close(ends[1]);
     return len > 0 ? (size_t)len : 0;
 #else
-    (void)text;
-    (void)size;
+    if (size > 0) {
+        text[0] = '\0';
+    }
     return 0;
 #endif
 }

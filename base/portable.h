@@ -6,6 +6,7 @@
 
 #include <pthread.h>
 #include <semaphore.h>
+#include <spawn.h>
 #include <stddef.h>
 #include <sys/types.h>
 #include <time.h>
@@ -24,6 +25,12 @@ pid_t portable_gettid(void);
 int portable_tgkill(pid_t process, pid_t thread, int signal_number);
 int portable_close_range(unsigned first, unsigned last);
 int portable_pidfd_open(pid_t process);
+
+/* Adds a file action that lets the new process inherit a close-on-exec
+ * descriptor. Sets *copy to a descriptor that the caller must close after
+ * posix_spawn(), or to -1. Returns 0 or an errno value. */
+int portable_spawn_inherit(posix_spawn_file_actions_t *actions, int fd,
+                           int *copy);
 
 /* Behaves like pthread_create() with default attributes, except that the stack
  * is at least 1 MB. The default of musl is too small for Corral. */

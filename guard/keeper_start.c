@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "guard/keeper.h"
 
 /* A killed process may hang in the kernel, such as on a lost file server. */
@@ -44,6 +45,7 @@ static int spawn(const struct keeper_options *options, int socket_fd,
     posix_spawnattr_t attributes;
     size_t count = 0;
     char path[PATH_MAX];
+    int copies[2] = {-1, -1};
     char **argv;
     int err;
 
@@ -63,20 +65,22 @@ static int spawn(const struct keeper_options *options, int socket_fd,
               &attributes, options->bound
                                ? POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETPGROUP
                                : POSIX_SPAWN_SETSIGMASK) == 0);
-    /* To itself: it stays open then. */
     CHECK(posix_spawn_file_actions_init(&actions) == 0);
-    CHECK(posix_spawn_file_actions_adddup2(&actions, socket_fd, socket_fd) ==
-          0);
-    if (options->fd >= 0) {
-        CHECK(posix_spawn_file_actions_adddup2(&actions, options->fd,
-                                               options->fd) == 0);
+    err = portable_spawn_inherit(&actions, socket_fd, &copies[0]);
+    if (err == 0 && options->fd >= 0) {
+        err = portable_spawn_inherit(&actions, options->fd, &copies[1]);
     }
     if (options->stdin_fd >= 0) {
         CHECK(posix_spawn_file_actions_adddup2(&actions, options->stdin_fd,
                                                STDIN_FILENO) == 0);
     }
-    err = posix_spawn(pid, keeper_program(path), &actions, &attributes, argv,
-                      options->env);
+    if (err == 0) {
+        err = posix_spawn(pid, keeper_program(path), &actions, &attributes,
+                          argv, options->env);
+    }
+    for (size_t i = 0; i < 2 && copies[i] >= 0; i++) {
+        (void)close(copies[i]);
+    }
     CHECK(posix_spawn_file_actions_destroy(&actions) == 0);
     CHECK(posix_spawnattr_destroy(&attributes) == 0);
     mem_free(argv);

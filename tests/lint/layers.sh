@@ -59,7 +59,7 @@ extra_for() {
         base/clock.[ch]) echo time ;;
         base/check.c) echo unistd ;;
         base/portable.[ch]) echo errno execinfo fcntl locale malloc pthread \
-            semaphore sys/syscall sys/types time unistd ;;
+            semaphore spawn sys/syscall sys/types time unistd ;;
         base/log.c) echo pthread time unistd ;;
         base/mem.c) echo sys/mman ;;
         base/text_file.c) echo errno fcntl unistd ;;

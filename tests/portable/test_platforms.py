@@ -58,7 +58,8 @@ def test_everything_runs_with_glibc_2_28_and_protobuf_c_1_3() -> None:
             versions = re.findall(r'GLIBC_2\.(\d+)',
                                   run('readelf', '-V', program))
             assert max(map(int, versions)) <= 28, program
-        for script in 'test_smoke.py', 'test_corral.py':
+        for script in ('test_smoke.py', 'test_corral.py',
+                       'test_guard_commands.py', 'test_corral_recipes.py'):
             run(sys.executable, SOURCE + '/tests/interop/' + script, env={
                 'CORRALD': programs + 'corrald',
                 'CORRAL': programs + 'corral'})
