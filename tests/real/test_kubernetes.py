@@ -264,13 +264,17 @@ def test_stopped_pods_remain_members() -> None:
 
 
 def test_members_without_a_pod_are_removed() -> None:
-    """No preStop hook runs for pods that are already stopped."""
+    """No preStop hook runs for pods that are already stopped. A server outside
+    the StatefulSet stays, and a running pod that is removed joins again."""
     with installation() as corral:
         corral.helm('install', 'corral', CHART, '--wait', '--set=replicas=5')
         corral.settle(5)
+        corral.exec(0, 'corral', 'member', 'add',
+                    '9=external.invalid:2888:3888:observer;2181')
         corral.stop()
         corral.scale(3)
         corral.settle(3)
+        assert '9=external' in corral.exec(0, 'corral', 'member', 'list')
         corral.exec(0, 'corral', 'member', 'remove', '3')
         corral.settle(3)
 
@@ -335,22 +339,20 @@ def test_full_volume() -> None:
                                             'localhost:8080/readyz')
 
     with installation() as corral:
+        # The mounts disappear when the installation deletes the directory.
         on_every_node('names=$(ls "$0"); mount -t tmpfs -o size=40m none "$0";'
                       'cd "$0"; mkdir $names')
-        try:
-            corral.helm('install', 'corral', CHART, '--wait',
-                        '--set=replicas=1,config=preAllocSize=1024')
-            wait_for(is_full, 'the volume to fill up')
-            refused(write)
-            assert 'timed out' in refused(lambda: corral.kubectl(
-                'wait', '--for=condition=Ready=false', 'pod/corral-0',
-                '--timeout=10s'))
-            on_every_node('mount -o remount,size=400m "$0"')
-            wait_for(write, 'a write')
-            status, = corral.pods()[0]['status']['containerStatuses']
-            assert status['restartCount'] == 0
-        finally:
-            on_every_node('umount --lazy "$0"')
+        corral.helm('install', 'corral', CHART, '--wait',
+                    '--set=replicas=1,config=preAllocSize=1024')
+        wait_for(is_full, 'the volume to fill up')
+        refused(write)
+        assert 'timed out' in refused(lambda: corral.kubectl(
+            'wait', '--for=condition=Ready=false', 'pod/corral-0',
+            '--timeout=10s'))
+        on_every_node('mount -o remount,size=400m "$0"')
+        wait_for(write, 'a write')
+        status, = corral.pods()[0]['status']['containerStatuses']
+        assert status['restartCount'] == 0
 
 
 # ---- Upgrading from release 0.3.0 ----
