@@ -1,6 +1,7 @@
 /* Logs why a member of an ensemble does not serve. */
 #include "server/waiting.h"
 
+#include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -27,15 +28,23 @@ void waiting_why(const struct replica *replica, const struct net_peer *peers,
     }
 }
 
-static void log_reason(struct waiting *waiting, const char *why, int64_t now_ms)
+/* Includes the last zxid in the transaction log, so that an operator can tell
+ * which server has the most recent data after the loss of a majority. */
+static void log_reason(struct waiting *waiting, const struct replica *replica,
+                       const char *why, int64_t now_ms)
 {
+    struct inspect_server server;
     struct log_line line;
+    char zxid[32];
 
+    inspect_server(replica, &server);
+    (void)snprintf(zxid, sizeof(zxid), "0x%" PRIx64, server.zxid_logged);
     waiting->logged_ms = now_ms;
     (void)snprintf(waiting->logged, sizeof(waiting->logged), "%s", why);
     log_begin(&line, LOG_INFO, "waiting");
     log_text(&line, "why", why);
     log_int(&line, "ms", now_ms - waiting->since_ms);
+    log_text(&line, "zxid", zxid);
     log_end(&line);
 }
 
@@ -88,11 +97,11 @@ void waiting_check(struct waiting *waiting, const struct replica *replica,
     age_ms = now_ms - waiting->logged_ms;
     if (waiting->logged_ms == 0) {
         if (now_ms - waiting->since_ms >= FIRST_MS) {
-            log_reason(waiting, why, now_ms);
+            log_reason(waiting, replica, why, now_ms);
         }
     } else if (age_ms >= AGAIN_MS ||
                (age_ms >= CHANGED_MS && strcmp(why, waiting->logged) != 0)) {
-        log_reason(waiting, why, now_ms);
+        log_reason(waiting, replica, why, now_ms);
     }
 }
 

@@ -3,6 +3,7 @@
 go backward, sessions do not resume, and change feed cursors are rejected."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -106,6 +107,32 @@ def test_a_new_ensemble_closes_all_sessions() -> None:
         for place in (old_cursor, hex(lost)):
             run(three, 'follow', '--once', '--from', place, '/',
                 status=TOO_OLD)
+
+
+def test_a_waiting_server_logs_its_last_zxid() -> None:
+    """An operator compares these to choose the server to recover from."""
+    def logged_zxid(server: Member) -> int:
+        start = len(server.log_text())
+        server.start()
+
+        def find() -> Any:
+            return re.search(r'event=waiting .* zxid=(\w+)',
+                             server.log_text()[start:])
+
+        wait_for(find, 'the zxid of a waiting server')
+        server.kill()
+        return int(find()[1], 16)
+
+    with Ensemble() as e:
+        e.start().wait_serving()
+        one, two, three = e.servers
+        three.kill()
+        e.leader()
+        written = hold(session(one), '/late')
+        one.kill()
+        two.kill()
+        assert logged_zxid(three) < written == logged_zxid(two)
+        assert 'zxid 0x%x' % written in recover(two)
 
 
 def test_a_removed_server_can_start_a_new_ensemble() -> None:
