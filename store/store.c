@@ -105,6 +105,18 @@ static int commit(struct store *store)
     return err;
 }
 
+/* Records in the state files that the log is no longer empty. Otherwise a start
+ * after a crash could mistake a missing log for a log that was never written.
+ */
+static int note_log_exists(struct store *store)
+{
+    if (store->state.batch != 0 || store->log.number == 0) {
+        return 0;
+    }
+    store->state.batch = store->log.number;
+    return state_write(&store->volume, &store->state);
+}
+
 static int write_epochs(struct store *store, const struct store_op *op)
 {
     int err = commit(store);
@@ -265,6 +277,7 @@ void store_run(struct store *store, const struct store_op *ops, size_t count,
 {
     int failed = store->failed ? ERR_IO : 0;
     zxid_t committed = store->log.committed;
+    bool appended = false;
 
     store->idle_rounds = 0;
     for (size_t i = 0; i < count; i++) {
@@ -275,6 +288,7 @@ void store_run(struct store *store, const struct store_op *ops, size_t count,
             .reader_id = ops[i].reader_id,
             .zxid = ops[i].zxid,
         };
+        appended |= ops[i].type == STORE_APPEND;
         if (ops[i].type == STORE_APPEND && ops[i].zxid_committed > committed) {
             committed = ops[i].zxid_committed;
         }
@@ -287,6 +301,9 @@ void store_run(struct store *store, const struct store_op *ops, size_t count,
         }
     }
     failed = failed != 0 ? failed : commit(store);
+    if (failed == 0 && appended) {
+        failed = note_log_exists(store);
+    }
     for (size_t i = 0; i < count && failed == 0; i++) {
         if (!store_op_is_log(ops[i].type)) {
             run_slow_op(store, &ops[i], &results[i]);

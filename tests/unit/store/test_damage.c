@@ -167,6 +167,19 @@ Test(store_damage, a_missing_segment_is_noticed)
                        bench.error);
 }
 
+/* The server has never stopped cleanly, and has written no checkpoint. */
+Test(store_damage, a_missing_log_is_noticed_after_the_first_crash)
+{
+    char path[512];
+
+    bench_in_child(&bench, three_batches);
+    (void)snprintf(path, sizeof(path), "%s/%s", bench.dir, SEGMENT);
+    cr_assert_eq(unlink(path), 0);
+    cr_assert_eq(bench_try_open(&bench), ERR_CORRUPT);
+    cr_assert_not_null(strstr(bench.error, "batch 1 was durable"), "%s",
+                       bench.error);
+}
+
 static void with_checkpoint(struct bench *b)
 {
     bench_open(b);
