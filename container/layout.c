@@ -122,41 +122,76 @@ void layout_link_zookeeper_data(const char *from, const char *to)
 
 /* ---- checks ---- */
 
-/* Returns a default data directory that has Corral's data and does not contain
- * data_dir, or NULL. */
-static const char *find_other_state(const char *data_dir)
+/* Returns a directory that has Corral's data and is at or below a path of
+ * ZooKeeper's images, or NULL. The data is at a deeper or higher level than
+ * usual if the user has changed the mount point of its volume. A subdirectory
+ * that the user has chosen as data_dir may lie in other data. The caller must
+ * free the result. */
+static char *find_other_state(const char *data_dir)
 {
-    static const char *const dirs[] = {
-        VOLUMES_OFFICIAL_DATA, VOLUMES_BITNAMI_DATA, VOLUMES_CONFLUENT_DATA};
+    static const char *const tops[] = {
+        VOLUMES_OFFICIAL_DATA,  VOLUMES_OFFICIAL_LOG, "/bitnami",
+        "/bitnami/zookeeper",   VOLUMES_BITNAMI_DATA, VOLUMES_CONFLUENT_TOP,
+        VOLUMES_CONFLUENT_DATA, VOLUMES_CONFLUENT_LOG};
+    static const char *const below[] = {"",
+                                        "/" DATA_SUBDIRECTORY,
+                                        "/data",
+                                        "/data/" DATA_SUBDIRECTORY,
+                                        "/zookeeper/data",
+                                        "/zookeeper/data/" DATA_SUBDIRECTORY};
+    bool chosen_by_user = strstr(data_dir, "/" DATA_SUBDIRECTORY) == NULL &&
+                          strcmp(data_dir, VOLUMES_BITNAMI_DATA) != 0 &&
+                          strcmp(data_dir, VOLUMES_CONFLUENT_DATA) != 0;
 
-    for (size_t i = 0; i < sizeof(dirs) / sizeof(dirs[0]); i++) {
-        if (volumes_have_state(dirs[i]) &&
-            (!volumes_path_is_in(data_dir, dirs[i]) ||
-             volumes_path_is_in(data_dir + strlen(dirs[i]),
-                                "/" DATA_SUBDIRECTORY))) {
-            return dirs[i];
+    for (size_t i = 0; i < sizeof(tops) / sizeof(tops[0]); i++) {
+        for (size_t j = 0; j < sizeof(below) / sizeof(below[0]); j++) {
+            char *dir = text_printf("%s%s", tops[i], below[j]);
+
+            if (volumes_have_state(dir) &&
+                !(chosen_by_user && volumes_path_is_in(data_dir, dir))) {
+                return dir;
+            }
+            mem_free(dir);
         }
     }
     return NULL;
+}
+
+/* A server leaves a lock file in each directory that it has used. */
+static bool is_used(const char *data_dir)
+{
+    return has_file(data_dir, "lock") || volumes_have_state(data_dir);
+}
+
+/* Returns true, after printing why, if data_dir is new although another
+ * directory has Corral's data. The message calls data_dir by the given name. */
+static bool overlooks_state(const char *data_dir, const char *name)
+{
+    char *state = is_used(data_dir) ? NULL : find_other_state(data_dir);
+
+    if (state == NULL) {
+        return false;
+    }
+    (void)fprintf(stderr,
+                  "corral-container: cannot start: %s has Corral's data, but "
+                  "the configuration selects the data directory %s, which has "
+                  "none (mount the data there, or remove its volume to start "
+                  "with an empty tree)\n",
+                  state, name);
+    mem_free(state);
+    return true;
 }
 
 bool layout_overlooks_data(const struct settings *settings,
                            const char *named_data, const char *named_log)
 {
     const char *data_dir = settings_find(settings, "dataDir");
-    const char *state = find_other_state(data_dir);
     char *other;
 
-    if (has_file(data_dir, "lock") || volumes_have_state(data_dir)) {
+    if (is_used(data_dir)) {
         return false;
     }
-    if (state != NULL) {
-        (void)fprintf(stderr,
-                      "corral-container: cannot start: %s has Corral's data, "
-                      "but the variables select the data directory %s, which "
-                      "has none (mount the data there, or remove its volume to "
-                      "start with an empty tree)\n",
-                      state, named_data);
+    if (overlooks_state(data_dir, named_data)) {
         return true;
     }
     if (volumes_have_data(named_data) || volumes_have_data(named_log)) {
@@ -193,7 +228,6 @@ static void warn_if_temporary(const char *key, const char *dir)
 static bool is_log_lost(const struct config *config)
 {
     return volumes_have_state(config->data_dir) &&
-           !volumes_have_log(config->data_dir) &&
            !volumes_have_log(config->log_dir) &&
            !has_file(config->log_dir, "lock") &&
            strcmp(config->data_dir, config->log_dir) != 0;
@@ -203,12 +237,21 @@ static bool is_log_lost(const struct config *config)
  * ensemble can because it resynchronizes from the others. */
 static bool report_lost_log(const struct config *config)
 {
-    char *text = text_printf(
+    char *text;
+
+    if (volumes_have_log(config->data_dir)) {
+        (void)fprintf(stderr,
+                      "corral-container: cannot start: the transaction log is "
+                      "in %s, but the configuration selects the log directory "
+                      "%s (set dataLogDir to %s, or move the files log.*)\n",
+                      config->data_dir, config->log_dir, config->data_dir);
+        return false;
+    }
+    text = text_printf(
         "%s has data, but the transaction log is missing from %s. It was "
         "probably in an anonymous volume of an earlier container ('docker "
         "volume ls -f dangling=true' lists these)",
         config->data_dir, config->log_dir);
-
     if (config->ensemble) {
         log_one(LOG_WARN, "container", "text", text);
     } else {
@@ -255,7 +298,8 @@ bool layout_check(const char *file)
         if (strcmp(config.log_dir, config.data_dir) != 0) {
             warn_if_temporary("dataLogDir", config.log_dir);
         }
-        usable = !is_log_lost(&config) || report_lost_log(&config);
+        usable = !overlooks_state(config.data_dir, config.data_dir) &&
+                 (!is_log_lost(&config) || report_lost_log(&config));
     }
     config_finish(&config);
     return usable;

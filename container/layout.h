@@ -28,7 +28,7 @@ bool layout_overlooks_data(const struct settings *settings,
                            const char *named_data, const char *named_log);
 /* Warns about directories of a zoo.cfg that will not outlive the container.
  * Returns false, after printing why, if the server must not start because its
- * transaction log is lost. */
+ * data or its transaction log is not where the file says. */
 bool layout_check(const char *file);
 
 #endif

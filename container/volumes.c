@@ -32,6 +32,23 @@ static FILE *open_mounts(void)
     return fopen("/proc/self/mountinfo", "re"); /* see proc(5) */
 }
 
+/* Decodes the octal escapes that mountinfo uses, such as \040 for a space. */
+static void unescape(char *path)
+{
+    const char *from = path;
+
+    while (*from != '\0') {
+        if (*from == '\\' && strspn(from + 1, "01234567") >= 3) {
+            *path++ = (char)((from[1] - '0') * 64 + (from[2] - '0') * 8 +
+                             (from[3] - '0'));
+            from += 4;
+        } else {
+            *path++ = *from++;
+        }
+    }
+    *path = '\0';
+}
+
 /* False: there are no more, and the file is closed. */
 static bool next_mount(FILE *mounts, struct mount *mount)
 {
@@ -42,6 +59,7 @@ static bool next_mount(FILE *mounts, struct mount *mount)
     }
     if (fscanf(mounts, "%*s %*s %*s %4095s %4095s %4095[^\n]%*[^\n]",
                mount->source, mount->place, options) == 3) {
+        unescape(mount->place);
         /* A bind mount of a directory in a tmpfs outlives the container. */
         mount->special = strncmp(options, "ro", 2) == 0 ||
                          (strstr(options, " - tmpfs ") != NULL &&
@@ -52,16 +70,23 @@ static bool next_mount(FILE *mounts, struct mount *mount)
     return false;
 }
 
-/* The engine names a volume that nobody asked for by 64 hexadecimal digits. */
+/* Returns true for the source of an anonymous volume: ID, ID/_data, or a path
+ * below the container's ID/userdata, where ID is 64 hexadecimal digits. An ID
+ * elsewhere in the path means nothing, because the engine or the Kubernetes
+ * node may itself run in a container with an anonymous volume. */
 static bool is_nameless(const char *source)
 {
-    while (*source != '\0') {
-        size_t digits = strspn(source, "0123456789abcdef");
+    enum { ID_LEN = 64 };
 
-        if (digits >= 64) {
+    for (const char *slash = strchr(source, '/'); slash != NULL;
+         slash = strchr(slash + 1, '/')) {
+        size_t digits = strspn(slash + 1, "0123456789abcdef");
+        const char *rest = slash + 1 + digits;
+
+        if (digits == ID_LEN && (*rest == '\0' || strcmp(rest, "/_data") == 0 ||
+                                 volumes_path_is_in(rest, "/userdata"))) {
             return true;
         }
-        source += digits > 0 ? digits : 1;
     }
     return false;
 }
@@ -193,7 +218,8 @@ static bool has_file_with_prefix(const char *dir, const char *prefix)
 
 bool volumes_have_state(const char *dir)
 {
-    return has_file_with_prefix(dir, "state.");
+    return has_file_with_prefix(dir, "state.0") ||
+           has_file_with_prefix(dir, "state.1");
 }
 
 bool volumes_have_log(const char *dir)

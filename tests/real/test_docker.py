@@ -48,6 +48,13 @@ def exists(server: Server, path: str) -> bool:
     return server.exec('corral', 'get', path).stdout.strip() == 'value'
 
 
+def check_refuses(server: Server, message: str) -> None:
+    server.up()
+    wait_for(lambda: not server.inspect()['State']['Running'] or
+             'serving on' in server.log(), 'the result of the start', 120)
+    assert message in server.log() and server.wait() == 1, server.service
+
+
 # ---- ensembles ----
 
 def check_ensemble(name: str, port: int = 2181) -> None:
@@ -110,7 +117,8 @@ def test_any_one_volume_keeps_the_data() -> None:
         ('/var/lib/zookeeper/log', CONFLUENT),
         ('/var/lib/zookeeper', CONFLUENT),
         ('/var/lib/zookeeper/data', {}),
-        ('/srv/zk', {'ZOO_DATA_DIR': '/srv/zk/data'})]
+        ('/srv/zk', {'ZOO_DATA_DIR': '/srv/zk/data'}),
+        ('/my data', {'ZOO_DATA_DIR': '/my data'})]
     with Project({'zk%d' % number: {
             'image': IMAGE, 'environment': variables,
             'volumes': ['only%d:%s' % (number, path)]}
@@ -121,6 +129,16 @@ def test_any_one_volume_keeps_the_data() -> None:
         for server, case in zip(project.down_and_up(), cases):
             assert exists(server, '/kept'), case
             assert TEMPORARY not in server.log(), case
+
+
+def test_volume_inside_an_anonymous_volume_of_an_outer_engine() -> None:
+    """Docker in Docker and kind keep all of their volumes at such a path."""
+    with single() as server:
+        server.service['volumes'] = ['%s/%s/_data/volumes/zk/_data:/data' % (
+            server.project.directory, 'ab' * 32)]
+        create(server.up().wait_healthy(), '/kept')
+        server.project.down_and_up()
+        assert exists(server, '/kept') and TEMPORARY not in server.log()
 
 
 def test_volume_added_later_hides_no_data() -> None:
@@ -166,8 +184,48 @@ def test_variables_of_another_image_hide_no_data() -> None:
     with single(volumes=['data:/data']) as server:
         create(server.up().wait_healthy(), '/kept')
         server.service['environment'] = {'ZOO_PORT_NUMBER': 2999}
-        assert server.up().wait() == 1
-        assert "/data has Corral's data" in server.log()
+        check_refuses(server, "/data has Corral's data")
+        server.service['command'] = ['sh', '-c', 'exec /run.sh']
+        check_refuses(server, "/data has Corral's data")
+
+
+def test_mounted_config_hides_no_data() -> None:
+    with single(volumes=['data:/data']) as server:
+        create(server.up().wait_healthy(), '/kept')
+        server.mount_file('/conf/zoo.cfg',
+                          b'clientPort=2181\ndataDir=/var/lib/zookeeper\n')
+        check_refuses(server, "/data has Corral's data")
+
+
+def test_changed_mount_point_hides_no_data() -> None:
+    for first, second in (('/bitnami', '/bitnami/zookeeper'),
+                          ('/bitnami/zookeeper', '/bitnami'),
+                          ('/data', '/bitnami'), ('/bitnami', '/data')):
+        with single(volumes=['data:' + first]) as server:
+            create(server.up().wait_healthy(), '/kept')
+            server.project.compose('down')
+            server.service['volumes'] = ['data:' + second]
+            check_refuses(server, "has Corral's data")
+            server.project.compose('down')
+            server.service['volumes'] = ['data:' + first]
+            assert exists(server.up().wait_healthy(), '/kept'), first
+
+
+def test_changed_log_directory_hides_no_data() -> None:
+    """A server that was killed early has all of its data in the log."""
+    cases: List[Tuple[List[str], Dict[str, Any], str, str]] = [
+        (['data:/data'], {}, '/data', 'transaction log is in /data,'),
+        (['data:/bitnami', 'log:/logs'], {'ZOO_SERVER_ID': 1}, '/logs',
+         'batch 1 was durable')]
+    for volumes, variables, log_dir, message in cases:
+        first = {**variables, 'ZOO_DATA_LOG_DIR': log_dir}
+        with single(volumes=volumes, environment=first) as server:
+            create(server.up().wait_healthy(), '/kept')
+            server.kill()
+            server.service['environment'] = variables
+            check_refuses(server, message)
+            server.service['environment'] = first
+            assert exists(server.up().wait_healthy(), '/kept'), log_dir
 
 
 @contextlib.contextmanager
@@ -388,13 +446,32 @@ def test_upgrade_with_data_in_anonymous_volumes() -> None:
             server.stop()
             target = '/data' if volume == '/data' else \
                 '/bitnami/zookeeper/data'
-            copies = ['cp -a /datalog %s/corral-log' % target]
+            copies = ['cp -a /datalog/. %s/corral-log' % target]
             if volume == '/bitnami':
                 copies.insert(0, 'cp -a /data/. ' + target)
             run('docker', 'run', '--rm', '--volumes-from', server.container,
                 '--entrypoint', 'sh', IMAGE, '-c', ' && '.join(copies))
             server.project.down_and_up()
             assert exists(server, '/kept') and TEMPORARY not in server.log()
+
+
+def test_rollback_of_a_server_with_one_volume() -> None:
+    """Release 0.3.0 must be told where the log is, as upgrading.md says."""
+    require_released_image()
+    for volume, variables in (
+            ('/data', {'ZOO_DATA_LOG_DIR': '/data/corral-log'}),
+            ('/bitnami', {'ALLOW_ANONYMOUS_LOGIN': 'yes'})):
+        with single(volumes=['only:' + volume]) as server:
+            create(server.up().wait_healthy(), '/first')
+            server.kill()
+            server.service['image'] = RELEASED_IMAGE
+            if volume == '/data':
+                check_refuses(server, 'batch 1 was durable')
+            server.service['environment'] = variables
+            create(server.up().wait_healthy(), '/second')
+            server.service.update(image=IMAGE, environment={})
+            server.up().wait_healthy()
+            assert exists(server, '/first') and exists(server, '/second')
 
 
 # ---- variables and commands ----
