@@ -53,6 +53,10 @@ rules:
     resources: [configmaps]
     resourceNames: [corral-bootstrap]
     verbs: [get, patch]
+  # No ensemble is created while the volume of a stopped pod may contain data.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [list]
 ---
 # Source: corral/templates/corral.yaml
 apiVersion: rbac.authorization.k8s.io/v1

@@ -217,6 +217,45 @@ def test_creation_is_refused_if_a_pod_has_data() -> None:
         assert read(corral, '/kept') == 'value'
 
 
+def test_creation_is_refused_if_a_stopped_pod_has_a_volume() -> None:
+    """The second installation has only one pod, whose volume is lost. The two
+    retained volumes are a quorum of the first ensemble."""
+    with installation() as corral:
+        corral.helm('install', 'corral', CHART, '--wait')
+        corral.exec(2, 'corral', 'create', '/kept', 'value')
+        corral.helm('uninstall', 'corral', '--wait')
+        wait_for(lambda: not corral.pods(), 'all pods to stop')
+        corral.delete_volumes(0)
+        corral.helm('install', 'corral', CHART, '--set=replicas=1')
+        wait_for(lambda: re.search('event=(waiting|serving)', corral.log(0)),
+                 'the server to start')
+        assert 'data: data-corral-1 data-corral-2.' in corral.log(0)
+        assert_unavailable(corral)
+        corral.scale(3)
+        corral.settle(3)
+        assert read(corral, '/kept') == 'value'
+
+
+def test_creation_waits_only_for_its_own_retained_claims() -> None:
+    """Neither the claims of other installations nor a label named "created"
+    prevent the creation of an ensemble."""
+    with installation() as corral, open(MANIFEST) as file:
+        cluster.create(*({
+            'apiVersion': 'v1', 'kind': 'PersistentVolumeClaim',
+            'metadata': {'name': name, 'namespace': corral.namespace},
+            'spec': {'accessModes': ['ReadWriteOnce'], 'storageClassName': '',
+                     'resources': {'requests': {'storage': '1Gi'}}}}
+            for name in ('data-corral-10', 'data-corral-2-5', 'data-other-5')))
+        corral.kubectl('apply', '-f', '-', stdin=file.read().replace(
+            'replicas: 3', 'replicas: 2').replace(
+            '\n  labels:\n', '\n  labels:\n    created: today\n'))
+        for ordinal in range(2):
+            wait_for_log(corral, ordinal, 'event=waiting')
+            assert 'data: data-corral-10.' in corral.log(ordinal)
+        corral.kubectl('delete', 'pvc', 'data-corral-10')
+        corral.settle(2)
+
+
 def test_starting_over_with_a_single_pod() -> None:
     with installation() as corral:
         corral.helm('install', 'corral', CHART, '--wait', '--set=replicas=1')

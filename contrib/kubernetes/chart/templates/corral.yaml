@@ -36,6 +36,10 @@ rules:
     resources: [configmaps]
     resourceNames: [{{ $name }}-bootstrap]
     verbs: [get, patch]
+  # No ensemble is created while the volume of a stopped pod may contain data.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
