@@ -139,6 +139,9 @@ spec:
         app.kubernetes.io/instance: corral
     spec:
       serviceAccountName: corral
+      # Kubernetes would fill in this deprecated alias and keep it after a rollback
+      # to release 0.3.0, whose pods could then not be created.
+      serviceAccount: corral
       automountServiceAccountToken: true
       securityContext:
         runAsNonRoot: true

@@ -463,6 +463,11 @@ def test_upgrade_of_chart() -> None:
         corral.helm('install', 'corral', chart, '--set=image=corral:0.3.0')
         check_upgrade(corral, lambda: corral.helm(
             'upgrade', 'corral', CHART, '--wait', '--set=image=corral'))
+        corral.helm('rollback', 'corral', '--wait')
+        corral.settle(3)
+        for ordinal in range(3):
+            assert ' 0.3.0' in corral.exec(ordinal, 'corrald', '--version')
+            assert read(corral, '/old', ordinal) == 'value'
 
 
 def test_released_manifest_with_current_image() -> None:

@@ -126,6 +126,9 @@ spec:
         {{- include "corral.labels" . | nindent 8 }}
     spec:
       serviceAccountName: {{ $name }}
+      # Kubernetes would fill in this deprecated alias and keep it after a rollback
+      # to release 0.3.0, whose pods could then not be created.
+      serviceAccount: {{ $name }}
       automountServiceAccountToken: true
       securityContext:
         runAsNonRoot: true
