@@ -360,6 +360,20 @@ def test_maintenance() -> None:
             assert 'disruption budget' in refused(lambda: evict(corral, 1))
 
 
+def test_update_without_a_quorum() -> None:
+    """A rolling update stops at the first pod, which cannot become ready
+    alone. Follows the procedure in docs/kubernetes.md."""
+    with installation() as corral:
+        corral.helm('install', 'corral', CHART, '--set=config=tickTime=typo')
+        for ordinal in range(3):
+            wait_for_log(corral, ordinal, 'typo')
+        corral.helm('upgrade', 'corral', CHART, '--set=config=tickTime=2000')
+        wait_for_log(corral, 2, 'event=waiting')
+        corral.kubectl('delete', 'pod', '-l',
+                       'app.kubernetes.io/instance=corral')
+        corral.settle(3)
+
+
 def test_full_volume() -> None:
     """The pod stays ready, and accepts writes again when its volume grows."""
     def on_every_node(script: str) -> None:
