@@ -28,9 +28,13 @@ tools)
     [ ! -e "$tools/complete" ] || exit 0
     rm -rf "$tools"
     mkdir -p "$tools/debs/partial" "$tools/bin"
-    apt-get -qq -y -o DPkg::Lock::Timeout=600 -o "Dir::Cache::archives=$tools/debs" \
-        --download-only --reinstall --no-install-recommends \
-        install docker.io containerd runc iptables tini
+    download() {
+        apt-get -qq -y -o DPkg::Lock::Timeout=600 -o "Dir::Cache::archives=$tools/debs" \
+            --download-only --reinstall --no-install-recommends \
+            install docker.io containerd runc iptables tini
+    }
+    # The package lists may be missing or outdated.
+    download || { apt-get -qq update && download; }
     for deb in "$tools"/debs/*.deb; do dpkg -x "$deb" "$tools"; done
     micromamba create -q -y -p "$tools/compose" -c conda-forge docker-compose
     ln -sf "$(find "$tools/compose" -name docker-compose -type f | head -n 1)" "$tools/bin/"
