@@ -132,7 +132,10 @@ def build(address: Address) -> None:
     client = Client(address)
     client.must(request('create', path=path)
                 for path in ('/wide', '/names', '/own', '/new', LONG))
-    client.must(batches(['/wide/%x' % n for n in range(CHILDREN)], PARTS))
+    # Encode one multi at a time, or the idle session could expire meanwhile.
+    wide = ['/wide/%x' % n for n in range(CHILDREN)]
+    client.must(multi('create', wide[at:at + PARTS])
+                for at in range(0, CHILDREN, PARTS))
     client.must(batches([DEEP[:2 * n] for n in range(1, DEPTH + 1)], 200))
     client.must(request('create', path='/names/%s%d' % ('n' * 100000, n))
                 for n in range(35))
