@@ -19,7 +19,7 @@ RUN autoreconf -fi && \
     mkdir build && cd build && \
     ../configure --disable-tests ${CONFIGURE_FLAGS} && \
     make -j"$(nproc)" corrald corral corral-container
-RUN container/image.py --build build --overlay /overlay
+RUN tools/container/image.py --build build --overlay /overlay
 
 FROM ${BASE}
 ARG DEBIAN_FRONTEND=noninteractive

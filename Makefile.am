@@ -1,5 +1,5 @@
 # Non-recursive: each folder lists its own files in local.mk.
-ACLOCAL_AMFLAGS = -I m4
+ACLOCAL_AMFLAGS = -I scripts/m4
 
 corral_includes = -I$(top_srcdir) -I$(top_builddir) -I$(top_srcdir)/client-lib
 AM_CPPFLAGS = $(corral_includes) -D_GNU_SOURCE $(CORRAL_FORTIFY) \
@@ -51,26 +51,26 @@ corralinclude_HEADERS =
 dist_check_SCRIPTS =
 
 include $(srcdir)/base/local.mk
-include $(srcdir)/threads/local.mk
-include $(srcdir)/tls/local.mk
+include $(srcdir)/io/local.mk
+include $(srcdir)/io/tls/local.mk
 include $(srcdir)/proto/local.mk
-include $(srcdir)/apache/local.mk
-include $(srcdir)/apache/files/local.mk
+include $(srcdir)/proto/apache/local.mk
+include $(srcdir)/server/import/files/local.mk
 include $(srcdir)/zab/local.mk
 include $(srcdir)/znode/local.mk
 include $(srcdir)/session/local.mk
 include $(srcdir)/store/local.mk
-include $(srcdir)/history/local.mk
+include $(srcdir)/server/history/local.mk
 include $(srcdir)/replica/local.mk
-include $(srcdir)/import/local.mk
+include $(srcdir)/server/import/local.mk
 include $(srcdir)/server/local.mk
 include $(srcdir)/client-lib/local.mk
 include $(srcdir)/http/local.mk
-include $(srcdir)/guard/local.mk
-include $(srcdir)/container/local.mk
+include $(srcdir)/tools/guard/local.mk
+include $(srcdir)/tools/container/local.mk
 include $(srcdir)/tools/local.mk
 include $(srcdir)/bench/local.mk
 include $(srcdir)/examples/local.mk
 include $(srcdir)/tests/local.mk
 include $(srcdir)/docs/local.mk
-include $(srcdir)/systemd/local.mk
+include $(srcdir)/contrib/systemd/local.mk

@@ -1,7 +1,7 @@
 AC_PREREQ([2.69])
 AC_INIT([corral], [0.4.0], [], [corral])
 AC_CONFIG_AUX_DIR([build-aux])
-AC_CONFIG_MACRO_DIRS([m4])
+AC_CONFIG_MACRO_DIRS([scripts/m4])
 AC_CONFIG_SRCDIR([zab/zab.h])
 AM_INIT_AUTOMAKE([1.16 foreign subdir-objects tar-pax -Wall -Wno-portability])
 AM_SILENT_RULES([yes])

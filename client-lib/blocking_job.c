@@ -6,8 +6,8 @@
 
 #include "base/mem.h"
 #include "client-lib/client.h"
-#include "threads/thread.h"
-#include "tls/tls.h"
+#include "io/thread.h"
+#include "io/tls/tls.h"
 
 struct blocking_job {
     struct blocking_work work; /* its arg is the thread's until done is set */

@@ -16,8 +16,8 @@
 #include "base/portable.h"
 #include "client-lib/reason.h"
 #include "client-lib/result.h"
-#include "client-lib/sasl.h"
-#include "client-lib/secure.h"
+#include "client-lib/auth/sasl.h"
+#include "client-lib/auth/secure.h"
 #include "client-lib/watches.h"
 
 #define TIMEOUT_DEFAULT_MS 10000

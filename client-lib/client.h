@@ -17,9 +17,9 @@
 #include "client-lib/caller.h"
 #include "client-lib/conn.h"
 #include "client-lib/drive.h"
-#include "client-lib/guarded.h"
+#include "client-lib/guard/guarded.h"
 #include "client-lib/reason.h"
-#include "client-lib/sent.h"
+#include "client-lib/request_queue.h"
 #include "client-lib/watch_audit.h"
 #include "proto/client.h"
 

@@ -14,10 +14,10 @@
 #include "client-lib/blocking_job.h"
 #include "client-lib/client.h"
 #include "client-lib/names.h"
-#include "client-lib/sasl.h"
-#include "client-lib/secure.h"
+#include "client-lib/auth/sasl.h"
+#include "client-lib/auth/secure.h"
 #include "client-lib/watches.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 #define IN_SIZE ((size_t)64 << 10)
 #define IN_ROOM ((size_t)16 << 10)

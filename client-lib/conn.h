@@ -8,9 +8,9 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "base/prng.h"
-#include "client-lib/history.h"
+#include "client-lib/history/history.h"
 #include "client-lib/hosts.h"
-#include "client-lib/sent.h"
+#include "client-lib/request_queue.h"
 
 struct corral;
 struct blocking_job;

@@ -15,8 +15,8 @@
 #include "client-lib/find_server.h"
 #include "client-lib/names.h"
 #include "client-lib/reason.h"
-#include "client-lib/secure.h"
-#include "tls/tls.h"
+#include "client-lib/auth/secure.h"
+#include "io/tls/tls.h"
 
 #define ADDRESSES_MAX 256 /* of one round */
 #define NAMES_PATIENCE_MAX_MS 1000

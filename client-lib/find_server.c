@@ -5,8 +5,8 @@
 
 #include "base/mem.h"
 #include "client-lib/blocking_job.h"
-#include "client-lib/secure.h"
-#include "client-lib/word.h"
+#include "client-lib/auth/secure.h"
+#include "client-lib/four_letter.h"
 
 #define ADDRESSES_MAX 64 /* of a name */
 #define PROBE_MS 1000

@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/client.h"
-#include "client-lib/history.h"
+#include "client-lib/history/history.h"
 #include "client-lib/reason.h"
 #include "client-lib/result.h"
 #include "client-lib/watches.h"

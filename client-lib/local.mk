@@ -8,58 +8,58 @@ client_pure_sources = \
 	proto/client.c proto/client_op.c proto/digest_md5.c proto/frame.c \
 	proto/jute.c proto/owner.c proto/path.c proto/session_file.c
 client_sources = \
-	client-lib/answer.c \
+	client-lib/complete.c \
 	client-lib/api.c client-lib/api.h \
 	client-lib/submit.c \
 	client-lib/backup.h \
 	client-lib/caller.c client-lib/caller.h \
 	client-lib/client.c client-lib/client.h \
 	client-lib/code.c \
-	client-lib/compare.c \
+	client-lib/history/compare.c \
 	client-lib/conn.c client-lib/conn.h \
 	client-lib/dial.c \
 	client-lib/drive.c client-lib/drive.h \
 	client-lib/blocking_job.c client-lib/blocking_job.h \
-	client-lib/entries.c client-lib/entries.h \
-	client-lib/feed.c client-lib/feed.h \
+	client-lib/history/entries.c client-lib/history/entries.h \
+	client-lib/history/feed.c client-lib/history/feed.h \
 	client-lib/find_server.c client-lib/find_server.h \
 	client-lib/find_nodes.h \
-	client-lib/guarded.c client-lib/guarded.h \
+	client-lib/guard/guarded.c client-lib/guard/guarded.h \
 	client-lib/handshake.c \
-	client-lib/helper.c client-lib/helper.h \
-	client-lib/history.c client-lib/history.h \
-	client-lib/history_page.c client-lib/history_page.h \
+	client-lib/guard/helper.c client-lib/guard/helper.h \
+	client-lib/history/history.c client-lib/history/history.h \
+	client-lib/history/page.c client-lib/history/page.h \
 	client-lib/hosts.c client-lib/hosts.h \
 	client-lib/input.c \
-	client-lib/library.c client-lib/library.h \
-	client-lib/listen.c \
-	client-lib/login.c \
+	client-lib/auth/library.c client-lib/auth/library.h \
+	client-lib/listeners.c \
+	client-lib/auth/login.c \
 	client-lib/loop.c client-lib/loop.h \
 	client-lib/make_path.c client-lib/make_path.h \
-	client-lib/moment_text.c client-lib/moment_text.h \
+	client-lib/history/moment_text.c client-lib/history/moment_text.h \
 	client-lib/multi.c \
 	client-lib/names.c client-lib/names.h \
-	client-lib/own_sessions.c client-lib/own_sessions.h \
-	client-lib/plan.h client-lib/plan_apply.c client-lib/plan_read.c \
-	client-lib/plan_steps.c \
+	client-lib/guard/own_sessions.c client-lib/guard/own_sessions.h \
+	client-lib/history/plan.h client-lib/history/plan_apply.c client-lib/history/plan_read.c \
+	client-lib/history/plan_steps.c \
 	client-lib/acl_text.c client-lib/acl_text.h \
 	client-lib/quota_text.c client-lib/quota_text.h \
 	client-lib/reason.c client-lib/reason.h client-lib/report.h \
 	client-lib/released.c \
-	client-lib/sasl.h \
-	client-lib/secure.c client-lib/secure.h \
-	client-lib/sent.c client-lib/sent.h \
+	client-lib/auth/sasl.h \
+	client-lib/auth/secure.c client-lib/auth/secure.h \
+	client-lib/request_queue.c client-lib/request_queue.h \
 	client-lib/sized.c client-lib/sized.h \
-	client-lib/state_file.c client-lib/state_file.h \
-	client-lib/take.c \
+	client-lib/guard/state_file.c client-lib/guard/state_file.h \
+	client-lib/inbox.c \
 	client-lib/thread.c \
 	client-lib/wait.c client-lib/wait.h client-lib/waiter.c \
 	client-lib/result.c client-lib/result.h client-lib/result_copy.c \
 	client-lib/watch_audit.h \
 	client-lib/watches.c client-lib/watches.h \
-	client-lib/word.c client-lib/word.h
+	client-lib/four_letter.c client-lib/four_letter.h
 if SASL
-client_sources += client-lib/kerberos.c client-lib/kerberos.h client-lib/sasl.c
+client_sources += client-lib/auth/kerberos.c client-lib/auth/kerberos.h client-lib/auth/sasl.c
 else
 client_sources += client-lib/sasl_disabled.c
 endif
@@ -103,6 +103,6 @@ install-exec-hook:
 		rm -f libcorral.a && $(AR) cr libcorral.a libcorral-all.o && \
 		rm -f libcorral-all.o; \
 	fi
-dist_man_MANS += man/libcorral.3
+dist_man_MANS += docs/man/libcorral.3
 
 include $(srcdir)/client-lib/compat/local.mk

@@ -1,11 +1,11 @@
 /* Drives a client by a thread of its own. */
-#include "threads/thread.h"
+#include "io/thread.h"
 #include "base/mem.h"
 #include "client-lib/client.h"
 #include "client-lib/loop.h"
 #include "client-lib/reason.h"
 #include "client-lib/sized.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 SIZED_IS_FULL(struct corral_options, helper);
 

@@ -12,11 +12,11 @@
 #include <pthread.h>
 
 #include "base/list.h"
-#include "http/guard.h"
+#include "http/csrf.h"
 #include "http/parse.h"
 #include "proto/address.h"
-#include "threads/mailbox.h"
-#include "tls/tls.h"
+#include "io/mailbox.h"
+#include "io/tls/tls.h"
 
 enum {
     HTTP_ROUTES_MAX = 16,

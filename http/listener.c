@@ -13,7 +13,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "http/http_internal.h"
-#include "threads/thread.h"
+#include "io/thread.h"
 
 enum {
     BACKLOG = 4096,   /* the kernel's own limit is lower */

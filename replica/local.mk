@@ -2,78 +2,78 @@ if SERVER
 noinst_LIBRARIES += replica/libreplica.a
 endif
 replica_libreplica_a_SOURCES = \
-	replica/access.c \
-	replica/activity.c replica/activity.h \
-	replica/activity_report.c \
-	replica/admission.c \
-	replica/answers.c \
-	replica/authenticate.c \
-	replica/audit.c \
-	replica/backup.c \
-	replica/checkpoint.c \
-	replica/client.c \
-	replica/conn.c \
-	replica/containers.c \
-	replica/copy.c replica/copy.h \
-	replica/counts.c replica/counts.h \
-	replica/deliver.c \
-	replica/digests.c \
+	replica/clients/authorize.c \
+	replica/stats/activity.c replica/stats/activity.h \
+	replica/stats/activity_report.c \
+	replica/clients/admission.c \
+	replica/clients/replies.c \
+	replica/clients/authenticate.c \
+	replica/clients/audit.c \
+	replica/snapshot/backup.c \
+	replica/snapshot/checkpoint.c \
+	replica/clients/dispatch.c \
+	replica/clients/conn.c \
+	replica/write/containers.c \
+	replica/snapshot/builder.c replica/snapshot/builder.h \
+	replica/stats/counts.c replica/stats/counts.h \
+	replica/write/deliver.c \
+	replica/ensemble/digests.c \
 	replica/effects.c \
-	replica/prefetch.c \
-	replica/expire.c \
-	replica/feed.c \
-	replica/fences.c replica/fences.h \
-	replica/missed_events.c replica/missed_events.h \
-	replica/find.c \
-	replica/from_leader.c \
-	replica/from_learners.c \
-	replica/handshake.c \
-	replica/history.c \
-	replica/redactions.c \
-	replica/identities.c \
-	replica/inbox.c \
+	replica/clients/prefetch.c \
+	replica/clients/expire.c \
+	replica/ensemble/observer_master.c \
+	replica/tenants/fences.c replica/tenants/fences.h \
+	replica/clients/missed_events.c replica/clients/missed_events.h \
+	replica/read/find.c \
+	replica/ensemble/from_leader.c \
+	replica/ensemble/from_learners.c \
+	replica/clients/handshake.c \
+	replica/read/history_query.c \
+	replica/write/redactions.c \
+	replica/tenants/identities.c \
+	replica/clients/inbox.c \
 	replica/inspect.c replica/inspect.h \
-	replica/members_record.c \
-	replica/learner_queue.c \
-	replica/linear.c \
-	replica/conns.h \
-	replica/jobs.h \
-	replica/leader.h \
-	replica/learner.h \
-	replica/disk.h \
-	replica/load.c \
-	replica/local_sessions.c \
-	replica/long_lists.c \
-	replica/members.c \
-	replica/members_change.c \
-	replica/multi.c \
-	replica/operators.c \
-	replica/owner.c \
-	replica/propose.c \
-	replica/questions.c \
-	replica/read.c \
-	replica/read_job.c \
-	replica/read_list.c \
-	replica/read_page.c \
-	replica/read_sessions.c \
-	replica/read_usage.c \
-	replica/samples.c replica/samples.h \
-	replica/read_watches.c \
-	replica/readonly.c \
+	replica/ensemble/members_record.c \
+	replica/ensemble/learner_queue.c \
+	replica/read/linearizable.c \
+	replica/clients/conns.h \
+	replica/read/jobs.h \
+	replica/ensemble/leader.h \
+	replica/ensemble/learner.h \
+	replica/snapshot/disk.h \
+	replica/snapshot/load.c \
+	replica/clients/local_sessions.c \
+	replica/read/long_lists.c \
+	replica/ensemble/members.c \
+	replica/ensemble/members_change.c \
+	replica/write/multi.c \
+	replica/clients/operators.c \
+	replica/clients/owner.c \
+	replica/write/propose.c \
+	replica/tenants/admin_budget.c \
+	replica/read/read.c \
+	replica/read/job.c \
+	replica/read/list.c \
+	replica/read/page.c \
+	replica/stats/sessions.c \
+	replica/stats/usage.c \
+	replica/stats/samples.c replica/stats/samples.h \
+	replica/read/watches.c \
+	replica/read/readonly.c \
 	replica/replica.c replica/replica.h replica/replica_internal.h \
-	replica/restore.c \
-	replica/role.c \
-	replica/route.c \
+	replica/snapshot/restore.c \
+	replica/ensemble/role.c \
+	replica/ensemble/route.c \
 	replica/scheduler.c replica/scheduler.h \
-	replica/slow.c \
-	replica/status.c \
-	replica/to_clients.c \
-	replica/to_leader.c \
-	replica/to_peers.c \
-	replica/turns.c replica/turns.h \
-	replica/wait.c \
-	replica/write.c
+	replica/stats/slow.c \
+	replica/ensemble/status.c \
+	replica/clients/to_clients.c \
+	replica/ensemble/to_leader.c \
+	replica/ensemble/to_peers.c \
+	replica/tenants/fair_queue.c replica/tenants/fair_queue.h \
+	replica/write/forwarded.c \
+	replica/write/write.c
 EXTRA_DIST += replica/README
 # The four libraries below do not know one another; what they share comes last.
 replica_libs = replica/libreplica.a zab/libzab.a znode/libznode.a \
-	session/libsession.a apache/libapache.a $(proto_libs) $(CRYPTO_LIBS)
+	session/libsession.a proto/apache/libapache.a $(proto_libs) $(CRYPTO_LIBS)

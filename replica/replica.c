@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "replica/activity.h"
+#include "replica/stats/activity.h"
 #include "replica/replica_internal.h"
 
 #define ARENA_SIZE ((size_t)64 * 1024)

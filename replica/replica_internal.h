@@ -24,16 +24,16 @@
 #ifndef CORRAL_REPLICA_INTERNAL_H
 #define CORRAL_REPLICA_INTERNAL_H
 
-#include "replica/conns.h"
-#include "replica/counts.h"
-#include "replica/disk.h"
-#include "replica/fences.h"
-#include "replica/jobs.h"
-#include "replica/leader.h"
-#include "replica/learner.h"
-#include "replica/missed_events.h"
+#include "replica/clients/conns.h"
+#include "replica/stats/counts.h"
+#include "replica/snapshot/disk.h"
+#include "replica/tenants/fences.h"
+#include "replica/read/jobs.h"
+#include "replica/ensemble/leader.h"
+#include "replica/ensemble/learner.h"
+#include "replica/clients/missed_events.h"
 #include "replica/scheduler.h"
-#include "replica/turns.h"
+#include "replica/tenants/fair_queue.h"
 #include "znode/acl.h"
 #include "znode/watch.h"
 

@@ -8,7 +8,7 @@
 #include "http/http.h"
 #include "server/clients/clients.h"
 #include "server/config/config.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 #define OR_KEY "or set admin.unrestrictedApi=true to lift this restriction"
 

@@ -12,7 +12,7 @@
 #include "base/portable.h"
 #include "server/config/config.h"
 #include "store/archive.h"
-#include "threads/thread.h"
+#include "io/thread.h"
 
 enum {
     LOOK_MS = 1000,

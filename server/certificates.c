@@ -8,8 +8,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "server/config/config.h"
-#include "threads/thread.h"
-#include "tls/tls.h"
+#include "io/thread.h"
+#include "io/tls/tls.h"
 
 #define HOUR_MS INT64_C(3600000)
 #define DAY_MS INT64_C(86400000)

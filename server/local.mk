@@ -16,55 +16,55 @@ server_libserver_a_SOURCES = \
 	$(server_peers_sources) $(server_sasl_sources) \
 	server/admin_job.h \
 	server/archive.c server/archive.h \
-	server/asleep.c server/asleep.h \
-	server/audit.c server/audit.h \
+	server/early_ack.c server/early_ack.h \
+	server/log/audit.c server/log/audit.h \
 	server/boot.c server/boot.h \
-	server/bus_error.c server/bus_error.h \
+	server/process/bus_error.c server/process/bus_error.h \
 	server/certificates.c server/certificates.h \
 	server/disk.c server/disk.h \
-	server/downgrade.c server/downgrade.h \
-	server/due.c server/due.h \
-	server/ephemeral.c server/ephemeral.h \
-	server/event_log.c server/event_log.h \
-	server/history.c server/history.h \
-	server/journal.c server/journal.h \
-	server/line_writer.c server/line_writer.h \
-	server/log_writer.c server/log_writer.h \
+	server/maintenance/downgrade.c server/maintenance/downgrade.h \
+	server/deferred_timer.c server/deferred_timer.h \
+	server/process/ephemeral.c server/process/ephemeral.h \
+	server/log/event_log.c server/log/event_log.h \
+	server/history_thread.c server/history_thread.h \
+	server/log/journal.c server/log/journal.h \
+	server/log/line_writer.c server/log/line_writer.h \
+	server/log/log_writer.c server/log/log_writer.h \
 	server/loop.c server/loop.h server/loop_input.h \
 	server/members.c server/members.h \
 	server/members_file.c \
-	server/new_ensemble.c server/new_ensemble.h \
+	server/maintenance/new_ensemble.c server/maintenance/new_ensemble.h \
 	server/stored_sessions.c server/stored_sessions.h \
-	server/notify.c server/notify.h \
-	server/operator.c server/operator.h \
-	server/own_data.c server/own_data.h \
-	server/oracle.c server/oracle.h \
-	server/recent.c server/recent.h \
-	server/service_status.c server/service_status.h \
-	server/signals.c server/signals.h \
-	server/steps.c server/steps.h \
+	server/process/notify.c server/process/notify.h \
+	server/process/operator.c server/process/operator.h \
+	server/maintenance/own_data.c server/maintenance/own_data.h \
+	server/process/oracle.c server/process/oracle.h \
+	server/recent_stats.c server/recent_stats.h \
+	server/process/service_status.c server/process/service_status.h \
+	server/process/signals.c server/process/signals.h \
+	server/log/slow_steps.c server/log/slow_steps.h \
 	server/view.h \
-	server/waiting.c server/waiting.h \
-	server/watchdog.c server/watchdog.h \
+	server/process/waiting.c server/process/waiting.h \
+	server/process/watchdog.c server/process/watchdog.h \
 	server/api_access.c server/api_access.h \
 	server/web.c server/web.h \
 	server/web_connect.c server/web_connect.h \
-	server/zookeeper_data.c server/zookeeper_data.h
+	server/maintenance/zookeeper_data.c server/maintenance/zookeeper_data.h
 # When it is compiled, or when SOURCE_DATE_EPOCH says: a build can be repeated.
 server/admin/libserver_a-version.$(OBJEXT): override CPPFLAGS += \
 	-DBUILD_TIME="\"`date -u -d @$${SOURCE_DATE_EPOCH:-\`date +%s\`} \
 	'+%Y-%m-%d %H:%M UTC'`\""
 server_libs = server/libserver.a http/libgateway.a http/libhttp.a \
-	history/libhistory.a $(replica_libs) $(import_libs) $(threads_libs) $(tls_libs) \
+	server/history/libhistory.a $(replica_libs) $(import_libs) $(threads_libs) $(tls_libs) \
 	$(client_libs) $(CJSON_LIBS) $(EVENT_LIBS) $(GSASL_LIBS) \
 	$(GSSAPI_LIBS) -lpthread
 
 if SERVER
 bin_PROGRAMS += corrald
-dist_man_MANS += man/corrald.8
+dist_man_MANS += docs/man/corrald.8
 endif
 corrald_SOURCES = server/main.c
 corrald_LDADD = $(server_libs)
 corrald_LDFLAGS = $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) $(CORRAL_LTO)
 # Automake distributes a conditional man page only if the condition is true.
-EXTRA_DIST += server/README man/corrald.8
+EXTRA_DIST += server/README docs/man/corrald.8

@@ -20,7 +20,7 @@
 #include "server/config/config.h"
 #include "server/members.h"
 #include "store/owner.h"
-#include "threads/thread.h"
+#include "io/thread.h"
 
 #define CONFIG_SIZE_MAX ((size_t)1024 * 1024)
 

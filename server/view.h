@@ -3,10 +3,10 @@
 #ifndef CORRAL_SERVER_VIEW_H
 #define CORRAL_SERVER_VIEW_H
 
-#include "history/status.h"
+#include "server/history/status.h"
 #include "proto/peer.h"
 #include "server/archive.h" /* archive_count() */
-#include "server/waiting.h"
+#include "server/process/waiting.h"
 #include "store/store.h"
 
 struct loop;

@@ -19,9 +19,9 @@
 #include "server/clients/machine_memory.h"
 #include "server/config/config.h"
 #include "server/config/descriptors.h"
-#include "server/operator.h"
+#include "server/process/operator.h"
 #include "server/web_connect.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 /* Serves clients before monitoring on a busy machine. */
 #define NICE 10

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "http/gateway/gateway.h"
 #include "server/loop.h"
-#include "threads/mailbox.h"
+#include "io/mailbox.h"
 
 struct web_connect {
     struct loop *loop;

@@ -34,7 +34,7 @@ store_libstore_a_SOURCES = \
 	store/run.c store/run.h store/run_format.h \
 	store/run_merge.c \
 	store/run_write.c \
-	store/set_aside.c \
+	store/quarantine.c \
 	store/state.c store/state.h \
 	store/store.c store/store.h store/store_internal.h \
 	store/verify.c store/verify.h \

@@ -2,16 +2,16 @@ if SERVER
 noinst_LIBRARIES += zab/libzab.a
 endif
 zab_libzab_a_SOURCES = \
-	zab/act.c \
+	zab/common.c \
 	zab/barrier.c \
 	zab/boot.c \
-	zab/contact.c \
+	zab/check_quorum.c \
 	zab/discovery.c \
 	zab/election.c \
 	zab/emit.c \
-	zab/feed.c \
+	zab/observer_master.c \
 	zab/follower.c \
-	zab/history.c zab/history.h \
+	zab/proposal_cache.c zab/proposal_cache.h \
 	zab/invariants.c \
 	zab/leader.c \
 	zab/learner.c \

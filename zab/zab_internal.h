@@ -6,7 +6,7 @@
 #include "base/arena.h"
 #include "base/prng.h"
 #include "base/ring.h"
-#include "zab/history.h"
+#include "zab/proposal_cache.h"
 #include "zab/quorum.h"
 #include "zab/zab.h"
 

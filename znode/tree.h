@@ -176,7 +176,7 @@ struct apply_result {
 bool tree_apply(struct tree *tree, zxid_t zxid, const struct txn *txn,
                 struct arena *arena, struct apply_result *result);
 
-/* ---- Replay over a fuzzy snapshot (Apache's: apache/snapshot.h), which
+/* ---- Replay over a fuzzy snapshot (Apache's: proto/apache/snapshot.h), which
  * contains some changes of later txns. The tree is consistent when all txns
  * after its zxid are replayed. Any txn is accepted: its changes are undone
  * first, or skipped if a later txn deletes the node. parent_sequence 0: one

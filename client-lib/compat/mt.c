@@ -9,7 +9,7 @@
 #include "client-lib/client.h"
 #include "client-lib/compat/adaptor.h"
 #include "client-lib/result.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 struct adaptor {
     pthread_t thread;

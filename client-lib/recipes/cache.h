@@ -16,7 +16,7 @@
 #define CORRAL_RECIPES_CACHE_H
 
 #include "base/map.h"
-#include "client-lib/history.h"
+#include "client-lib/history/history.h"
 #include "client-lib/recipes/settled.h"
 
 struct cache_node {

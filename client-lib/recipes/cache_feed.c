@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
-#include "client-lib/history.h"
+#include "client-lib/history/history.h"
 #include "client-lib/recipes/cache.h"
 
 enum {

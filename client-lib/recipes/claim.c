@@ -23,7 +23,7 @@
 #include "base/mem.h"
 #include "base/slice.h"
 #include "client-lib/reason.h"
-#include "client-lib/recipes/claim_line.h"
+#include "client-lib/recipes/claim_queue.h"
 
 /* ---- leaving ------------------------------------------------------------- */
 

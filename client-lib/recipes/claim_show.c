@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "client-lib/recipes/claim.h"
-#include "client-lib/recipes/claim_line.h"
+#include "client-lib/recipes/claim_queue.h"
 #include "client-lib/recipes/gather.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"

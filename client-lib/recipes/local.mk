@@ -8,8 +8,8 @@ recipes_sources = \
 	client-lib/recipes/claim.c \
 	client-lib/recipes/claim.h \
 	client-lib/recipes/claim_api.c \
-	client-lib/recipes/claim_line.c \
-	client-lib/recipes/claim_line.h \
+	client-lib/recipes/claim_queue.c \
+	client-lib/recipes/claim_queue.h \
 	client-lib/recipes/claim_show.c \
 	client-lib/recipes/common.c \
 	client-lib/recipes/common.h \
@@ -17,7 +17,7 @@ recipes_sources = \
 	client-lib/recipes/common_read.c \
 	client-lib/recipes/counter.c \
 	client-lib/recipes/double_barrier.c \
-	client-lib/recipes/follower.c \
+	client-lib/recipes/subscription.c \
 	client-lib/recipes/gather.c \
 	client-lib/recipes/gather.h \
 	client-lib/recipes/group.c \

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "client-lib/recipes/claim_line.h"
+#include "client-lib/recipes/claim_queue.h"
 
 struct partition_place partition_place(const char *const *names, size_t count,
                                        const char *own)

@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "http/gateway/gateway_internal.h"
-#include "threads/thread.h"
+#include "io/thread.h"
 
 struct background {
     struct http *http;        /* NULL: dropped; under the lock */

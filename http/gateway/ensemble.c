@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "http/gateway/gateway_internal.h"
-#include "http/gateway/servers.h"
+#include "client-lib/admin/servers.h"
 
 enum {
     ASK_MS = 1500,

@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "http/gateway/fence_change.h"
+#include "client-lib/admin/fence_change.h"
 #include "http/gateway/gateway_internal.h"
 #include "http/gateway/input.h"
-#include "http/gateway/password.h"
+#include "client-lib/admin/password.h"
 #include "proto/path.h"
 
 /* problem: with the call's path, or NULL. False: refused. */

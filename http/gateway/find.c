@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "http/gateway/gateway_internal.h"
-#include "http/gateway/session_list.h"
+#include "client-lib/admin/session_list.h"
 
 enum { TRIES = 4 };
 

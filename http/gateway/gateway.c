@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "http/gateway/gateway_internal.h"
-#include "http/guard.h"
+#include "http/csrf.h"
 
 /* What a call takes beside its parameters. */
 enum takes {

@@ -12,13 +12,13 @@
 
 #include "base/list.h"
 #include "http/gateway/background.h"
-#include "http/gateway/fence_list.h"
-#include "http/gateway/forget.h"
-#include "http/gateway/found.h"
+#include "client-lib/admin/fence_list.h"
+#include "client-lib/admin/forget.h"
+#include "client-lib/admin/found.h"
 #include "http/gateway/gateway.h"
-#include "http/gateway/json.h"
-#include "http/gateway/reports.h"
-#include "http/guard.h"
+#include "client-lib/admin/json.h"
+#include "client-lib/admin/reports.h"
+#include "http/csrf.h"
 
 /* The last answer to GET /v1/ensemble. */
 struct survey {

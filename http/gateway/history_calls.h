@@ -3,7 +3,7 @@
 #ifndef CORRAL_HTTP_GATEWAY_HISTORY_CALLS_H
 #define CORRAL_HTTP_GATEWAY_HISTORY_CALLS_H
 
-#include "client-lib/moment_text.h"
+#include "client-lib/history/moment_text.h"
 #include "http/gateway/gateway_internal.h"
 
 /* For a server whose index is behind: less than proxies wait. */

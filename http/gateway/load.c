@@ -3,7 +3,7 @@
 #include <cJSON.h>
 
 #include "http/gateway/gateway_internal.h"
-#include "http/gateway/load_merge.h"
+#include "client-lib/admin/load_merge.h"
 
 static void answer(struct call *call, const struct reports *reports, bool whose)
 {

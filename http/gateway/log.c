@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "http/gateway/history_calls.h"
-#include "http/gateway/history_json.h"
+#include "client-lib/admin/history_json.h"
 
 enum {
     PAGE = 100,

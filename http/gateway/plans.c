@@ -2,8 +2,8 @@
  * and /v1/undelete. GET makes a plan. POST makes the same plan again from its
  * base, and the servers check it against the present. */
 #include "http/gateway/history_calls.h"
-#include "http/gateway/history_json.h"
-#include "http/gateway/plan_json.h"
+#include "client-lib/admin/history_json.h"
+#include "client-lib/admin/plan_json.h"
 
 enum {
     BYTES_MAX = 16 << 20, /* of the nodes that one call compares */

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "client-lib/loop.h"
 #include "http/gateway/gateway_internal.h"
-#include "http/guard.h"
+#include "http/csrf.h"
 
 /* The header that says what a name and password are for. */
 #define LOGIN "Corral-Login"

@@ -17,7 +17,7 @@
 #include "base/mem.h"
 #include "http/http.h"
 #include "server/admin/admin_internal.h"
-#include "threads/mailbox.h"
+#include "io/mailbox.h"
 
 #define PIECE ((size_t)64 * 1024)
 

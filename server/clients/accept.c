@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 #define ACCEPTS_MAX 64 /* per wake-up */
 #define ACCEPT_PAUSE_MS 100

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 #define LOOK_S 1
 

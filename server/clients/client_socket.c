@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 /* A connection is closed when its client has read nothing for this time. The
  * session's own time-out is not known here; this is ZooKeeper's usual one. */

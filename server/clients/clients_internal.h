@@ -9,7 +9,7 @@
 #include "server/clients/client_socket.h"
 #include "server/clients/clients.h"
 #include "server/loop_input.h"
-#include "threads/thread.h"
+#include "io/thread.h"
 
 #define NET_SLOT_BITS 24 /* of a connection id */
 #define NET_SLOTS_MAX ((size_t)1 << NET_SLOT_BITS)

@@ -16,7 +16,7 @@
 #include "proto/address.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
-#include "threads/resolver.h"
+#include "io/resolver.h"
 
 #define BACKLOG 4096 /* the kernel limits it to net.core.somaxconn */
 #define LOG_EVERY_S 30

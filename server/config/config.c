@@ -15,7 +15,7 @@
 #include "base/text_file.h"
 #include "server/config/config_internal.h"
 #include "server/config/secrets.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 #define OUTPUT_SPARE (16 * 1024 * 1024)
 #define REPLY_SIZE_LEAST (16U * 1024 * 1024)

@@ -12,7 +12,7 @@
 #include "base/portable.h"
 #include "base/text_file.h"
 #include "server/config/config_internal.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 #define PASSWORD_MAX 4096
 

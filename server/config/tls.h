@@ -28,7 +28,7 @@ struct config_tls {
      * of a client? */
     bool check_server_name, check_client_name;
     bool check_revoked;
-    bool cheap; /* for a thread that has other work: see tls/tls.h */
+    bool cheap; /* for a thread that has other work: see io/tls/tls.h */
     uint32_t handshake_timeout_ms;
 };
 

@@ -2,14 +2,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "apache/snapshot.h"
+#include "proto/apache/snapshot.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/ring.h"
-#include "replica/copy.h"
+#include "replica/snapshot/builder.h"
 #include "server/migrate/source_internal.h"
 #include "server/migrate/translate.h"
 

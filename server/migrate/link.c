@@ -17,8 +17,8 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "server/config/config.h"
-#include "threads/resolver.h"
-#include "tls/tls.h"
+#include "io/resolver.h"
+#include "io/tls/tls.h"
 
 #define CONNECT_MS 2000
 #define LOOKUP_MS 5000

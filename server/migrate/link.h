@@ -4,7 +4,7 @@
 #ifndef CORRAL_SERVER_MIGRATE_LINK_H
 #define CORRAL_SERVER_MIGRATE_LINK_H
 
-#include "apache/quorum.h"
+#include "proto/apache/quorum.h"
 #include "base/buf.h"
 
 struct server_line;

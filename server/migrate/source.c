@@ -18,9 +18,9 @@
 #include "proto/server_id.h"
 #include "server/config/config.h"
 #include "server/migrate/login.h"
-#include "threads/mailbox.h"
-#include "threads/thread.h"
-#include "tls/tls.h"
+#include "io/mailbox.h"
+#include "io/thread.h"
+#include "io/tls/tls.h"
 
 #define PAUSE_MS 100 /* after all servers were asked */
 #define NOTE_EVERY_MS 30000

@@ -1,7 +1,7 @@
 /* Makes ZooKeeper's transactions ours. */
 #include "server/migrate/translate.h"
 
-#include "apache/digest.h"
+#include "proto/apache/digest.h"
 #include "server/migrate/source.h"
 
 /* The leader's membership. Ours writes its own there when it leads. */

@@ -2,7 +2,7 @@
 #ifndef CORRAL_SERVER_MIGRATE_TRANSLATE_H
 #define CORRAL_SERVER_MIGRATE_TRANSLATE_H
 
-#include "apache/txn.h"
+#include "proto/apache/txn.h"
 #include "proto/record.h"
 
 struct source_event;

@@ -10,7 +10,7 @@
 #include "proto/address.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
-#include "threads/resolver.h"
+#include "io/resolver.h"
 
 #define ASK_AGAIN_MS 1000
 #define START_MS 500 /* for our own name, which /etc/hosts has at once */

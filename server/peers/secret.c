@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 #define LOOK_AT_FILE_MS 1000
 

@@ -13,8 +13,8 @@
 #include "base/mem.h"
 #include "server/loop_input.h"
 #include "server/view.h"
-#include "threads/mailbox.h"
-#include "threads/thread.h"
+#include "io/mailbox.h"
+#include "io/thread.h"
 
 enum question_kind { TOKEN, GONE, RELOAD, STOP };
 

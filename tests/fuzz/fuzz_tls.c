@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/certificates.h"
-#include "tls/tls_internal.h"
+#include "io/tls/tls_internal.h"
 
 enum { TO_SERVER, AS_FILE, AS_CERTIFICATE, KINDS };
 

@@ -54,7 +54,7 @@ def unknown_names() -> List[str]:
     known = {name for path in headers for name in declared(path)}
     complaints = []
     for path in headers + glob.glob('docs/*.md') + glob.glob('examples/*.c') \
-            + ['README.md', 'man/libcorral.3']:
+            + ['README.md', 'docs/man/libcorral.3']:
         with open(path) as f:
             text = f.read()
         complaints += ['%s: there is no %s' % (path, name) for name in

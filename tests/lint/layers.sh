@@ -117,7 +117,7 @@ done
 # Only the interface of replica/, its views and its copies are for server/.
 if grep -Hn '#include "replica/' server/*.[ch] server/*/*.[ch] 2>/dev/null |
     grep -v -e 'replica/replica.h' -e 'replica/inspect.h' \
-        -e 'replica/copy.h'; then
+        -e 'replica/snapshot/builder.h'; then
     echo 'server/: only replica.h, inspect.h and copy.h of replica/'
     failed=1
 fi
@@ -129,7 +129,7 @@ fi
 # Nothing new depends on the data of old releases.
 if grep -rn --include='*.[ch]' '#include "store/old/' store server import tools |
     grep -v -e '^store/old/' -e '^store/examine.c' -e '^store/store_internal.h' \
-        -e '^server/downgrade.c'; then
+        -e '^server/maintenance/downgrade.c'; then
     echo 'store/old/: only the start of a store and corrald --downgrade'
     failed=1
 fi
@@ -160,7 +160,7 @@ fi
 if grep -n '#include "client-lib/' client-lib/recipes/*.[ch] |
     grep -v -e '"client-lib/recipes/' -e '"client-lib/reason.h"' \
         -e '"client-lib/result.h"' -e '"client-lib/sized.h"' \
-        -e '"client-lib/history.h"' -e '"client-lib/feed.h"' \
+        -e '"client-lib/history/history.h"' -e '"client-lib/history/feed.h"' \
         -e '"client-lib/make_path.h"' -e '"client-lib/wait.h"' \
         -e '"client-lib/caller.h"' -e '"client-lib/watch_audit.h"'; then
     echo 'client-lib/recipes/: only its own headers, reason.h, result.h, sized.h,'

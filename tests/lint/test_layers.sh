@@ -22,8 +22,8 @@ try() { # STATUS FILE INCLUDE
     esac
 }
 
-try 0 zab/act.c proto/peer.h
-try 1 zab/act.c znode/tree.h
+try 0 zab/common.c proto/peer.h
+try 1 zab/common.c znode/tree.h
 try 1 store/log.c replica/replica.h
 try 0 server/loop.c server/clients/clients.h
 try 1 server/loop.c server/clients/clients_internal.h

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The two commands of the README in a fresh clone, on a Debian that has
 nothing installed: ./quickstart, with what follows it there, and ./runtests.
-Then container/image.py, as docs/install.md calls it.
+Then tools/container/image.py, as docs/install.md calls it.
 
 Run as root: tests/packages/test_commands.py RELEASE [ARGUMENT...]
 RELEASE is Debian's, 12 or 13. The arguments are those of runtests. The logs
@@ -54,7 +54,7 @@ def main() -> int:
     status = subprocess.call(tree.booted('env', '--chdir=/corral',
                                          './runtests', *sys.argv[2:]))
     said = debian.run(*tree.booted('env', '--chdir=/corral',
-                                   'container/image.py'))
+                                   'tools/container/image.py'))
     print('the image is built: ' + said.splitlines()[-1])
     return status
 

@@ -42,7 +42,7 @@ def build() -> None:
 
 
 def check_same_settings() -> None:
-    """The Dockerfile and container/image.py must define the same image."""
+    """The Dockerfile and tools/container/image.py must define the same image."""
     docker_compose.load_image(os.path.dirname(binary()), 'corral-archive')
     built, archive = (image['Config'] for image in json.loads(
         run('docker', 'inspect', BUILT, 'corral-archive')))

@@ -36,7 +36,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/wire.c \
 	tests/support/lanes.c tests/support/lanes.h \
 	tests/support/platter.c tests/support/platter.h
-sim_libs = tests/sim/libsim.a $(text_libs) history/libhistory.a \
+sim_libs = tests/sim/libsim.a $(text_libs) server/history/libhistory.a \
 	store/libstore.a $(replica_libs) $(LEVELDB_LIBS)
 
 check_PROGRAMS += tests/corral-sim

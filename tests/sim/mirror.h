@@ -4,7 +4,7 @@
 #define CORRAL_TESTS_SIM_MIRROR_H
 
 #include "base/prng.h"
-#include "history/history.h"
+#include "server/history/history.h"
 #include "proto/store_op.h"
 
 struct mirror {

@@ -304,7 +304,7 @@ static void stepped(struct sim *sim, struct server *server,
     }
 }
 
-/* Would corrald's loop sleep on after this result (server/asleep.c)? ack: what
+/* Would corrald's loop sleep on after this result (server/early_ack.c)? ack: what
  * its disk thread sends then; of type 0 if nothing. */
 static bool sleeps_through(const struct replica *replica,
                            const struct replica_input *input,

@@ -17,7 +17,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "server/clients/channel.h"
-#include "threads/mailbox.h"
+#include "io/mailbox.h"
 
 #define NOTES 300000
 #define AWAY_MAX ((size_t)64 * 1024)

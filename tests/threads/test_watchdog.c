@@ -18,7 +18,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "server/disk.h"
-#include "server/watchdog.h"
+#include "server/process/watchdog.h"
 
 #define LIMIT_MS 500
 

@@ -7,10 +7,10 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "client-lib/sasl.h"
-#include "client-lib/secure.h"
+#include "client-lib/auth/sasl.h"
+#include "client-lib/auth/secure.h"
 #include "proto/frame.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 #include "tools/bench/bench.h"
 
 #define READ_SIZE ((size_t)256 * 1024)

@@ -1,6 +1,6 @@
 bin_PROGRAMS += corral-bench
 corral_bench_SOURCES = \
-	tools/access.c tools/access.h \
+	tools/security_options.c tools/security_options.h \
 	tools/bench/bench.h \
 	tools/bench/conn.c \
 	tools/bench/gap.c \
@@ -12,5 +12,5 @@ corral_bench_SOURCES = \
 	tools/bench/servers.c
 corral_bench_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS)
 corral_bench_LDADD = $(client_libs) $(proto_libs) $(EVENT_LIBS)
-dist_man_MANS += man/corral-bench.1
+dist_man_MANS += docs/man/corral-bench.1
 EXTRA_DIST += tools/bench/README

@@ -7,10 +7,10 @@
 #include <sys/resource.h>
 
 #include "base/mem.h"
-#include "client-lib/sasl.h"
-#include "client-lib/secure.h"
+#include "client-lib/auth/sasl.h"
+#include "client-lib/auth/secure.h"
 #include "config.h"
-#include "tools/access.h"
+#include "tools/security_options.h"
 #include "tools/bench/bench.h"
 
 static const char usage[] =

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "client-lib/word.h"
+#include "client-lib/four_letter.h"
 #include "tools/bench/bench.h"
 
 #define WORD_MS 5000

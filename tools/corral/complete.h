@@ -3,7 +3,7 @@
 #ifndef CORRAL_TOOLS_CORRAL_COMPLETE_H
 #define CORRAL_TOOLS_CORRAL_COMPLETE_H
 
-#include "tools/corral/pipe.h"
+#include "tools/corral/pipeline.h"
 
 /* Candidates for a word that begins with partial and follows words: in order,
  * without duplicates. A path with children ends in "/" if it is the only

@@ -10,7 +10,7 @@
 #include "base/base64.h"
 #include "base/mem.h"
 #include "client-lib/hosts.h"
-#include "tools/corral/lines.h"
+#include "tools/corral/text_file.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
 

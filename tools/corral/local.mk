@@ -1,85 +1,85 @@
 bin_PROGRAMS += corral
 corral_parse_sources = \
-	tools/corral/copy.c tools/corral/copy.h \
-	tools/corral/line_diff.c tools/corral/line_diff.h \
-	tools/corral/lines.c tools/corral/lines.h \
+	tools/corral/backup/export_format.c tools/corral/backup/export_format.h \
+	tools/corral/history/line_diff.c tools/corral/history/line_diff.h \
+	tools/corral/text_file.c tools/corral/text_file.h \
 	tools/corral/names.c tools/corral/names.h \
-	tools/corral/parents.c tools/corral/parents.h \
+	tools/corral/backup/parents.c tools/corral/backup/parents.h \
 	tools/corral/text.c tools/corral/text.h
 corral_SOURCES = \
-	tools/access.c tools/access.h \
+	tools/security_options.c tools/security_options.h \
 	$(corral_parse_sources) \
 	tools/corral/args.c \
-	tools/corral/backup.c tools/corral/backup.h \
-	tools/corral/backup_file.c tools/corral/backup_file.h \
-	tools/corral/barriers.c \
-	tools/corral/changes.c tools/corral/changes.h \
-	tools/corral/claims.c \
+	tools/corral/backup/backup.c tools/corral/backup/backup.h \
+	tools/corral/backup/backup_file.c tools/corral/backup/backup_file.h \
+	tools/corral/recipes/barriers.c \
+	tools/corral/history/changes.c tools/corral/history/changes.h \
+	tools/corral/recipes/locks.c \
 	tools/corral/cli.h \
 	tools/corral/client.c \
 	tools/corral/commands.c \
 	tools/corral/complete.c tools/corral/complete.h \
 	tools/corral/data.c \
-	tools/corral/export.c \
-	tools/corral/fence.c tools/corral/fence.h \
-	tools/corral/find.c \
-	tools/corral/follow.c \
+	tools/corral/backup/export.c \
+	tools/corral/ensemble/fence.c tools/corral/ensemble/fence.h \
+	tools/corral/nodes/find.c \
+	tools/corral/history/follow.c \
 	tools/corral/globals.c \
-	tools/corral/guard.c \
+	tools/corral/recipes/guard.c \
 	tools/corral/help.c tools/corral/help.h \
-	tools/corral/import.c \
-	tools/corral/import.h \
-	tools/corral/import_nodes.c \
-	tools/corral/import_parents.c \
-	tools/corral/line.c tools/corral/line.h \
-	tools/corral/log.c \
-	tools/corral/mail.c tools/corral/mail.h \
+	tools/corral/backup/import.c \
+	tools/corral/backup/import.h \
+	tools/corral/backup/import_nodes.c \
+	tools/corral/backup/import_parents.c \
+	tools/corral/recipes/lock_queue.c tools/corral/recipes/lock_queue.h \
+	tools/corral/history/log.c \
+	tools/corral/events.c tools/corral/events.h \
 	tools/corral/main.c \
-	tools/corral/members.c tools/corral/members.h \
-	tools/corral/migrate.c tools/corral/migrate.h \
-	tools/corral/migrate_attempt.c \
-	tools/corral/migrate_hosts.c \
-	tools/corral/migrate_log.c \
-	tools/corral/migrate_servers.c \
-	tools/corral/migrate_status.c \
-	tools/corral/multi.c \
-	tools/corral/multi.h \
-	tools/corral/node.c \
+	tools/corral/ensemble/members.c tools/corral/ensemble/members.h \
+	tools/corral/migrate/migrate.c tools/corral/migrate/migrate.h \
+	tools/corral/migrate/attempt.c \
+	tools/corral/migrate/hosts.c \
+	tools/corral/migrate/log.c \
+	tools/corral/migrate/servers.c \
+	tools/corral/migrate/status.c \
+	tools/corral/nodes/multi.c \
+	tools/corral/nodes/multi.h \
+	tools/corral/nodes/node.c \
 	tools/corral/output.c tools/corral/output.h \
 	tools/corral/acl.c \
-	tools/corral/own_file.c tools/corral/own_file.h \
-	tools/corral/partition.c \
-	tools/corral/past.c tools/corral/past.h \
-	tools/corral/pipe.c tools/corral/pipe.h \
-	tools/corral/quota.c tools/corral/quota.h \
-	tools/corral/recipes.c \
-	tools/corral/recipes.h \
-	tools/corral/replay.c \
-	tools/corral/reports.c tools/corral/reports.h \
-	tools/corral/restore.c \
-	tools/corral/revert.c \
-	tools/corral/run.c tools/corral/run.h \
-	tools/corral/search.c tools/corral/search.h \
-	tools/corral/service.c \
-	tools/corral/sessions.c \
+	tools/corral/user_files.c tools/corral/user_files.h \
+	tools/corral/recipes/partition.c \
+	tools/corral/history/read_at.c tools/corral/history/read_at.h \
+	tools/corral/pipeline.c tools/corral/pipeline.h \
+	tools/corral/ensemble/quota.c tools/corral/ensemble/quota.h \
+	tools/corral/recipes/recipes.c \
+	tools/corral/recipes/recipes.h \
+	tools/corral/backup/replay.c \
+	tools/corral/ensemble/reports.c tools/corral/ensemble/reports.h \
+	tools/corral/backup/restore.c \
+	tools/corral/history/revert.c \
+	tools/corral/recipes/run.c tools/corral/recipes/run.h \
+	tools/corral/nodes/search.c tools/corral/nodes/search.h \
+	tools/corral/ensemble/service.c \
+	tools/corral/ensemble/sessions.c \
 	tools/corral/shell.c \
-	tools/corral/status.c tools/corral/status.h \
-	tools/corral/supervisor.c tools/corral/supervisor.h \
-	tools/corral/terminal.c tools/corral/terminal.h \
-	tools/corral/top.c tools/corral/top.h \
-	tools/corral/top_screen.c \
-	tools/corral/tree.c \
-	tools/corral/usage.c \
-	tools/corral/usage_sums.c tools/corral/usage_sums.h \
+	tools/corral/ensemble/status.c tools/corral/ensemble/status.h \
+	tools/corral/recipes/supervisor.c tools/corral/recipes/supervisor.h \
+	tools/corral/recipes/terminal.c tools/corral/recipes/terminal.h \
+	tools/corral/ensemble/top.c tools/corral/ensemble/top.h \
+	tools/corral/ensemble/top_screen.c \
+	tools/corral/nodes/tree.c \
+	tools/corral/ensemble/usage.c \
+	tools/corral/ensemble/usage_sums.c tools/corral/ensemble/usage_sums.h \
 	tools/corral/wait.c \
-	tools/corral/walk.c \
-	tools/corral/watch.c \
-	tools/corral/web.c tools/corral/web.h \
-	tools/corral/whole_file.c tools/corral/whole_file.h
+	tools/corral/nodes/walk.c \
+	tools/corral/nodes/watch.c \
+	tools/corral/ensemble/web.c tools/corral/ensemble/web.h \
+	tools/corral/atomic_file.c tools/corral/atomic_file.h
 corral_CFLAGS = $(AM_CFLAGS) $(EDIT_CFLAGS) $(CJSON_CFLAGS)
 corral_LDADD = $(guard_libs) $(apache_libs) $(gateway_libs) znode/libznode.a $(proto_libs) \
 	$(EDIT_LIBS) $(CJSON_LIBS)
-dist_man_MANS += man/corral.1
+dist_man_MANS += docs/man/corral.1
 bashcompletiondir = $(datadir)/bash-completion/completions
 dist_bashcompletion_DATA = tools/corral/completion/corral
 EXTRA_DIST += tools/corral/README

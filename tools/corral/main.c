@@ -9,10 +9,10 @@
 
 #include "base/mem.h"
 #include "base/text_file.h"
-#include "client-lib/helper.h"
-#include "guard/helper_main.h"
-#include "guard/keeper.h"
-#include "guard/service_manager.h"
+#include "client-lib/guard/helper.h"
+#include "tools/guard/helper_main.h"
+#include "tools/guard/reaper.h"
+#include "tools/guard/service_manager.h"
 #include "tools/corral/names.h"
 #include "tools/corral/output.h"
 

@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/utf8.h"
-#include "http/gateway/servers.h"
+#include "client-lib/admin/servers.h"
 #include "proto/path.h"
 #include "tools/corral/text.h"
 

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "base/slice.h"
-#include "http/gateway/json.h"
+#include "client-lib/admin/json.h"
 #include "tools/corral/cli.h"
 
 /* Prints "corral: what: text of the code", or corral_reason() if there is one;

@@ -1,7 +1,7 @@
 /* Log files: whole, torn, damaged. */
 #include <criterion/criterion.h>
 
-#include "apache/log.h"
+#include "proto/apache/log.h"
 #include "base/err.h"
 #include "tests/support/apache_samples.h"
 

@@ -1,7 +1,7 @@
 /* Packets between ZooKeeper's servers: whole, in pieces, broken. */
 #include <criterion/criterion.h>
 
-#include "apache/quorum.h"
+#include "proto/apache/quorum.h"
 #include "base/bytes.h"
 #include "base/err.h"
 

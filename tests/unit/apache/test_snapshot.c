@@ -1,7 +1,7 @@
 /* Snapshots are read in pieces of any size, and what we write can be read. */
 #include <criterion/criterion.h>
 
-#include "apache/snapshot.h"
+#include "proto/apache/snapshot.h"
 #include "base/err.h"
 #include "tests/support/apache_samples.h"
 

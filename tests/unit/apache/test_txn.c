@@ -1,8 +1,8 @@
 /* Transactions of Apache's ZooKeeper become ours. */
 #include <criterion/criterion.h>
 
-#include "apache/session.h"
-#include "apache/txn.h"
+#include "proto/apache/session.h"
+#include "proto/apache/txn.h"
 #include "base/err.h"
 #include "tests/support/apache_samples.h"
 

@@ -16,7 +16,7 @@
 #include "base/clock.h"
 #include "client-lib/result.h"
 #include "proto/frame.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 #define FRAME_MAX ((uint32_t)64 << 20)
 

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "client-lib/moment_text.h"
+#include "client-lib/history/moment_text.h"
 
 #define NOON INT64_C(1769860800000) /* 2026-01-31T12:00:00Z */
 #define MINUTE INT64_C(60000)

@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "tests/support/certificates.h"
 #include "tests/unit/client/fake.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 static struct certificate authority, server, client;
 

@@ -8,6 +8,6 @@ tests_unit_container_SOURCES = \
 	tests/unit/container/test_images.c \
 	tests/unit/container/test_official.c
 tests_unit_container_CFLAGS = $(test_cflags)
-tests_unit_container_LDADD = container/libcontainer.a server/libserver.a \
+tests_unit_container_LDADD = tools/container/libcontainer.a server/libserver.a \
 	$(threads_libs) $(tls_libs) $(proto_libs) $(unit_libs)
 endif

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "container/settings.h"
+#include "tools/container/settings.h"
 #include "server/config/config.h"
 
 static char *read_file(void *arg, const char *path, const char **why)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "container/settings.h"
+#include "tools/container/settings.h"
 #include "rig.h"
 
 #define OFFICIAL "/data"

@@ -1,7 +1,7 @@
 /* The variables of the official image. */
 #include <criterion/criterion.h>
 
-#include "container/settings.h"
+#include "tools/container/settings.h"
 #include "rig.h"
 
 #define NONE ((const char *const[]){NULL})

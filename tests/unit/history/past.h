@@ -9,7 +9,7 @@
 
 #include <criterion/criterion.h>
 
-#include "history/history.h"
+#include "server/history/history.h"
 #include "store/store.h"
 
 struct past {

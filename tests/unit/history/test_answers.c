@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
-#include "history/index.h"
+#include "server/history/index.h"
 #include "past.h"
 #include "znode/tree.h"
 

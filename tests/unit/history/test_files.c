@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/prng.h"
-#include "history/index.h"
+#include "server/history/index.h"
 #include "past.h"
 #include "store/chapters.h"
 #include "store/remove_tree.h"

@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "talk.h"
 #include "tests/support/certificates.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 #define HOST "Host: 127.0.0.1\r\n"
 #define LAST HOST "Connection: close\r\n"

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "http/gateway/load_merge.h"
+#include "client-lib/admin/load_merge.h"
 
 static const char cannot[] = ""; /* answer of an older server */
 

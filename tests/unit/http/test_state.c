@@ -1,7 +1,7 @@
 /* What status makes of the answers of servers. */
 #include <criterion/criterion.h>
 
-#include "http/gateway/state.h"
+#include "client-lib/admin/diagnose.h"
 
 #define APACHE                                                            \
     "Zookeeper version: 3.9.3-c26634f34490bb0ea7a09cc51e05ede3b4e320ee, " \

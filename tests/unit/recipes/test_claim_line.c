@@ -1,7 +1,7 @@
 /* Tests of the order of those who wait for a lock. */
 #include <criterion/criterion.h>
 
-#include "client-lib/recipes/claim_line.h"
+#include "client-lib/recipes/claim_queue.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "replica/copy.h"
+#include "replica/snapshot/builder.h"
 
 enum { NODES = 5000, SESSION = 77 };
 #define ZXID 0x200000009

@@ -1,7 +1,7 @@
 /* Tests of opening and resuming sessions. */
 #include <criterion/criterion.h>
 
-#include "apache/session.h"
+#include "proto/apache/session.h"
 #include "tests/unit/replica/rig.h"
 
 static struct rig rig;

@@ -1,7 +1,7 @@
 /* The requests that stand for all of a period. */
 #include <criterion/criterion.h>
 
-#include "replica/samples.h"
+#include "replica/stats/samples.h"
 
 static struct samples samples;
 

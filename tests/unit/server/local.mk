@@ -67,6 +67,6 @@ tests_unit_server_SOURCES = \
 	tests/unit/server/test_zookeeper_data.c \
 	tests/unit/server/test_log_writer.c
 tests_unit_server_CFLAGS = $(test_cflags) $(GSASL_CFLAGS)
-tests_unit_server_LDADD = server/libserver.a history/libhistory.a \
+tests_unit_server_LDADD = server/libserver.a server/history/libhistory.a \
 	$(import_libs) $(threads_libs) $(tls_libs) $(GSASL_LIBS) $(GSSAPI_LIBS) $(unit_libs)
 endif

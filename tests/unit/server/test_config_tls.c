@@ -8,7 +8,7 @@
 #include "config_rig.h"
 #include "server/config/config_internal.h"
 #include "tests/support/certificates.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 #define BASE CONFIG_BASE
 

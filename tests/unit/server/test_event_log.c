@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 #include "base/log.h"
-#include "server/event_log.h"
+#include "server/log/event_log.h"
 
 static void keep_line(void *arg, struct slice line)
 {

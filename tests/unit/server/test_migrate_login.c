@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "apache/quorum.h"
+#include "proto/apache/quorum.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "server/config/config.h"

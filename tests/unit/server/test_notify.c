@@ -7,7 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "server/notify.h"
+#include "server/process/notify.h"
 
 /* The manager's socket, by an abstract name. */
 static int listen_as_manager(void)

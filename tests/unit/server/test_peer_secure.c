@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "peer_rig.h"
 #include "tests/support/certificates.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 #define HOST "IP:127.0.0.1" /* what all members' certificates are for */
 

@@ -1,7 +1,7 @@
 /* What a server was like in the last minutes. */
 #include <criterion/criterion.h>
 
-#include "server/recent.h"
+#include "server/recent_stats.h"
 
 #define MINUTE_MS 60000
 

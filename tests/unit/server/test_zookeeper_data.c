@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "server/zookeeper_data.h"
+#include "server/maintenance/zookeeper_data.h"
 
 struct place {
     char dir[32], data[64], log[64];

@@ -10,7 +10,7 @@
 #include "base/err.h"
 #include "base/text_file.h"
 #include "tests/support/certificates.h"
-#include "tls/tls_internal.h"
+#include "io/tls/tls_internal.h"
 
 static struct certificate one, two;
 static X509 *certificates[2];

@@ -11,7 +11,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "tests/support/certificates.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 /* Stands before OpenSSL's, as on a machine that does not have these groups;
  * NULL: all are there. */

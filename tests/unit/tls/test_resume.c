@@ -9,7 +9,7 @@
 
 #include "base/err.h"
 #include "tests/support/certificates.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 static time_t later_s;
 

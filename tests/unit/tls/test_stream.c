@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "tests/support/certificates.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 #define LONG_SIZE ((size_t)1024 * 1024)
 

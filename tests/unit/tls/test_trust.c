@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "tests/support/certificates.h"
-#include "tls/tls.h"
+#include "io/tls/tls.h"
 
 static struct certificate authority, between, server, alice, bob, list;
 static struct tls_settings accepts, connects;

@@ -11,9 +11,9 @@ tests_unit_tools_SOURCES = \
 	tests/unit/tools/test_line_diff.c \
 	tests/unit/tools/test_hist.c \
 	tests/unit/tools/test_migrate.c \
-	tools/corral/migrate.c tools/corral/migrate_attempt.c \
-	tools/corral/migrate_status.c server/migrate/cluster.c \
-	tools/corral/backup_file.c \
+	tools/corral/migrate/migrate.c tools/corral/migrate/attempt.c \
+	tools/corral/migrate/status.c server/migrate/cluster.c \
+	tools/corral/backup/backup_file.c \
 	tools/bench/hist.c tools/bench/bench.h \
 	$(corral_parse_sources)
 tests_unit_tools_CFLAGS = $(test_cflags) $(EVENT_CFLAGS) $(CJSON_CFLAGS)

@@ -4,7 +4,7 @@
 
 #include "base/arena.h"
 #include "proto/record.h"
-#include "tools/corral/backup_file.h"
+#include "tools/corral/backup/backup_file.h"
 
 static void put_znode(struct buf *records, const char *path, uint64_t owner)
 {

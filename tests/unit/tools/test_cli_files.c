@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "tools/corral/copy.h"
-#include "tools/corral/quota.h"
+#include "tools/corral/backup/export_format.h"
+#include "tools/corral/ensemble/quota.h"
 
 /* NULL, or what is wrong with it. */
 static const char *parse(const char *line, struct copy_node *node)

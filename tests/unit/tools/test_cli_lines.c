@@ -1,7 +1,7 @@
 /* Text files as people save them. */
 #include <criterion/criterion.h>
 
-#include "tools/corral/lines.h"
+#include "tools/corral/text_file.h"
 
 static void check_lines(struct slice bytes, const char *wanted)
 {

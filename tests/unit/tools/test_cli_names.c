@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "http/gateway/members.h"
+#include "client-lib/admin/members.h"
 #include "tools/corral/names.h"
 
 Test(cli_names, names_of_zkcli_are_known_in_any_case)

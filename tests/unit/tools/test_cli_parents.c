@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "http/gateway/json.h"
-#include "tools/corral/parents.h"
+#include "client-lib/admin/json.h"
+#include "tools/corral/backup/parents.h"
 
 Test(cli_parents, the_next_number_is_known_by_the_stat)
 {

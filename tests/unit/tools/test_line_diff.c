@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "base/buf.h"
-#include "tools/corral/line_diff.h"
+#include "tools/corral/history/line_diff.h"
 
 static void append(void *out, char sign, struct slice line)
 {

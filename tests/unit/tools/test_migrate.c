@@ -11,8 +11,8 @@
 #include "base/mem.h"
 #include "proto/cluster_id.h"
 #include "server/migrate/cluster.h"
-#include "tools/access.h"
-#include "tools/corral/migrate.h"
+#include "tools/security_options.h"
+#include "tools/corral/migrate/migrate.h"
 #include "tools/corral/output.h"
 
 #define SERVERS_MAX 5

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "proto/record.h"
 #include "tests/support/zab_text.h"
-#include "zab/history.h"
+#include "zab/proposal_cache.h"
 
 void alone_init(struct alone *alone)
 {

@@ -1,7 +1,7 @@
 /* The end of our history in memory. */
 #include <criterion/criterion.h>
 
-#include "zab/history.h"
+#include "zab/proposal_cache.h"
 
 static struct history history;
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "tests/unit/zab/weather.h"
-#include "zab/history.h"
+#include "zab/proposal_cache.h"
 
 #define MAX (NET_SERVERS_MAX + 1)
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "tests/unit/zab/weather.h"
-#include "zab/history.h"
+#include "zab/proposal_cache.h"
 
 /* The zxid at each place, from the first server that delivered there. */
 static zxid_t places[NET_VALUES_MAX];

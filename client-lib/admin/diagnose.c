@@ -1,0 +1,520 @@
+/* Reads answers of srvr, mntr and hlth, and says what is wrong and what to do
+ * about it. */
+#include "client-lib/admin/diagnose.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* A server further behind than this shows old data. */
+#define LAG_MAX 10000
+#define CERTIFICATE_DAYS 14
+#define SYNC_MS_MAX 250
+/* More than a server has while all servers are restarted in turn. */
+#define LOOKS_MAX 4
+#define LOOKS_PERIOD_MS 600000
+
+/* What follows key at the beginning of a line, up to its end; NULL: no such
+ * line. */
+static const char *find_line(const char *text, const char *key)
+{
+    size_t len = strlen(key);
+
+    while (text != NULL && *text != '\0') {
+        if (strncmp(text, key, len) == 0) {
+            return text + len;
+        }
+        text = strchr(text, '\n');
+        text = text == NULL ? NULL : text + 1;
+    }
+    return NULL;
+}
+
+static int64_t read_number(const char *text, const char *key)
+{
+    const char *value = find_line(text, key);
+
+    return value == NULL ? STATE_UNKNOWN : strtoll(value, NULL, 10);
+}
+
+static void read_word(const char *value, const char *ends, char *to,
+                      size_t size)
+{
+    if (value != NULL) {
+        (void)snprintf(to, size, "%.*s", (int)strcspn(value, ends), value);
+    }
+}
+
+/* "3.9.3-c26634f3...": without the commit's 40 digits. */
+static void drop_hash(char *version)
+{
+    char *dash = strchr(version, '-');
+
+    if (dash != NULL && strspn(dash + 1, "0123456789abcdef") >= 40) {
+        *dash = '\0';
+    }
+}
+
+static void read_history(struct server_history *history, const char *hlth)
+{
+    const char *since = find_line(hlth, "history_since\t");
+    const char *gap = hlth;
+    char *rest;
+
+    read_word(find_line(hlth, "history\t"), "\r\n", history->state,
+              sizeof(history->state));
+    read_word(find_line(hlth, "history_reason\t"), "\r\n", history->reason,
+              sizeof(history->reason));
+    history->bytes = read_number(hlth, "history_bytes\t");
+    history->bytes_max = read_number(hlth, "history_max_bytes\t");
+    history->since = STATE_UNKNOWN;
+    if (since != NULL) {
+        history->since = strtoll(since, &rest, 10);
+        history->first = strtoull(rest, NULL, 16);
+    }
+    while (history->gaps_count < STATE_GAPS_MAX &&
+           (gap = find_line(gap, "history_gap\t")) != NULL) {
+        struct server_gap *next = &history->gaps[history->gaps_count++];
+
+        next->ended = strtoll(gap, &rest, 10);
+        next->from = strtoull(rest, &rest, 16);
+        next->to = strtoull(rest, NULL, 16);
+    }
+}
+
+static void read_health(struct server_state *state, const char *hlth)
+{
+    int64_t free_bytes = read_number(hlth, "disk_free_bytes\t");
+
+    if (free_bytes != STATE_UNKNOWN) {
+        state->disk_free_bytes = free_bytes;
+        state->disk_low = read_number(hlth, "disk_low\t");
+        state->number = (uint64_t)read_number(hlth, "server\t");
+    }
+    state->damaged = read_number(hlth, "damaged\t");
+    state->limits_open = read_number(hlth, "limits_open\t") == 1;
+    state->sync_ms = read_number(hlth, "sync_ms\t");
+    state->looks = read_number(hlth, "looks\t");
+    state->rejoins = read_number(hlth, "rejoins\t");
+    state->leader_changes = read_number(hlth, "leader_changes\t");
+    state->uptime_ms = read_number(hlth, "uptime_ms\t");
+    state->members_absent = read_number(hlth, "members_absent\t");
+    state->certificate_days = read_number(hlth, "certificate_days\t");
+    state->certificate_ended = read_number(hlth, "certificate_ended\t") == 1;
+    read_word(find_line(hlth, "waits\t"), "\r\n", state->waits,
+              sizeof(state->waits));
+}
+
+void state_read(struct server_state *state, const char *srvr, const char *mntr,
+                const char *hlth)
+{
+    const char *zxid = find_line(srvr, "Zxid: ");
+    const char *latency = find_line(srvr, "Latency min/avg/max: ");
+
+    *state = (struct server_state){.lag = STATE_UNKNOWN};
+    state->answered = true;
+    read_word(find_line(srvr, "Mode: "), " \r\n", state->role,
+              sizeof(state->role));
+    read_word(find_line(srvr, "Zookeeper version: "), ", \r\n", state->version,
+              sizeof(state->version));
+    drop_hash(state->version);
+    state->zxid = zxid == NULL ? 0 : strtoull(zxid, NULL, 16);
+    state->connections = read_number(srvr, "Connections: ");
+    state->outstanding = read_number(srvr, "Outstanding: ");
+    state->received = read_number(srvr, "Received: ");
+    state->nodes = read_number(srvr, "Node count: ");
+    latency = latency == NULL ? NULL : strchr(latency, '/');
+    state->latency_ms =
+        latency == NULL ? STATE_UNKNOWN : strtod(latency + 1, NULL);
+    state->watches = read_number(mntr, "zk_watch_count\t");
+    state->ephemerals = read_number(mntr, "zk_ephemerals_count\t");
+    state->data_bytes = read_number(mntr, "zk_approximate_data_size\t");
+    state->disk_free_bytes = read_number(mntr, "zk_disk_free_bytes\t");
+    state->disk_low = read_number(mntr, "zk_disk_low\t");
+    state->voters = read_number(mntr, "zk_quorum_size\t");
+    state->synced_followers = read_number(mntr, "zk_synced_followers\t");
+    read_health(state, hlth);
+    read_history(&state->history, hlth);
+}
+
+bool state_knows_hlth(const char *reply)
+{
+    const char *version = find_line(reply, "corral-");
+    const char *line = find_line(reply, "Zookeeper version: ");
+    unsigned long major;
+    char *rest;
+
+    line = line != NULL ? line : find_line(reply, "zookeeper.version=");
+    if (line != NULL) {
+        version = memmem(line, strcspn(line, "\n"), "-corral-", 8);
+        version = version == NULL ? NULL : version + 8;
+    }
+    if (version == NULL) {
+        return false;
+    }
+    major = strtoul(version, &rest, 10);
+    return major > 0 || (*rest == '.' && strtoul(rest + 1, NULL, 10) >= 3);
+}
+
+static bool is_leader(const struct server_state *state)
+{
+    return strcmp(state->role, "leader") == 0;
+}
+
+/* Of two leaders the older one has not noticed yet. */
+static const struct server_state *find_leader(const struct server_state *states,
+                                              size_t count)
+{
+    const struct server_state *leader = NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        if (is_leader(&states[i]) &&
+            (leader == NULL || states[i].zxid > leader->zxid)) {
+            leader = &states[i];
+        }
+    }
+    return leader;
+}
+
+/* A write needs room on a quorum of disks and on the leader's. */
+bool state_refuses_writes(const struct server_state *states, size_t count)
+{
+    const struct server_state *leader = find_leader(states, count);
+    int64_t full = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const char *role = states[i].role;
+
+        if (states[i].disk_low <= 0) {
+            continue;
+        }
+        if (&states[i] == leader || strcmp(role, "standalone") == 0) {
+            return true;
+        }
+        full += strcmp(role, "follower") == 0;
+    }
+    return leader != NULL && full > 0 && leader->voters > 0 &&
+           leader->voters - full < leader->voters / 2 + 1;
+}
+
+/* The upper half of a zxid is the epoch, in which the lower half counts. */
+static int64_t lag_behind(uint64_t zxid, uint64_t leader)
+{
+    if (zxid >= leader) {
+        return 0;
+    }
+    return (int64_t)(zxid >> 32 == leader >> 32 ? leader - zxid
+                                                : leader & UINT32_MAX);
+}
+
+/* For the reasons of zab_waiting(), by how they begin. What is not here ends by
+ * itself. */
+static const char *advice_for_wait(const char *waits)
+{
+    static const struct {
+        const char *begins, *advice;
+    } rows[] = {
+        {"no quorum", "start the missing servers, or mend the network between "
+                      "them; if their disks are lost: docs/members.md, \"When "
+                      "most are lost\""},
+        {"only this server has data",
+         "there: systemctl stop corral; corrald --new-ensemble "
+         "/etc/corral/zoo.cfg; systemctl start corral"},
+        {"too many voters have lost their data",
+         "start those that have data, or see docs/members.md, \"When most are "
+         "lost\""},
+        {"data lost", "start the others: they have to be a quorum without it"},
+        {"empty, waiting for all voters",
+         "start all voters: a new ensemble begins when all are there"},
+        {"empty, waiting for a leader", "start the servers that have data"},
+        {"empty, and", "start the servers that have data"},
+        {"empty, as all others", "remove joinEnsemble from each zoo.cfg"},
+        {"no member yet: waiting to be added", "corral member add"},
+        {"no member yet", "see docs/troubleshooting.md, \"A server waits\""},
+        {"no member: it was removed", "stop it, or corral member add"},
+    };
+
+    if (strstr(waits, "with data of another ensemble") != NULL) {
+        return "where the data are not wanted: corrald --set-aside ZOO.CFG; "
+               "docs/ensembles.md, \"From packages to an ensemble\"";
+    }
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        if (strncmp(waits, rows[i].begins, strlen(rows[i].begins)) == 0) {
+            return rows[i].advice;
+        }
+    }
+    return NULL;
+}
+
+static void set_problem(struct server_state *state, const char *problem,
+                        const char *advice)
+{
+    (void)snprintf(state->problem, sizeof(state->problem), "%s", problem);
+    state->advice = advice;
+}
+
+static void find_problem(struct server_state *state,
+                         const struct server_state *leader, bool refuses_writes)
+{
+    if (state->problem[0] != '\0') {
+        return;
+    }
+    if (state->role[0] == '\0' || strcmp(state->role, "looking") == 0) {
+        set_problem(state,
+                    state->waits[0] != '\0' ? state->waits : "does not serve",
+                    state->waits[0] != '\0' ? advice_for_wait(state->waits)
+                                            : "its log says what it waits for");
+        if (state->certificate_ended) { /* the others refuse it */
+            (void)snprintf(state->problem, sizeof(state->problem),
+                           "its certificate has expired; %s", state->waits);
+        }
+    } else if (strcmp(state->role, "read-only") == 0) {
+        set_problem(state, "read-only: it has no leader",
+                    advice_for_wait(state->waits));
+    } else if (leader != NULL && state != leader && is_leader(state)) {
+        set_problem(state, "a leader of the past", NULL);
+    } else if (state->disk_low > 0) {
+        set_problem(state,
+                    refuses_writes ? "disk full: writes are refused"
+                                   : "disk full",
+                    "free space on its disk: docs/operations.md, \"Disk "
+                    "full\"");
+    } else if (state->lag > LAG_MAX) {
+        set_problem(state, "behind the leader: it shows old data",
+                    "if that stays: its disk or its network is too slow");
+    }
+}
+
+static bool serves(const struct server_state *state)
+{
+    return state->role[0] != '\0' && strcmp(state->role, "looking") != 0 &&
+           strcmp(state->role, "read-only") != 0;
+}
+
+/* Those that do not serve say it themselves: the leader only has to tell of
+ * others. */
+static void find_missing_followers(struct server_state *leader,
+                                   const struct server_state *states,
+                                   size_t count)
+{
+    int64_t missing = leader->voters - 1 - leader->synced_followers;
+
+    if (leader->problem[0] != '\0' || leader->voters <= 0 ||
+        leader->synced_followers < 0) {
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        missing -= !serves(&states[i]);
+    }
+    if (missing > 0) {
+        (void)snprintf(leader->problem, sizeof(leader->problem),
+                       "%lld of %lld followers are synced",
+                       (long long)leader->synced_followers,
+                       (long long)leader->voters - 1);
+    }
+}
+
+bool state_sees_all_members(const struct server_state *state)
+{
+    return state->members_absent == 0 &&
+           (is_leader(state) || strcmp(state->role, "follower") == 0 ||
+            strcmp(state->role, "observer") == 0);
+}
+
+void state_find_absent(struct server_state *states, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (states[i].problem[0] != '\0') {
+            return; /* This problem may already explain the absence. */
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct server_state *state = &states[i];
+
+        if (state->members_absent > 0) {
+            (void)snprintf(state->problem, sizeof(state->problem),
+                           "%lld other member%s down or not connected",
+                           (long long)state->members_absent,
+                           state->members_absent == 1 ? " is" : "s are");
+            state->advice = "list all servers in --servers to see which";
+            return;
+        }
+    }
+}
+
+static void warn_of_certificate(struct server_state *state)
+{
+    long long days = state->certificate_days;
+
+    (void)snprintf(state->warning, sizeof(state->warning),
+                   state->certificate_ended ? "its certificate has expired"
+                   : days == 0              ? "its certificate ends today"
+                   : days == 1              ? "its certificate ends in a day"
+                               : "its certificate ends in %lld days",
+                   days);
+}
+
+static void find_warning(struct server_state *state)
+{
+    const char *advice = NULL;
+
+    if (state->certificate_days != STATE_UNKNOWN &&
+        state->certificate_days < CERTIFICATE_DAYS) {
+        warn_of_certificate(state);
+        advice = "renew the certificate, which it then reads by itself: "
+                 "docs/security.md, \"Renew a certificate\"";
+    } else if (state->damaged > 0) {
+        (void)snprintf(state->warning, sizeof(state->warning),
+                       "damaged data were set aside, in damaged.%lld",
+                       (long long)state->damaged);
+        advice = "unless its log says event=replaced, look whether its disk "
+                 "fails (smartctl, dmesg); then delete that directory in its "
+                 "dataDir and dataLogDir";
+    } else if (state->sync_ms > SYNC_MS_MAX) {
+        (void)snprintf(state->warning, sizeof(state->warning),
+                       "its disk is slow: %lld ms for a write",
+                       (long long)state->sync_ms);
+        advice = "see what else uses its disk (iostat -x, smartctl), or give "
+                 "dataLogDir a disk of its own";
+    } else if (state->rejoins > LOOKS_MAX) {
+        (void)snprintf(state->warning, sizeof(state->warning),
+                       "it lost contact with a running leader %lld times in "
+                       "ten minutes",
+                       (long long)state->rejoins);
+        advice = "its machine or its network pauses: event=role in its log "
+                 "says when, and peer_down in the leader's why";
+    } else if (state->rejoins == STATE_UNKNOWN && state->looks > LOOKS_MAX) {
+        (void)snprintf(state->warning, sizeof(state->warning),
+                       "it looked for a leader %lld times in ten minutes",
+                       (long long)state->looks);
+        advice = "either the leaders failed or this server lost contact with "
+                 "them: compare event=role in the logs of all servers";
+    }
+    /* Other servers refuse an expired certificate: that may be why it waits. */
+    if (state->advice == NULL || state->certificate_ended) {
+        state->advice = advice;
+    }
+}
+
+static void warn_of_leader_changes(struct server_state *state, int64_t changes,
+                                   bool restarted)
+{
+    if (state->warning[0] != '\0') {
+        return;
+    }
+    (void)snprintf(state->warning, sizeof(state->warning),
+                   "%sthe ensemble's leader changed %lld times in ten minutes",
+                   restarted ? "it was restarted recently, and " : "",
+                   (long long)changes);
+    if (state->advice == NULL) {
+        state->advice =
+            restarted ? "check its log and the system log for crashes or "
+                        "out-of-memory kills"
+                      : "the cause may be on any server: event=role in the "
+                        "logs shows which leaders failed or paused";
+    }
+}
+
+/* Warns about frequent leader changes, and attributes the warning to the likely
+ * cause. A server that keeps running counts every leader change, so a high
+ * count does not implicate that server. The likely cause is a server that has
+ * missed some of the changes because it was restarted. */
+static void find_leader_changes(struct server_state *states, size_t count)
+{
+    struct server_state *witness = NULL;
+    bool explained = false;
+
+    for (size_t i = 0; i < count; i++) {
+        if (states[i].leader_changes > LOOKS_MAX &&
+            (witness == NULL ||
+             states[i].leader_changes > witness->leader_changes)) {
+            witness = &states[i];
+        }
+    }
+    for (size_t i = 0; witness != NULL && i < count; i++) {
+        struct server_state *state = &states[i];
+
+        if (state->uptime_ms != STATE_UNKNOWN &&
+            state->uptime_ms < LOOKS_PERIOD_MS &&
+            state->uptime_ms < witness->uptime_ms &&
+            state->leader_changes < witness->leader_changes) {
+            warn_of_leader_changes(state, witness->leader_changes, true);
+            explained = true;
+        }
+    }
+    if (witness != NULL && !explained) {
+        warn_of_leader_changes(witness, witness->leader_changes, false);
+    }
+}
+
+/* A server that was alone joins others that never had data. Those take them for
+ * lost, but it is the one that has to act. */
+static void leave_to_one_with_data(struct server_state *states, size_t count)
+{
+    static const char one[] = "only this server has data";
+    static const char others[] = "too many voters have lost their data";
+    bool found = false;
+
+    for (size_t i = 0; i < count; i++) {
+        found |= strncmp(states[i].waits, one, strlen(one)) == 0;
+    }
+    for (size_t i = 0; i < count && found; i++) {
+        if (strncmp(states[i].waits, others, strlen(others)) == 0) {
+            set_problem(&states[i], "empty, waiting for the server with data",
+                        NULL);
+        }
+    }
+}
+
+/* Of an ensemble, with a quorum or without. A server that is to be added is
+ * not: it may wait for a standalone one. */
+static bool is_member(const struct server_state *state)
+{
+    return is_leader(state) || strcmp(state->role, "follower") == 0 ||
+           strncmp(state->waits, "no quorum", 9) == 0 ||
+           strncmp(state->waits, "empty", 5) == 0;
+}
+
+/* A standalone server where the others expect a member: its clients have
+ * another tree. */
+static bool stands_apart(const struct server_state *state,
+                         const struct server_state *states, size_t count)
+{
+    bool members = false;
+
+    for (size_t i = 0; i < count; i++) {
+        members |= is_member(&states[i]);
+    }
+    return members && strcmp(state->role, "standalone") == 0;
+}
+
+bool state_judge(struct server_state *states, size_t count)
+{
+    const struct server_state *leader = find_leader(states, count);
+    bool refuses_writes = state_refuses_writes(states, count);
+    bool served = false;
+
+    for (size_t i = 0; i < count; i++) {
+        struct server_state *state = &states[i];
+
+        if (stands_apart(state, states, count)) {
+            set_problem(state, "it runs alone, with data of its own",
+                        "give it the server.N lines of the others and its "
+                        "myid, and restart it: docs/ensembles.md, \"From "
+                        "packages to an ensemble\"");
+            continue;
+        }
+        if (leader != NULL && state->answered && state->role[0] != '\0') {
+            state->lag = lag_behind(state->zxid, leader->zxid);
+        }
+        find_problem(state, leader, refuses_writes);
+        find_warning(state);
+        served |= serves(state);
+    }
+    for (size_t i = 0; i < count; i++) {
+        find_missing_followers(&states[i], states, count);
+    }
+    find_leader_changes(states, count);
+    leave_to_one_with_data(states, count);
+    return served;
+}

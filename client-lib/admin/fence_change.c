@@ -1,0 +1,286 @@
+/* Reads what the path has, and replaces it in one multi: there is no moment
+ * without a fence. The parent comes with the first fence and goes with the
+ * last. */
+#include "client-lib/admin/fence_change.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/wait.h"
+#include "client-lib/admin/password.h"
+#include "proto/path.h"
+
+enum {
+    OPS_MAX = 3, /* two deletes and a create; or with the parent */
+    TRIES = 5    /* while others change fences */
+};
+
+struct changing {
+    struct corral *client;
+    struct fence_change *change;
+    struct fence_list list;
+    char *nodes[FENCE_KINDS];
+    int tries;
+    corral_done_fn *done;
+    void *arg;
+};
+
+static const char without_fences[] =
+    "a server has no fences: it is Apache's, or of release 0.2.0 or older "
+    "(corral status shows the versions)";
+
+const char *fence_path_problem(const char *path)
+{
+    struct slice text = slice_from_text(path);
+
+    if (fence_path_is_valid(text)) {
+        return NULL;
+    }
+    if (!path_is_valid(text)) {
+        return "not a path";
+    }
+    return text.len > FENCE_PATH_MAX
+               ? "a fenced path has at most 1024 bytes: fence a node above it"
+               : "/zookeeper is the servers' own, and cannot have a fence";
+}
+
+const char *fence_list_problem(int code)
+{
+    switch (code) {
+        case CORRAL_NO_AUTH:
+            return "only the superuser sees and changes fences: the file "
+                   "operator.auth in a server's dataDir has its login";
+        case CORRAL_UNIMPLEMENTED:
+            return "the tree has fences, but this server does not enforce "
+                   "them: it is Apache's, or of release 0.2.0 or older (see "
+                   "corral status)";
+        default:
+            return NULL;
+    }
+}
+
+static void free_changing(struct changing *changing)
+{
+    fence_list_finish(&changing->list);
+    mem_free(changing->nodes[FENCE_ENFORCED]);
+    mem_free(changing->nodes[FENCE_TRIAL]);
+    mem_free(changing);
+}
+
+static void end(struct changing *changing, int code, const char *why)
+{
+    changing->change->why = why;
+    changing->done(changing->arg, &(struct corral_result){.code = code});
+    free_changing(changing);
+}
+
+/* The servers do not say which entry they refuse. */
+static const char *acl_problem(const struct corral_acl_list *acl)
+{
+    const char *problem = "the ACL has a scheme or an id that the servers do "
+                          "not know: write world:anyone, digest:USER:PASSWORD, "
+                          "sasl:NAME, x509:NAME, or ip:ADDRESS[/BITS] without "
+                          "a host's name";
+
+    for (size_t i = 0; i < acl->count; i++) {
+        if (strcmp(acl->items[i].scheme, "x509") == 0 ||
+            strcmp(acl->items[i].scheme, "sasl") == 0) {
+            problem = "the ACL has a scheme or an id that the servers do not "
+                      "know (x509 needs TLS in zoo.cfg, sasl needs SASL)";
+        }
+    }
+    return problem;
+}
+
+static const char *multi_problem(const struct changing *changing,
+                                 const struct corral_result *result)
+{
+    switch (result->code) {
+        case CORRAL_INVALID_ACL:
+            return changing->list.parent == FENCES_PARENT_NONE &&
+                           result->parts_count > 0 &&
+                           result->parts[0].code == CORRAL_INVALID_ACL
+                       ? without_fences
+                       : acl_problem(&changing->change->acl);
+        case CORRAL_UNIMPLEMENTED:
+            return "a member of the ensemble runs a release without fences: "
+                   "upgrade it (corral status shows the versions)";
+        case CORRAL_QUOTA_EXCEEDED:
+            return "there are 4096 fences and trials already, or a server's "
+                   "disk is full (see corral status)";
+        case CORRAL_CONNECTION_LOSS:
+            return "the connection was lost, and the change may have been "
+                   "made: list the fences";
+        default:
+            return fence_list_problem(result->code);
+    }
+}
+
+static void on_read(void *arg, const struct corral_result *result);
+
+static int read_fences(struct changing *changing)
+{
+    fence_list_finish(&changing->list);
+    changing->tries++;
+    return fence_list_read(changing->client, changing->change->path,
+                           &changing->list, on_read, changing);
+}
+
+static void on_written(void *arg, const struct corral_result *result)
+{
+    struct changing *changing = arg;
+    int code = result->code;
+
+    if (code != CORRAL_NO_NODE && code != CORRAL_NODE_EXISTS &&
+        code != CORRAL_NOT_EMPTY) {
+        end(changing, code, multi_problem(changing, result));
+    } else if (changing->tries == TRIES) {
+        end(changing, CORRAL_BAD_VERSION,
+            "somebody else changes fences at this moment: try again");
+    } else if ((code = read_fences(changing)) != CORRAL_OK) {
+        end(changing, code, NULL);
+    }
+}
+
+static struct corral_op deletion(const char *path)
+{
+    return (struct corral_op){
+        .type = CORRAL_OP_DELETE, .path = path, .version = -1};
+}
+
+static struct corral_op creation(const char *path,
+                                 const struct corral_acl_list *acl)
+{
+    return (struct corral_op){
+        .type = CORRAL_OP_CREATE, .path = path, .create.acl = acl};
+}
+
+/* acl: of the new fence or trial; NULL: there is none. */
+static int write_fences(struct changing *changing,
+                        const struct corral_acl_list *acl)
+{
+    const struct fence_change *change = changing->change;
+    /* Its texts are literals, which end with a NUL. */
+    const struct corral_acl mark = {
+        .perms = fence_parent_acl.perms,
+        .scheme = (const char *)fence_parent_acl.id.scheme.ptr,
+        .id = (const char *)fence_parent_acl.id.id.ptr};
+    const struct corral_acl_list parent_acl = {.items = &mark, .count = 1};
+    bool of_trial =
+        change->action == FENCE_TRY || change->action == FENCE_REMOVE_TRIAL;
+    struct corral_op ops[OPS_MAX];
+    size_t count = 0;
+
+    if (changing->list.parent == FENCES_PARENT_NONE) {
+        ops[count++] = creation(FENCES_PATH, &parent_acl);
+    } else {
+        if (change->had[FENCE_TRIAL]) {
+            ops[count++] = deletion(changing->nodes[FENCE_TRIAL]);
+        }
+        if (change->had[FENCE_ENFORCED] && !of_trial) {
+            ops[count++] = deletion(changing->nodes[FENCE_ENFORCED]);
+        }
+    }
+    if (acl != NULL) {
+        ops[count++] = creation(
+            changing->nodes[of_trial ? FENCE_TRIAL : FENCE_ENFORCED], acl);
+    } else if (count == changing->list.children) {
+        ops[count++] = deletion(FENCES_PATH);
+    }
+    return corral_multi(changing->client, ops, count, on_written, changing);
+}
+
+/* NULL, or what the action needs and the path has not. */
+static const char *find_missing(const struct fence_change *change)
+{
+    if (change->had[FENCE_TRIAL]) {
+        return NULL;
+    }
+    switch (change->action) {
+        case FENCE_ENFORCE:
+            return "there is no trial that could become the fence: give an ACL";
+        case FENCE_REMOVE_TRIAL:
+            return "there is no trial at this path";
+        case FENCE_REMOVE:
+            return change->had[FENCE_ENFORCED]
+                       ? NULL
+                       : "there is no fence at this path";
+        default:
+            return NULL;
+    }
+}
+
+static void on_read(void *arg, const struct corral_result *result)
+{
+    struct changing *changing = arg;
+    struct fence_change *change = changing->change;
+    const struct listed_fence *trial =
+        fence_list_find(&changing->list, change->path, FENCE_TRIAL);
+    struct corral_acl_list acl = change->acl;
+    int code = result->code;
+
+    change->had[FENCE_TRIAL] = trial != NULL;
+    change->had[FENCE_ENFORCED] =
+        fence_list_find(&changing->list, change->path, FENCE_ENFORCED) != NULL;
+    if (code != CORRAL_OK) {
+        end(changing, code, fence_list_problem(code));
+        return;
+    }
+    if (changing->list.parent == FENCES_PARENT_FOREIGN) {
+        end(changing, CORRAL_NODE_EXISTS,
+            "somebody has made a node " FENCES_PATH " for another purpose: "
+            "save what it has, then corral deleteall " FENCES_PATH);
+        return;
+    }
+    if (find_missing(change) != NULL) {
+        end(changing, CORRAL_NO_NODE, find_missing(change));
+        return;
+    }
+    if (change->action == FENCE_ENFORCE && trial != NULL) {
+        acl = (struct corral_acl_list){.items = trial->node->acl,
+                                       .count = trial->node->acl_count};
+    }
+    code = write_fences(changing, acl.count > 0 ? &acl : NULL);
+    if (code != CORRAL_OK) {
+        end(changing, code, NULL);
+    }
+}
+
+int fence_change(struct corral *client, struct fence_change *change,
+                 corral_done_fn *done, void *arg)
+{
+    struct changing *changing;
+    struct arena *arena;
+    int code;
+
+    for (size_t i = 0; i < change->acl.count; i++) {
+        /* As from a script whose variable is not set. */
+        if (password_is_empty(&change->acl.items[i])) {
+            change->why = "a digest's password is empty, so anybody could "
+                          "pass the fence";
+            return CORRAL_INVALID_ACL;
+        }
+    }
+    changing = MEM_NEW(struct changing);
+    arena = arena_create(4096);
+    *changing = (struct changing){
+        .client = client, .change = change, .done = done, .arg = arg};
+    for (int kind = 0; kind < FENCE_KINDS; kind++) {
+        struct slice node = fence_node_path(slice_from_text(change->path),
+                                            (enum fence_kind)kind, arena);
+
+        changing->nodes[kind] =
+            text_printf("%.*s", (int)node.len, (const char *)node.ptr);
+    }
+    arena_destroy(arena);
+    code = read_fences(changing);
+    if (code != CORRAL_OK) {
+        free_changing(changing);
+    }
+    return code;
+}
+
+int fence_change_wait(struct corral *client, struct fence_change *change)
+{
+    WAIT_FOR(NULL, fence_change(client, change, waiter_done, waiting));
+}

@@ -1,0 +1,330 @@
+/* Reads /zookeeper/fences, one request after the other. */
+#include "client-lib/admin/fence_list.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include <cJSON.h>
+
+#include "base/mem.h"
+#include "client-lib/result.h"
+#include "client-lib/wait.h"
+#include "client-lib/admin/json.h"
+#include "proto/path.h"
+
+struct reading {
+    struct corral *client;
+    struct fence_list *list;
+    struct arena *arena;
+    struct slice path;
+    size_t at; /* the item whose ACL is read next */
+    corral_done_fn *done;
+    void *arg;
+};
+
+static void free_reading(struct reading *reading)
+{
+    arena_destroy(reading->arena);
+    mem_free(reading);
+}
+
+static void end(struct reading *reading, int code)
+{
+    reading->done(reading->arg, &(struct corral_result){.code = code});
+    free_reading(reading);
+}
+
+/* code: of what was asked, or answered. */
+static void end_on_error(struct reading *reading, int code)
+{
+    if (code != CORRAL_OK) {
+        end(reading, code);
+    }
+}
+
+bool fence_concerns(struct slice fenced, struct slice path)
+{
+    return fenced.len == 1 || path.len == 1 || path_is_within(fenced, path) ||
+           path_is_within(path, fenced);
+}
+
+static char *text_of(struct slice text)
+{
+    return text_printf("%.*s", (int)text.len, (const char *)text.ptr);
+}
+
+static void on_acl(void *arg, const struct corral_result *result);
+
+static void read_next(struct reading *reading)
+{
+    const struct listed_fence *fence = &reading->list->items[reading->at];
+    char *node;
+    int code;
+
+    if (reading->at == reading->list->count) {
+        end(reading, CORRAL_OK);
+        return;
+    }
+    node = text_of(fence_node_path(slice_from_text(fence->path), fence->kind,
+                                   reading->arena));
+    code = corral_get_acl(reading->client, node, on_acl, reading);
+    mem_free(node);
+    end_on_error(reading, code);
+}
+
+static void on_acl(void *arg, const struct corral_result *result)
+{
+    struct reading *reading = arg;
+    struct fence_list *list = reading->list;
+    struct listed_fence *fence = &list->items[reading->at];
+
+    if (result->code == CORRAL_OK) {
+        fence->node = result_copy(result);
+        reading->at++;
+    } else if (result->code == CORRAL_NO_NODE) { /* just removed */
+        mem_free(fence->path);
+        list->count--;
+        memmove(fence, fence + 1, (list->count - reading->at) * sizeof(*fence));
+    } else {
+        end(reading, result->code);
+        return;
+    }
+    read_next(reading);
+}
+
+static int compare_fences(const void *a, const void *b)
+{
+    const struct listed_fence *x = a, *y = b;
+    int order = strcmp(x->path, y->path);
+
+    return order != 0 ? order : (int)x->kind - (int)y->kind;
+}
+
+static void on_names(void *arg, const struct corral_result *result)
+{
+    struct reading *reading = arg;
+    struct fence_list *list = reading->list;
+
+    if (result->code != CORRAL_OK) {
+        end(reading, result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code);
+        return;
+    }
+    list->children = result->names_count;
+    list->items = MEM_ARRAY(struct listed_fence, result->names_count + 1);
+    for (size_t i = 0; i < result->names_count; i++) {
+        enum fence_kind kind;
+        struct slice path;
+
+        if (fence_name_parse(slice_from_text(result->names[i]), reading->arena,
+                             &path, &kind) &&
+            fence_concerns(path, reading->path)) {
+            list->items[list->count++] =
+                (struct listed_fence){.path = text_of(path), .kind = kind};
+        }
+    }
+    qsort(list->items, list->count, sizeof(*list->items), compare_fences);
+    read_next(reading);
+}
+
+static void on_report(void *arg, const struct corral_result *result)
+{
+    struct reading *reading = arg;
+
+    end_on_error(reading, result->code != CORRAL_OK
+                              ? result->code
+                              : corral_children(reading->client, FENCES_PATH,
+                                                NULL, on_names, reading));
+}
+
+static bool is_ours(const struct corral_result *parent)
+{
+    return parent->acl_count == 1 &&
+           fence_is_parent_acl(
+               &(struct zk_acl){parent->acl->perms,
+                                {slice_from_text(parent->acl->scheme),
+                                 slice_from_text(parent->acl->id)}},
+               1);
+}
+
+static void on_parent(void *arg, const struct corral_result *result)
+{
+    struct reading *reading = arg;
+
+    if (result->code != CORRAL_OK) {
+        end(reading, result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code);
+    } else if (!is_ours(result)) {
+        reading->list->parent = FENCES_PARENT_FOREIGN;
+        end(reading, CORRAL_OK);
+    } else {
+        /* An export or a downgrade leaves the nodes to servers that do not
+         * enforce them. Those have no such report. */
+        reading->list->parent = FENCES_PARENT_OURS;
+        end_on_error(reading, client_report(reading->client, ZK_OP_LOAD,
+                                            FENCES_QUERY, on_report, reading));
+    }
+}
+
+/* A server without a quorum cannot sync, but knows its fences. */
+static void on_synced(void *arg, const struct corral_result *result)
+{
+    struct reading *reading = arg;
+
+    end_on_error(
+        reading,
+        result->code != CORRAL_OK && result->code != CORRAL_NOT_READ_ONLY
+            ? result->code
+            : corral_get_acl(reading->client, FENCES_PATH, on_parent, reading));
+}
+
+int fence_list_read(struct corral *client, const char *path,
+                    struct fence_list *list, corral_done_fn *done, void *arg)
+{
+    struct reading *reading = MEM_NEW(struct reading);
+    int code;
+
+    *reading = (struct reading){.client = client,
+                                .list = list,
+                                .arena = arena_create(4096),
+                                .done = done,
+                                .arg = arg};
+    reading->path = arena_copy(reading->arena, slice_from_text(path));
+    /* The last change may have gone through another server. */
+    code = corral_sync(client, FENCES_PATH, on_synced, reading);
+    if (code != CORRAL_OK) {
+        free_reading(reading);
+    }
+    return code;
+}
+
+int fence_list_read_wait(struct corral *client, const char *path,
+                         struct fence_list *list)
+{
+    WAIT_FOR(NULL, fence_list_read(client, path, list, waiter_done, waiting));
+}
+
+void fence_list_finish(struct fence_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        struct listed_fence *fence = &list->items[i];
+
+        for (size_t k = 0; k < fence->clients_count; k++) {
+            mem_free(fence->clients[k].name);
+        }
+        mem_free(fence->clients);
+        corral_result_free(fence->node);
+        mem_free(fence->path);
+    }
+    mem_free(list->items);
+    *list = (struct fence_list){0};
+}
+
+struct listed_fence *fence_list_find(const struct fence_list *list,
+                                     const char *path, enum fence_kind kind)
+{
+    const struct listed_fence wanted = {.path = (char *)(uintptr_t)path,
+                                        .kind = kind};
+
+    return list->count == 0 ? NULL
+                            : bsearch(&wanted, list->items, list->count,
+                                      sizeof(wanted), compare_fences);
+}
+
+/* ---- whom they have refused ---------------------------------------------- */
+
+static void count_client(struct listed_fence *fence, const char *name,
+                         int64_t requests)
+{
+    for (size_t i = 0; i < fence->clients_count; i++) {
+        if (strcmp(fence->clients[i].name, name) == 0) {
+            fence->clients[i].requests += requests;
+            return;
+        }
+    }
+    fence->clients =
+        mem_grow(fence->clients, &fence->clients_capacity,
+                 fence->clients_count + 1, sizeof(*fence->clients));
+    fence->clients[fence->clients_count++] =
+        (struct refused_client){mem_copy_text(name), requests};
+}
+
+static void count_line(struct fence_list *list, const cJSON *line)
+{
+    const char *path = json_get_text(line, "path");
+    enum fence_kind kind =
+        cJSON_IsTrue(json_get(line, "trial")) ? FENCE_TRIAL : FENCE_ENFORCED;
+    struct listed_fence *fence =
+        path == NULL ? NULL : fence_list_find(list, path, kind);
+    const cJSON *client;
+
+    if (fence == NULL) {
+        return;
+    }
+    fence->refused += (int64_t)json_get_number(line, "refused", 0);
+    cJSON_ArrayForEach(client, json_get(line, "clients"))
+    {
+        const char *name = json_get_text(client, "client");
+
+        if (name != NULL) {
+            count_client(fence, name,
+                         (int64_t)json_get_number(client, "requests", 0));
+        }
+    }
+}
+
+static int compare_clients(const void *a, const void *b)
+{
+    const struct refused_client *x = a, *y = b;
+
+    return x->requests == y->requests  ? strcmp(x->name, y->name)
+           : x->requests > y->requests ? -1
+                                       : 1;
+}
+
+void fence_list_count(struct fence_list *list, struct reports *reports)
+{
+    for (size_t i = 0; i < reports->count; i++) {
+        char *rest = buf_text(&reports->items[i].lines);
+        const char *text;
+
+        while ((text = strsep(&rest, "\n")) != NULL) {
+            cJSON *line = cJSON_Parse(text);
+
+            count_line(list, line);
+            cJSON_Delete(line);
+        }
+    }
+    for (size_t i = 0; i < list->count; i++) {
+        struct listed_fence *fence = &list->items[i];
+
+        if (fence->clients_count > 0) {
+            qsort(fence->clients, fence->clients_count, sizeof(*fence->clients),
+                  compare_clients);
+        }
+    }
+}
+
+bool listed_fence_is_closed(const struct listed_fence *fence)
+{
+    return fence->node->stat->data_length > 0;
+}
+
+void listed_fence_json(const struct listed_fence *fence, bool counted,
+                       struct json *json)
+{
+    json_bool(json, "trial", fence->kind == FENCE_TRIAL);
+    json_bool(json, "closed", listed_fence_is_closed(fence));
+    json_acl(json, "acl", fence->node->acl, fence->node->acl_count, true);
+    json_int(json, "time", fence->node->stat->ctime);
+    if (!counted) {
+        return;
+    }
+    json_int(json, "refused", fence->refused);
+    json_open(json, "clients", '[');
+    for (size_t i = 0; i < fence->clients_count; i++) {
+        json_open(json, NULL, '{');
+        json_text(json, "client", fence->clients[i].name);
+        json_int(json, "requests", fence->clients[i].requests);
+        json_close(json, '}');
+    }
+    json_close(json, ']');
+}

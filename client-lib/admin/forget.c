@@ -1,0 +1,97 @@
+/* Asks each server to forget, and sums up what is left. */
+#include "client-lib/admin/forget.h"
+
+#include <corral/history.h>
+
+/* The value that has replaced a secret stays, if there is only one node.
+ * Returns whether the tree has values there; what cannot be looked at may have.
+ */
+static bool look_at_tree(struct corral *client,
+                         const struct forget_request *request,
+                         struct corral_history_options *options)
+{
+    struct corral_result *result = NULL;
+    int code = corral_exists_wait(client, request->path, NULL, &result);
+    bool has = code != CORRAL_NO_NODE;
+
+    if (code == CORRAL_OK) {
+        const struct corral_stat *stat = result->stat;
+
+        has = stat->data_length > 0 ||
+              (request->recursive && stat->children_count > 0);
+        if (!request->recursive && stat->mzxid > 0) {
+            options->moment = CORRAL_AT_ZXID;
+            options->at = stat->mzxid - 1;
+        }
+    }
+    corral_result_free(result);
+    return has;
+}
+
+static int forget(struct corral *client, const void *arg, struct report *report)
+{
+    const struct forget_request *request = arg;
+    struct corral_history_options options = {
+        .question = CORRAL_HISTORY_FORGET,
+        .depth = request->recursive ? CORRAL_ALL_DEPTHS : 0};
+    struct corral_page *page = NULL;
+    /* A server that is behind would get the values after it has forgotten. */
+    int code = corral_sync_wait(client, "/");
+    bool in_tree;
+
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    in_tree = look_at_tree(client, request, &options);
+    code = corral_history_wait(client, request->path, &options, &page);
+    if (code == CORRAL_OK) {
+        report->notes = page->notes | (in_tree ? FORGET_STILL_IN_TREE : 0);
+    }
+    corral_page_free(page);
+    return code;
+}
+
+int forget_everywhere(const struct server_access *access,
+                      const struct forget_request *request,
+                      struct reports *reports, const char **why)
+{
+    return reports_ask_each(access, forget, request, reports, why);
+}
+
+bool forget_is_replicated(const struct reports *reports)
+{
+    bool replicated = false;
+
+    for (size_t i = 0; i < reports->count; i++) {
+        replicated |= reports->items[i].code == CORRAL_OK &&
+                      (reports->items[i].notes & CORRAL_PAGE_REPLICATED) != 0;
+    }
+    return replicated;
+}
+
+static void put_servers(const struct reports *reports, int note,
+                        const char *key, struct json *json)
+{
+    json_open(json, key, '[');
+    for (size_t i = 0; i < reports->count; i++) {
+        if ((reports->items[i].notes & note) != 0) {
+            json_text(json, NULL, reports->items[i].server);
+        }
+    }
+    json_close(json, ']');
+}
+
+void forget_json(const struct reports *reports, struct json *json)
+{
+    int notes = 0;
+
+    for (size_t i = 0; i < reports->count; i++) {
+        notes |= reports->items[i].notes;
+    }
+    reports_json(reports, json);
+    json_bool(json, "still_in_tree", (notes & FORGET_STILL_IN_TREE) != 0);
+    json_bool(json, "replicated", forget_is_replicated(reports));
+    put_servers(reports, CORRAL_PAGE_STILL_ON_DISK, "still_on_disk", json);
+    put_servers(reports, CORRAL_PAGE_HAS_ARCHIVE, "archives", json);
+    json_text(json, "backups", FORGET_BACKUPS);
+}

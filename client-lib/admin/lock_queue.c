@@ -1,0 +1,48 @@
+/* The nodes in a lock's line, with their sessions. */
+#include "client-lib/admin/lock_queue.h"
+
+#include "base/clock.h"
+#include "client-lib/admin/json.h"
+
+int64_t lock_line_age_ms(const struct corral_result *node)
+{
+    int64_t age;
+
+    if (node->stat == NULL) {
+        return SESSION_UNKNOWN;
+    }
+    age = clock_wall_ms() - node->stat->ctime;
+    return age < 0 ? 0 : age; /* the leader's clock may be ahead */
+}
+
+const struct listed_session *lock_line_session(const struct corral_result *node,
+                                               const struct session_list *list)
+{
+    for (size_t i = 0; list != NULL && i < list->count; i++) {
+        if (node->stat != NULL &&
+            list->items[i].id == node->stat->ephemeral_owner) {
+            return &list->items[i];
+        }
+    }
+    return NULL;
+}
+
+void lock_line_json(const struct corral_result *node,
+                    const struct listed_session *session, struct json *json)
+{
+    const struct corral_stat *stat = node->stat;
+
+    json_text(json, "path", node->path);
+    json_bool(json, "holds", node->number != 0);
+    if (stat == NULL || stat->ephemeral_owner == 0) {
+        json_null(json, "session");
+    } else {
+        json_hex(json, "session", stat->ephemeral_owner);
+    }
+    if (stat == NULL) {
+        json_null(json, "age_ms");
+    } else {
+        json_int(json, "age_ms", lock_line_age_ms(node));
+    }
+    session_list_client_json(session, json);
+}

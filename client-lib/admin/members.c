@@ -1,0 +1,301 @@
+/* The members of an ensemble as text. */
+#include "client-lib/admin/members.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/check.h"
+#include "client-lib/hosts.h"
+
+/* The length of the word before the number of a member's line; 0: the line is
+ * of another kind. */
+static size_t kind_length(const char *line)
+{
+    static const char *const kinds[] = {"server.", "group.", "weight."};
+
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
+        if (strncasecmp(line, kinds[i], strlen(kinds[i])) == 0) {
+            return strlen(kinds[i]);
+        }
+    }
+    return 0;
+}
+
+/* "sever.3=...", "server3=...": only members, and authProvider, have numbers.
+ */
+static bool is_misspelt(const char *line)
+{
+    size_t len = strcspn(line, "=: \t");
+
+    return line[0] != '#' && line[0] != '!' && len > 0 &&
+           line[len - 1] >= '0' && line[len - 1] <= '9' &&
+           strncmp(line, "authProvider.", 13) != 0 &&
+           strncmp(line, "zookeeper.authProvider.", 23) != 0;
+}
+
+const char *members_join(char *text)
+{
+    size_t used = 0;
+    char *rest = text;
+    char *line;
+
+    CHECK(text != NULL);
+    while ((line = strsep(&rest, "\n")) != NULL) {
+        size_t kind;
+
+        line += strspn(line, " \t");
+        kind = kind_length(line);
+        if (kind == 0 && is_misspelt(line)) {
+            return line;
+        }
+        if (kind == 0) {
+            continue;
+        }
+        if (used > 0) {
+            text[used++] = ',';
+        }
+        for (size_t i = 0; line[i] != '\0'; i++) {
+            if (strchr(" \t", line[i]) == NULL) { /* without blanks */
+                text[used++] = (char)(i < kind ? tolower((unsigned char)line[i])
+                                               : line[i]);
+            }
+        }
+    }
+    text[used] = '\0';
+    return NULL;
+}
+
+/* The address at the start of text, up to a colon outside of brackets. */
+static struct slice take_host(const char *text)
+{
+    size_t len = text[0] == '[' ? strcspn(text, "]") + 1 : strcspn(text, ":");
+
+    return slice_make(text, len);
+}
+
+static bool is_any_address(struct slice host)
+{
+    return slice_equal_text(host, "0.0.0.0") ||
+           slice_equal_text(host, "[::]") ||
+           slice_equal_text(host, "[0:0:0:0:0:0:0:0]");
+}
+
+/* Unless the list has it. */
+static void append_address(struct buf *out, struct slice host,
+                           struct slice port)
+{
+    struct buf one = {0};
+    struct slice rest = buf_bytes(out);
+
+    buf_append(&one, host);
+    buf_append_text(&one, ":");
+    buf_append(&one, port);
+    while (rest.len > 0) {
+        const uint8_t *comma = memchr(rest.ptr, ',', rest.len);
+        size_t len = comma == NULL ? rest.len : (size_t)(comma - rest.ptr);
+
+        if (slice_equal(slice_make(rest.ptr, len), buf_bytes(&one))) {
+            buf_finish(&one);
+            return;
+        }
+        len += comma != NULL;
+        rest = slice_make(rest.ptr + len, rest.len - len);
+    }
+    buf_append_text(out, out->len == 0 ? "" : ",");
+    buf_append(out, buf_bytes(&one));
+    buf_finish(&one);
+}
+
+/* Where clients connect to a member. port is empty if its line does not say. */
+struct client_end {
+    struct slice host, port;
+    uint64_t number;
+    bool observer;
+};
+
+/* "server.1=host:2888:3888:participant;2181", or ";address:2181" at its end. */
+static struct client_end read_end(const char *line, size_t len)
+{
+    const char *host = memchr(line, '=', len);
+    const char *client = memchr(line, ';', len);
+    const char *port, *end = line + len;
+    struct client_end found = {0};
+
+    if (host == NULL) {
+        return found;
+    }
+    found.number = strtoull(line + strlen("server."), NULL, 10);
+    found.observer = memmem(host, len - (size_t)(host - line), ":observer",
+                            strlen(":observer")) != NULL;
+    found.host = take_host(host + 1);
+    if (client == NULL || client < host) {
+        return found;
+    }
+    client++;
+    port = memrchr(client, ':', (size_t)(end - client));
+    if (port != NULL && !is_any_address(take_host(client))) {
+        found.host = take_host(client);
+    }
+    port = port == NULL ? client : port + 1;
+    found.port = slice_make(port, (size_t)(end - port));
+    return found;
+}
+
+/* False: there are no more. */
+static bool next_server(const char **text, struct client_end *end)
+{
+    while (**text != '\0') {
+        const char *line = *text;
+        size_t len = strcspn(line, "\r\n");
+
+        *text += len;
+        *text += strspn(*text, "\r\n");
+        if (strncmp(line, "server.", 7) == 0) {
+            *end = read_end(line, len);
+            if (end->host.len > 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* The port of the given server with this name, else of the first one. */
+static uint16_t find_port(const struct host_name *names, size_t count,
+                          struct slice host)
+{
+    if (host.len > 2 && host.ptr[0] == '[') {
+        host = slice_make(host.ptr + 1, host.len - 2);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (slice_equal_text(host, names[i].name)) {
+            return names[i].port;
+        }
+    }
+    return names[0].port;
+}
+
+static bool has_given_port(const char *text, const struct host_name *names,
+                           size_t count)
+{
+    struct client_end end;
+    char port[8];
+
+    while (next_server(&text, &end)) {
+        for (size_t i = 0; i < count; i++) {
+            (void)snprintf(port, sizeof(port), "%u", (unsigned)names[i].port);
+            if (slice_equal_text(end.port, port)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static size_t count_hosts(struct slice hosts)
+{
+    size_t count = hosts.len > 0;
+
+    for (size_t i = 0; i < hosts.len; i++) {
+        count += hosts.ptr[i] == ',';
+    }
+    return count;
+}
+
+size_t members_clients(const char *text, const char *given, bool tls,
+                       struct buf *out)
+{
+    const struct host_name *names;
+    struct client_end end;
+    struct hosts *hosts;
+    const char *reason;
+    char here[300];
+    size_t count, members = 0;
+    bool whole = true, own_ports;
+
+    if (hosts_create(given, true, 0, &hosts, &reason) != 0) {
+        buf_append_text(out, given);
+        return 0;
+    }
+    names = hosts_names(hosts, &count);
+    own_ports = !tls || has_given_port(text, names, count);
+    (void)snprintf(here, sizeof(here),
+                   strchr(names[0].name, ':') != NULL ? "[%s]" : "%s",
+                   names[0].name);
+    for (; next_server(&text, &end); members++) {
+        char port[8];
+
+        if (end.port.len == 0 || !own_ports) {
+            (void)snprintf(port, sizeof(port), "%u",
+                           (unsigned)find_port(names, count, end.host));
+            end.port = slice_from_text(port);
+            whole = false;
+        }
+        /* Only its own machine reaches 0.0.0.0: that is the server that has
+         * answered, or else its address is not known. */
+        append_address(
+            out, is_any_address(end.host) ? slice_from_text(here) : end.host,
+            end.port);
+    }
+    /* A single server has no members, and a chroot hides the list. */
+    if (out->len == 0 || (!whole && count_hosts(buf_bytes(out)) <= count)) {
+        buf_clear(out);
+        buf_append_text(out, given);
+    }
+    hosts_destroy(hosts);
+    return members;
+}
+
+uint64_t members_number(const char *text, const char *address)
+{
+    const char *colon = strrchr(address, ':');
+    size_t same_host = 0;
+    uint64_t number = 0;
+    struct client_end end;
+
+    while (colon != NULL && next_server(&text, &end)) {
+        if (!slice_equal(end.host,
+                         slice_make(address, (size_t)(colon - address)))) {
+            continue;
+        }
+        if (slice_equal_text(end.port, colon + 1)) {
+            return end.number;
+        }
+        number = end.number;
+        same_host++;
+    }
+    return same_host == 1 ? number : 0;
+}
+
+bool members_have_address(const char *text, const char *address)
+{
+    const char *colon = strrchr(address, ':');
+    struct client_end end;
+
+    while (colon != NULL && next_server(&text, &end)) {
+        if (slice_equal_text(end.port, colon + 1) &&
+            (is_any_address(end.host) ||
+             slice_equal(end.host,
+                         slice_make(address, (size_t)(colon - address))))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+size_t members_voters(const char *text)
+{
+    size_t voters = 0;
+    struct client_end end;
+
+    if (strstr(text, "group.") != NULL || strstr(text, "weight.") != NULL) {
+        return 0;
+    }
+    while (next_server(&text, &end)) {
+        voters += !end.observer;
+    }
+    return voters;
+}

@@ -1,0 +1,85 @@
+/* Hashes passwords as ZooKeeper's scheme digest does. */
+#include "client-lib/admin/password.h"
+
+#include <openssl/evp.h>
+#include <string.h>
+
+#include "base/base64.h"
+#include "base/mem.h"
+
+#define SHA1_SIZE 20
+
+/* Returns the decoded size of the secret in USER:SECRET, or 0 if the secret is
+ * not base64. */
+static size_t decoded_size(const char *id)
+{
+    const char *colon = strrchr(id, ':');
+    struct buf hash = {0};
+    size_t size =
+        colon != NULL && base64_decode(&hash, slice_from_text(colon + 1))
+            ? hash.len
+            : 0;
+
+    buf_wipe(&hash);
+    return size;
+}
+
+bool password_resembles_long_hash(const struct corral_acl *entry)
+{
+    size_t size =
+        strcmp(entry->scheme, "digest") == 0 ? decoded_size(entry->id) : 0;
+    const char *secret;
+
+    if (size != 224 / 8 && size != 256 / 8 && size != 384 / 8 &&
+        size != 512 / 8) {
+        return false;
+    }
+    /* Treat a hexadecimal string as a password, even though it is also valid
+     * base64. */
+    secret = strrchr(entry->id, ':') + 1;
+    return secret[strspn(secret, "0123456789abcdefABCDEF")] != '\0';
+}
+
+const char *password_hash_login(const char *login, struct buf *id)
+{
+    const char *colon = strchr(login, ':');
+    uint8_t hash[SHA1_SIZE];
+
+    if (colon == NULL) {
+        return "an id of digest is USER:PASSWORD, or USER: and its hash";
+    }
+    if (EVP_Digest(login, strlen(login), hash, NULL, EVP_sha1(), NULL) != 1) {
+        return "OpenSSL has no SHA-1 on this machine, which hashes passwords";
+    }
+    buf_append(id, slice_make(login, (size_t)(colon + 1 - login)));
+    base64_encode(id, slice_make(hash, sizeof(hash)));
+    return NULL;
+}
+
+const char *password_hash(const struct corral_acl *entry, struct buf *id)
+{
+    if (strcmp(entry->scheme, "digest") != 0 ||
+        decoded_size(entry->id) == SHA1_SIZE) {
+        buf_append_text(id, entry->id);
+        return NULL;
+    }
+    if (strcmp(strchrnul(entry->id, ':'), ":x") == 0) {
+        return "servers show x for passwords that they hide: write the "
+               "password there, or auth::cdrwa for that of --auth";
+    }
+    return password_hash_login(entry->id, id);
+}
+
+bool password_is_empty(const struct corral_acl *entry)
+{
+    char *login = text_printf("%.*s:", (int)strcspn(entry->id, ":"), entry->id);
+    const struct corral_acl plain = {.scheme = "digest", .id = login};
+    struct buf id = {0};
+    bool empty = strcmp(entry->scheme, "digest") == 0 &&
+                 password_hash(&plain, &id) == NULL &&
+                 strcmp(buf_text(&id), entry->id) == 0;
+
+    buf_finish(&id);
+    mem_free(login);
+    return empty;
+}

@@ -1,0 +1,197 @@
+/* Asks each server of an ensemble for a report of its own. */
+#include "client-lib/admin/reports.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/admin/servers.h"
+#include "io/thread.h"
+
+#define TRIES 5 /* to read pages of a list that changes */
+
+struct question {
+    const struct server_access *access;
+    report_fn *ask;
+    const void *arg;
+    struct report *report;
+};
+
+struct query {
+    enum zk_op op;
+    const char *text;
+};
+
+static int ask_pages(struct corral *client, const void *arg,
+                     struct report *report)
+{
+    const struct query *query = arg;
+    struct buf *lines = &report->lines;
+    char *after = NULL;
+    int code;
+
+    do {
+        struct corral_result *result = NULL;
+
+        code =
+            client_report_wait(client, query->op, query->text, after, &result);
+        mem_free(after);
+        after = NULL;
+        if (code == CORRAL_OK) {
+            buf_append(lines, slice_make(result->data, result->data_len));
+            after = result->path == NULL ? NULL : mem_copy_text(result->path);
+        }
+        corral_result_free(result);
+    } while (after != NULL);
+    return code;
+}
+
+/* warning: the client's last one. */
+static void explain(struct report *report, const char *warning)
+{
+    const char *why = warning;
+
+    switch (report->code) {
+        case CORRAL_OK:
+            why = "";
+            break;
+        case CORRAL_UNIMPLEMENTED:
+            why = "it cannot answer that: it is Apache's, or of an older "
+                  "release";
+            break;
+        case CORRAL_NO_AUTH:
+            why = "not authorised: it answers only administrators";
+            break;
+        default:
+            if (warning[0] == '\0') {
+                why = corral_code_text(report->code);
+            }
+            break;
+    }
+    (void)snprintf(report->why, sizeof(report->why), "%s", why);
+}
+
+static void *ask_server(void *arg)
+{
+    const struct question *question = arg;
+    struct report *report = question->report;
+    struct server_client opened;
+
+    if (report->code != CORRAL_OK) {
+        return NULL;
+    }
+    server_client_open(question->access, report->server, &opened);
+    report->code = opened.code;
+    if (opened.code == CORRAL_OK) {
+        int tries = 0;
+
+        report->session = corral_session(opened.client).id;
+        do {
+            buf_clear(&report->lines);
+            report->code = question->ask(opened.client, question->arg, report);
+        } while (report->code == CORRAL_OPERATION_TIMEOUT && ++tries < TRIES);
+    }
+    server_client_close(&opened);
+    explain(report, opened.why);
+    return NULL;
+}
+
+/* One that has not answered a word is not asked for more. */
+static void begin_report(struct report *report, const struct server *server)
+{
+    (void)snprintf(report->server, sizeof(report->server), "%s",
+                   server->address);
+    if (!server->state.answered) {
+        report->code = CORRAL_CONNECTION_LOSS;
+        (void)snprintf(report->why, sizeof(report->why), "%s",
+                       server->state.problem);
+    }
+}
+
+int reports_ask_each(const struct server_access *access, report_fn *ask,
+                     const void *arg, struct reports *reports, const char **why)
+{
+    struct question *questions;
+    struct servers servers;
+    int err = servers_ask(access, NULL, &servers, why);
+
+    *reports = (struct reports){0};
+    if (err != 0) {
+        return err;
+    }
+    reports->count = servers.count - servers.newcomers;
+    reports->missing = servers.missing;
+    reports->items = MEM_ARRAY(struct report, reports->count + 1);
+    questions = MEM_ARRAY(struct question, reports->count + 1);
+    for (size_t i = 0; i < reports->count; i++) {
+        begin_report(&reports->items[i], &servers.items[i]);
+        questions[i] = (struct question){.access = access,
+                                         .ask = ask,
+                                         .arg = arg,
+                                         .report = &reports->items[i]};
+    }
+    thread_each(ask_server, questions, reports->count, sizeof(*questions));
+    mem_free(questions);
+    servers_finish(&servers);
+    return 0;
+}
+
+int reports_ask(const struct server_access *access, enum zk_op op,
+                const char *query, struct reports *reports, const char **why)
+{
+    return reports_ask_each(access, ask_pages, &(struct query){op, query},
+                            reports, why);
+}
+
+void reports_finish(struct reports *reports)
+{
+    for (size_t i = 0; i < reports->count; i++) {
+        buf_finish(&reports->items[i].lines);
+    }
+    mem_free(reports->items);
+    *reports = (struct reports){0};
+}
+
+int reports_code(const struct reports *reports)
+{
+    int code = CORRAL_CONNECTION_LOSS;
+
+    for (size_t i = 0; i < reports->count; i++) {
+        int next = reports->items[i].code;
+
+        if (next == CORRAL_OK) {
+            return CORRAL_OK;
+        }
+        if (next == CORRAL_NO_AUTH || code == CORRAL_CONNECTION_LOSS) {
+            code = next;
+        }
+    }
+    return code;
+}
+
+bool reports_are_whole(const struct reports *reports)
+{
+    bool whole = reports->missing == 0;
+
+    for (size_t i = 0; i < reports->count; i++) {
+        whole &= reports->items[i].code == CORRAL_OK;
+    }
+    return whole;
+}
+
+void reports_json(const struct reports *reports, struct json *json)
+{
+    json_bool(json, "whole", reports_are_whole(reports));
+    json_int(json, "missing", (int64_t)reports->missing);
+    json_open(json, "servers", '[');
+    for (size_t i = 0; i < reports->count; i++) {
+        const struct report *report = &reports->items[i];
+
+        json_open(json, NULL, '{');
+        json_text(json, "server", report->server);
+        json_text(json, "problem",
+                  report->code == CORRAL_OK ? NULL : report->why);
+        json_close(json, '}');
+    }
+    json_close(json, ']');
+}

@@ -1,0 +1,85 @@
+/* A short session to ask servers something. */
+#include "client-lib/admin/server_client.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+
+#define SESSION_MS 10000
+
+void own_access_init(struct own_access *own,
+                     const struct corral_options *options, int timeout_ms)
+{
+    struct corral_options *client = &own->access.client;
+    const char **const texts[] = {
+        &client->hosts,       &client->tls_ca,        &client->tls_cert,
+        &client->tls_key,     &client->tls_password,  &client->sasl,
+        &client->sasl_user,   &client->sasl_password, &client->sasl_service,
+        &client->sasl_keytab,
+    };
+
+    _Static_assert(sizeof(texts) / sizeof(*texts) ==
+                       sizeof(own->texts) / sizeof(*own->texts),
+                   "one place for each");
+    *own = (struct own_access){
+        .access = {.client = *options, .timeout_ms = timeout_ms}};
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
+        if (*texts[i] != NULL) {
+            own->texts[i] = mem_copy_text(*texts[i]);
+            *texts[i] = own->texts[i];
+        }
+    }
+}
+
+void own_access_finish(struct own_access *own)
+{
+    for (size_t i = 0; i < sizeof(own->texts) / sizeof(*own->texts); i++) {
+        mem_free(own->texts[i]);
+    }
+}
+
+/* Keeps the client's last warning, up to the first semicolon. */
+static void keep_why(void *arg, enum corral_log_level level, const char *line)
+{
+    struct server_client *opened = arg;
+
+    (void)level;
+    (void)snprintf(opened->why, sizeof(opened->why), "%.*s",
+                   (int)strcspn(line, ";"), line);
+}
+
+void server_client_open(const struct server_access *access, const char *hosts,
+                        struct server_client *opened)
+{
+    struct corral_options options = access->client;
+
+    *opened = (struct server_client){0};
+    options.hosts = hosts;
+    options.timeout_ms = SESSION_MS;
+    options.base = NULL;
+    options.listener = NULL;
+    options.read_only = true;
+    options.log = keep_why;
+    options.log_arg = opened;
+    opened->code = corral_open(&options, &opened->client);
+    if (opened->code != CORRAL_OK) {
+        opened->client = NULL;
+        keep_why(opened, CORRAL_LOG_ERROR, corral_reason());
+        return;
+    }
+    for (size_t i = 0; i < access->logins_count; i++) {
+        const struct server_login *login = &access->logins[i];
+
+        /* A failure ends the session: the next call says so. */
+        (void)corral_add_auth(opened->client, login->scheme, login->credentials,
+                              strlen(login->credentials), NULL, NULL);
+    }
+    opened->code = corral_connect_wait(opened->client, access->timeout_ms);
+}
+
+void server_client_close(struct server_client *opened)
+{
+    corral_close(opened->client);
+    opened->client = NULL;
+}

@@ -1,0 +1,578 @@
+/* Asks the servers of an ensemble how they are: "srvr", which Apache's servers
+ * always answer, "hlth", which ours do, and "mntr" for more. */
+#include "client-lib/admin/servers.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "client-lib/hosts.h"
+#include "client-lib/auth/secure.h"
+#include "client-lib/four_letter.h"
+#include "client-lib/admin/json.h"
+#include "client-lib/admin/members.h"
+#include "proto/frame.h"
+#include "io/thread.h"
+
+/* A server that is asked on a thread of its own, because those that are down
+ * take their time. */
+struct question {
+    struct server *server;
+    const struct host_name *name;
+    const struct secure *secure;
+    int timeout_ms;
+};
+
+static bool ask(const struct question *question, const char *word,
+                struct buf *answer, const char **why)
+{
+    bool came = word_ask_host(question->name, question->secure, word,
+                              question->timeout_ms, answer, why) == 0;
+
+    buf_append(answer, slice_make("", 1));
+    return came;
+}
+
+/* What to do when a server gives no answer. */
+static const char *advice_for_silence(const char *why)
+{
+    if (strncmp(why, "TLS: ", 5) != 0) {
+        return "see whether it runs (systemctl status corral) and how its log "
+               "ends; if its machine is lost: corral member replace";
+    }
+    return strstr(why, "expired") != NULL
+               ? "renew the certificate: docs/security.md, \"Renew a "
+                 "certificate\""
+               : "compare the certificates: docs/security.md, \"TLS for "
+                 "clients\"";
+}
+
+/* The lines of its answer that /zookeeper/config has, too. */
+static char *copy_members(const char *hlth)
+{
+    const char *members = strstr(hlth, "server.");
+
+    return members == NULL ? NULL : mem_copy_text(members);
+}
+
+/* Returns true if the server supports the four-letter command hlth. Other
+ * servers would interpret the command as the length of a huge packet and log a
+ * warning. */
+static bool knows_hlth(const struct question *question, const char *srvr)
+{
+    struct buf envi = {0};
+    const char *ignored;
+    bool knows;
+
+    if (strstr(srvr, "version: ") != NULL) {
+        return state_knows_hlth(srvr);
+    }
+    /* A server that does not serve clients reports its version only in envi. */
+    knows = ask(question, FRAME_VERSION_QUERY, &envi, &ignored) &&
+            state_knows_hlth((char *)envi.data);
+    buf_finish(&envi);
+    return knows;
+}
+
+static void *ask_server(void *arg)
+{
+    const struct question *question = arg;
+    struct server *server = question->server;
+    struct buf srvr = {0}, mntr = {0}, hlth = {0};
+    const char *why = "", *ignored;
+
+    if (!ask(question, "srvr", &srvr, &why)) {
+        state_read(&server->state, "", NULL, NULL);
+        server->state.answered = false;
+        (void)snprintf(
+            server->state.problem, sizeof(server->state.problem), "%s%s",
+            strncmp(why, "no answer", 9) == 0 ? "" : "no answer: ", why);
+        server->state.advice = advice_for_silence(why);
+        server->refused = strstr(why, errno_text(ECONNREFUSED)) != NULL;
+    } else {
+        bool more = ask(question, "mntr", &mntr, &ignored) &&
+                    strncmp((char *)mntr.data, "zk_", 3) == 0;
+        bool health = knows_hlth(question, (char *)srvr.data) &&
+                      ask(question, "hlth", &hlth, &ignored) &&
+                      strncmp((char *)hlth.data, "server\t", 7) == 0;
+
+        state_read(&server->state, (char *)srvr.data,
+                   more ? (char *)mntr.data : NULL,
+                   health ? (char *)hlth.data : NULL);
+        server->mntr_refused =
+            !more && !health && server->state.role[0] != '\0';
+        server->members = health ? copy_members((char *)hlth.data) : NULL;
+    }
+    buf_finish(&srvr);
+    buf_finish(&mntr);
+    buf_finish(&hlth);
+    return NULL;
+}
+
+/* Takes what another question has brought. */
+static bool take_answer(struct servers *earlier, struct server *server)
+{
+    for (size_t i = 0; i < earlier->count; i++) {
+        struct server *asked = &earlier->items[i];
+
+        if (strcmp(asked->address, server->address) == 0) {
+            *server = *asked;
+            server->members =
+                asked->members == NULL ? NULL : mem_copy_text(asked->members);
+            return true;
+        }
+    }
+    return false;
+}
+
+static void format_address(const struct host_name *name, char *text,
+                           size_t size)
+{
+    (void)snprintf(text, size,
+                   strchr(name->name, ':') != NULL ? "[%s]:%u" : "%s:%u",
+                   name->name, (unsigned)name->port);
+}
+
+/* Asks those that were not among the earlier ones. */
+static int ask_hosts(const char *hosts, const struct secure *secure,
+                     int timeout_ms, struct servers *earlier,
+                     struct servers *servers, const char **why)
+{
+    struct question *questions;
+    const struct host_name *names;
+    struct hosts *parsed;
+    size_t count = 0;
+    int err = hosts_create(hosts, true, 0, &parsed, why);
+
+    *servers = (struct servers){0};
+    if (err != 0) {
+        return err;
+    }
+    names = hosts_names(parsed, &servers->count);
+    servers->items = MEM_ARRAY(struct server, servers->count + 1);
+    questions = MEM_ARRAY(struct question, servers->count + 1);
+    for (size_t i = 0; i < servers->count; i++) {
+        struct server *server = &servers->items[i];
+
+        format_address(&names[i], server->address, sizeof(server->address));
+        if (!take_answer(earlier, server)) {
+            questions[count++] = (struct question){.server = server,
+                                                   .name = &names[i],
+                                                   .secure = secure,
+                                                   .timeout_ms = timeout_ms};
+        }
+    }
+    thread_each(ask_server, questions, count, sizeof(*questions));
+    mem_free(questions);
+    hosts_destroy(parsed);
+    return 0;
+}
+
+/* The zxid of the change that made them; 0: the members of a zoo.cfg. */
+static uint64_t members_version(const char *members)
+{
+    const char *version = strstr(members, "version=");
+
+    return version == NULL ? 0 : strtoull(version + 8, NULL, 16);
+}
+
+/* By the server that knows the last change; NULL: none has said. */
+static const char *find_members(const struct servers *servers)
+{
+    const char *found = NULL;
+
+    for (size_t i = 0; i < servers->count; i++) {
+        const char *members = servers->items[i].members;
+
+        if (members != NULL && (found == NULL || members_version(members) >
+                                                     members_version(found))) {
+            found = members;
+        }
+    }
+    return found;
+}
+
+/* Those that were not asked: by the number of members, or by the leader, which
+ * counts its voters, and may not be among those that were. */
+static size_t count_missing(const struct servers *servers, size_t members)
+{
+    bool leads = false;
+
+    for (size_t i = 0; i < servers->count; i++) {
+        const struct server_state *state = &servers->items[i].state;
+
+        leads |= strcmp(state->role, "leader") == 0 ||
+                 strcmp(state->role, "standalone") == 0;
+        if (state->voters > (int64_t)members) {
+            members = (size_t)state->voters;
+        }
+    }
+    if (members > servers->count) {
+        return members - servers->count;
+    }
+    return servers->serves && !leads && members == 0 ? 1 : 0;
+}
+
+/* By its number, too: it may have been named by another address. */
+static bool has_server(const struct servers *servers,
+                       const struct server *server)
+{
+    for (size_t i = 0; i < servers->count; i++) {
+        if (servers->items[i].state.number == server->state.number ||
+            strcmp(servers->items[i].address, server->address) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Moves those that were named and answered, but are no members: new machines,
+ * which are to be added or to replace another one. Gives how many. */
+static size_t take_newcomers(struct servers *named, struct servers *servers)
+{
+    struct server *all =
+        MEM_ARRAY(struct server, servers->count + named->count + 1);
+    size_t before = servers->count;
+
+    memcpy(all, servers->items, before * sizeof(*all));
+    mem_free(servers->items);
+    servers->items = all;
+    for (size_t i = 0; i < named->count; i++) {
+        struct server *server = &named->items[i];
+        struct server_state *state = &server->state;
+
+        if (state->number == 0 || has_server(servers, server)) {
+            continue;
+        }
+        if (state->role[0] != '\0') {
+            (void)snprintf(state->problem, sizeof(state->problem),
+                           "no member has this address");
+            state->advice = "if it is a new machine: corral member replace, or "
+                            "corral member add";
+        }
+        all[servers->count++] = *server;
+        server->members = NULL;
+    }
+    return servers->count - before;
+}
+
+/* Returns true if the connect string contains the address. */
+static bool is_named(const char *hosts, const char *address)
+{
+    const struct host_name *names;
+    struct hosts *parsed;
+    const char *why;
+    bool found = false;
+    size_t count;
+
+    if (hosts_create(hosts, true, 0, &parsed, &why) != 0) {
+        return false;
+    }
+    names = hosts_names(parsed, &count);
+    for (size_t i = 0; i < count; i++) {
+        char text[sizeof(((struct server *)NULL)->address)];
+
+        format_address(&names[i], text, sizeof(text));
+        found |= strcmp(text, address) == 0;
+    }
+    hosts_destroy(parsed);
+    return found;
+}
+
+/* Removes the servers whose client port was guessed incorrectly. The port is
+ * guessed when a member's configuration line has no client port. If the
+ * connection is refused although all members are running, the guess was wrong,
+ * and the member must be reported as unknown instead of failed. */
+static void drop_wrong_guesses(struct servers *servers, const char *hosts,
+                               const char *members)
+{
+    bool all_running = false;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < servers->count; i++) {
+        all_running |= state_sees_all_members(&servers->items[i].state);
+    }
+    for (size_t i = 0; i < servers->count; i++) {
+        const struct server *server = &servers->items[i];
+
+        if (!all_running || !server->refused ||
+            is_named(hosts, server->address) ||
+            members_have_address(members, server->address)) {
+            servers->items[kept++] = *server;
+        }
+    }
+    servers->count = kept;
+}
+
+static void judge_servers(struct servers *servers, const char *members,
+                          size_t members_count)
+{
+    struct server_state *states =
+        MEM_ARRAY(struct server_state, servers->count + 1);
+
+    for (size_t i = 0; i < servers->count; i++) {
+        states[i] = servers->items[i].state;
+        if (states[i].number == 0) {
+            states[i].number =
+                members_number(members, servers->items[i].address);
+        }
+    }
+    servers->serves = state_judge(states, servers->count);
+    servers->refuses_writes = state_refuses_writes(states, servers->count);
+    servers->missing =
+        count_missing(servers, members_count + servers->newcomers);
+    if (servers->missing > 0) {
+        state_find_absent(states, servers->count);
+    }
+    servers->healthy = true;
+    servers->voters = members_voters(members);
+    for (size_t i = 0; i < servers->count; i++) {
+        servers->items[i].state = states[i];
+        servers->limits_open |= states[i].limits_open;
+        servers->healthy &= states[i].problem[0] == '\0';
+        servers->voters_up += i < servers->count - servers->newcomers &&
+                              (strcmp(states[i].role, "leader") == 0 ||
+                               strcmp(states[i].role, "follower") == 0);
+    }
+    servers->whole = servers->healthy && servers->missing == 0;
+    mem_free(states);
+}
+
+void servers_finish(struct servers *servers)
+{
+    for (size_t i = 0; i < servers->count; i++) {
+        mem_free(servers->items[i].members);
+    }
+    mem_free(servers->items);
+    *servers = (struct servers){0};
+}
+
+/* Takes the members that a server knows by a later change than known. */
+static bool learn_members(const struct servers *servers, char **known)
+{
+    const char *found = find_members(servers);
+
+    if (found == NULL || ((*known)[0] != '\0' &&
+                          members_version(found) <= members_version(*known))) {
+        return false;
+    }
+    mem_free(*known);
+    *known = mem_copy_text(found);
+    return true;
+}
+
+/* Has an ensemble's server answered that has clients? */
+static bool may_have_members(const struct servers *servers)
+{
+    bool serves = false;
+
+    for (size_t i = 0; i < servers->count; i++) {
+        const char *role = servers->items[i].state.role;
+
+        if (strcmp(role, "standalone") == 0) {
+            return false;
+        }
+        serves |= role[0] != '\0' && strcmp(role, "looking") != 0;
+    }
+    return serves;
+}
+
+/* Those of Apache and of older releases have the members in a node. */
+static bool read_members(const struct server_access *access,
+                         const struct servers *servers, char **known)
+{
+    struct corral_result *result = NULL;
+    struct server_client opened;
+    struct buf members = {0};
+    char *hosts;
+
+    if (!may_have_members(servers)) {
+        return false;
+    }
+    hosts = mem_copy_text(access->client.hosts);
+    hosts[strcspn(hosts, "/")] = '\0';
+    server_client_open(access, hosts, &opened);
+    if (opened.code == CORRAL_OK &&
+        corral_get_wait(opened.client, "/zookeeper/config", NULL, &result) ==
+            CORRAL_OK) {
+        buf_append(&members, slice_make(result->data, result->data_len));
+        mem_free(*known);
+        *known = mem_copy_text(buf_text(&members));
+    }
+    corral_result_free(result);
+    server_client_close(&opened);
+    buf_finish(&members);
+    mem_free(hosts);
+    return (*known)[0] != '\0';
+}
+
+static int ask_all(const struct server_access *access,
+                   const struct secure *secure, const char *members,
+                   struct servers *servers, const char **why)
+{
+    const char *hosts = access->client.hosts;
+    char *known = mem_copy_text(members == NULL ? "" : members);
+    bool by_name = known[0] == '\0';
+    struct servers named = {0};
+    bool learned = true;
+    size_t count = 0;
+    int err = 0;
+
+    *servers = (struct servers){0};
+    if (by_name) { /* those that are named know the others */
+        err =
+            ask_hosts(hosts, secure, access->timeout_ms, &named, servers, why);
+        learned = err == 0 &&
+                  (learn_members(servers, &known) ||
+                   (members == NULL && read_members(access, servers, &known)));
+    }
+    while (learned) {
+        struct servers earlier = *servers;
+        struct buf all = {0};
+
+        learned = false;
+        count = members_clients(known, hosts, secure != NULL, &all);
+        if (earlier.items == NULL ||
+            !slice_equal_text(buf_bytes(&all), hosts)) {
+            err = ask_hosts(buf_text(&all), secure, access->timeout_ms,
+                            &earlier, servers, why);
+            learned = err == 0 && learn_members(servers, &known);
+            if (by_name && named.items == NULL) {
+                named = earlier;
+            } else {
+                servers_finish(&earlier);
+            }
+        }
+        buf_finish(&all);
+    }
+    if (err == 0) {
+        drop_wrong_guesses(servers, hosts, known);
+        servers->newcomers = take_newcomers(&named, servers);
+        judge_servers(servers, known, count);
+    }
+    servers_finish(&named);
+    mem_free(known);
+    return err;
+}
+
+int servers_ask(const struct server_access *access, const char *members,
+                struct servers *servers, const char **why)
+{
+    struct secure *secure;
+    int err;
+
+    *servers = (struct servers){0};
+    if (secure_create(&access->client, &secure) != CORRAL_OK) {
+        return ERR_IO;
+    }
+    err = ask_all(access, secure, members, servers, why);
+    secure_release(secure);
+    return err;
+}
+
+/* ---- as JSON ------------------------------------------------------------- */
+
+static void put_text(struct json *json, const char *key, const char *text)
+{
+    json_text(json, key, text[0] == '\0' ? NULL : text);
+}
+
+static void put_number(struct json *json, const char *key, int64_t value)
+{
+    if (value == STATE_UNKNOWN) {
+        json_null(json, key);
+    } else {
+        json_int(json, key, value);
+    }
+}
+
+static void put_history(struct json *json, const struct server_history *history)
+{
+    if (history->state[0] == '\0') {
+        json_null(json, "history");
+        return;
+    }
+    json_open(json, "history", '{');
+    json_text(json, "state", history->state);
+    put_text(json, "reason", history->reason);
+    put_number(json, "bytes", history->bytes);
+    put_number(json, "max_bytes", history->bytes_max);
+    put_number(json, "since", history->since);
+    if (history->since == STATE_UNKNOWN) {
+        json_null(json, "first");
+    } else {
+        json_hex(json, "first", (int64_t)history->first);
+    }
+    json_open(json, "gaps", '[');
+    for (size_t i = 0; i < history->gaps_count; i++) {
+        json_open(json, NULL, '{');
+        json_hex(json, "from", (int64_t)history->gaps[i].from);
+        json_hex(json, "to", (int64_t)history->gaps[i].to);
+        json_int(json, "ended", history->gaps[i].ended);
+        json_close(json, '}');
+    }
+    json_close(json, ']');
+    json_close(json, '}');
+}
+
+static void put_server(struct json *json, const struct server *server)
+{
+    const struct server_state *state = &server->state;
+    char zxid[24] = "";
+
+    if (state->role[0] != '\0') {
+        (void)snprintf(zxid, sizeof(zxid), "0x%llx",
+                       (unsigned long long)state->zxid);
+    }
+    json_open(json, NULL, '{');
+    json_text(json, "server", server->address);
+    put_number(json, "number",
+               state->number == 0 ? STATE_UNKNOWN : (int64_t)state->number);
+    put_text(json, "role", state->role);
+    put_text(json, "problem", state->problem);
+    put_text(json, "warning", state->warning);
+    json_text(json, "advice", state->advice);
+    put_text(json, "version", state->version);
+    put_text(json, "zxid", zxid);
+    put_number(json, "lag", state->lag);
+    put_number(json, "voters", state->voters);
+    put_number(json, "connections", state->connections);
+    put_number(json, "outstanding", state->outstanding);
+    put_number(json, "received", state->received);
+    put_number(json, "nodes", state->nodes);
+    put_number(json, "watches", state->watches);
+    put_number(json, "ephemerals", state->ephemerals);
+    put_number(json, "data_bytes", state->data_bytes);
+    put_number(json, "disk_free_bytes", state->disk_free_bytes);
+    put_number(json, "certificate_days", state->certificate_days);
+    if (state->latency_ms < 0) {
+        json_null(json, "latency_ms");
+    } else {
+        json_double(json, "latency_ms", state->latency_ms);
+    }
+    put_history(json, &state->history);
+    json_close(json, '}');
+}
+
+void servers_json(const struct servers *servers, struct json *json)
+{
+    json_open(json, NULL, '{');
+    json_bool(json, "serves", servers->serves);
+    json_bool(json, "whole", servers->whole);
+    json_int(json, "missing", (int64_t)servers->missing);
+    put_number(json, "voters",
+               servers->voters == 0 ? STATE_UNKNOWN : (int64_t)servers->voters);
+    json_int(json, "voters_up", (int64_t)servers->voters_up);
+    json_bool(json, "refuses_writes", servers->refuses_writes);
+    json_bool(json, "limits_open", servers->limits_open);
+    json_open(json, "servers", '[');
+    for (size_t i = 0; i < servers->count; i++) {
+        put_server(json, &servers->items[i]);
+    }
+    json_close(json, ']');
+    json_close(json, '}');
+}

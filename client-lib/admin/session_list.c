@@ -1,0 +1,260 @@
+/* The sessions of an ensemble. Each server knows the clients that are connected
+ * to it, and the leader the other sessions. */
+#include "client-lib/admin/session_list.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cJSON.h>
+
+#include "base/mem.h"
+#include "client-lib/admin/json.h"
+
+#define SERVER_SHIFT \
+    56 /* a session's id begins with its first server's number */
+
+bool session_id_parse(const char *text, int64_t *id)
+{
+    const char *digits = strncmp(text, "0x", 2) == 0 ? text + 2 : text;
+    size_t len = strspn(digits, "0123456789abcdefABCDEF");
+
+    if (len == 0 || len > 16 || digits[len] != '\0') {
+        return false;
+    }
+    *id = (int64_t)strtoull(digits, NULL, 16);
+    return *id != 0;
+}
+
+static int64_t number_of(const cJSON *object, const char *key)
+{
+    return (int64_t)json_get_number(object, key, SESSION_UNKNOWN);
+}
+
+static char *name_ids(const cJSON *ids)
+{
+    struct buf who = {0};
+    const cJSON *id;
+
+    cJSON_ArrayForEach(id, ids)
+    {
+        const char *scheme = json_get_text(id, "scheme");
+        const char *name = json_get_text(id, "id");
+
+        buf_printf(&who, "%s%s%s%s", who.len == 0 ? "" : " ",
+                   scheme == NULL ? "" : scheme,
+                   name == NULL || name[0] == '\0' ? "" : ":",
+                   name == NULL ? "" : name);
+    }
+    return buf_text(&who);
+}
+
+/* The server that a session was last connected to; NULL: not among them. */
+static const struct report *find_owner(const struct reports *reports,
+                                       int64_t number)
+{
+    for (size_t i = 0; i < reports->count; i++) {
+        const struct report *report = &reports->items[i];
+
+        if (report->session != 0 &&
+            (int64_t)((uint64_t)report->session >> SERVER_SHIFT) == number) {
+            return report;
+        }
+    }
+    return NULL;
+}
+
+static void take_session(const struct session_list *list,
+                         const struct report *report, const cJSON *object,
+                         struct listed_session *session)
+{
+    const char *id = json_get_text(object, "session");
+    const cJSON *owner = json_get(object, "owner");
+
+    *session = (struct listed_session){
+        .id = id == NULL ? 0 : (int64_t)strtoull(id, NULL, 16),
+        .local = cJSON_IsTrue(json_get(object, "local")),
+        .address = json_get_text(object, "address"),
+        .port = number_of(object, "port"),
+        .timeout_ms = number_of(object, "timeout_ms"),
+        .ephemerals = number_of(object, "ephemerals"),
+        .watches = number_of(object, "watches"),
+        .connected_ms = number_of(object, "connected_ms"),
+        .heard_ms = number_of(object, "heard_ms"),
+        .ends_ms = number_of(object, "ends_ms"),
+        .ids = json_get(object, "ids"),
+    };
+    session->who = name_ids(session->ids);
+    if (owner == NULL) {
+        session->server = report->server;
+        session->ends_ms = SESSION_UNKNOWN;
+    } else if (owner->valuedouble > 0) {
+        const struct report *last =
+            find_owner(&list->reports, (int64_t)owner->valuedouble);
+
+        session->maybe_connected = last == NULL || last->code != CORRAL_OK;
+    }
+}
+
+static bool has_asked(const struct reports *reports, int64_t id)
+{
+    for (size_t i = 0; i < reports->count; i++) {
+        if (reports->items[i].session == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void take_report(struct session_list *list, struct report *report)
+{
+    char *rest = buf_text(&report->lines);
+    char *line;
+
+    while ((line = strsep(&rest, "\n")) != NULL && *line != '\0') {
+        cJSON *object = cJSON_Parse(line);
+
+        if (object == NULL) {
+            continue;
+        }
+        take_session(list, report, object, &list->items[list->count]);
+        list->parsed[list->parsed_count++] = object;
+        if (has_asked(&list->reports, list->items[list->count].id)) {
+            mem_free(list->items[list->count].who);
+        } else {
+            list->count++;
+        }
+    }
+}
+
+/* By id; of the same one that with more knowledge first: it may have moved
+ * while the servers were asked. */
+static int compare(const void *a, const void *b)
+{
+    const struct listed_session *x = a, *y = b;
+
+    if (x->id != y->id) {
+        return (uint64_t)x->id < (uint64_t)y->id ? -1 : 1;
+    }
+    if ((x->server == NULL) != (y->server == NULL)) {
+        return x->server != NULL ? -1 : 1;
+    }
+    return x->connected_ms < y->connected_ms   ? -1
+           : x->connected_ms > y->connected_ms ? 1
+                                               : 0;
+}
+
+static void drop_doubles(struct session_list *list)
+{
+    size_t kept = 0;
+
+    if (list->count > 0) {
+        qsort(list->items, list->count, sizeof(*list->items), compare);
+    }
+    for (size_t i = 0; i < list->count; i++) {
+        if (kept > 0 && list->items[kept - 1].id == list->items[i].id) {
+            mem_free(list->items[i].who);
+        } else {
+            list->items[kept++] = list->items[i];
+        }
+    }
+    list->count = kept;
+}
+
+static size_t count_lines(const struct reports *reports)
+{
+    size_t count = 1;
+
+    for (size_t i = 0; i < reports->count; i++) {
+        const struct buf *lines = &reports->items[i].lines;
+
+        for (size_t k = 0; k < lines->len; k++) {
+            count += lines->data[k] == '\n';
+        }
+    }
+    return count;
+}
+
+void session_list_make(struct reports *reports, struct session_list *list)
+{
+    size_t room = count_lines(reports);
+
+    *list = (struct session_list){
+        .reports = *reports,
+        .items = MEM_ARRAY(struct listed_session, room),
+        .parsed = MEM_ARRAY(struct cJSON *, room),
+        .whole = reports->missing == 0,
+    };
+    *reports = (struct reports){0};
+    for (size_t i = 0; i < list->reports.count; i++) {
+        struct report *report = &list->reports.items[i];
+
+        list->whole &= report->code == CORRAL_OK;
+        take_report(list, report);
+    }
+    drop_doubles(list);
+}
+
+void session_list_finish(struct session_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        mem_free(list->items[i].who);
+    }
+    for (size_t i = 0; i < list->parsed_count; i++) {
+        cJSON_Delete(list->parsed[i]);
+    }
+    mem_free(list->items);
+    mem_free(list->parsed);
+    reports_finish(&list->reports);
+    *list = (struct session_list){0};
+}
+
+static void put_number(struct json *json, const char *key, int64_t value)
+{
+    if (value == SESSION_UNKNOWN) {
+        json_null(json, key);
+    } else {
+        json_int(json, key, value);
+    }
+}
+
+void session_list_client_json(const struct listed_session *session,
+                              struct json *json)
+{
+    static const struct listed_session unknown = {.maybe_connected = true};
+    const cJSON *id;
+
+    session = session == NULL ? &unknown : session;
+    if (session->maybe_connected) {
+        json_null(json, "connected");
+    } else {
+        json_bool(json, "connected", session->server != NULL);
+    }
+    json_text(json, "server", session->server);
+    json_text(json, "address", session->address);
+    put_number(json, "port", session->port);
+    json_open(json, "ids", '[');
+    cJSON_ArrayForEach(id, session->ids)
+    {
+        json_open(json, NULL, '{');
+        json_text(json, "scheme", json_get_text(id, "scheme"));
+        json_text(json, "id", json_get_text(id, "id"));
+        json_close(json, '}');
+    }
+    json_close(json, ']');
+}
+
+void session_list_json(const struct listed_session *session, struct json *json)
+{
+    json_open(json, NULL, '{');
+    json_hex(json, "session", session->id);
+    session_list_client_json(session, json);
+    put_number(json, "ephemerals", session->ephemerals);
+    put_number(json, "watches", session->watches);
+    put_number(json, "connected_ms", session->connected_ms);
+    put_number(json, "heard_ms", session->heard_ms);
+    put_number(json, "timeout_ms", session->timeout_ms);
+    put_number(json, "ends_ms", session->ends_ms);
+    json_bool(json, "local", session->local);
+    json_close(json, '}');
+}

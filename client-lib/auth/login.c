@@ -1,0 +1,119 @@
+/* SASL on a new connection: between the session's handshake and everything
+ * else. Each step is a blocking job. */
+#include <stdio.h>
+
+#include "base/clock.h"
+#include "client-lib/blocking_job.h"
+#include "client-lib/client.h"
+#include "client-lib/auth/sasl.h"
+
+static void begin_turn(struct corral *client, struct slice token)
+{
+    struct login *login = &client->conn.link.login;
+    struct blocking_work work = sasl_work(login->sasl, token);
+
+    login->sasl = NULL;
+    login->turn = blocking_job_start(client, &work);
+    if (login->turn == NULL) {
+        conn_break(client, "no thread for SASL");
+    }
+}
+
+void login_begin(struct corral *client)
+{
+    struct conn *conn = &client->conn;
+    struct link *link = &conn->link;
+    char text[HOST_TEXT_SIZE];
+
+    conn->phase = CONN_LOGIN;
+    /* The session must live when it is done. */
+    link->attempt_until_ms = clock_boot_ms() + corral_timeout_ms(client) / 3;
+    link->login.sasl = sasl_create(
+        conn->user, host_address_name(hosts_last(conn->search.hosts), text));
+    begin_turn(client, slice_make("", 0));
+}
+
+static void send_token(struct corral *client, struct slice token)
+{
+    struct client_request request = {.op = ZK_OP_SASL, .token.token = token};
+
+    request.xid = client_next_xid(client);
+    client->conn.link.login.xid = request.xid;
+    client_request_encode(&request, &client->conn.link.urgent);
+}
+
+void login_end(struct login *login)
+{
+    blocking_job_destroy(login->turn);
+    sasl_destroy(login->sasl);
+    *login = (struct login){0};
+}
+
+void login_tick(struct corral *client)
+{
+    struct search *search = &client->conn.search;
+    struct login *login = &client->conn.link.login;
+    enum sasl_turn result;
+    struct slice token;
+
+    if (login->turn == NULL || !blocking_job_is_done(login->turn)) {
+        return;
+    }
+    result =
+        sasl_work_result(blocking_job_arg(login->turn), &login->sasl, &token);
+    switch (result) {
+        case SASL_TURN_MORE:
+        case SASL_TURN_LAST:
+            login->last = result == SASL_TURN_LAST;
+            send_token(client, token);
+            break;
+        case SASL_TURN_DONE:
+            login_end(login);
+            handshake_done(client);
+            return;
+        case SASL_TURN_FAILED:
+            (void)snprintf(search->reason_text, sizeof(search->reason_text),
+                           "SASL: %s", sasl_reason(login->sasl));
+            conn_break(client, search->reason_text);
+            return;
+    }
+    blocking_job_destroy(login->turn);
+    login->turn = NULL;
+}
+
+static void refuse(struct corral *client, const char *reason)
+{
+    client_log(client, CORRAL_LOG_WARN, "SASL was refused: %s", reason);
+    client_set_failure(client, "SASL authentication failed", reason);
+    conn_end(client, CORRAL_STATE_AUTH_FAILED, CORRAL_AUTH_FAILED);
+}
+
+void login_answer(struct corral *client, struct slice frame)
+{
+    struct login *login = &client->conn.link.login;
+    struct zk_reply_header header;
+    struct client_reply reply;
+
+    if (client_reply_header_decode(frame, &header) != 0 ||
+        login->turn != NULL || header.xid != login->xid) {
+        conn_break(client, "an answer that SASL did not ask for");
+        return;
+    }
+    if (header.err != ZK_OK) {
+        refuse(client, corral_code_text(header.err));
+        return;
+    }
+    if (client_reply_decode(frame, ZK_OP_SASL, client->conn.arena, &reply) !=
+        0) {
+        conn_break(client, "an answer of SASL that does not parse");
+        return;
+    }
+    if (login->last) {
+        login_end(login);
+        handshake_done(client);
+    } else if (reply.token.token.len == 0) {
+        refuse(client, "the server has no SASL, or not this mechanism");
+    } else {
+        begin_turn(client, reply.token.token);
+    }
+}

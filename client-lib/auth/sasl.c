@@ -1,0 +1,316 @@
+/* Runs GNU SASL's client side. */
+#include "client-lib/auth/sasl.h"
+
+#include <errno.h>
+#include <gsasl.h>
+#include <pthread.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "client-lib/auth/kerberos.h"
+#include "client-lib/auth/library.h"
+#include "client-lib/reason.h"
+#include "proto/digest_md5.h"
+
+#define LIBRARY "libgsasl.so.18"
+#define SERVICE "zookeeper"
+/* The name that all ZooKeeper servers have for DIGEST-MD5. */
+#define DIGEST_HOST "zk-sasl-md5"
+
+/* What we use of it. */
+#define FUNCTIONS(X)       \
+    X(gsasl_init)          \
+    X(gsasl_client_start)  \
+    X(gsasl_property_fast) \
+    X(gsasl_property_set)  \
+    X(gsasl_step)          \
+    X(gsasl_free)          \
+    X(gsasl_finish)        \
+    X(gsasl_strerror)
+
+static struct {
+    pthread_once_t once;
+    Gsasl *context; /* NULL: not to be had */
+#define X(name) __typeof__(name) *(name);
+    FUNCTIONS(X)
+#undef X
+} library = {.once = PTHREAD_ONCE_INIT};
+
+struct sasl_user {
+    const char *mechanism; /* static */
+    char *name, *password;
+    char *service, *host; /* host NULL: each server's own */
+    char *keytab;
+};
+
+struct sasl {
+    Gsasl_session *session;
+    char *name; /* DIGEST-MD5 */
+    bool is_kerberos;
+    struct kerberos kerberos;
+    const char *reason;
+};
+
+static int check(const struct corral_options *options, const char **mechanism)
+{
+    const char *given = options->sasl;
+
+    if (given == NULL) {
+        return options->sasl_user == NULL && options->sasl_password == NULL &&
+                       options->sasl_service == NULL &&
+                       options->sasl_keytab == NULL
+                   ? CORRAL_OK
+                   : reason_bad("SASL: sasl_... options without sasl");
+    }
+    if (strcasecmp(given, "DIGEST-MD5") == 0) {
+        *mechanism = "DIGEST-MD5";
+        return options->sasl_user != NULL && options->sasl_password != NULL
+                   ? CORRAL_OK
+                   : reason_bad("SASL: DIGEST-MD5 needs a user and a password");
+    }
+    if (strcasecmp(given, "GSSAPI") == 0) {
+        *mechanism = "GSSAPI";
+        if (options->sasl_password != NULL) {
+            return reason_bad(
+                "SASL: GSSAPI takes tickets or sasl_keytab, and no "
+                "sasl_password");
+        }
+        if (options->sasl_keytab != NULL &&
+            !kerberos_can_read(options->sasl_keytab)) {
+            return reason_bad("SASL: %s: %s", options->sasl_keytab,
+                              errno_text(errno));
+        }
+        return options->sasl_user == NULL || options->sasl_keytab != NULL
+                   ? CORRAL_OK
+                   : reason_bad(
+                         "SASL: GSSAPI with sasl_user without sasl_keytab");
+    }
+    return reason_bad("SASL: sasl is neither DIGEST-MD5 nor GSSAPI");
+}
+
+static void load(void)
+{
+    static const struct library_function functions[] = {
+#define X(name) {#name, &library.name},
+        FUNCTIONS(X)
+#undef X
+    };
+
+    if (!library_load(LIBRARY, functions,
+                      sizeof(functions) / sizeof(*functions)) ||
+        library.gsasl_init(&library.context) != GSASL_OK) {
+        library.context = NULL;
+    }
+}
+
+int sasl_user_create(const struct corral_options *options,
+                     struct sasl_user **user)
+{
+    const char *mechanism = NULL;
+    struct sasl_user *made;
+    char *slash;
+    int code = check(options, &mechanism);
+
+    *user = NULL;
+    if (code != CORRAL_OK || mechanism == NULL) {
+        return code;
+    }
+    CHECK(pthread_once(&library.once, load) == 0);
+    if (library.context == NULL) {
+        (void)reason_bad("SASL: it needs " LIBRARY ", which cannot be loaded");
+        return CORRAL_SYSTEM_ERROR;
+    }
+    made = MEM_NEW(struct sasl_user);
+    made->mechanism = mechanism;
+    made->name = mem_copy_text(options->sasl_user);
+    made->password = mem_copy_text(options->sasl_password);
+    made->keytab = mem_copy_text(options->sasl_keytab);
+    made->service = mem_copy_text(
+        options->sasl_service == NULL ? SERVICE : options->sasl_service);
+    slash = strchr(made->service, '/');
+    if (slash != NULL) {
+        *slash = '\0';
+        made->host = mem_copy_text(slash + 1);
+    }
+    *user = made;
+    return CORRAL_OK;
+}
+
+const char *sasl_user_name(const struct sasl_user *user)
+{
+    return user->name != NULL ? user->name : "";
+}
+
+void sasl_user_destroy(struct sasl_user *user)
+{
+    if (user == NULL) {
+        return;
+    }
+    if (user->password != NULL) {
+        explicit_bzero(user->password, strlen(user->password));
+    }
+    mem_free(user->name);
+    mem_free(user->password);
+    mem_free(user->service);
+    mem_free(user->host);
+    mem_free(user->keytab);
+    mem_free(user);
+}
+
+static void set_password(struct sasl *sasl, const struct sasl_user *user)
+{
+    struct buf name = {.len = 0};
+
+    sasl->name = mem_copy_text(user->name);
+    digest_md5_to_hash(user->name, &name);
+    (void)library.gsasl_property_set(sasl->session, GSASL_AUTHID,
+                                     (const char *)name.data);
+    (void)library.gsasl_property_set(sasl->session, GSASL_PASSWORD,
+                                     user->password);
+    buf_finish(&name);
+}
+
+struct sasl *sasl_create(const struct sasl_user *user, const char *host)
+{
+    struct sasl *sasl = MEM_NEW(struct sasl);
+    int code = library.gsasl_client_start(library.context, user->mechanism,
+                                          &sasl->session);
+
+    if (code != GSASL_OK) {
+        sasl->session = NULL;
+        sasl->reason = library.gsasl_strerror(code);
+        return sasl;
+    }
+    sasl->is_kerberos = strcmp(user->mechanism, "GSSAPI") == 0;
+    if (sasl->is_kerberos) {
+        kerberos_init(&sasl->kerberos, user->name, user->keytab);
+    } else {
+        host = DIGEST_HOST;
+        set_password(sasl, user);
+    }
+    (void)library.gsasl_property_set(sasl->session, GSASL_SERVICE,
+                                     user->service);
+    (void)library.gsasl_property_set(sasl->session, GSASL_HOSTNAME,
+                                     user->host != NULL ? user->host : host);
+    return sasl;
+}
+
+void sasl_destroy(struct sasl *sasl)
+{
+    if (sasl == NULL) {
+        return;
+    }
+    if (sasl->session != NULL) {
+        library.gsasl_finish(sasl->session);
+    }
+    kerberos_finish(&sasl->kerberos);
+    mem_free(sasl->name);
+    mem_free(sasl);
+}
+
+/* GNU SASL hides Kerberos' error text, so we ask Kerberos for it again. */
+static const char *refusal(struct sasl *sasl, int code)
+{
+    const char *reason = NULL;
+
+    if (code == GSASL_GSSAPI_INIT_SEC_CONTEXT_ERROR) {
+        reason = kerberos_refusal(
+            &sasl->kerberos,
+            library.gsasl_property_fast(sasl->session, GSASL_SERVICE),
+            library.gsasl_property_fast(sasl->session, GSASL_HOSTNAME));
+    }
+    return reason != NULL ? reason : library.gsasl_strerror(code);
+}
+
+enum sasl_turn sasl_step(struct sasl *sasl, struct slice token, struct buf *out)
+{
+    char *ours = NULL;
+    size_t len = 0;
+    int code;
+
+    if (sasl->reason != NULL) {
+        return SASL_TURN_FAILED;
+    }
+    if (sasl->is_kerberos) {
+        sasl->reason = kerberos_enter(&sasl->kerberos);
+        if (sasl->reason != NULL) {
+            return SASL_TURN_FAILED;
+        }
+    } else if (token.len > 0 && !digest_md5_is_token(token)) {
+        sasl->reason = "the server's token is malformed";
+        return SASL_TURN_FAILED;
+    }
+    code = library.gsasl_step(sasl->session, (const char *)token.ptr, token.len,
+                              &ours, &len);
+    if (code != GSASL_OK && code != GSASL_NEEDS_MORE) {
+        sasl->reason = refusal(sasl, code);
+        return SASL_TURN_FAILED;
+    }
+    if (sasl->is_kerberos) {
+        buf_append(out, slice_make(ours, len));
+    } else {
+        digest_md5_set_name(slice_make(ours, len), sasl->name, out);
+    }
+    library.gsasl_free(ours);
+    if (code == GSASL_NEEDS_MORE) {
+        return SASL_TURN_MORE;
+    }
+    return len > 0 ? SASL_TURN_LAST : SASL_TURN_DONE;
+}
+
+const char *sasl_reason(const struct sasl *sasl)
+{
+    return sasl->reason;
+}
+
+/* ---- on a thread of its own ---------------------------------------------- */
+
+/* Passed to the job's thread and back. */
+struct turn {
+    struct sasl *sasl;
+    struct buf token; /* the server's, then ours */
+    enum sasl_turn result;
+};
+
+static void run_turn(struct blocking_job *job, void *arg)
+{
+    struct turn *turn = arg;
+    struct buf ours = {.len = 0};
+
+    (void)job;
+    turn->result = sasl_step(turn->sasl, buf_bytes(&turn->token), &ours);
+    buf_finish(&turn->token);
+    turn->token = ours;
+}
+
+static void free_turn(void *arg)
+{
+    struct turn *turn = arg;
+
+    sasl_destroy(turn->sasl);
+    buf_finish(&turn->token);
+    mem_free(turn);
+}
+
+struct blocking_work sasl_work(struct sasl *sasl, struct slice token)
+{
+    struct turn *turn = MEM_NEW(struct turn);
+
+    turn->sasl = sasl;
+    buf_append(&turn->token, token);
+    return (struct blocking_work){run_turn, free_turn, turn};
+}
+
+enum sasl_turn sasl_work_result(void *arg, struct sasl **sasl,
+                                struct slice *token)
+{
+    struct turn *turn = arg;
+
+    *sasl = turn->sasl;
+    turn->sasl = NULL;
+    /* Java's servers want an empty token, and fail without one. */
+    *token = turn->token.len == 0 ? slice_make("", 0) : buf_bytes(&turn->token);
+    return turn->result;
+}

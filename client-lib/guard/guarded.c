@@ -1,0 +1,113 @@
+/* Keeps the file and the helper up to date with a client's session. */
+#include "client-lib/guard/guarded.h"
+
+#include <string.h>
+
+static struct saved_session saved(const struct corral_session *session,
+                                  int timeout_ms)
+{
+    struct saved_session made = {.id = (uint64_t)session->id,
+                                 .timeout_ms = timeout_ms};
+
+    memcpy(made.password, session->password, SESSION_PASSWORD_SIZE);
+    return made;
+}
+
+void guarded_forget(struct guarded *guarded)
+{
+    uint64_t id = atomic_exchange(&guarded->session, 0);
+
+    if (id != 0) {
+        helper_tell_session(guarded->helper, NULL);
+        if (guarded->own != NULL) {
+            own_sessions_remove(guarded->own, id);
+        }
+    }
+}
+
+bool guarded_keep(struct guarded *guarded, const struct corral_session *session,
+                  int timeout_ms)
+{
+    struct saved_session ours = saved(session, timeout_ms);
+    bool written = true;
+
+    if (guarded->session == ours.id ||
+        (guarded->own == NULL && guarded->helper == NULL)) {
+        return true;
+    }
+    guarded_forget(guarded);
+    guarded->session = ours.id;
+    helper_tell_session(guarded->helper, &ours);
+    if (guarded->own != NULL) {
+        written = own_sessions_add(guarded->own, &ours);
+    }
+    explicit_bzero(&ours, sizeof(ours));
+    return written;
+}
+
+static int start_helper(struct guarded *guarded,
+                        const struct corral_options *given, struct buf *warning)
+{
+    struct corral_options options = *given;
+    struct helper *helper;
+    int code;
+
+    if (guarded->own == NULL) {
+        options.state_file = NULL;
+    }
+    code = helper_start(given->helper == NULL ? "corral" : given->helper,
+                        HELPER_DETACHED, &options, &helper);
+    guarded->helper = helper;
+    if (code == CORRAL_OK || given->helper != NULL) {
+        return code;
+    }
+    buf_printf(warning,
+               "%s%s; nobody ends the session at once when this program dies",
+               warning->len > 0 ? "; " : "", corral_reason());
+    return CORRAL_OK;
+}
+
+int guarded_init(struct guarded *guarded, const struct corral_options *options,
+                 struct buf *warning)
+{
+    bool wants_helper = options->helper == NULL ? options->state_file != NULL
+                                                : options->helper[0] != '\0';
+    int code = CORRAL_OK;
+
+    if (options->state_file != NULL) {
+        struct buf doubts = {0};
+
+        code = own_sessions_open(options->state_file, &guarded->own, &doubts);
+        if (doubts.len > 0) {
+            buf_printf(warning, "state_file: %s", buf_text(&doubts));
+        }
+        buf_finish(&doubts);
+    }
+    /* Something that the last run has started may live on for ever. That must
+     * not keep the program from starting. */
+    if (code == CORRAL_BUSY) {
+        buf_printf(warning, "%s; the next start will not know this session",
+                   corral_reason());
+        code = CORRAL_OK;
+    }
+    if (code == CORRAL_OK && wants_helper) {
+        code = start_helper(guarded, options, warning);
+    }
+    if (code != CORRAL_OK) {
+        guarded_finish(guarded);
+    } else if (options->resume != NULL && guarded->own != NULL) {
+        /* It is no ghost, and may be another program's until it is resumed. */
+        own_sessions_remove(guarded->own, (uint64_t)options->resume->id);
+    }
+    return code;
+}
+
+void guarded_finish(struct guarded *guarded)
+{
+    helper_dismiss(atomic_exchange(&guarded->helper, NULL));
+    if (guarded->own != NULL) {
+        own_sessions_abandon(guarded->own, guarded->session);
+    }
+    own_sessions_close(guarded->own);
+    guarded->own = NULL;
+}

@@ -1,0 +1,243 @@
+/* Starts the helper, and tells it what it needs to end a session. */
+#include "client-lib/guard/helper.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/auxv.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "client-lib/reason.h"
+#include "client-lib/guard/state_file.h"
+
+#define START_MS 10000
+
+/* The texts among the options that it needs, each as NAME=VALUE and a NUL. */
+#define TEXT_OPTIONS(X) \
+    X(hosts)            \
+    X(tls_ca)           \
+    X(tls_cert)         \
+    X(tls_key)          \
+    X(tls_password)     \
+    X(sasl)             \
+    X(sasl_user)        \
+    X(sasl_password)    \
+    X(sasl_service)     \
+    X(sasl_keytab)      \
+    X(state_file)
+
+struct helper {
+    int fd;
+    pid_t child; /* 0: it is none */
+};
+
+/* ---- messages ------------------------------------------------------------ */
+
+static void put_option(struct buf *text, const char *name, const char *value)
+{
+    if (value != NULL) {
+        buf_printf(text, "%s=%s", name, value);
+        buf_append(text, slice_make("", 1));
+    }
+}
+
+static void take_option(const char *item, const char *name, const char **value)
+{
+    size_t len = strlen(name);
+
+    if (strncmp(item, name, len) == 0 && item[len] == '=') {
+        *value = item + len + 1;
+    }
+}
+
+void helper_take_options(struct buf *text, struct corral_options *options)
+{
+    const char *item = buf_text(text), *end = item + text->len;
+    const char *tls = "0";
+
+    for (; item < end; item += strlen(item) + 1) {
+#define X(name) take_option(item, #name, &options->name);
+        TEXT_OPTIONS(X)
+#undef X
+        take_option(item, "tls", &tls);
+    }
+    options->tls = (enum corral_tls)strtol(tls, NULL, 10);
+}
+
+/* If the helper has been killed, the session waits for its time-out. */
+static void send_message(const struct helper *helper, enum helper_message type,
+                         struct slice bytes, int flags)
+{
+    struct buf message = {0};
+
+    if (helper == NULL || bytes.len >= HELPER_MESSAGE_MAX) {
+        return;
+    }
+    *buf_extend(&message, 1) = (uint8_t)type;
+    buf_append(&message, bytes);
+    while (send(helper->fd, message.data, message.len, flags | MSG_NOSIGNAL) <
+               0 &&
+           errno == EINTR) {
+    }
+    buf_wipe(&message);
+}
+
+void helper_tell(const struct helper *helper, enum helper_message type,
+                 struct slice bytes)
+{
+    send_message(helper, type, bytes, MSG_DONTWAIT);
+}
+
+void helper_tell_session(const struct helper *helper,
+                         const struct saved_session *session)
+{
+    struct session_file file = {0};
+    struct buf text = {0};
+
+    if (helper == NULL) {
+        return;
+    }
+    if (session != NULL) {
+        file.processes[0] = saved_process_of(getpid());
+        session_file_add(&file, session);
+    }
+    session_file_format(&file, &text);
+    /* That a session is not ours any more must not get lost. */
+    send_message(helper, HELPER_SESSION, buf_bytes(&text),
+                 session == NULL ? 0 : MSG_DONTWAIT);
+    buf_wipe(&text);
+    session_file_finish(&file);
+}
+
+static void tell_options(const struct helper *helper,
+                         const struct corral_options *options)
+{
+    struct buf text = {0};
+
+#define X(name) put_option(&text, #name, options->name);
+    TEXT_OPTIONS(X)
+#undef X
+    buf_printf(&text, "tls=%d", (int)options->tls);
+    helper_tell(helper, HELPER_OPTIONS, buf_bytes(&text));
+    buf_wipe(&text);
+}
+
+/* ---- the process --------------------------------------------------------- */
+
+/* With the socket as its standard input. It takes no signals, and has left our
+ * process group: both are meant for the program. 0, or an errno. */
+static int spawn(const char *program, enum helper_kind kind, int fd, pid_t *pid)
+{
+    char name[] = "corral", word[] = HELPER_WORD, detach[] = HELPER_DETACH;
+    char *argv[] = {name, word, kind == HELPER_DETACHED ? detach : NULL, NULL};
+    posix_spawn_file_actions_t actions;
+    posix_spawnattr_t attributes;
+    sigset_t all;
+    int err;
+
+    /* The caller of a set-user-ID program chooses its PATH and directory. */
+    if (program[0] != '/' && getauxval(AT_SECURE) != 0) {
+        return EPERM;
+    }
+    CHECK(sigfillset(&all) == 0);
+    CHECK(posix_spawnattr_init(&attributes) == 0);
+    CHECK(posix_spawnattr_setsigmask(&attributes, &all) == 0);
+    CHECK(posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK |
+                                                    POSIX_SPAWN_SETSID) == 0);
+    CHECK(posix_spawn_file_actions_init(&actions) == 0);
+    CHECK(posix_spawn_file_actions_adddup2(&actions, fd, STDIN_FILENO) == 0);
+    err = posix_spawnp(pid, program, &actions, &attributes, argv,
+                       getauxval(AT_SECURE) != 0 ? (char *[]){NULL} : environ);
+    CHECK(posix_spawn_file_actions_destroy(&actions) == 0);
+    CHECK(posix_spawnattr_destroy(&attributes) == 0);
+    return err;
+}
+
+/* The program may have collected it already. */
+static void collect(pid_t child)
+{
+    while (waitpid(child, NULL, 0) < 0 && errno == EINTR) {
+    }
+}
+
+/* It sends a byte when it has detached itself. */
+static bool has_answered(const struct helper *helper)
+{
+    struct pollfd answer = {.fd = helper->fd, .events = POLLIN};
+    char byte;
+    int ready;
+
+    do {
+        ready = poll(&answer, 1, START_MS);
+    } while (ready < 0 && errno == EINTR);
+    return ready > 0 && recv(helper->fd, &byte, 1, 0) == 1 && byte == '\0';
+}
+
+void helper_dismiss(struct helper *helper)
+{
+    if (helper == NULL) {
+        return;
+    }
+    helper_tell_session(helper, NULL);
+    (void)shutdown(helper->fd, SHUT_WR); /* also for our children */
+    (void)close(helper->fd);
+    /* It may not even have begun to read. */
+    if (helper->child != 0 && waitpid(helper->child, NULL, WNOHANG) == 0) {
+        (void)kill(helper->child, SIGKILL);
+        collect(helper->child);
+    }
+    mem_free(helper);
+}
+
+static int failed(const char *program, const char *why)
+{
+    (void)reason_bad("helper: %s: %s", why, program);
+    return CORRAL_SYSTEM_ERROR;
+}
+
+int helper_start(const char *program, enum helper_kind kind,
+                 const struct corral_options *options, struct helper **helper)
+{
+    struct helper *made;
+    pid_t child;
+    int fds[2], err;
+
+    *helper = NULL;
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
+        return failed(program, errno_text(errno));
+    }
+    err = spawn(program, kind, fds[1], &child);
+    (void)close(fds[1]);
+    if (err != 0) {
+        (void)close(fds[0]);
+        return failed(program, errno_text(err));
+    }
+    made = MEM_NEW(struct helper);
+    *made = (struct helper){.fd = descriptor_move_up(fds[0]), .child = child};
+    if (kind == HELPER_DETACHED) {
+        if (!has_answered(made)) {
+            helper_dismiss(made);
+            return failed(program, "it is no corral of release 0.3 or later");
+        }
+        collect(child);
+        made->child = 0;
+        CHECK(fcntl(made->fd, F_SETFD, 0) == 0);
+    }
+    tell_options(made, options);
+    *helper = made;
+    return CORRAL_OK;
+}
+
+int helper_fd(const struct helper *helper)
+{
+    return helper->fd;
+}

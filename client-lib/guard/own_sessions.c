@@ -1,0 +1,225 @@
+/* Keeps the files of sessions that this process has locked. */
+#include "client-lib/guard/own_sessions.h"
+
+#include <corral/corral.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/list.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "client-lib/reason.h"
+#include "client-lib/guard/state_file.h"
+
+struct own_sessions {
+    /* Under files_lock. */
+    struct list link;
+    size_t clients;
+    pid_t process; /* a forked child has a copy, which is not its own */
+    struct stat identity;
+    bool inherited; /* the lock is on a descriptor from before an exec */
+
+    pthread_mutex_t lock;
+    struct state state;         /* fd -1: no file */
+    struct session_file ghosts; /* they are in state, too */
+};
+
+static pthread_mutex_t files_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct list files = {&files, &files};
+
+static void lock_files(void)
+{
+    (void)pthread_mutex_lock(&files_lock);
+}
+
+static void unlock_files(void)
+{
+    (void)pthread_mutex_unlock(&files_lock);
+}
+
+/* Prevents a child process from inheriting the lock while another thread holds
+ * it. */
+static void register_fork_handlers(void)
+{
+    CHECK(pthread_atfork(lock_files, unlock_files, unlock_files) == 0);
+}
+
+static struct own_sessions *create(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    struct own_sessions *own = MEM_NEW(struct own_sessions);
+
+    (void)pthread_once(&once, register_fork_handlers);
+    list_init(&own->link);
+    own->clients = 1;
+    own->process = getpid();
+    own->state.fd = -1;
+    CHECK(pthread_mutex_init(&own->lock, NULL) == 0);
+    return own;
+}
+
+static void destroy(struct own_sessions *own)
+{
+    list_remove(&own->link);
+    state_close(&own->state);
+    session_file_finish(&own->ghosts);
+    (void)pthread_mutex_destroy(&own->lock);
+    mem_free(own);
+}
+
+static bool save(struct own_sessions *own)
+{
+    return own->state.fd < 0 || state_save(&own->state) == 0;
+}
+
+static struct own_sessions *find_open(const struct own_sessions *wanted)
+{
+    LIST_EACH (&files, at, after) {
+        struct own_sessions *own = LIST_ENTRY(at, struct own_sessions, link);
+
+        if (own->process == wanted->process &&
+            own->identity.st_dev == wanted->identity.st_dev &&
+            own->identity.st_ino == wanted->identity.st_ino) {
+            return own;
+        }
+    }
+    return NULL;
+}
+
+/* Makes the file this process's. After an exec in place it is that already, and
+ * its sessions may be resumed: they are no ghosts. */
+static int take_file(struct own_sessions *own, const char *path)
+{
+    struct session_file *file = &own->state.file;
+    struct saved_process self = saved_process_of(own->process);
+
+    own->inherited = self.pid != 0 && file->processes[0].pid == self.pid &&
+                     file->processes[0].started == self.started;
+    if (own->inherited) {
+        return CORRAL_OK;
+    }
+    if (!state_lock_wait(&own->state)) {
+        (void)reason_bad("state_file: another process has it: %s", path);
+        return CORRAL_BUSY;
+    }
+    for (size_t i = 0; i < file->count; i++) {
+        session_file_add(&own->ghosts, &file->sessions[i]);
+    }
+    session_file_set_command(file, (char *[]){program_invocation_name, NULL});
+    memset(file->processes, 0, sizeof(file->processes));
+    file->processes[0] = self;
+    file->port = 0;
+    if (!save(own)) {
+        return reason_bad("state_file: %s: %s", errno_text(errno), path);
+    }
+    CHECK(fcntl(own->state.fd, F_SETFD, 0) == 0); /* children inherit it */
+    return CORRAL_OK;
+}
+
+int own_sessions_open(const char *path, struct own_sessions **own,
+                      struct buf *doubts)
+{
+    struct own_sessions *made = create();
+    const char *why;
+    int code = CORRAL_OK;
+
+    lock_files();
+    *own = NULL;
+    if (state_open(path, &made->state, &why) != 0) {
+        code = reason_bad("state_file: %s: %s", why, path);
+    } else {
+        CHECK(fstat(made->state.fd, &made->identity) == 0);
+        *own = find_open(made);
+        code = *own == NULL ? take_file(made, path) : CORRAL_OK;
+    }
+    if (*own != NULL) {
+        (*own)->clients++;
+    } else if (code == CORRAL_OK) {
+        state_doubts(&made->state, doubts);
+        list_push_back(&files, &made->link);
+        *own = made;
+    }
+    if (*own != made) {
+        destroy(made);
+    }
+    unlock_files();
+    return code;
+}
+
+struct own_sessions *own_sessions_of_ghost(const struct saved_session *ghost)
+{
+    struct own_sessions *own = create();
+
+    session_file_add(&own->ghosts, ghost);
+    return own;
+}
+
+void own_sessions_close(struct own_sessions *own)
+{
+    if (own == NULL) {
+        return;
+    }
+    lock_files();
+    if (--own->clients == 0) {
+        if (own->state.fd >= 0 && !own->inherited) {
+            own->state.file.processes[0] = (struct saved_process){0};
+            (void)save(own); /* else it is free when the process has ended */
+            (void)flock(own->state.fd, LOCK_UN); /* also of our children */
+        }
+        destroy(own);
+    }
+    unlock_files();
+}
+
+bool own_sessions_add(struct own_sessions *own,
+                      const struct saved_session *session)
+{
+    bool saved;
+
+    (void)pthread_mutex_lock(&own->lock);
+    (void)session_file_remove(&own->ghosts, session->id);
+    saved = state_add(&own->state, session) == 0;
+    (void)pthread_mutex_unlock(&own->lock);
+    return saved;
+}
+
+void own_sessions_remove(struct own_sessions *own, uint64_t id)
+{
+    (void)pthread_mutex_lock(&own->lock);
+    (void)session_file_remove(&own->ghosts, id);
+    if (session_file_remove(&own->state.file, id)) {
+        (void)save(own); /* a shorter text needs no room */
+    }
+    (void)pthread_mutex_unlock(&own->lock);
+}
+
+void own_sessions_abandon(struct own_sessions *own, uint64_t id)
+{
+    const struct saved_session *session;
+
+    (void)pthread_mutex_lock(&own->lock);
+    session = session_file_find(&own->state.file, id);
+    if (session != NULL) {
+        session_file_add(&own->ghosts, session);
+    }
+    (void)pthread_mutex_unlock(&own->lock);
+}
+
+bool own_sessions_ghost(struct own_sessions *own, struct saved_session *ghost)
+{
+    bool found;
+
+    (void)pthread_mutex_lock(&own->lock);
+    found = own->ghosts.count > 0;
+    if (found) {
+        *ghost = own->ghosts.sessions[0];
+    }
+    (void)pthread_mutex_unlock(&own->lock);
+    return found;
+}

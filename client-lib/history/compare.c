@@ -1,0 +1,289 @@
+/* Compares a subtree at two moments. Both states are read page by page, side by
+ * side, so memory is needed only for what differs. */
+#include <corral/revert.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "client-lib/history/entries.h"
+#include "client-lib/sized.h"
+#include "client-lib/wait.h"
+#include "proto/path.h"
+
+#define FIRST_CHUNK 4096
+
+struct side {
+    enum corral_moment moment;
+    int64_t at;
+    int64_t *zxid; /* in the diff */
+    bool resolved, missing;
+    struct corral_page *page; /* NULL: none was read */
+    size_t used;              /* entries of the page */
+};
+
+struct comparison {
+    struct corral_diff diff; /* first: the caller gets its address */
+    struct arena *arena;
+    struct corral_difference *items;
+    size_t capacity;
+    struct corral *client;
+    const char *path, *cluster;
+    struct corral_diff_options options;
+    struct side from, to, *asked;
+    struct buf last;    /* the path that was compared last */
+    const char *closed; /* the last unreadable node, or NULL */
+    corral_diff_fn *done;
+    void *arg;
+};
+
+SIZED_IS_FULL(struct corral_diff_options, cancelled);
+
+static void on_page(void *arg, const struct corral_page *page);
+
+static void end(struct comparison *job, int code, const char *reason)
+{
+    corral_page_free(job->from.page);
+    corral_page_free(job->to.page);
+    buf_finish(&job->last);
+    job->diff.code = code;
+    job->diff.reason = entries_copy_text(job->arena, reason);
+    job->diff.items = job->items;
+    if (code != CORRAL_OK) {
+        job->diff.count = 0;
+    }
+    reason_set(job->diff.reason);
+    job->done(job->arg, &job->diff);
+}
+
+/* NULL: the page is used up. */
+static const struct corral_entry *peek(const struct side *side)
+{
+    return side->page != NULL && side->used < side->page->entries_count
+               ? &side->page->entries[side->used]
+               : NULL;
+}
+
+/* NULL: both sides have an entry, or have ended. */
+static struct side *side_to_read(struct comparison *job)
+{
+    struct side *sides[] = {&job->from, &job->to};
+
+    for (size_t i = 0; i < 2; i++) {
+        const struct corral_page *page = sides[i]->page;
+
+        if (!sides[i]->missing && peek(sides[i]) == NULL &&
+            (page == NULL || page->next != NULL)) {
+            return sides[i];
+        }
+    }
+    return NULL;
+}
+
+static int ask(struct comparison *job, struct side *side)
+{
+    struct corral_history_options options = {
+        .question = CORRAL_HISTORY_STATE,
+        .moment = CORRAL_AT_ZXID,
+        .at = *side->zxid,
+        .flags = job->options.flags | CORRAL_HISTORY_VALUES,
+        .depth = job->options.depth,
+        .next = side->page == NULL ? NULL : side->page->next,
+    };
+
+    if (!side->resolved) {
+        options = entries_ask_moment(side->moment, side->at);
+    }
+    options.cluster = job->cluster;
+    job->asked = side;
+    return corral_history(job->client, job->path, &options, on_page, job);
+}
+
+static void note(struct comparison *job, const char *path,
+                 const struct corral_entry *from, const struct corral_entry *to)
+{
+    int differs = entries_differ(from, to);
+    struct corral_difference *item;
+
+    if (differs == 0 ||
+        (job->closed != NULL &&
+         path_is_within(slice_from_text(path), slice_from_text(job->closed)))) {
+        return;
+    }
+    job->items = mem_grow(job->items, &job->capacity, job->diff.count + 1,
+                          sizeof(*job->items));
+    item = &job->items[job->diff.count++];
+    *item = (struct corral_difference){entries_copy_text(job->arena, path),
+                                       differs, entry_copy(job->arena, from),
+                                       entry_copy(job->arena, to)};
+    /* One side may have its children: they are neither new nor gone. */
+    if ((differs & CORRAL_DIFFERS_UNREADABLE) != 0 && from != NULL &&
+        to != NULL) {
+        job->closed = item->path;
+    }
+}
+
+/* Compares the next path. False: the job has ended. */
+static bool step(struct comparison *job)
+{
+    const struct corral_entry *from = peek(&job->from), *to = peek(&job->to);
+    const char *path;
+    int order;
+
+    if (from == NULL && to == NULL) {
+        end(job,
+            job->from.missing && job->to.missing ? CORRAL_NO_NODE : CORRAL_OK,
+            "");
+        return false;
+    }
+    order = from == NULL ? 1
+            : to == NULL ? -1
+                         : path_text_compare(from->path, to->path);
+    path = order <= 0 ? from->path : to->path;
+    if (path_text_compare(buf_text(&job->last), path) >= 0) {
+        end(job, CORRAL_DATA_INCONSISTENCY,
+            "the server's nodes are out of order");
+        return false;
+    }
+    buf_clear(&job->last);
+    buf_append_text(&job->last, path);
+    note(job, path, order <= 0 ? from : NULL, order >= 0 ? to : NULL);
+    job->from.used += order <= 0;
+    job->to.used += order >= 0;
+    if (arena_used(job->arena) > job->options.bytes_max) {
+        end(job, CORRAL_MARSHALLING_ERROR,
+            "the differences are too large to keep: take a smaller subtree");
+        return false;
+    }
+    return true;
+}
+
+static void go_on(struct comparison *job)
+{
+    struct side *side;
+    int code;
+
+    while ((side = side_to_read(job)) == NULL) {
+        if (!step(job)) {
+            return;
+        }
+    }
+    code = job->options.cancelled != NULL && job->options.cancelled(job->arg)
+               ? CORRAL_CLOSING
+               : ask(job, side);
+    if (code != CORRAL_OK) {
+        end(job, code, "");
+    }
+}
+
+static void on_page(void *arg, const struct corral_page *page)
+{
+    struct comparison *job = arg;
+    struct side *side = job->asked;
+
+    job->diff.notes |= page->notes;
+    if (page->code == CORRAL_NO_NODE && side->page == NULL) {
+        side->missing = true;
+    } else if (page->code != CORRAL_OK) {
+        job->diff.chapters =
+            chapters_copy(job->arena, page->chapters, page->chapters_count);
+        job->diff.chapters_count = page->chapters_count;
+        end(job, page->code, page->reason);
+        return;
+    } else if (!side->resolved) {
+        side->resolved = true;
+        *side->zxid = entries_zxid_meant(side->moment, page);
+        job->cluster = entries_copy_text(job->arena, page->cluster);
+    } else {
+        corral_page_free(side->page);
+        side->page = corral_page_keep(page);
+        side->used = 0;
+    }
+    go_on(job);
+}
+
+void corral_diff_free(struct corral_diff *diff)
+{
+    struct comparison *job = (struct comparison *)diff;
+
+    if (job != NULL) {
+        arena_destroy(job->arena);
+        mem_free(job->items);
+        mem_free(job);
+    }
+}
+
+int corral_compare_sized(struct corral *client, const char *path,
+                         const struct corral_diff_options *given,
+                         corral_diff_fn *done, void *arg, size_t size)
+{
+    struct corral_diff_options options;
+    struct comparison *job;
+    int code;
+
+    if (given == NULL || done == NULL) {
+        return reason_bad("no options, or no callback");
+    }
+    code = sized_copy(&options, sizeof(options), given, size);
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    if ((options.flags & ~CORRAL_HISTORY_EXACT_ACLS) != 0) {
+        return reason_bad("a comparison does not have the flags %d",
+                          options.flags);
+    }
+    if (options.bytes_max == 0) {
+        options.bytes_max = ENTRIES_BYTES_MAX;
+    }
+    job = MEM_NEW(struct comparison);
+    *job = (struct comparison){
+        .arena = arena_create(FIRST_CHUNK),
+        .client = client,
+        .options = options,
+        .from = {.moment = options.from_moment,
+                 .at = options.from_at,
+                 .zxid = &job->diff.from_zxid},
+        .to = {.moment = options.to_moment,
+               .at = options.to_at,
+               .zxid = &job->diff.to_zxid},
+        .done = done,
+        .arg = arg,
+    };
+    job->path = entries_copy_text(job->arena, path);
+    code = ask(job, &job->from);
+    if (code != CORRAL_OK) {
+        corral_diff_free(&job->diff);
+    }
+    return code;
+}
+
+static void discard(void *diff)
+{
+    corral_diff_free(diff);
+}
+
+static void on_awaited(void *waiter, struct corral_diff *diff)
+{
+    waiter_value(waiter, diff->code, diff, discard);
+}
+
+int corral_compare_wait_sized(struct corral *client, const char *path,
+                              const struct corral_diff_options *options,
+                              struct corral_diff **diff, size_t size)
+{
+    struct waiter *waiting;
+    void *value;
+    int code = waiter_begin(&waiting, client, false);
+
+    if (diff != NULL) {
+        *diff = NULL;
+    }
+    if (code == CORRAL_OK) {
+        code = corral_compare_sized(client, path, options, on_awaited, waiting,
+                                    size);
+    }
+    code = waiter_end(waiting, code, diff == NULL ? NULL : &value);
+    if (diff != NULL) {
+        *diff = value;
+    }
+    return code;
+}

@@ -1,0 +1,427 @@
+/* From pages to events. A feed finds the zxid to begin at, reads the state
+ * there if that is wanted, and then reads changes. A node that appears with
+ * children interrupts their page for the state of its subtree.
+ *
+ * A cursor has the form CLUSTER[TAG]-ZXID, with all fields in hexadecimal. The
+ * length of CLUSTER is a multiple of eight digits. TAG is the four-digit sum of
+ * the tags of the subscriber's credentials, and is omitted if the sum is 0. */
+#include "client-lib/history/feed.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/history/moment_text.h"
+#include "proto/history.h"
+
+#define HEX "0123456789abcdef"
+enum { CLUSTER_DIGITS_MIN = 16, CLUSTER_DIGITS_MAX = 64, TAG_DIGITS = 4 };
+/* The maximum number of credential tags whose subsets are compared with a
+ * cursor's tag. With more tags, too many cursors would match by chance. */
+enum { COMBINED_TAGS_MAX = 8 };
+
+/* The pages of one question. */
+struct pages {
+    struct corral_page *page; /* NULL: all of its entries were looked at */
+    size_t at;                /* its next entry */
+    char *next;               /* for the next page; NULL: there is none */
+};
+
+struct feed {
+    char *path;
+    enum corral_moment moment; /* where it begins, until that is found */
+    int64_t at;
+    bool found, with_state;
+
+    char cluster[CLUSTER_DIGITS_MAX + 1]; /* "": not known yet */
+    int64_t zxid; /* all events up to this transaction were given */
+    int64_t open; /* a later one of which some were given; 0: none */
+    /* Identifies the credentials for which the events were filtered. */
+    uint16_t tag;
+    struct pages changes;
+
+    const char *subtree;                 /* whose state is read; NULL: none */
+    const struct corral_entry *appeared; /* its root; NULL: the first state */
+    struct pages state;
+
+    bool begun;   /* an id was given */
+    bool at_end;  /* of the server's changes */
+    bool current; /* CURRENT was given, and no STALE since */
+    bool wants_stale, wants_mark;
+
+    struct corral_feed_event event;
+    struct corral_entry entry;
+    char id[CORRAL_FEED_ID_SIZE];
+};
+
+bool feed_is_id(const char *text)
+{
+    size_t cluster = strspn(text, HEX), zxid;
+
+    if (cluster < CLUSTER_DIGITS_MIN || cluster > CLUSTER_DIGITS_MAX ||
+        cluster % 2 != 0 || text[cluster] != '-') {
+        return false;
+    }
+    text += cluster + 1;
+    zxid = strspn(text, HEX);
+    /* Its length is fixed, so that a part of an id is none. */
+    return zxid == 16 && text[zxid] == '\0' && text[0] < '8';
+}
+
+const char *feed_parse_beginning(const char *text, int64_t now_ms,
+                                 struct corral_follow_options *options)
+{
+    struct moment moment = {.kind = CORRAL_AT_NOW};
+    bool is_id = feed_is_id(text);
+    const char *wrong = is_id ? NULL : moment_parse(text, now_ms, &moment);
+
+    *options = (struct corral_follow_options){
+        .id = is_id ? text : NULL, .moment = moment.kind, .at = moment.at};
+    return wrong;
+}
+
+const char *feed_event_name(const struct corral_feed_event *event)
+{
+    static const char *const names[] = {[CORRAL_FEED_ENTRY] = "change",
+                                        [CORRAL_FEED_MARK] = "mark",
+                                        [CORRAL_FEED_CURRENT] = "current",
+                                        [CORRAL_FEED_STALE] = "stale",
+                                        [CORRAL_FEED_END] = "failed"};
+
+    return event->code == CORRAL_HISTORY_UNKNOWN ? "too-old"
+                                                 : names[event->type];
+}
+
+struct feed *feed_create(const char *path,
+                         const struct corral_follow_options *options)
+{
+    struct feed *feed = MEM_NEW(struct feed);
+
+    feed->path = mem_copy_text(path);
+    feed->moment = options->moment;
+    feed->at = options->at;
+    feed->with_state = options->with_state != 0;
+    if (options->id != NULL) {
+        size_t len = strspn(options->id, HEX);
+        size_t tag_at = len % 8 == TAG_DIGITS ? len - TAG_DIGITS : len;
+
+        memcpy(feed->cluster, options->id, tag_at);
+        if (tag_at < len) {
+            feed->tag = (uint16_t)strtoul(options->id + tag_at, NULL, 16);
+        }
+        feed->moment = CORRAL_AT_ZXID;
+        feed->at = strtoll(options->id + len + 1, NULL, 16);
+    }
+    return feed;
+}
+
+static void pages_finish(struct pages *pages)
+{
+    corral_page_free(pages->page);
+    mem_free(pages->next);
+    *pages = (struct pages){.page = NULL};
+}
+
+void feed_destroy(struct feed *feed)
+{
+    if (feed != NULL) {
+        pages_finish(&feed->changes);
+        pages_finish(&feed->state);
+        mem_free(feed->path);
+        mem_free(feed);
+    }
+}
+
+/* ---- events -------------------------------------------------------------- */
+
+static const struct corral_feed_event *give(struct feed *feed,
+                                            enum corral_feed_type type,
+                                            const struct corral_entry *entry)
+{
+    feed->event =
+        (struct corral_feed_event){.type = type, .reason = "", .entry = entry};
+    return &feed->event;
+}
+
+/* Gives an event after which the place is zxid. */
+static const struct corral_feed_event *give_id(struct feed *feed,
+                                               enum corral_feed_type type,
+                                               const struct corral_entry *entry,
+                                               int64_t zxid)
+{
+    char tag[TAG_DIGITS + 1] = "";
+
+    if (feed->tag != 0) {
+        (void)snprintf(tag, sizeof(tag), "%04x", (unsigned)feed->tag);
+    }
+    feed->zxid = zxid;
+    feed->open = 0;
+    feed->begun = true;
+    (void)snprintf(feed->id, sizeof(feed->id), "%s%s-%016" PRIx64,
+                   feed->cluster, tag, (uint64_t)zxid);
+    (void)give(feed, type, entry);
+    feed->event.id = feed->id;
+    return &feed->event;
+}
+
+/* Returns the node's event, or NULL if it has none. */
+static const struct corral_feed_event *
+give_node(struct feed *feed, const struct corral_entry *node)
+{
+    if ((node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
+        return NULL;
+    }
+    if (feed->appeared == NULL) {
+        return give(feed, CORRAL_FEED_ENTRY, node);
+    }
+    if (strcmp(node->path, feed->subtree) == 0) {
+        return NULL;
+    }
+    feed->entry = *node;
+    feed->entry.kind = CORRAL_ENTRY_APPEARED;
+    feed->entry.zxid = feed->appeared->zxid;
+    feed->entry.time = feed->appeared->time;
+    feed->entry.session = feed->appeared->session;
+    feed->entry.address = feed->appeared->address;
+    feed->entry.users = feed->appeared->users;
+    return give(feed, CORRAL_FEED_ENTRY, &feed->entry);
+}
+
+static const struct corral_feed_event *next_of_state(struct feed *feed)
+{
+    struct pages *state = &feed->state;
+
+    while (state->at < state->page->entries_count) {
+        const struct corral_feed_event *event =
+            give_node(feed, &state->page->entries[state->at++]);
+
+        if (event != NULL) {
+            return event;
+        }
+    }
+    corral_page_free(state->page);
+    state->page = NULL;
+    if (state->next != NULL) {
+        return NULL;
+    }
+    feed->subtree = NULL;
+    return feed->appeared == NULL
+               ? give_id(feed, CORRAL_FEED_MARK, NULL, feed->zxid)
+               : NULL;
+}
+
+static const struct corral_feed_event *end_page(struct feed *feed)
+{
+    int64_t zxid = feed->changes.page->zxid;
+    bool was_open = feed->open != 0;
+
+    corral_page_free(feed->changes.page);
+    feed->changes.page = NULL;
+    if (zxid < feed->open) {
+        return NULL;
+    }
+    feed->at_end = feed->changes.next == NULL;
+    if (zxid > feed->zxid) {
+        feed->zxid = zxid;
+    }
+    if (feed->at_end && !feed->current) {
+        feed->current = true;
+        feed->wants_mark = false;
+        return give_id(feed, CORRAL_FEED_CURRENT, NULL, feed->zxid);
+    }
+    if (feed->wants_mark || was_open) {
+        feed->wants_mark = false;
+        return give_id(feed, CORRAL_FEED_MARK, NULL, feed->zxid);
+    }
+    return NULL;
+}
+
+static const struct corral_feed_event *next_of_changes(struct feed *feed)
+{
+    struct pages *changes = &feed->changes;
+    const struct corral_entry *entry;
+
+    if (!feed->begun) {
+        return give_id(feed, CORRAL_FEED_MARK, NULL, feed->zxid);
+    }
+    if (changes->at == changes->page->entries_count) {
+        return end_page(feed);
+    }
+    entry = &changes->page->entries[changes->at];
+    if (feed->open != 0 && entry->zxid != feed->open) {
+        return give_id(feed, CORRAL_FEED_MARK, NULL, feed->open);
+    }
+    changes->at++;
+    feed->open = entry->zxid;
+    if (entry->kind == CORRAL_ENTRY_APPEARED &&
+        entry->stat.children_count > 0) {
+        feed->subtree = entry->path;
+        feed->appeared = entry;
+    } else if ((entry->flags & CORRAL_ENTRY_ENDS_TXN) != 0) {
+        return give_id(feed, CORRAL_FEED_ENTRY, entry, entry->zxid);
+    }
+    return give(feed, CORRAL_FEED_ENTRY, entry);
+}
+
+const struct corral_feed_event *feed_next(struct feed *feed)
+{
+    const struct corral_feed_event *event = NULL;
+
+    if (feed->state.page != NULL) {
+        event = next_of_state(feed);
+    }
+    if (event == NULL && feed->subtree == NULL && feed->changes.page != NULL) {
+        event = next_of_changes(feed);
+    }
+    if (event == NULL && feed->wants_stale) {
+        feed->wants_stale = feed->at_end = false;
+        if (feed->current) {
+            feed->current = false;
+            event = give(feed, CORRAL_FEED_STALE, NULL);
+        }
+    }
+    return event;
+}
+
+void feed_want_stale(struct feed *feed)
+{
+    feed->wants_stale = true;
+}
+
+void feed_want_mark(struct feed *feed)
+{
+    feed->wants_mark = true;
+    feed->at_end = false;
+}
+
+/* ---- questions and answers ----------------------------------------------- */
+
+bool feed_is_at_end(const struct feed *feed)
+{
+    return feed->at_end;
+}
+
+/* STATE cannot find the beginning: its NO_NODE has no zxid. */
+static void ask_for_beginning(const struct feed *feed,
+                              struct corral_history_options *options)
+{
+    if (feed->moment == CORRAL_AT_START) {
+        options->question = CORRAL_HISTORY_CHAPTERS;
+    } else if (feed->moment == CORRAL_AT_TIME) {
+        options->question = CORRAL_HISTORY_LOG;
+        options->moment = CORRAL_AT_TIME;
+        options->at = feed->at;
+        options->limit = 1;
+    }
+}
+
+const char *feed_question(const struct feed *feed,
+                          struct corral_history_options *options)
+{
+    *options = (struct corral_history_options){
+        .question = CORRAL_HISTORY_CHANGES,
+        .cluster = feed->cluster[0] == '\0' ? NULL : feed->cluster,
+    };
+    if (!feed->found) {
+        ask_for_beginning(feed, options);
+        return feed->path;
+    }
+    options->moment = CORRAL_AT_ZXID;
+    options->at = feed->zxid;
+    options->depth = CORRAL_ALL_DEPTHS;
+    options->flags = CORRAL_HISTORY_VALUES;
+    if (feed->subtree == NULL) {
+        options->flags |= ZK_HISTORY_WATCH;
+        options->next = feed->changes.next;
+        return feed->path;
+    }
+    options->question = CORRAL_HISTORY_STATE;
+    options->next = feed->state.next;
+    if (feed->appeared != NULL) {
+        options->at = feed->appeared->zxid;
+    }
+    return feed->subtree;
+}
+
+/* The oldest zxid from which no gap follows. */
+static int64_t start_of(const struct corral_page *page)
+{
+    size_t i = page->chapters_count;
+
+    if (i == 0) {
+        return page->zxid;
+    }
+    do {
+        i--;
+    } while (i > 0 && page->chapters[i].first == page->chapters[i - 1].last);
+    return page->chapters[i].first;
+}
+
+static enum feed_outcome take_beginning(struct feed *feed,
+                                        const struct corral_page *page)
+{
+    if (feed->moment == CORRAL_AT_ZXID && feed->at > page->zxid) {
+        return FEED_AHEAD;
+    }
+    feed->found = true;
+    feed->zxid = feed->moment == CORRAL_AT_ZXID    ? feed->at
+                 : feed->moment == CORRAL_AT_START ? start_of(page)
+                                                   : page->zxid;
+    (void)snprintf(feed->cluster, sizeof(feed->cluster), "%s", page->cluster);
+    if (feed->with_state) {
+        feed->subtree = feed->path;
+    }
+    return FEED_TAKEN;
+}
+
+/* Is the subtree empty for this client? If an appeared one has become
+ * unreadable again, a later change says so. */
+static bool has_no_state(const struct feed *feed, int code)
+{
+    return feed->subtree != NULL &&
+           (code == CORRAL_NO_NODE ||
+            (code == CORRAL_NO_AUTH && feed->appeared != NULL));
+}
+
+/* Accepts any superset of the previous credentials, because additional
+ * credentials cannot hide a change. */
+bool feed_use_credentials(struct feed *feed, const uint16_t *tags, size_t count)
+{
+    size_t combined = min_size(count, COMBINED_TAGS_MAX);
+    bool included = feed->tag == 0;
+    uint16_t all = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        all = (uint16_t)(all + tags[i]);
+    }
+    included = included || all == feed->tag;
+    for (unsigned subset = 1; !included && subset < 1U << combined; subset++) {
+        uint16_t sum = 0;
+
+        for (size_t i = 0; i < combined; i++) {
+            sum = (uint16_t)(sum + (subset >> i & 1U) * tags[i]);
+        }
+        included = sum == feed->tag;
+    }
+    feed->tag = included ? all : feed->tag;
+    return included;
+}
+
+enum feed_outcome feed_take(struct feed *feed, const struct corral_page *page)
+{
+    struct pages *pages = feed->subtree != NULL ? &feed->state : &feed->changes;
+
+    if (page->code != CORRAL_OK && !has_no_state(feed, page->code)) {
+        return FEED_REFUSED;
+    }
+    if (!feed->found) {
+        return take_beginning(feed, page);
+    }
+    feed->at_end = false;
+    pages_finish(pages);
+    pages->page = corral_page_keep(page);
+    pages->next = page->next == NULL ? NULL : mem_copy_text(page->next);
+    return FEED_TAKEN;
+}

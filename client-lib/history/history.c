@@ -1,0 +1,385 @@
+/* Asks a server's history for one page. ZooKeeper closes the connection after
+ * an operation that it does not know, so the first question on each connection
+ * follows a probe: see ZK_HISTORY_PROBE. */
+#include "client-lib/history/history.h"
+
+#include <stdio.h>
+
+#include "base/clock.h"
+#include "base/hash.h"
+#include "client-lib/client.h"
+#include "client-lib/history/page.h"
+#include "client-lib/reason.h"
+#include "client-lib/result.h"
+#include "client-lib/auth/sasl.h"
+#include "client-lib/auth/secure.h"
+#include "client-lib/sized.h"
+#include "client-lib/wait.h"
+
+SIZED_IS_FULL(struct corral_history_options, wait_ms);
+
+#define FIRST_CHUNK 1024
+#define REPLY_SIZE_MIN (2 << 20) /* a page, and the largest node behind it */
+#define PUBLIC_FLAGS                                     \
+    (CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS | \
+     CORRAL_HISTORY_ONLY_DELETED)
+
+struct question {
+    struct corral *client;
+    struct arena *arena; /* has this struct, and the request's bytes */
+    struct client_request request;
+    int wait_ms;
+    int64_t sent_ms; /* for the first time */
+    corral_page_fn *done;
+    void *arg;
+};
+
+/* ---- on the client's thread ---------------------------------------------- */
+
+/* Takes both. */
+static void answer(struct question *question, struct corral_page *page)
+{
+    if (page->code != CORRAL_OK) {
+        reason_set(page->reason);
+    }
+    if (question->done != NULL) {
+        question->done(question->arg, page);
+    }
+    corral_page_free(page);
+    arena_destroy(question->arena);
+}
+
+static void fail(struct question *question, int code)
+{
+    answer(question,
+           history_page_failed(code, code == CORRAL_UNIMPLEMENTED
+                                         ? "this server has no history: it is "
+                                           "Apache's, or of release 0.2.0 or "
+                                           "older"
+                                         : corral_reason()));
+}
+
+static void submit(struct question *question, struct client_request *request,
+                   corral_done_fn *done)
+{
+    struct completion asked = {.done = done, .arg = question};
+    int code = client_submit(question->client, request, &asked);
+
+    if (code != CORRAL_OK) {
+        fail(question, code);
+    }
+}
+
+static void on_page(void *arg, const struct corral_result *result)
+{
+    struct question *question = arg;
+    const struct zk_history_response *response = result->data;
+
+    if (result->code != CORRAL_OK) {
+        fail(question, result->code);
+    } else if (response->outcome == ZK_HISTORY_BUSY &&
+               (question->wait_ms == 0 ||
+                clock_boot_ms() - question->sent_ms < question->wait_ms)) {
+        submit(question, &question->request, on_page);
+    } else {
+        struct corral *client = question->client;
+        struct corral_page *page =
+            history_page_create(response, client->chroot_len);
+
+        if (page->code != CORRAL_HISTORY_OFF) {
+            (void)snprintf(client->conn.link.cluster, CLUSTER_TEXT_SIZE, "%s",
+                           page->cluster);
+        }
+        answer(question, page);
+    }
+}
+
+static void send_first(struct question *question)
+{
+    question->sent_ms = clock_boot_ms();
+    submit(question, &question->request, on_page);
+}
+
+static void on_probe(void *arg, const struct corral_result *result)
+{
+    struct question *question = arg;
+    struct link *link = &question->client->conn.link;
+
+    if (result->code == CORRAL_OK) {
+        link->has_history = true;
+        send_first(question);
+    } else if (result->code == CORRAL_NO_NODE ||
+               result->code == CORRAL_BAD_ARGUMENTS) {
+        fail(question, CORRAL_UNIMPLEMENTED);
+    } else {
+        fail(question, result->code);
+    }
+}
+
+/* A request that is made here goes to the current connection or to none. */
+static void begin(void *arg)
+{
+    struct question *question = arg;
+    struct client_request probe = {
+        .op = ZK_OP_EXISTS, .path_watch.path = SLICE_LITERAL(ZK_HISTORY_PROBE)};
+
+    if (question->client->conn.link.has_history) {
+        send_first(question);
+    } else {
+        submit(question, &probe, on_probe);
+    }
+}
+
+int client_history_probe(struct corral *client, corral_done_fn *done, void *arg)
+{
+    struct client_request probe = {
+        .op = ZK_OP_EXISTS, .path_watch.path = SLICE_LITERAL(ZK_HISTORY_PROBE)};
+
+    return client->conn.link.has_history
+               ? client_submit(client, &probe,
+                               &(struct completion){.done = done, .arg = arg})
+               : CORRAL_UNIMPLEMENTED;
+}
+
+void client_history_add_bell(struct corral *client, struct history_bell *bell)
+{
+    list_push_back(&client->conn.session.bells, &bell->link);
+}
+
+const char *client_history_cluster(const struct corral *client)
+{
+    return client->conn.link.cluster;
+}
+
+uint64_t client_history_viewpoint(const struct corral *client)
+{
+    uint64_t hash = hash_bytes(0, slice_from_text(client->chroot));
+
+    hash = hash_bytes(hash,
+                      slice_from_text(secure_cert_path(client->conn.secure)));
+    if (client->conn.user != NULL) {
+        hash =
+            1 + hash_bytes(hash,
+                           slice_from_text(sasl_user_name(client->conn.user)));
+    }
+    LIST_EACH (&client->conn.session.auths, at, after) {
+        hash = hash_bytes(hash,
+                          buf_bytes(&LIST_ENTRY(at, struct auth, link)->frame));
+    }
+    return hash;
+}
+
+/* FNV-1a. Stored cursors depend on this function, so it must not change. */
+static uint32_t stable_hash(uint32_t hash, struct slice bytes)
+{
+    for (size_t i = 0; i < bytes.len; i++) {
+        hash = (hash ^ bytes.ptr[i]) * UINT32_C(16777619);
+    }
+    return hash;
+}
+
+static uint16_t tag_of(struct slice scheme, struct slice credential)
+{
+    uint32_t hash = stable_hash(UINT32_C(2166136261), scheme);
+
+    /* Ignore the superuser's password, which changes whenever the server
+     * starts. */
+    if (slice_starts_with(credential, SLICE_LITERAL("super:"))) {
+        credential = SLICE_LITERAL("super");
+    }
+    return (uint16_t)(1 + stable_hash(hash, credential) % UINT16_MAX);
+}
+
+size_t client_history_credentials(const struct corral *client, uint16_t *tags,
+                                  size_t max)
+{
+    struct arena *arena = arena_create(FIRST_CHUNK);
+    size_t count = 0;
+
+    if (client->conn.user != NULL && count < max) {
+        tags[count++] =
+            tag_of(SLICE_LITERAL("sasl"),
+                   slice_from_text(sasl_user_name(client->conn.user)));
+    }
+    LIST_EACH (&client->conn.session.auths, at, after) {
+        struct slice frame =
+            buf_bytes(&LIST_ENTRY(at, struct auth, link)->frame);
+        struct client_request request;
+
+        if (count < max &&
+            client_request_decode(slice_after(frame, sizeof(int32_t)), arena,
+                                  &request) == 0) {
+            tags[count++] = tag_of(request.auth.scheme, request.auth.auth);
+        }
+    }
+    arena_destroy(arena);
+    return count;
+}
+
+/* ---- on any thread ------------------------------------------------------- */
+
+int client_history_check_moment(enum corral_moment moment, int64_t at)
+{
+    switch (moment) {
+        case CORRAL_AT_NOW:
+        case CORRAL_AT_START:
+            return at == 0
+                       ? CORRAL_OK
+                       : reason_bad("`at` needs the moment CORRAL_AT_ZXID or "
+                                    "CORRAL_AT_TIME");
+        case CORRAL_AT_ZXID:
+            return at >= 0 ? CORRAL_OK : reason_bad("a negative zxid");
+        case CORRAL_AT_TIME:
+            return CORRAL_OK;
+        default: /* the caller's number */
+            return reason_bad("no kind of moment: %d", (int)moment);
+    }
+}
+
+int client_history_check_size(const struct corral *client)
+{
+    return client->options.reply_size_max >= REPLY_SIZE_MIN
+               ? CORRAL_OK
+               : reason_bad("the feed needs a reply_size_max of %d at least",
+                            REPLY_SIZE_MIN);
+}
+
+static void set_moment(const struct corral_history_options *options,
+                       struct zk_history_request *request)
+{
+    request->zxid = options->moment == CORRAL_AT_ZXID    ? (uint64_t)options->at
+                    : options->moment == CORRAL_AT_START ? ZK_HISTORY_START
+                                                         : ZK_HISTORY_NOW;
+    if (options->moment == CORRAL_AT_TIME) {
+        request->options |= ZK_HISTORY_BY_TIME;
+        request->time = options->at;
+    }
+}
+
+/* Fills all but the path. */
+static int make_request(const struct corral_history_options *options,
+                        struct arena *arena, struct zk_history_request *request)
+{
+    *request = (struct zk_history_request){
+        .question = (int32_t)options->question,
+        .options = options->flags,
+        .depth = options->depth,
+        .since_zxid = (uint64_t)options->since_zxid,
+        .since_time = options->since_time,
+        .limit = options->limit,
+    };
+    if (options->question < CORRAL_HISTORY_LOG ||
+        options->question > CORRAL_HISTORY_FORGET) {
+        return reason_bad("no question: %d", (int)options->question);
+    }
+    if (options->depth < CORRAL_ALL_DEPTHS ||
+        (options->depth > 0 && options->question != CORRAL_HISTORY_STATE)) {
+        return reason_bad("this question has no depth %d", options->depth);
+    }
+    if (options->since_zxid < 0 || options->limit < 0 || options->wait_ms < 0) {
+        return reason_bad("since_zxid, limit or wait_ms is negative");
+    }
+    if (options->user != NULL) {
+        request->user = arena_copy(arena, slice_from_text(options->user));
+    }
+    if (options->cluster != NULL &&
+        !history_parse_cluster(options->cluster, arena, request)) {
+        return reason_bad("not the cluster of a page");
+    }
+    set_moment(options, request);
+    if (options->next != NULL &&
+        !history_parse_next(options->next, arena, request)) {
+        return reason_bad("not the `next` of a page");
+    }
+    return client_history_check_moment(options->moment, options->at);
+}
+
+int client_history_ask(struct corral *client, const char *path,
+                       const struct corral_history_options *options,
+                       corral_page_fn *done, void *arg)
+{
+    struct arena *arena = arena_create(FIRST_CHUNK);
+    struct question *question = ARENA_NEW(arena, struct question, 1);
+    struct full_path whole;
+    int code;
+
+    *question = (struct question){
+        .client = client,
+        .arena = arena,
+        .request.op = ZK_OP_HISTORY,
+        .wait_ms = options->wait_ms,
+        .done = done,
+        .arg = arg,
+    };
+    reason_set("");
+    code = client_check(client);
+    if (code == CORRAL_OK) {
+        code = make_request(options, arena, &question->request.history);
+    }
+    if (code == CORRAL_OK) {
+        code = client_end_code(client);
+    }
+    if (code == CORRAL_OK) {
+        code = full_path_init(&whole, client, path, false);
+    }
+    if (code != CORRAL_OK) {
+        arena_destroy(arena);
+        return code;
+    }
+    question->request.history.path = arena_copy(arena, whole.path);
+    full_path_finish(&whole);
+    corral_post(client, 0, begin, question);
+    return CORRAL_OK;
+}
+
+int corral_history_sized(struct corral *client, const char *path,
+                         const struct corral_history_options *given,
+                         corral_page_fn *done, void *arg, size_t size)
+{
+    struct corral_history_options options;
+    int code;
+
+    if (given == NULL) {
+        return reason_bad("no options");
+    }
+    code = sized_copy(&options, sizeof(options), given, size);
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    if ((options.flags & ~PUBLIC_FLAGS) != 0) {
+        return reason_bad("unknown flags: %d", options.flags & ~PUBLIC_FLAGS);
+    }
+    return client_history_ask(client, path, &options, done, arg);
+}
+
+static void discard(void *page)
+{
+    corral_page_free(page);
+}
+
+static void on_awaited(void *waiter, const struct corral_page *page)
+{
+    waiter_value(waiter, page->code, corral_page_keep(page), discard);
+}
+
+int corral_history_wait_sized(struct corral *client, const char *path,
+                              const struct corral_history_options *options,
+                              struct corral_page **page, size_t size)
+{
+    struct waiter *waiting;
+    void *value;
+    int code = waiter_begin(&waiting, client, false);
+
+    if (page != NULL) {
+        *page = NULL;
+    }
+    if (code == CORRAL_OK) {
+        code = corral_history_sized(client, path, options, on_awaited, waiting,
+                                    size);
+    }
+    code = waiter_end(waiting, code, page == NULL ? NULL : &value);
+    if (page != NULL) {
+        *page = value;
+    }
+    return code;
+}

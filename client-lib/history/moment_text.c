@@ -1,0 +1,318 @@
+/* Parses moments of the history. */
+#include "client-lib/history/moment_text.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#define DAY_MS INT64_C(86400000)
+#define DIGITS "0123456789"
+
+static const char not_a_moment[] = "not a moment (" MOMENT_EXAMPLES ")";
+
+/* Skips word, which has no capitals, in any case. */
+static bool skip(const char **text, const char *word)
+{
+    size_t len = 0;
+
+    for (; word[len] != '\0'; len++) {
+        char c = (*text)[len];
+
+        if ((c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c) != word[len]) {
+            return false;
+        }
+    }
+    *text += len;
+    return true;
+}
+
+static void skip_blanks(const char **text)
+{
+    *text += strspn(*text, " \t\r\n");
+}
+
+static bool ends(const char *text)
+{
+    skip_blanks(&text);
+    return *text == '\0';
+}
+
+/* Reads min to max digits. -1: there are fewer. */
+static int64_t number(const char **text, size_t min, size_t max)
+{
+    size_t len = strspn(*text, DIGITS);
+    int64_t value = 0;
+
+    if (len < min) {
+        return -1;
+    }
+    for (size_t i = 0; i < len && i < max; i++) {
+        value = value * 10 + (*(*text)++ - '0');
+    }
+    return value;
+}
+
+/* Milliseconds of ".25" or ",250000"; 0 without a fraction. */
+static int64_t fraction(const char **text)
+{
+    int64_t ms = 0;
+
+    if ((**text == '.' || **text == ',') && strspn(*text + 1, DIGITS) > 0) {
+        ++*text;
+        for (int64_t unit = 100; strspn(*text, DIGITS) > 0; unit /= 10) {
+            ms += (*(*text)++ - '0') * unit;
+        }
+    }
+    return ms;
+}
+
+static bool parse_zxid(const char *text, int64_t *zxid)
+{
+    size_t len = strspn(text, DIGITS "abcdefABCDEF");
+    uint64_t value = 0;
+
+    for (size_t i = 0; i < len; i++) {
+        value = value << 4 |
+                (uint64_t)(text[i] <= '9' ? text[i] - '0'
+                                          : (text[i] | 0x20) - 'a' + 10);
+    }
+    *zxid = (int64_t)value;
+    return len > 0 && len <= 16 && ends(text + len) && value <= INT64_MAX;
+}
+
+static int64_t unit_ms(const char **text)
+{
+    static const struct {
+        const char *name;
+        int64_t ms;
+    } units[] = {
+        {"ms", 1},         {"second", 1000},  {"sec", 1000},
+        {"s", 1000},       {"minute", 60000}, {"min", 60000},
+        {"m", 60000},      {"hour", 3600000}, {"h", 3600000},
+        {"day", DAY_MS},   {"d", DAY_MS},     {"week", 7 * DAY_MS},
+        {"w", 7 * DAY_MS},
+    };
+
+    for (size_t i = 0; i < sizeof(units) / sizeof(*units); i++) {
+        if (skip(text, units[i].name)) {
+            if (strlen(units[i].name) > 2) {
+                (void)skip(text, "s"); /* the plural is optional */
+            }
+            return units[i].ms;
+        }
+    }
+    return 0;
+}
+
+/* "-5m" is journalctl's way to write it. */
+static bool parse_age(const char *text, int64_t *ms)
+{
+    (void)skip(&text, "-"); /* optional, as "ago" is */
+    *ms = 0;
+    do {
+        int64_t count = number(&text, 1, 9), unit;
+
+        skip_blanks(&text);
+        unit = unit_ms(&text);
+        if (count < 0 || unit == 0 || *ms > INT64_MAX / 2) {
+            return false;
+        }
+        *ms += count * unit;
+        skip_blanks(&text);
+    } while (strspn(text, DIGITS) > 0);
+    (void)skip(&text, "ago");
+    return ends(text);
+}
+
+/* What a calendar and a clock show. */
+struct civil {
+    struct tm tm;
+    bool has_date, has_day_word, has_zone;
+    int days_ago;
+    int64_t ms, zone_ms;
+};
+
+static bool parse_date(const char **text, struct civil *civil)
+{
+    if (skip(text, "yesterday")) {
+        civil->days_ago = 1;
+        civil->has_day_word = true;
+    } else if (skip(text, "today")) {
+        civil->has_day_word = true;
+    } else if (strspn(*text, DIGITS) == 4) {
+        civil->has_date = true;
+        civil->tm.tm_year = (int)number(text, 4, 4) - 1900;
+        civil->tm.tm_mon = skip(text, "-") ? (int)number(text, 1, 2) - 1 : -1;
+        civil->tm.tm_mday = skip(text, "-") ? (int)number(text, 1, 2) : -1;
+        (void)skip(text, "t"); /* or blanks */
+    }
+    skip_blanks(text);
+    return !civil->has_date || (civil->tm.tm_mon >= 0 && civil->tm.tm_mday > 0);
+}
+
+static bool parse_clock(const char **text, struct civil *civil)
+{
+    struct tm *tm = &civil->tm;
+
+    if (strspn(*text, DIGITS) == 0) {
+        return civil->has_date || civil->has_day_word; /* midnight */
+    }
+    tm->tm_hour = (int)number(text, 1, 2);
+    tm->tm_min = skip(text, ":") ? (int)number(text, 2, 2) : -1;
+    if (skip(text, ":")) {
+        tm->tm_sec = (int)number(text, 2, 2);
+        civil->ms = fraction(text);
+    }
+    skip_blanks(text);
+    return tm->tm_min >= 0 && tm->tm_sec >= 0;
+}
+
+/* "Z", "UTC", "+01:00", "-0330", "UTC+2", or none. */
+static bool parse_zone(const char *text, struct civil *civil)
+{
+    civil->has_zone =
+        skip(&text, "z") || skip(&text, "utc") || skip(&text, "gmt");
+    if (*text == '+' || *text == '-') {
+        int64_t sign = *text++ == '+' ? 1 : -1;
+        int64_t hours = number(&text, 1, 2);
+        int64_t minutes =
+            skip(&text, ":") || !ends(text) ? number(&text, 2, 2) : 0;
+
+        if (hours < 0 || hours > 14 || minutes < 0 || minutes > 59) {
+            return false;
+        }
+        civil->has_zone = true;
+        civil->zone_ms = sign * (hours * 60 + minutes) * 60000;
+    }
+    return ends(text);
+}
+
+static void take_today(struct civil *civil, int64_t now_ms)
+{
+    time_t now = (time_t)((now_ms + civil->zone_ms) / 1000);
+    struct tm day = {0};
+
+    /* Neither fails for a time of the present. */
+    (void)(civil->has_zone ? gmtime_r(&now, &day) : localtime_r(&now, &day));
+    day.tm_mday -= civil->days_ago;
+    (void)timegm(&day); /* only to normalize the date */
+    civil->tm.tm_year = day.tm_year;
+    civil->tm.tm_mon = day.tm_mon;
+    civil->tm.tm_mday = day.tm_mday;
+}
+
+/* False: there is no such time, as February 30, or 02:30 when summer time
+ * begins. */
+static bool to_ms(const struct civil *civil, int summer, int64_t *ms)
+{
+    const struct tm *given = &civil->tm;
+    struct tm tm = *given;
+
+    tm.tm_isdst = summer;
+    *ms = (int64_t)(civil->has_zone ? timegm(&tm) : mktime(&tm)) * 1000 +
+          civil->ms - civil->zone_ms;
+    return tm.tm_mon == given->tm_mon && tm.tm_mday == given->tm_mday &&
+           tm.tm_hour == given->tm_hour && tm.tm_min == given->tm_min;
+}
+
+static const char *resolve(const struct civil *civil, int64_t *ms)
+{
+    int64_t summer_ms;
+    bool in_summer = to_ms(civil, 1, &summer_ms);
+
+    if (!to_ms(civil, 0, ms)) {
+        *ms = summer_ms;
+        return in_summer ? NULL : "there is no such date or time";
+    }
+    return in_summer && summer_ms != *ms
+               ? "local clocks showed this time twice: add a zone, as +01:00"
+               : NULL;
+}
+
+/* The C library takes a zone without a file as UTC. A rule such as CET-1CEST
+ * needs no file. */
+static bool local_zone_is_known(void)
+{
+    /* NOLINTBEGIN(concurrency-mt-unsafe): as mktime() does */
+    const char *zone = getenv("TZ"), *dir = getenv("TZDIR");
+    /* NOLINTEND(concurrency-mt-unsafe) */
+    char path[PATH_MAX], first;
+
+    if (zone == NULL) {
+        return true;
+    }
+    zone += *zone == ':';
+    first = zone[strcspn(zone, "/" DIGITS)];
+    if ((first != '/' && first != '\0') || *zone == '\0' ||
+        strcmp(zone, "UTC") == 0 || strcmp(zone, "GMT") == 0) {
+        return true;
+    }
+    (void)snprintf(path, sizeof(path), "%s/%s",
+                   *zone == '/'                  ? ""
+                   : dir != NULL && *dir != '\0' ? dir
+                                                 : "/usr/share/zoneinfo",
+                   zone);
+    return access(path, R_OK) == 0;
+}
+
+static const char *parse_civil(const char *text, int64_t now_ms, int64_t *ms)
+{
+    struct civil civil = {0};
+    const char *wrong;
+
+    if (!parse_date(&text, &civil) || !parse_clock(&text, &civil)) {
+        return not_a_moment;
+    }
+    if (!parse_zone(text, &civil)) {
+        return "not a time zone (Z, UTC, or an offset such as +01:00)";
+    }
+    if (!civil.has_zone && !local_zone_is_known()) {
+        return "TZ names no installed time zone: add a zone, as +01:00";
+    }
+    if (!civil.has_date) {
+        take_today(&civil, now_ms);
+    }
+    wrong = resolve(&civil, ms);
+    if (!civil.has_date && !civil.has_day_word && *ms > now_ms) {
+        civil.days_ago = 1;
+        take_today(&civil, now_ms);
+        wrong = resolve(&civil, ms);
+    }
+    return wrong;
+}
+
+const char *moment_parse(const char *text, int64_t now_ms,
+                         struct moment *moment)
+{
+    const char *rest;
+    int64_t age_ms;
+
+    skip_blanks(&text);
+    rest = text;
+    *moment = (struct moment){.kind = CORRAL_AT_TIME};
+    if (skip(&rest, "now") || skip(&rest, "start")) {
+        moment->kind = rest - text == 3 ? CORRAL_AT_NOW : CORRAL_AT_START;
+        return ends(rest) ? NULL : not_a_moment;
+    }
+    if (skip(&rest, "0x")) {
+        moment->kind = CORRAL_AT_ZXID;
+        return parse_zxid(rest, &moment->at) ? NULL : "not a zxid";
+    }
+    if (skip(&rest, "@")) {
+        moment->at = number(&rest, 1, 11) * 1000;
+        moment->at += moment->at < 0 ? 0 : fraction(&rest);
+        return moment->at >= 0 && ends(rest) ? NULL : not_a_moment;
+    }
+    if (*text != '\0' && ends(text + strspn(text, DIGITS))) {
+        return "a number alone is ambiguous: add a unit (90s, 10m), or write a "
+               "zxid as 0x...";
+    }
+    if (parse_age(text, &age_ms)) {
+        moment->at = age_ms < now_ms ? now_ms - age_ms : 0;
+        return NULL;
+    }
+    return parse_civil(text, now_ms, &moment->at);
+}

@@ -1,0 +1,271 @@
+/* Pages of the history. The text `next` is ZXID.CLUSTER.NEXT in hexadecimal:
+ * all that the request for the next page takes from this one. */
+#include "client-lib/history/page.h"
+
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "base/bytes.h"
+#include "client-lib/result.h"
+#include "proto/txn.h"
+
+#define SAME(ours, theirs) \
+    _Static_assert((int)(ours) == (int)(theirs), "numbers of the protocol")
+SAME(CORRAL_HISTORY_FORGET, ZK_HISTORY_FORGET);
+SAME(CORRAL_HISTORY_ONLY_DELETED, ZK_HISTORY_ONLY_DELETED);
+SAME(CORRAL_ENTRY_GAP, ZK_HISTORY_GAP);
+SAME(CORRAL_ENTRY_BY_SERVER, ZK_HISTORY_BY_SERVER);
+SAME(CORRAL_ENTRY_NOT_RECORDED, ZK_HISTORY_NOT_RECORDED);
+SAME(CORRAL_PAGE_REPLICATED, ZK_HISTORY_REPLICATED);
+SAME(CORRAL_CHAPTER_REPLACED, ZK_HISTORY_REPLACED);
+SAME(CORRAL_PAGE_HAS_ARCHIVE, ZK_HISTORY_HAS_ARCHIVE);
+
+#define FIRST_CHUNK 4096
+
+struct owned_page {
+    struct corral_page page;
+    atomic_int refs;
+    struct arena *arena; /* has this struct, too */
+};
+
+static const char digits[] = "0123456789abcdef";
+
+/* ---- texts --------------------------------------------------------------- */
+
+static const char *hex_of(struct slice bytes, struct arena *arena)
+{
+    char *text = ARENA_NEW(arena, char, 2 * bytes.len + 1);
+
+    for (size_t i = 0; i < bytes.len; i++) {
+        text[2 * i] = digits[bytes.ptr[i] >> 4];
+        text[2 * i + 1] = digits[bytes.ptr[i] & 15];
+    }
+    text[2 * bytes.len] = '\0';
+    return text;
+}
+
+static const char *next_of(const struct zk_history_response *from,
+                           const char *cluster, struct arena *arena)
+{
+    const char *next = hex_of(from->next, arena);
+    size_t size = 16 + strlen(cluster) + strlen(next) + 3;
+    char *text = ARENA_NEW(arena, char, size);
+
+    (void)snprintf(text, size, "%016" PRIx64 ".%s.%s", from->zxid, cluster,
+                   next);
+    return text;
+}
+
+/* Reads pairs of digits, and moves *text behind them. */
+static struct slice take_hex(const char **text, struct arena *arena)
+{
+    size_t len = strspn(*text, digits) / 2;
+    uint8_t *bytes = ARENA_NEW(arena, uint8_t, len);
+
+    for (size_t i = 0; i < 2 * len; i++) {
+        char digit = *(*text)++;
+        int value = digit <= '9' ? digit - '0' : digit - 'a' + 10;
+
+        bytes[i / 2] =
+            (uint8_t)(i % 2 == 0 ? value << 4 : bytes[i / 2] | value);
+    }
+    return slice_make(bytes, len);
+}
+
+bool history_parse_cluster(const char *text, struct arena *arena,
+                           struct zk_history_request *request)
+{
+    request->cluster = take_hex(&text, arena);
+    return *text == '\0' && request->cluster.len > 0;
+}
+
+bool history_parse_next(const char *text, struct arena *arena,
+                        struct zk_history_request *request)
+{
+    struct slice zxid = take_hex(&text, arena);
+
+    if (zxid.len != 8 || *text++ != '.') {
+        return false;
+    }
+    request->zxid = bytes_load64(zxid.ptr);
+    request->options &= ~ZK_HISTORY_BY_TIME;
+    request->cluster = take_hex(&text, arena);
+    if (*text++ != '.') {
+        return false;
+    }
+    request->next = take_hex(&text, arena);
+    return *text == '\0';
+}
+
+const char *corral_entry_text(enum corral_entry_kind kind)
+{
+    static const char *const texts[] = {
+        [CORRAL_ENTRY_NODE] = "node",
+        [CORRAL_ENTRY_CREATED] = "created",
+        [CORRAL_ENTRY_SET] = "set",
+        [CORRAL_ENTRY_ACL_SET] = "acl-set",
+        [CORRAL_ENTRY_DELETED] = "deleted",
+        [CORRAL_ENTRY_EXPIRED] = "expired",
+        [CORRAL_ENTRY_APPEARED] = "appeared",
+        [CORRAL_ENTRY_GONE] = "gone",
+        [CORRAL_ENTRY_GAP] = "gap",
+    };
+
+    return (size_t)kind < sizeof(texts) / sizeof(texts[0]) ? texts[kind]
+                                                           : "unknown";
+}
+
+/* ---- entries ------------------------------------------------------------- */
+
+static void take_who(struct slice who, struct arena *arena,
+                     struct corral_entry *entry)
+{
+    size_t len = 0;
+
+    if (slice_is_absent(who)) {
+        return;
+    }
+    while (len < who.len && who.ptr[len] != ' ') {
+        len++;
+    }
+    entry->address = result_text(slice_make(who.ptr, len), arena);
+    entry->users = result_text(slice_after(who, len + (len < who.len)), arena);
+}
+
+static void take_owner(uint64_t owner, struct corral_entry *entry)
+{
+    switch (zk_owner_kind(owner)) {
+        case ZK_NODE_PERSISTENT:
+            entry->node_kind = CORRAL_PERSISTENT;
+            return;
+        case ZK_NODE_EPHEMERAL:
+            entry->node_kind = CORRAL_EPHEMERAL;
+            return;
+        case ZK_NODE_CONTAINER:
+            entry->node_kind = CORRAL_CONTAINER;
+            return;
+        case ZK_NODE_TTL:
+            entry->node_kind = CORRAL_TTL;
+            entry->ttl_ms = zk_owner_ttl_ms(owner);
+            return;
+    }
+}
+
+static struct corral_entry entry_of(const struct zk_history_entry *from,
+                                    size_t chroot_len, struct arena *arena)
+{
+    struct corral_entry entry = {
+        .kind = (enum corral_entry_kind)from->kind,
+        .flags = from->flags,
+        .zxid = (int64_t)from->zxid,
+        .time = from->time,
+        .path = result_path(from->path, chroot_len, arena),
+        .session = (int64_t)from->session,
+        .acl = {result_acl(from->acl, from->acl_count, arena), from->acl_count},
+        .stat = result_stat(&from->stat),
+    };
+
+    if (!slice_is_absent(from->data)) {
+        entry.data = result_text(from->data, arena);
+        entry.data_len = from->data.len;
+    }
+    take_who(from->who, arena, &entry);
+    take_owner(from->owner, &entry);
+    return entry;
+}
+
+/* ---- pages --------------------------------------------------------------- */
+
+static struct owned_page *page_create(int code, struct slice reason)
+{
+    struct arena *arena = arena_create(FIRST_CHUNK);
+    struct owned_page *owned = ARENA_NEW(arena, struct owned_page, 1);
+
+    owned->page = (struct corral_page){
+        .code = code, .reason = result_text(reason, arena), .cluster = ""};
+    atomic_init(&owned->refs, 1);
+    owned->arena = arena;
+    return owned;
+}
+
+static int code_of(int32_t outcome)
+{
+    switch (outcome) {
+        case ZK_HISTORY_ANSWERED:
+            return CORRAL_OK;
+        case ZK_HISTORY_UNKNOWN:
+            return CORRAL_HISTORY_UNKNOWN;
+        case ZK_HISTORY_BUSY:
+            return CORRAL_OPERATION_TIMEOUT;
+        case ZK_HISTORY_OFF:
+            return CORRAL_HISTORY_OFF;
+        default: /* a received number */
+            return CORRAL_MARSHALLING_ERROR;
+    }
+}
+
+struct corral_page *history_page_create(const struct zk_history_response *from,
+                                        size_t chroot_len)
+{
+    struct owned_page *owned =
+        page_create(code_of(from->outcome), from->reason);
+    struct corral_page *page = &owned->page;
+    struct arena *arena = owned->arena;
+    struct corral_entry *entries =
+        ARENA_NEW(arena, struct corral_entry, from->entries_count);
+    struct corral_chapter *chapters =
+        ARENA_NEW(arena, struct corral_chapter, from->chapters_count);
+
+    for (size_t i = 0; i < from->entries_count; i++) {
+        entries[i] = entry_of(&from->entries[i], chroot_len, arena);
+    }
+    for (size_t i = 0; i < from->chapters_count; i++) {
+        const struct zk_history_chapter *chapter = &from->chapters[i];
+
+        chapters[i] = (struct corral_chapter){
+            .first = (int64_t)chapter->first,
+            .last = (int64_t)chapter->last,
+            .began = chapter->began,
+            .cause = (enum corral_chapter_cause)chapter->cause,
+            .bytes = chapter->bytes,
+        };
+    }
+    page->notes = from->notes;
+    page->zxid = (int64_t)from->zxid;
+    page->cluster = hex_of(from->cluster, arena);
+    if (!slice_is_absent(from->next)) {
+        page->next = next_of(from, page->cluster, arena);
+    }
+    page->entries = entries;
+    page->entries_count = from->entries_count;
+    page->chapters = chapters;
+    page->chapters_count = from->chapters_count;
+    return page;
+}
+
+struct corral_page *history_page_failed(int code, const char *reason)
+{
+    return &page_create(code, slice_from_text(reason))->page;
+}
+
+struct corral_page *corral_page_keep(const struct corral_page *page)
+{
+    /* const for callers: only the count changes. */
+    struct owned_page *owned = (struct owned_page *)(uintptr_t)page;
+
+    if (owned == NULL) {
+        return NULL;
+    }
+    atomic_fetch_add(&owned->refs, 1);
+    return &owned->page;
+}
+
+void corral_page_free(struct corral_page *page)
+{
+    struct owned_page *owned = (struct owned_page *)page;
+
+    if (owned != NULL && atomic_fetch_sub(&owned->refs, 1) == 1) {
+        arena_destroy(owned->arena);
+    }
+}

@@ -1,0 +1,337 @@
+/* Sends the multi of a plan, as a trial or for good, and explains refusals. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client-lib/history/entries.h"
+#include "client-lib/history/plan.h"
+#include "client-lib/wait.h"
+#include "proto/client.h"
+#include "proto/path.h"
+
+#define REASON_MAX 2048
+/* The way to do what one multi cannot. The format takes a zxid. */
+#define BY_COPY "corral export --at 0x%" PRIx64 " PATH | corral import"
+
+static void set_outcome(struct plan *plan, int code, const char *reason)
+{
+    plan->out.code = code;
+    plan->out.reason = entries_copy_text(plan->arena, reason);
+}
+
+static void call_back(struct plan *plan)
+{
+    reason_set(plan->out.reason);
+    plan->done(plan->arg, &plan->out);
+}
+
+void plan_end(struct plan *plan, int code, const char *format, ...)
+{
+    char reason[REASON_MAX];
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(reason, sizeof(reason), format, args);
+    va_end(args);
+    set_outcome(plan, code, reason);
+    call_back(plan);
+}
+
+/* ---- refusals ------------------------------------------------------------ */
+
+static void end_too_large(struct plan *plan, const char *how)
+{
+    char by_copy[128] = "";
+    size_t deletions = 0;
+
+    for (size_t i = 0; i < plan->out.steps_count; i++) {
+        deletions += plan->steps[i].action == CORRAL_STEP_DELETE;
+    }
+    if (deletions < plan->out.changes) {
+        (void)snprintf(by_copy, sizeof(by_copy),
+                       "; or copy old nodes one by one: " BY_COPY,
+                       (uint64_t)plan->out.zxid);
+    }
+    plan_end(plan, CORRAL_MARSHALLING_ERROR,
+             "%zu changes do not fit into one transaction (%s). Take smaller "
+             "subtrees%s%s",
+             plan->out.changes, how,
+             deletions > 0 ? "; or delete new nodes with corral deleteall" : "",
+             by_copy);
+}
+
+static void end_forbidden(struct plan *plan, const struct corral_op *op)
+{
+    const struct plan_row *row = plan_find_row(plan, slice_from_text(op->path));
+    const struct plan_row *parent = row == NULL ? NULL : row->parent;
+
+    if (op->type == CORRAL_OP_CREATE && parent != NULL &&
+        parent->states[PLAN_NOW] == NULL) {
+        plan_end(
+            plan, CORRAL_NO_AUTH,
+            "the ACL that %.512s gets back, or a fence, does not let you "
+            "create its children, and a transaction cannot set the ACL "
+            "after them. The superuser may do it. An import sets such ACLs "
+            "last: " BY_COPY,
+            parent->path, (uint64_t)plan->out.zxid);
+        return;
+    }
+    plan_end(plan, CORRAL_NO_AUTH, "you may not %s %.512s",
+             op->type == CORRAL_OP_CREATE   ? "create"
+             : op->type == CORRAL_OP_DELETE ? "delete"
+             : op->type == CORRAL_OP_SET    ? "set"
+                                            : "read",
+             op->path);
+}
+
+static void end_part_failed(struct plan *plan, const struct corral_op *op,
+                            int code)
+{
+    for (size_t i = 0; i < plan->out.steps_count; i++) {
+        if (plan->steps[i].action != CORRAL_STEP_STAYS &&
+            plan->steps[i].path == op->path) {
+            plan->steps[i].code = code;
+        }
+    }
+    if (code == CORRAL_NO_NODE && op->type == CORRAL_OP_CREATE &&
+        strcmp(op->path, "/") == 0) {
+        plan_end(plan, code,
+                 "the parent of the chroot is missing: connect without the "
+                 "chroot, and name the whole path");
+        return;
+    }
+    switch (code) {
+        case CORRAL_BAD_VERSION:
+        case CORRAL_NO_NODE:
+        case CORRAL_NODE_EXISTS:
+        case CORRAL_NOT_EMPTY:
+            plan_end(plan, CORRAL_BAD_VERSION,
+                     "%.512s has changed since the plan was made (%s)",
+                     op->path,
+                     code == CORRAL_BAD_VERSION   ? "written, or created again"
+                     : code == CORRAL_NODE_EXISTS ? "created"
+                     : code == CORRAL_NOT_EMPTY   ? "it has new children"
+                     : op->type == CORRAL_OP_CREATE ? "its parent is missing"
+                                                    : "deleted");
+            return;
+        case CORRAL_NO_AUTH:
+            end_forbidden(plan, op);
+            return;
+        default:
+            plan_end(plan, code, "%s: %.512s",
+                     code == CORRAL_UNIMPLEMENTED
+                         ? "the servers have TTL nodes turned off"
+                         : corral_code_text(code),
+                     op->path);
+    }
+}
+
+/* The multi as a whole was refused, or has no answer. */
+static void end_multi_failed(struct plan *plan, int code)
+{
+    if (code == CORRAL_BAD_ARGUMENTS && reason_is_size()) {
+        end_too_large(plan, corral_reason());
+    } else if (code == CORRAL_MARSHALLING_ERROR) {
+        end_too_large(plan, "the leader's limit is jute.maxbuffer");
+    } else if (code == CORRAL_UNIMPLEMENTED) {
+        plan_end(
+            plan, code,
+            "the leader cannot check nodes by czxid: its release is older, "
+            "or peerProtocolVersion is below 5");
+    } else if (plan->sent && (code == CORRAL_CONNECTION_LOSS ||
+                              code == CORRAL_OPERATION_TIMEOUT)) {
+        plan_end(
+            plan, code,
+            "%s: all of the transaction or none of it was done; a new plan "
+            "shows which",
+            corral_code_text(code));
+    } else {
+        plan_end(plan, code, "%s",
+                 code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
+    }
+}
+
+/* Index of the part that failed; parts_count: none did. */
+static size_t failed_part(const struct corral_result *result)
+{
+    size_t i = 0;
+
+    while (i < result->parts_count && result->parts[i].code == CORRAL_OK) {
+        i++;
+    }
+    return i;
+}
+
+static void end_failed(struct plan *plan, const struct corral_result *result)
+{
+    size_t i = failed_part(result);
+
+    if (i < result->parts_count && i < plan->ops_count) {
+        end_part_failed(plan, &plan->ops[i], result->code);
+    } else {
+        end_multi_failed(plan, result->code);
+    }
+}
+
+/* ---- the trial ----------------------------------------------------------- */
+
+static void on_tried(void *arg, const struct corral_result *result)
+{
+    struct plan *plan = arg;
+
+    if (result->parts_count > 0 && failed_part(result) == plan->ops_count) {
+        call_back(plan);
+    } else {
+        end_failed(plan, result);
+    }
+}
+
+/* The last operation always fails: no node has its czxid. */
+void plan_try(struct plan *plan)
+{
+    static const struct corral_stat impossible = {.czxid = -1};
+    int code;
+
+    if (plan->ops_count == 0) {
+        call_back(plan);
+        return;
+    }
+    if (plan->ops_count >= ZK_MULTI_PARTS_MAX) {
+        char how[80];
+
+        (void)snprintf(how, sizeof(how),
+                       "%zu operations with the checks, at most %d",
+                       plan->ops_count, ZK_MULTI_PARTS_MAX - 1);
+        end_too_large(plan, how);
+        return;
+    }
+    plan->ops[plan->ops_count] =
+        (struct corral_op){.type = CORRAL_OP_CHECK_STAT,
+                           .path = plan->ops[0].path,
+                           .data = &impossible,
+                           .len = sizeof(impossible)};
+    code = corral_multi(plan->client, plan->ops, plan->ops_count + 1, on_tried,
+                        plan);
+    if (code != CORRAL_OK) {
+        end_multi_failed(plan, code);
+    }
+}
+
+/* ---- for good ------------------------------------------------------------ */
+
+static void on_acl_set(void *arg, const struct corral_result *result);
+
+static void note_acl_failed(struct plan *plan, struct corral_step *step,
+                            int code, const char *what)
+{
+    char reason[REASON_MAX];
+
+    step->code = code;
+    if (plan->out.code == CORRAL_OK) {
+        (void)snprintf(reason, sizeof(reason),
+                       "the transaction is done, but the ACL of %.512s %s (%s)",
+                       step->path, what, corral_code_text(code));
+        set_outcome(plan, code, reason);
+    }
+}
+
+static void set_next_acl(struct plan *plan)
+{
+    for (; plan->next_acl < plan->out.steps_count; plan->next_acl++) {
+        struct corral_step *step = &plan->steps[plan->next_acl];
+        int code;
+
+        if (step->action != CORRAL_STEP_SET_ACL) {
+            continue;
+        }
+        code = corral_set_acl(plan->client, step->path, &step->then->acl,
+                              step->now->stat.aversion, on_acl_set, plan);
+        if (code == CORRAL_OK) {
+            return;
+        }
+        note_acl_failed(plan, step, code, "was not set");
+    }
+    call_back(plan);
+}
+
+static void on_acl_set(void *arg, const struct corral_result *result)
+{
+    struct plan *plan = arg;
+    struct corral_step *step = &plan->steps[plan->next_acl++];
+
+    step->done = result->code == CORRAL_OK;
+    if (!step->done) {
+        note_acl_failed(plan, step, result->code,
+                        result->code == CORRAL_CONNECTION_LOSS
+                            ? "may not be set"
+                            : "was not set");
+    } else if (result->stat->czxid != step->now->stat.czxid) {
+        /* setACL compares only the aversion. */
+        note_acl_failed(plan, step, CORRAL_BAD_VERSION,
+                        "was set on a node that had just been created again");
+    }
+    set_next_acl(plan);
+}
+
+static void on_applied(void *arg, const struct corral_result *result)
+{
+    struct plan *plan = arg;
+
+    if (result->code != CORRAL_OK) {
+        end_failed(plan, result);
+        return;
+    }
+    plan->out.applied = result->zxid;
+    for (size_t i = 0; i < plan->out.steps_count; i++) {
+        plan->steps[i].done = plan->steps[i].action != CORRAL_STEP_STAYS &&
+                              plan->steps[i].action != CORRAL_STEP_SET_ACL;
+    }
+    set_next_acl(plan);
+}
+
+int corral_plan_apply(struct corral *client, struct corral_plan *out,
+                      corral_plan_fn *done, void *arg)
+{
+    struct plan *plan = (struct plan *)out;
+    int code;
+
+    if (plan == NULL || done == NULL) {
+        return reason_bad("no plan, or no callback");
+    }
+    if (out->code != CORRAL_OK || out->changes == 0 || plan->sent) {
+        reason_set("the plan is refused, has no changes, or was applied");
+        return CORRAL_INVALID_STATE;
+    }
+    plan->client = client;
+    plan->done = done;
+    plan->arg = arg;
+    plan->sent = true;
+    code = corral_multi(client, plan->ops, plan->ops_count, on_applied, plan);
+    if (code != CORRAL_OK) {
+        plan->sent = false;
+    }
+    return code;
+}
+
+static void on_awaited(void *waiter, struct corral_plan *plan)
+{
+    waiter_code(waiter, plan->code);
+}
+
+static int apply_wait(struct corral *client, struct corral_plan *plan)
+{
+    WAIT_FOR(NULL, corral_plan_apply(client, plan, on_awaited, waiting));
+}
+
+/* This wait cannot be canceled, because the callbacks write to the caller's
+ * plan. */
+int corral_plan_apply_wait(struct corral *client, struct corral_plan *plan)
+{
+    int code;
+
+    cancel_block();
+    code = apply_wait(client, plan);
+    cancel_unblock();
+    return code;
+}

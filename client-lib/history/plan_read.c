@@ -1,0 +1,494 @@
+/* Reads from the history what a plan needs, one question at a time. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/client.h"
+#include "client-lib/history/entries.h"
+#include "client-lib/history/plan.h"
+#include "client-lib/sized.h"
+#include "client-lib/wait.h"
+#include "proto/path.h"
+
+#define WHOLE_NODES (CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS)
+/* Deletions that are further apart are not of one recursive deletion. */
+#define RUN_PAUSE_MS 5000
+
+struct reading {
+    struct plan *plan;
+    const char *path, *cluster;
+    struct corral_plan_options options;
+    /* The question that is under way, and what goes on with its page. */
+    struct corral_history_options question;
+    void (*take)(struct reading *job, const struct corral_page *page);
+    struct map_link *row;  /* the next one to complete */
+    enum plan_state state; /* that is asked for */
+    bool saw_gap;          /* in the search for a deletion */
+};
+
+SIZED_IS_FULL(struct corral_plan_options, unused);
+
+static void fail(struct reading *job, int code, const char *reason)
+{
+    plan_end(job->plan, code, "%s", reason);
+}
+
+static void on_page(void *arg, const struct corral_page *page)
+{
+    struct reading *job = arg;
+    struct plan *plan = job->plan;
+    bool about_node =
+        job->question.question == CORRAL_HISTORY_STATE &&
+        (page->code == CORRAL_NO_NODE || page->code == CORRAL_NO_AUTH);
+
+    if (page->code != CORRAL_OK && !about_node) {
+        plan->out.chapters =
+            chapters_copy(plan->arena, page->chapters, page->chapters_count);
+        plan->out.chapters_count = page->chapters_count;
+        fail(job, page->code, page->reason);
+    } else if (arena_used(plan->arena) > job->options.bytes_max) {
+        fail(job, CORRAL_MARSHALLING_ERROR,
+             "the plan is too large to keep: take a smaller subtree");
+    } else {
+        job->take(job, page);
+    }
+}
+
+static bool is_cancelled(void *arg)
+{
+    const struct reading *job = arg;
+
+    return job->options.cancelled != NULL &&
+           job->options.cancelled(job->plan->arg);
+}
+
+/* Asks job->question. next: of the last page, or NULL. */
+static void ask(struct reading *job, const char *path, const char *next)
+{
+    int code = CORRAL_CLOSING;
+
+    job->question.cluster = job->cluster;
+    job->question.next = next;
+    if (!is_cancelled(job)) {
+        code = corral_history(job->plan->client, path, &job->question, on_page,
+                              job);
+    }
+    if (code != CORRAL_OK) {
+        fail(job, code, code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
+    }
+}
+
+/* ---- states that rows lack ----------------------------------------------- */
+
+/* Adds a row for the parent of a node that may be created. */
+static void add_parent(struct plan *plan, const struct plan_row *row)
+{
+    struct slice path = row->link.key.bytes;
+
+    if (row->states[PLAN_THEN] != NULL && row->states[PLAN_NOW] == NULL &&
+        path.len > 1 && plan_find_row(plan, path_parent(path)) == NULL) {
+        struct plan_row *parent = plan_add_row(plan, path_parent(path));
+
+        parent->only_parent = parent->known[PLAN_AFTER] = true;
+    }
+}
+
+/* Asks for the next state that is missing; tries the plan if none is. */
+static void complete_rows(struct reading *job)
+{
+    struct plan *plan = job->plan;
+    const int64_t zxids[PLAN_STATES] = {plan->out.zxid, plan->out.zxid + 1,
+                                        plan->out.base};
+
+    for (; job->row != NULL; job->row = map_next(&plan->rows, job->row)) {
+        struct plan_row *row = MAP_ENTRY(job->row, struct plan_row, link);
+
+        for (size_t state = PLAN_STATES; state-- > 0;) {
+            if (!row->known[state] &&
+                !(row->only_parent && row->states[PLAN_NOW] != NULL)) {
+                job->state = (enum plan_state)state;
+                job->question = (struct corral_history_options){
+                    .question = CORRAL_HISTORY_STATE,
+                    .moment = CORRAL_AT_ZXID,
+                    .at = zxids[state],
+                    .flags = row->only_parent && state == PLAN_NOW
+                                 ? 0
+                                 : WHOLE_NODES};
+                ask(job, row->path, NULL);
+                return;
+            }
+        }
+        add_parent(plan, row);
+    }
+    plan_decide(plan);
+    plan_try(plan);
+}
+
+static void take_state(struct reading *job, const struct corral_page *page)
+{
+    struct plan_row *row = MAP_ENTRY(job->row, struct plan_row, link);
+    const struct corral_entry unreadable = {.flags = CORRAL_ENTRY_NAME_ONLY,
+                                            .path = row->path};
+
+    if (page->code == CORRAL_OK && page->entries_count == 0 &&
+        page->next != NULL) {
+        ask(job, row->path, page->next);
+        return;
+    }
+    row->known[job->state] = true;
+    if (page->code != CORRAL_NO_NODE) {
+        row->states[job->state] = entry_copy(
+            job->plan->arena,
+            page->entries_count > 0 ? &page->entries[0] : &unreadable);
+    }
+    complete_rows(job);
+}
+
+static void begin_completing(struct reading *job)
+{
+    job->row = map_first(&job->plan->rows);
+    job->take = take_state;
+    complete_rows(job);
+}
+
+/* ---- undo ---------------------------------------------------------------- */
+
+static void take_change(struct plan *plan, const struct corral_entry *given)
+{
+    struct slice path = slice_from_text(given->path);
+    struct plan_row *row = plan_find_row(plan, path);
+    bool deleted = given->kind == CORRAL_ENTRY_DELETED ||
+                   given->kind == CORRAL_ENTRY_EXPIRED;
+
+    if (row != NULL) { /* several parts of a multi: STATE has the net effect */
+        row->known[PLAN_THEN] = row->known[PLAN_AFTER] = false;
+        row->states[PLAN_THEN] = row->states[PLAN_AFTER] = NULL;
+        return;
+    }
+    row = plan_add_row(plan, path);
+    plan->out.cause = entry_copy(plan->arena, given);
+    row->states[deleted ? PLAN_THEN : PLAN_AFTER] = plan->out.cause;
+    row->known[PLAN_THEN] = deleted || given->kind == CORRAL_ENTRY_CREATED;
+    row->known[PLAN_AFTER] = true;
+}
+
+static void take_transaction(struct reading *job,
+                             const struct corral_page *page)
+{
+    struct plan *plan = job->plan;
+    uint64_t zxid = (uint64_t)job->options.at;
+
+    for (size_t i = 0; i < page->entries_count; i++) {
+        const struct corral_entry *entry = &page->entries[i];
+
+        if (entry->kind == CORRAL_ENTRY_GAP && entry->zxid >= job->options.at) {
+            plan_end(plan, CORRAL_HISTORY_UNKNOWN,
+                     "this server's history does not have 0x%" PRIx64, zxid);
+            return;
+        }
+        if (entry->kind != CORRAL_ENTRY_GAP && entry->zxid == job->options.at &&
+            path_is_valid(slice_from_text(entry->path))) {
+            take_change(plan, entry);
+        }
+    }
+    if (page->next != NULL) {
+        ask(job, job->path, page->next);
+    } else if (plan->out.cause == NULL) {
+        plan_end(plan, CORRAL_NO_NODE,
+                 "no transaction 0x%" PRIx64 " has changed a node that you may "
+                 "read, at or below this path",
+                 zxid);
+    } else {
+        begin_completing(job);
+    }
+}
+
+static void begin_undo(struct reading *job)
+{
+    job->plan->out.zxid = job->options.at - 1;
+    job->question =
+        (struct corral_history_options){.question = CORRAL_HISTORY_LOG,
+                                        .moment = CORRAL_AT_ZXID,
+                                        .at = job->options.at,
+                                        .since_zxid = job->options.at - 1,
+                                        .depth = CORRAL_ALL_DEPTHS,
+                                        .flags = WHOLE_NODES};
+    job->take = take_transaction;
+    ask(job, job->path, NULL);
+}
+
+/* ---- revert -------------------------------------------------------------- */
+
+static void on_compared(void *arg, struct corral_diff *diff)
+{
+    struct reading *job = arg;
+    struct plan *plan = job->plan;
+
+    plan->diff = diff;
+    plan->out.notes = diff->notes;
+    plan->out.zxid = diff->from_zxid;
+    plan->out.chapters = diff->chapters;
+    plan->out.chapters_count = diff->chapters_count;
+    if (diff->code != CORRAL_OK) {
+        fail(job, diff->code,
+             diff->code == CORRAL_NO_NODE
+                 ? "the node was not there at that moment, and is not there now"
+                 : diff->reason);
+        return;
+    }
+    if ((diff->notes & CORRAL_PAGE_NO_SUCH_ZXID) != 0) {
+        plan_end(plan, CORRAL_NO_NODE,
+                 "there was no transaction 0x%" PRIx64 ": is a digit missing?",
+                 (uint64_t)diff->from_zxid);
+        return;
+    }
+    for (size_t i = 0; i < diff->count; i++) {
+        const struct corral_difference *item = &diff->items[i];
+        struct slice path = slice_from_text(item->path);
+        bool may_lack = item->from != NULL &&
+                        (item->differs & (CORRAL_DIFFERS_DELETED |
+                                          CORRAL_DIFFERS_UNREADABLE)) != 0;
+
+        /* A slip in the moment must not delete all that was to be saved. */
+        if (job->options.kind == CORRAL_PLAN_REVERT && item->from == NULL &&
+            strcmp(item->path, job->path) == 0) {
+            plan_end(plan, CORRAL_NO_NODE,
+                     "the node was not there at 0x%" PRIx64
+                     ": name a later moment, or delete it yourself",
+                     (uint64_t)diff->from_zxid);
+            return;
+        }
+        if ((may_lack || job->options.kind == CORRAL_PLAN_REVERT) &&
+            path_is_valid(path)) {
+            struct plan_row *row = plan_add_row(plan, path);
+
+            row->states[PLAN_THEN] = item->from;
+            row->states[PLAN_AFTER] = row->states[PLAN_NOW] = item->to;
+            memset(row->known, true, sizeof(row->known));
+        }
+    }
+    begin_completing(job);
+}
+
+static void begin_revert(struct reading *job, enum corral_moment moment,
+                         int64_t at)
+{
+    const struct corral_diff_options options = {
+        .from_moment = moment,
+        .from_at = at,
+        .to_moment = CORRAL_AT_ZXID,
+        .to_at = job->plan->out.base,
+        .depth = job->options.depth,
+        .flags = CORRAL_HISTORY_EXACT_ACLS,
+        .bytes_max = job->options.bytes_max,
+        .cancelled = is_cancelled,
+    };
+    int code = corral_compare(job->plan->client, job->path, &options,
+                              on_compared, job);
+
+    if (code != CORRAL_OK) {
+        fail(job, code, code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
+    }
+}
+
+/* ---- the last deletion --------------------------------------------------- */
+
+/* A recursive deletion is a transaction for each node, children first. Takes
+ * the next older change. False: the run of deletions began after it. Sessions
+ * are 0 unless the client administers. */
+static bool extend_run(struct plan *plan, const struct corral_entry *entry)
+{
+    const struct corral_entry *first = plan->out.cause;
+
+    if (first != NULL) {
+        if (entry->kind == CORRAL_ENTRY_GAP ||
+            first->time - entry->time > RUN_PAUSE_MS) {
+            return false;
+        }
+        if (entry->session != first->session) {
+            return true;
+        }
+        if (entry->kind == CORRAL_ENTRY_CREATED && entry->zxid < first->zxid &&
+            entry->node_kind != CORRAL_EPHEMERAL) {
+            return false;
+        }
+    }
+    if (entry->kind == CORRAL_ENTRY_DELETED) {
+        plan->out.cause = entry_copy(plan->arena, entry);
+    }
+    return true;
+}
+
+/* Reads the log of the node alone up to its last deletion, then that of the
+ * subtree from there; from the present if the node was never deleted. */
+static void take_deletions(struct reading *job, const struct corral_page *page)
+{
+    struct plan *plan = job->plan;
+    bool alone = job->question.depth == 0, more = true;
+    const struct corral_entry *cause;
+
+    for (size_t i = 0; more && i < page->entries_count; i++) {
+        job->saw_gap |= page->entries[i].kind == CORRAL_ENTRY_GAP;
+        more = extend_run(plan, &page->entries[i]) &&
+               !(alone && plan->out.cause != NULL);
+    }
+    cause = plan->out.cause;
+    if (more && page->next != NULL &&
+        (cause == NULL || job->question.since_time != 0)) {
+        ask(job, job->path, page->next);
+    } else if (alone ? job->options.depth != 0
+                     : more && cause != NULL &&
+                           (cause->zxid < job->question.at ||
+                            job->question.since_time == 0)) {
+        /* Without since_time a server would search all of its history. */
+        job->question.depth = CORRAL_ALL_DEPTHS;
+        job->question.at = cause != NULL ? cause->zxid : plan->out.base;
+        job->question.since_time = cause == NULL ? 0
+                                   : cause->time > RUN_PAUSE_MS
+                                       ? cause->time - RUN_PAUSE_MS
+                                       : 1;
+        ask(job, job->path, NULL);
+    } else if (cause != NULL) {
+        begin_revert(job, CORRAL_AT_ZXID, cause->zxid - 1);
+    } else {
+        fail(job, job->saw_gap ? CORRAL_HISTORY_UNKNOWN : CORRAL_NO_NODE,
+             "this server's history has no deletion there that you may read");
+    }
+}
+
+/* ---- the beginning ------------------------------------------------------- */
+
+static void take_base(struct reading *job, const struct corral_page *page)
+{
+    struct plan *plan = job->plan;
+
+    plan->out.base = page->zxid;
+    job->cluster = entries_copy_text(plan->arena, page->cluster);
+    if (job->options.base > page->zxid) {
+        plan_end(plan, CORRAL_BAD_ARGUMENTS,
+                 "no plan has the base 0x%" PRIx64
+                 ": the last transaction is 0x%" PRIx64,
+                 (uint64_t)job->options.base, (uint64_t)page->zxid);
+    } else if (job->options.moment == CORRAL_AT_ZXID &&
+               job->options.at > page->zxid) {
+        plan_end(plan,
+                 job->options.kind == CORRAL_PLAN_UNDO ? CORRAL_NO_NODE
+                                                       : CORRAL_BAD_ARGUMENTS,
+                 "there is no transaction 0x%" PRIx64
+                 ": the last is 0x%" PRIx64,
+                 (uint64_t)job->options.at, (uint64_t)page->zxid);
+    } else if (job->options.kind == CORRAL_PLAN_UNDO) {
+        begin_undo(job);
+    } else if (job->options.kind == CORRAL_PLAN_UNDELETE &&
+               job->options.moment == CORRAL_AT_NOW) {
+        job->question =
+            (struct corral_history_options){.question = CORRAL_HISTORY_LOG,
+                                            .moment = CORRAL_AT_ZXID,
+                                            .at = page->zxid};
+        job->take = take_deletions;
+        ask(job, job->path, NULL);
+    } else {
+        begin_revert(job, job->options.moment, job->options.at);
+    }
+}
+
+/* A server that cannot sync may still have a history. */
+static void on_synced(void *arg, const struct corral_result *result)
+{
+    struct reading *job = arg;
+    int64_t base = job->options.base;
+
+    (void)result;
+    job->question =
+        entries_ask_moment(base == 0 ? CORRAL_AT_NOW : CORRAL_AT_ZXID, base);
+    job->take = take_base;
+    ask(job, job->path, NULL);
+}
+
+static int check_options(const struct corral_plan_options *options)
+{
+    if (options->kind < CORRAL_PLAN_UNDO ||
+        options->kind > CORRAL_PLAN_UNDELETE) {
+        return reason_bad("no kind of plan: %d", (int)options->kind);
+    }
+    if (options->kind == CORRAL_PLAN_UNDO &&
+        (options->moment != CORRAL_AT_ZXID || options->at <= 0)) {
+        return reason_bad("an undo needs the zxid of a transaction");
+    }
+    if (options->kind == CORRAL_PLAN_REVERT &&
+        options->moment == CORRAL_AT_NOW) {
+        return reason_bad("a revert needs an earlier moment");
+    }
+    return options->base < 0 || options->unused != 0
+               ? reason_bad("base is negative, or unused is set")
+               : CORRAL_OK;
+}
+
+int corral_plan_make_sized(struct corral *client, const char *path,
+                           const struct corral_plan_options *given,
+                           corral_plan_fn *done, void *arg, size_t size)
+{
+    struct corral_plan_options options;
+    struct reading *job;
+    struct plan *plan;
+    int code;
+
+    if (given == NULL || done == NULL) {
+        return reason_bad("no options, or no callback");
+    }
+    code = sized_copy(&options, sizeof(options), given, size);
+    code = code == CORRAL_OK ? client_check(client) : code;
+    code = code == CORRAL_OK ? check_options(&options) : code;
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    if (options.bytes_max == 0) {
+        options.bytes_max = ENTRIES_BYTES_MAX;
+    }
+    plan = plan_create();
+    plan->has_system = client->chroot_len == 0;
+    plan->client = client;
+    plan->done = done;
+    plan->arg = arg;
+    job = ARENA_NEW(plan->arena, struct reading, 1);
+    *job = (struct reading){.plan = plan,
+                            .path = entries_copy_text(plan->arena, path),
+                            .options = options};
+    code = corral_sync(client, path, on_synced, job);
+    if (code != CORRAL_OK) {
+        corral_plan_free(&plan->out);
+    }
+    return code;
+}
+
+static void discard(void *plan)
+{
+    corral_plan_free(plan);
+}
+
+static void on_awaited(void *waiter, struct corral_plan *plan)
+{
+    waiter_value(waiter, plan->code, plan, discard);
+}
+
+int corral_plan_make_wait_sized(struct corral *client, const char *path,
+                                const struct corral_plan_options *options,
+                                struct corral_plan **plan, size_t size)
+{
+    struct waiter *waiting;
+    void *value;
+    int code = waiter_begin(&waiting, client, false);
+
+    if (plan != NULL) {
+        *plan = NULL;
+    }
+    if (code == CORRAL_OK) {
+        code = corral_plan_make_sized(client, path, options, on_awaited,
+                                      waiting, size);
+    }
+    code = waiter_end(waiting, code, plan == NULL ? NULL : &value);
+    if (plan != NULL) {
+        *plan = value;
+    }
+    return code;
+}

@@ -1,0 +1,369 @@
+/* Decides what a plan does with each node, and builds its multi. Pure. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "client-lib/history/entries.h"
+#include "client-lib/history/plan.h"
+#include "proto/path.h"
+
+#define FIRST_CHUNK 4096
+#define SEQUENCE_DIGITS 10
+
+static const struct {
+    const char *word, *text;
+} whys[] = {
+#define X(name, word, text) {(word), (text)},
+    CORRAL_WHY_MAP(X)
+#undef X
+};
+
+const char *corral_why_word(enum corral_why why)
+{
+    return (size_t)why < sizeof(whys) / sizeof(*whys) ? whys[why].word : "";
+}
+
+const char *corral_why_text(enum corral_why why)
+{
+    return (size_t)why < sizeof(whys) / sizeof(*whys) ? whys[why].text : "";
+}
+
+const char *corral_action_text(enum corral_action action)
+{
+    static const char *const texts[] = {"create", "set", "delete", "set-acl",
+                                        "stays"};
+
+    return (size_t)action < sizeof(texts) / sizeof(*texts) ? texts[action] : "";
+}
+
+/* ---- rows ---------------------------------------------------------------- */
+
+struct plan *plan_create(void)
+{
+    struct plan *plan = MEM_NEW(struct plan);
+
+    plan->arena = arena_create(FIRST_CHUNK);
+    plan->out.reason = "";
+    map_init(&plan->rows, 0);
+    return plan;
+}
+
+void corral_plan_free(struct corral_plan *out)
+{
+    struct plan *plan = (struct plan *)out;
+
+    if (plan != NULL) {
+        map_finish(&plan->rows);
+        corral_diff_free(plan->diff);
+        arena_destroy(plan->arena);
+        mem_free(plan);
+    }
+}
+
+struct plan_row *plan_find_row(const struct plan *plan, struct slice path)
+{
+    struct map_link *link = map_find_bytes(&plan->rows, path);
+
+    return link == NULL ? NULL : MAP_ENTRY(link, struct plan_row, link);
+}
+
+struct plan_row *plan_add_row(struct plan *plan, struct slice path)
+{
+    struct plan_row *row = ARENA_NEW(plan->arena, struct plan_row, 1);
+    char *text = ARENA_NEW(plan->arena, char, path.len + 1);
+
+    memcpy(text, path.ptr, path.len);
+    text[path.len] = '\0';
+    *row = (struct plan_row){.path = text};
+    map_add_bytes(&plan->rows, &row->link, slice_make(text, path.len));
+    return row;
+}
+
+/* ---- steps --------------------------------------------------------------- */
+
+/* A reason against an action makes it STAYS. */
+static void add(struct plan_row *row, enum corral_action action,
+                enum corral_why against)
+{
+    CHECK(row->steps_count < sizeof(row->steps) / sizeof(*row->steps));
+    if (against != CORRAL_WHY_NONE && row->steps_count > 0 &&
+        row->steps[row->steps_count - 1].why == against) {
+        return;
+    }
+    row->steps[row->steps_count++] = (struct corral_step){
+        .action = against == CORRAL_WHY_NONE ? action : CORRAL_STEP_STAYS,
+        .why = against,
+        .path = row->path,
+        .then = row->states[PLAN_THEN],
+        .now = row->states[PLAN_NOW],
+    };
+}
+
+static bool does(const struct plan_row *row, enum corral_action action)
+{
+    for (size_t i = 0; i < row->steps_count; i++) {
+        if (row->steps[i].action == action) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum corral_why against_acl(const struct corral_entry *then)
+{
+    return (then->flags & CORRAL_ENTRY_ACL_MASKED) != 0 ? CORRAL_WHY_ACL_MASKED
+                                                        : CORRAL_WHY_NONE;
+}
+
+static bool takes_children(const struct plan_row *parent)
+{
+    const struct corral_entry *now = parent->states[PLAN_NOW];
+
+    return now == NULL ? does(parent, CORRAL_STEP_CREATE)
+                       : now->node_kind != CORRAL_EPHEMERAL;
+}
+
+static enum corral_why against_create(const struct plan_row *row)
+{
+    const struct corral_entry *then = row->states[PLAN_THEN];
+
+    if (then->node_kind == CORRAL_EPHEMERAL) {
+        return CORRAL_WHY_EPHEMERAL;
+    }
+    if (row->states[PLAN_AFTER] != NULL) {
+        return CORRAL_WHY_CHANGED;
+    }
+    if (row->parent != NULL && !takes_children(row->parent)) {
+        return CORRAL_WHY_NO_PARENT;
+    }
+    return entry_why_no_value(then) != CORRAL_WHY_NONE
+               ? entry_why_no_value(then)
+               : against_acl(then);
+}
+
+static enum corral_why against_delete(const struct corral_entry *after,
+                                      const struct corral_entry *now)
+{
+    if (now->node_kind == CORRAL_EPHEMERAL) {
+        return CORRAL_WHY_HELD;
+    }
+    return entries_differ(after, now) != 0 ? CORRAL_WHY_CHANGED
+                                           : CORRAL_WHY_NONE;
+}
+
+/* The node is there in all three states. Data and ACL are judged apart, by
+ * their content: so later changes can be undone first, one after the other. */
+static void decide_change(struct plan_row *row)
+{
+    const struct corral_entry *then = row->states[PLAN_THEN];
+    const struct corral_entry *after = row->states[PLAN_AFTER];
+    const struct corral_entry *now = row->states[PLAN_NOW];
+    int wanted = entries_differ(then, now),
+        changed = entries_differ(then, after);
+    int since = entries_differ(after, now);
+
+    if ((wanted & CORRAL_DIFFERS_REPLACED) != 0 &&
+        (now->node_kind == CORRAL_EPHEMERAL ||
+         then->node_kind == CORRAL_EPHEMERAL)) {
+        add(row, CORRAL_STEP_STAYS,
+            now->node_kind == CORRAL_EPHEMERAL ? CORRAL_WHY_HELD
+                                               : CORRAL_WHY_EPHEMERAL);
+        return;
+    }
+    /* The old value must not become readable under another ACL for good. */
+    if ((wanted & changed & CORRAL_DIFFERS_ACL) != 0 &&
+        against_acl(then) != CORRAL_WHY_NONE) {
+        add(row, CORRAL_STEP_STAYS, CORRAL_WHY_ACL_MASKED);
+        return;
+    }
+    if ((changed & ENTRIES_ANY_DATA) != 0 && (wanted & ENTRIES_ANY_DATA) != 0) {
+        add(row, CORRAL_STEP_SET,
+            (since & (ENTRIES_ANY_DATA | CORRAL_DIFFERS_REPLACED)) != 0
+                ? CORRAL_WHY_CHANGED
+                : entry_why_no_value(then));
+    }
+    if ((changed & ENTRIES_ANY_ACL) != 0 && (wanted & ENTRIES_ANY_ACL) != 0) {
+        add(row, CORRAL_STEP_SET_ACL,
+            (since & (ENTRIES_ANY_ACL | CORRAL_DIFFERS_REPLACED)) != 0
+                ? CORRAL_WHY_CHANGED
+                : against_acl(then));
+    }
+    if (then->node_kind != now->node_kind || then->ttl_ms != now->ttl_ms) {
+        add(row, CORRAL_STEP_STAYS, CORRAL_WHY_KIND);
+    }
+}
+
+/* The parent has been decided. */
+static void decide(const struct plan *plan, struct plan_row *row)
+{
+    const struct corral_entry *then = row->states[PLAN_THEN];
+    const struct corral_entry *after = row->states[PLAN_AFTER];
+    const struct corral_entry *now = row->states[PLAN_NOW];
+
+    if ((row->only_parent && now != NULL) ||
+        (then == NULL && (after == NULL || now == NULL))) {
+        return;
+    }
+    if (plan->has_system && path_is_within(slice_from_text(row->path),
+                                           SLICE_LITERAL("/zookeeper"))) {
+        add(row, CORRAL_STEP_STAYS, CORRAL_WHY_SYSTEM);
+    } else if (entry_is_unreadable(then) || entry_is_unreadable(after) ||
+               entry_is_unreadable(now)) {
+        add(row, CORRAL_STEP_STAYS, CORRAL_WHY_UNREADABLE);
+    } else if (then == NULL) {
+        add(row, CORRAL_STEP_DELETE, against_delete(after, now));
+    } else if (now == NULL) {
+        add(row, CORRAL_STEP_CREATE, against_create(row));
+    } else if (after != NULL) {
+        decide_change(row);
+    } else if ((entries_differ(then, now) & ~CORRAL_DIFFERS_REPLACED) != 0) {
+        add(row, CORRAL_STEP_STAYS, CORRAL_WHY_CHANGED);
+    }
+}
+
+/* The number at the end of a sequential node's name, plus 1; 0: it has none. */
+static int64_t number_of(const char *path)
+{
+    size_t len = strlen(path);
+    const char *digits = path + len - min_size(len, SEQUENCE_DIGITS);
+
+    /* A time in a name has as many digits, but does not begin with 0. */
+    return strspn(digits, "0123456789") == SEQUENCE_DIGITS && digits[0] == '0'
+               ? strtoll(digits, NULL, 10) + 1
+               : 0;
+}
+
+/* The children have been settled. */
+static void settle(struct plan_row *row)
+{
+    struct corral_step *step = &row->steps[0];
+    struct plan_row *parent = row->parent;
+
+    if (does(row, CORRAL_STEP_DELETE) &&
+        step->now->stat.children_count != row->children_deleted) {
+        step->action = CORRAL_STEP_STAYS;
+        step->why = CORRAL_WHY_CHILDREN;
+    } else if (does(row, CORRAL_STEP_CREATE) && row->only_parent) {
+        row->steps_count = row->children_created > 0;
+        step->why = CORRAL_WHY_PARENT;
+    }
+    if (does(row, CORRAL_STEP_CREATE) &&
+        row->last_number > row->children_created) {
+        step->why = CORRAL_WHY_COUNTER;
+    }
+    if (parent != NULL && does(row, CORRAL_STEP_CREATE)) {
+        int64_t number = number_of(row->path);
+
+        parent->children_created++;
+        parent->last_number =
+            number > parent->last_number ? number : parent->last_number;
+    } else if (parent != NULL && does(row, CORRAL_STEP_DELETE)) {
+        parent->children_deleted++;
+    }
+}
+
+/* ---- the multi ----------------------------------------------------------- */
+
+/* Creates need none: they fail if the node is there. Their parent must be the
+ * same node, but its data may change. */
+static void add_check(struct plan *plan, const struct plan_row *row)
+{
+    const struct corral_entry *now = row->states[PLAN_NOW];
+    bool changes = does(row, CORRAL_STEP_SET) ||
+                   does(row, CORRAL_STEP_DELETE) ||
+                   does(row, CORRAL_STEP_SET_ACL);
+    struct corral_stat *stat;
+
+    if (now == NULL || entry_is_unreadable(now) ||
+        (!changes && row->children_created == 0)) {
+        return;
+    }
+    stat = ARENA_NEW(plan->arena, struct corral_stat, 1);
+    *stat = now->stat;
+    if (!changes) {
+        stat->version = stat->aversion = -1;
+    }
+    plan->ops[plan->ops_count++] =
+        (struct corral_op){.type = CORRAL_OP_CHECK_STAT,
+                           .path = row->path,
+                           .data = stat,
+                           .len = sizeof(*stat)};
+}
+
+static void add_write(struct plan *plan, const struct corral_step *step)
+{
+    const struct corral_entry *then = step->then;
+    struct corral_op *op = &plan->ops[plan->ops_count++];
+
+    *op = (struct corral_op){
+        .type = CORRAL_OP_DELETE, .path = step->path, .version = -1};
+    if (step->action != CORRAL_STEP_DELETE) {
+        op->type =
+            step->action == CORRAL_STEP_SET ? CORRAL_OP_SET : CORRAL_OP_CREATE;
+        op->data = then->data;
+        op->len = then->data_len;
+        op->create = (struct corral_create_options){then->node_kind,
+                                                    then->ttl_ms, &then->acl};
+    }
+}
+
+static void make_multi(struct plan *plan, struct plan_row *const *rows,
+                       size_t count)
+{
+    plan->ops = ARENA_NEW(plan->arena, struct corral_op, 2 * count + 1);
+    for (size_t i = 0; i < count; i++) {
+        add_check(plan, rows[i]);
+    }
+    for (size_t i = plan->out.steps_count; i-- > 0;) {
+        if (plan->steps[i].action == CORRAL_STEP_DELETE) {
+            add_write(plan, &plan->steps[i]);
+        }
+    }
+    for (size_t i = 0; i < plan->out.steps_count; i++) {
+        if (plan->steps[i].action == CORRAL_STEP_CREATE ||
+            plan->steps[i].action == CORRAL_STEP_SET) {
+            add_write(plan, &plan->steps[i]);
+        }
+    }
+}
+
+static int by_path(const void *a, const void *b)
+{
+    return path_text_compare((*(const struct plan_row *const *)a)->path,
+                             (*(const struct plan_row *const *)b)->path);
+}
+
+void plan_decide(struct plan *plan)
+{
+    struct plan_row **rows =
+        MEM_ARRAY(struct plan_row *, map_count(&plan->rows) + 1);
+    size_t count = 0, steps = 0;
+
+    for (struct map_link *link = map_first(&plan->rows); link != NULL;
+         link = map_next(&plan->rows, link)) {
+        rows[count++] = MAP_ENTRY(link, struct plan_row, link);
+    }
+    qsort(rows, count, sizeof(struct plan_row *), by_path);
+    for (size_t i = 0; i < count; i++) {
+        struct slice path = rows[i]->link.key.bytes;
+
+        rows[i]->parent =
+            path.len > 1 ? plan_find_row(plan, path_parent(path)) : NULL;
+        decide(plan, rows[i]);
+    }
+    for (size_t i = count; i-- > 0;) {
+        settle(rows[i]);
+        steps += rows[i]->steps_count;
+    }
+    plan->steps = ARENA_NEW(plan->arena, struct corral_step, steps);
+    plan->out.steps = plan->steps;
+    for (size_t i = 0; i < count; i++) {
+        for (size_t j = 0; j < rows[i]->steps_count; j++) {
+            plan->steps[plan->out.steps_count++] = rows[i]->steps[j];
+            plan->out.changes += rows[i]->steps[j].action != CORRAL_STEP_STAYS;
+        }
+    }
+    make_multi(plan, rows, count);
+    mem_free(rows);
+}

@@ -1,0 +1,156 @@
+/* Keeps other sites' pages away from the listener. */
+#include "http/csrf.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "base/text_file.h"
+
+#define PERIOD_MS ((int64_t)12 * 3600 * 1000)
+
+void guard_make_token(char token[GUARD_TOKEN_SIZE])
+{
+    static const char digits[] = "0123456789abcdef";
+    uint8_t bytes[GUARD_TOKEN_SIZE / 2];
+
+    CHECK(getrandom(bytes, sizeof(bytes), 0) == (ssize_t)sizeof(bytes));
+    for (size_t i = 0; i < sizeof(bytes); i++) {
+        token[2 * i] = digits[bytes[i] >> 4];
+        token[2 * i + 1] = digits[bytes[i] & 15];
+    }
+    token[2 * sizeof(bytes)] = '\0';
+}
+
+void guard_init(struct guard *guard, const char *names, int64_t now_ms)
+{
+    memset(guard, 0, sizeof(*guard));
+    guard->names = names == NULL ? NULL : mem_copy_text(names);
+    if (gethostname(guard->machine, sizeof(guard->machine) - 1) != 0) {
+        guard->machine[0] = '\0';
+    }
+    guard_make_token(guard->token);
+    guard_make_token(guard->old_token);
+    guard->renewed_ms = now_ms;
+}
+
+void guard_finish(struct guard *guard)
+{
+    mem_free(guard->names);
+    guard->names = NULL;
+}
+
+void guard_tick(struct guard *guard, int64_t now_ms)
+{
+    if (now_ms - guard->renewed_ms >= PERIOD_MS) {
+        memcpy(guard->old_token, guard->token, sizeof(guard->token));
+        guard_make_token(guard->token);
+        guard->renewed_ms = now_ms;
+    }
+}
+
+/* The name in "name:port" or "[address]:port", into name. */
+static void cut_port(const char *host, char *name, size_t size)
+{
+    size_t len = *host == '[' ? strcspn(++host, "]") : strcspn(host, ":");
+
+    len = min_size(len, size - 1);
+    memcpy(name, host, len);
+    name[len] = '\0';
+}
+
+bool guard_host(const struct guard *guard, const char *host)
+{
+    char name[256];
+    uint8_t address[sizeof(struct in6_addr)];
+
+    if (host == NULL) { /* HTTP/1.0: no browser */
+        return true;
+    }
+    cut_port(host, name, sizeof(name));
+    /* Nobody can have a name without a dot resolve to our address for others,
+     * and an address cannot be rebound. */
+    return strchr(name, '.') == NULL ||
+           inet_pton(AF_INET, name, address) == 1 ||
+           inet_pton(AF_INET6, name, address) == 1 ||
+           strcasecmp(name, guard->machine) == 0 ||
+           text_has_token(guard->names, "*") ||
+           text_has_token(guard->names, name);
+}
+
+/* "name:port" of an Origin header, "http://name:port"; NULL: it has none. */
+static const char *origin_host(const char *origin)
+{
+    const char *name = strstr(origin, "://");
+
+    return name == NULL ? NULL : name + 3;
+}
+
+/* A browser that compares sites itself says what it found: proxies may have
+ * changed the Host header. */
+static bool is_other_site(const char *site)
+{
+    return site != NULL && strcmp(site, "same-origin") != 0 &&
+           strcmp(site, "none") != 0;
+}
+
+bool guard_same_token(const char *token, const char *given)
+{
+    int different = 0;
+
+    if (strlen(given) != GUARD_TOKEN_SIZE - 1) {
+        return false;
+    }
+    for (size_t i = 0; i < GUARD_TOKEN_SIZE; i++) {
+        different |= token[i] ^ given[i];
+    }
+    return different == 0;
+}
+
+bool guard_is_cross_site(const struct http_fields *headers)
+{
+    const char *origin = http_find_header(headers, "Origin");
+    const char *site = http_find_header(headers, "Sec-Fetch-Site");
+    const char *host = http_find_header(headers, "Host");
+    const char *name = origin == NULL ? NULL : origin_host(origin);
+
+    return is_other_site(site) ||
+           (origin != NULL &&
+            (name == NULL || host == NULL || strcasecmp(name, host) != 0));
+}
+
+/* Only our pages can read the token. Behind a proxy that changes the Host
+ * header, they have an origin of another name: one of ours, or somebody has it
+ * resolve to the proxy's address. */
+static bool is_behind_proxy(const struct guard *guard,
+                            const struct http_fields *headers)
+{
+    const char *origin = http_find_header(headers, "Origin");
+    const char *name = origin == NULL ? NULL : origin_host(origin);
+
+    return !is_other_site(http_find_header(headers, "Sec-Fetch-Site")) &&
+           http_find_header(headers, GUARD_HEADER) != NULL && name != NULL &&
+           guard_host(guard, name);
+}
+
+const char *guard_write(const struct guard *guard,
+                        const struct http_fields *headers)
+{
+    const char *origin = http_find_header(headers, "Origin");
+    const char *site = http_find_header(headers, "Sec-Fetch-Site");
+    const char *token = http_find_header(headers, GUARD_HEADER);
+
+    if (guard_is_cross_site(headers) && !is_behind_proxy(guard, headers)) {
+        return "CROSS_SITE";
+    }
+    if (token == NULL ? origin != NULL || site != NULL
+                      : !guard_same_token(guard->token, token) &&
+                            !guard_same_token(guard->old_token, token)) {
+        return "TOKEN";
+    }
+    return NULL;
+}

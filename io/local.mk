@@ -1,0 +1,8 @@
+threads_sources = \
+	io/mailbox.c io/mailbox.h \
+	io/resolver.c io/resolver.h \
+	io/thread.c io/thread.h
+noinst_LIBRARIES += io/libthreads.a
+io_libthreads_a_SOURCES = $(threads_sources)
+threads_libs = io/libthreads.a $(base_libs)
+EXTRA_DIST += io/README

@@ -1,0 +1,130 @@
+/* Names of cipher suites: Java's are those of the standards, OpenSSL has its
+ * own for TLS 1.2. */
+#include <openssl/err.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "io/tls/tls_internal.h"
+
+static bool has(const SSL_CTX *ssl, const char *name)
+{
+    const STACK_OF(SSL_CIPHER) *ciphers = SSL_CTX_get_ciphers(ssl);
+
+    for (int i = 0; i < sk_SSL_CIPHER_num(ciphers); i++) {
+        if (strcmp(SSL_CIPHER_get_name(sk_SSL_CIPHER_value(ciphers, i)),
+                   name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* OpenSSL's name, or NULL. *known: it knows the name, but not the algorithms,
+ * as they are old, or this machine's settings do not allow them; or it is a
+ * signal in the list, which Java has among its suites. */
+static const char *find(SSL_CTX *all, const char *name, bool *known)
+{
+    const char *found = OPENSSL_cipher_name(name);
+
+    *known = strcmp(found, "(NONE)") != 0;
+    if (!*known) {
+        found = name;
+    }
+    return has(all, found) ? found : NULL;
+}
+
+/* Sorts the names into those of TLS 1.2 and of TLS 1.3. Those that are only
+ * known are left out, as OpenSSL does it, if there are others. */
+static int split(const char *names, struct buf lists[2], struct buf *why)
+{
+    SSL_CTX *all = SSL_CTX_new(TLS_method());
+    char left_out[128] = "";
+    int err = 0;
+
+    if (all == NULL) {
+        errors_take(NULL, why);
+        return ERR_INVALID;
+    }
+    (void)SSL_CTX_set_cipher_list(all, "ALL:COMPLEMENTOFALL");
+    (void)SSL_CTX_set_ciphersuites(
+        all, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:"
+             "TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_CCM_SHA256:"
+             "TLS_AES_128_CCM_8_SHA256");
+    while (err == 0 && *names != '\0') {
+        size_t len = strcspn(names, ",: \t");
+        char name[128] = {0};
+        const char *found;
+        bool known = false;
+
+        memcpy(name, names, len < sizeof(name) ? len : sizeof(name) - 1);
+        found = len > 0 ? find(all, name, &known) : NULL;
+        if (found != NULL) {
+            struct buf *list = &lists[strncmp(found, "TLS_", 4) == 0 ? 1 : 0];
+
+            buf_printf(list, "%s%s", list->len > 0 ? ":" : "", found);
+        } else if (known) {
+            memcpy(left_out, name, sizeof(name));
+        } else if (len > 0) {
+            buf_printf(why, "OpenSSL has no cipher suite %s", name);
+            err = ERR_INVALID;
+        }
+        names += len + (names[len] != '\0' ? 1 : 0);
+    }
+    if (err == 0 && left_out[0] != '\0' && lists[0].len + lists[1].len == 0) {
+        buf_printf(why,
+                   "this machine's OpenSSL does not allow the cipher suite %s",
+                   left_out);
+        err = ERR_INVALID;
+    }
+    SSL_CTX_free(all);
+    return err;
+}
+
+/* False: OpenSSL has an error. */
+static bool apply(SSL_CTX *ssl, struct buf lists[2])
+{
+    return (lists[0].len > 0
+                ? SSL_CTX_set_cipher_list(ssl, buf_text(&lists[0]))
+                : SSL_CTX_set_min_proto_version(ssl, TLS1_3_VERSION)) == 1 &&
+           (lists[1].len > 0
+                ? SSL_CTX_set_ciphersuites(ssl, buf_text(&lists[1]))
+                : SSL_CTX_set_max_proto_version(ssl, TLS1_2_VERSION)) == 1;
+}
+
+int ciphers_apply(SSL_CTX *ssl, const char *names, struct buf *why)
+{
+    struct buf lists[2] = {{0}};
+    int err = split(names, lists, why);
+
+    if (err == 0 && lists[0].len + lists[1].len > 0 && !apply(ssl, lists)) {
+        errors_take(NULL, why);
+        err = ERR_INVALID;
+    }
+    buf_finish(&lists[0]);
+    buf_finish(&lists[1]);
+    ERR_clear_error();
+    return err;
+}
+
+bool ciphers_are_left(SSL_CTX *ssl)
+{
+    SSL *trial = SSL_new(ssl);
+    STACK_OF(SSL_CIPHER) *ciphers = SSL_get1_supported_ciphers(trial);
+    bool left = sk_SSL_CIPHER_num(ciphers) > 0;
+
+    sk_SSL_CIPHER_free(ciphers);
+    SSL_free(trial);
+    ERR_clear_error();
+    return left;
+}
+
+int tls_ciphers_check(const char *ciphers, struct buf *why)
+{
+    struct buf lists[2] = {{0}};
+    int err = split(ciphers, lists, why);
+
+    buf_finish(&lists[0]);
+    buf_finish(&lists[1]);
+    ERR_clear_error();
+    return err;
+}

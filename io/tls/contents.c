@@ -1,0 +1,287 @@
+/* Reads files of certificates and keys: finds out the form and the password,
+ * and says what is wrong. */
+#include <errno.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/pkcs12.h>
+#include <openssl/provider.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/portable.h"
+#include "base/text_file.h"
+#include "io/tls/tls_internal.h"
+
+#define FILE_SIZE_MAX ((size_t)16 * 1024 * 1024)
+#define DER_SEQUENCE 0x30 /* how all of them begin */
+
+int contents_fail(const struct tls_store *store, const char *cause,
+                  struct buf *why)
+{
+    if (store->name != NULL) {
+        buf_printf(why, "%s: ", store->name);
+    }
+    buf_printf(why, "%s: ", store->file);
+    if (cause != NULL) {
+        buf_append_text(why, cause);
+    } else {
+        errors_take(store->password, why);
+    }
+    ERR_clear_error();
+    return ERR_INVALID;
+}
+
+static int read_bytes(const struct tls_store *store, struct buf *bytes,
+                      struct buf *why)
+{
+    if (text_file_bytes(store->file, FILE_SIZE_MAX, bytes) != 0) {
+        return contents_fail(store, errno_text(errno), why);
+    }
+    return bytes->len > FILE_SIZE_MAX
+               ? contents_fail(store, "is too long for certificates", why)
+               : 0;
+}
+
+static void begin(struct contents *contents)
+{
+    *contents = (struct contents){
+        .certificates = sk_X509_new_null(),
+        .revoked = sk_X509_CRL_new_null(),
+    };
+    CHECK(contents->certificates != NULL && contents->revoked != NULL);
+}
+
+void contents_finish(struct contents *contents)
+{
+    sk_X509_pop_free(contents->certificates, X509_free);
+    sk_X509_CRL_pop_free(contents->revoked, X509_CRL_free);
+    EVP_PKEY_free(contents->key);
+    *contents = (struct contents){0};
+}
+
+bool contents_add(struct contents *contents, X509 *certificate, bool trusted)
+{
+    int place = sk_X509_num(contents->certificates);
+
+    if (certificate == NULL) {
+        return false;
+    }
+    place -= trusted ? 0 : contents->trusted;
+    contents->trusted += trusted ? 1 : 0;
+    CHECK(sk_X509_insert(contents->certificates, certificate, place) > 0);
+    return true;
+}
+
+/* ---- old methods of encryption ---- */
+
+/* Replaces objects that belong to a library context by copies that do not. */
+static bool copy_out(struct contents *contents)
+{
+    uint8_t *bytes = NULL;
+    int len = contents->key != NULL ? i2d_PrivateKey(contents->key, &bytes) : 0;
+    const uint8_t *at = bytes;
+
+    if (len > 0) {
+        EVP_PKEY_free(contents->key);
+        contents->key = d2i_AutoPrivateKey(NULL, &at, len);
+        OPENSSL_clear_free(bytes, (size_t)len);
+    }
+    for (int i = 0; i < sk_X509_num(contents->certificates); i++) {
+        X509 *old = sk_X509_value(contents->certificates, i), *copy;
+
+        bytes = NULL;
+        len = i2d_X509_AUX(old, &bytes);
+        at = bytes;
+        copy = len > 0 ? d2i_X509_AUX(NULL, &at, len) : NULL;
+        OPENSSL_free(bytes);
+        if (copy == NULL) {
+            return false;
+        }
+        (void)sk_X509_set(contents->certificates, i, copy);
+        X509_free(old);
+    }
+    return len >= 0;
+}
+
+typedef bool read_fn(struct contents *contents, struct slice bytes,
+                     const char *password, bool keys);
+
+/* A file as it is read, with one of its passwords. */
+struct attempt {
+    read_fn *read;
+    struct slice bytes;
+    bool keys;
+    const char *password;
+};
+
+static bool read_plainly(struct contents *contents,
+                         const struct attempt *attempt)
+{
+    ERR_clear_error();
+    return attempt->read(contents, attempt->bytes, attempt->password,
+                         attempt->keys);
+}
+
+/* Java 8's keytool and OpenSSL 1.0 encrypt with RC2 and DES, which OpenSSL has
+ * in a module that must not be there for TLS itself. */
+static bool read_with_old_methods(struct contents *contents,
+                                  const struct attempt *attempt)
+{
+    OSSL_LIB_CTX *library = OSSL_LIB_CTX_new(), *before;
+    OSSL_PROVIDER *usual, *legacy;
+    bool ok;
+
+    CHECK(library != NULL);
+    usual = OSSL_PROVIDER_load(library, "default");
+    legacy = OSSL_PROVIDER_load(library, "legacy");
+    before = OSSL_LIB_CTX_set0_default(library); /* of this thread */
+    ok = read_plainly(contents, attempt);
+    (void)OSSL_LIB_CTX_set0_default(before);
+    ok = ok && copy_out(contents);
+    if (!ok) {
+        contents_finish(contents);
+        begin(contents);
+    }
+    if (legacy != NULL) {
+        (void)OSSL_PROVIDER_unload(legacy);
+    }
+    if (usual != NULL) {
+        (void)OSSL_PROVIDER_unload(usual);
+    }
+    OSSL_LIB_CTX_free(library);
+    return ok;
+}
+
+static bool read_once(struct contents *contents, const struct attempt *attempt)
+{
+    if (read_plainly(contents, attempt)) {
+        return true;
+    }
+    contents_finish(contents);
+    begin(contents);
+    return read_with_old_methods(contents, attempt);
+}
+
+/* ---- what is wrong ---- */
+
+/* Names say less than magic numbers: newer versions of keytool write PKCS12
+ * whatever a file is called. */
+static bool is_jceks(struct slice bytes)
+{
+    static const uint8_t magic[] = {0xce, 0xce, 0xce, 0xce};
+
+    return bytes.len > sizeof(magic) &&
+           memcmp(bytes.ptr, magic, sizeof(magic)) == 0;
+}
+
+/* BCFKS looks like PKCS12, which it is not. */
+static const char *bouncy_name(const char *file)
+{
+    const char *dot = strrchr(file, '.');
+
+    return dot != NULL && strcasecmp(dot, ".bcfks") == 0 ? dot : NULL;
+}
+
+static int fail_java(const struct tls_store *store, struct buf *why)
+{
+    const char *file = store->file;
+    const char *slash = strrchr(file, '/');
+    const char *dot = strrchr(slash != NULL ? slash : file, '.');
+    size_t stem = dot != NULL ? (size_t)(dot - file) : strlen(file);
+    struct buf cause = {0};
+    int err;
+
+    buf_printf(
+        &cause,
+        "only Java reads this format; convert it with: keytool "
+        "-importkeystore -srckeystore %s -destkeystore %.*s.p12 "
+        "-deststoretype PKCS12%s",
+        file, (int)stem, file,
+        bouncy_name(file) == NULL
+            ? ""
+            : " -srcstoretype BCFKS -providerpath bc-fips.jar "
+              "-providerclass "
+              "org.bouncycastle.jcajce.provider.BouncyCastleFipsProvider");
+    err = contents_fail(store, buf_text(&cause), why);
+    buf_finish(&cause);
+    return err;
+}
+
+/* ---- a file ---- */
+
+/* The length behind the first byte is that of the rest, or too long for a
+ * text's second letter. */
+static bool is_der(struct slice bytes)
+{
+    return bytes.len > 1 && bytes.ptr[0] == DER_SEQUENCE &&
+           (bytes.ptr[1] >= 0x80 || bytes.ptr[1] == bytes.len - 2);
+}
+
+static int decode(struct contents *contents, const struct tls_store *store,
+                  struct slice bytes, bool keys, struct buf *why)
+{
+    struct attempt attempt = {
+        .bytes = bytes, .keys = keys, .password = store->password};
+    struct buf text = {0};
+    const char *wrong;
+    int err = 0;
+
+    if (is_jceks(bytes)) {
+        return fail_java(store, why);
+    }
+    if (jks_is(bytes)) {
+        attempt.read = jks_read;
+    } else if (is_der(bytes)) {
+        attempt.read = der_read;
+    } else if (text_decode(bytes, &text, &wrong) == 0) {
+        attempt.read = pem_read;
+        attempt.bytes = buf_bytes(&text);
+    } else {
+        err = contents_fail(store, "is neither PEM, PKCS12 nor JKS", why);
+    }
+    if (err == 0 && !read_once(contents, &attempt)) {
+        attempt.password = store->other_password;
+        if (attempt.password == NULL || !read_once(contents, &attempt)) {
+            err = bouncy_name(store->file) != NULL
+                      ? fail_java(store, why)
+                      : contents_fail(store, NULL, why);
+        }
+    }
+    ERR_clear_error();
+    buf_wipe(&text);
+    return err;
+}
+
+int contents_read(struct contents *contents, const struct tls_store *store,
+                  bool keys, struct buf *why)
+{
+    struct buf bytes = {0};
+    int err = read_bytes(store, &bytes, why);
+
+    begin(contents);
+    if (err == 0) {
+        err = decode(contents, store, buf_bytes(&bytes), keys, why);
+    }
+    buf_wipe(&bytes);
+    return err;
+}
+
+bool contents_sort(struct contents *contents)
+{
+    int count = sk_X509_num(contents->certificates);
+
+    for (int i = 0; i < count; i++) {
+        X509 *certificate = sk_X509_value(contents->certificates, i);
+
+        if (X509_check_private_key(certificate, contents->key) == 1) {
+            (void)sk_X509_delete(contents->certificates, i);
+            CHECK(sk_X509_unshift(contents->certificates, certificate) > 0);
+            ERR_clear_error();
+            return true;
+        }
+    }
+    ERR_clear_error();
+    return false;
+}

@@ -1,0 +1,326 @@
+/* The certificates and checks of one end of a TLS connection. */
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <openssl/ssl.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "io/tls/tls_internal.h"
+
+/* X25519 first: a system's openssl.cnf may begin with P-384, whose handshake
+ * costs seven times the CPU. The client chooses. A client with TLS 1.2 also
+ * says by this list which curves the server's certificate may have. */
+static const char *const groups[] = {"X25519", "P-256", "P-384", "P-521"};
+#define GROUPS (sizeof(groups) / sizeof(groups[0]))
+#define CHEAP_GROUPS 2
+
+/* For clients that resume without a ticket, such as Java 8. */
+#define SESSIONS_MAX 2000
+
+static const char session_id_context[] = "corral";
+
+/* Takes the key from a file of its own. */
+static int read_key(const struct tls_settings *settings,
+                    struct contents *contents, struct buf *why)
+{
+    struct tls_store store = settings->own;
+    struct contents apart;
+    int err;
+
+    store.file = settings->own_key;
+    err = contents_read(&apart, &store, true, why);
+    if (err == 0 && apart.key == NULL) {
+        err = contents_fail(&store, "has no private key", why);
+    }
+    EVP_PKEY_free(contents->key);
+    contents->key = apart.key;
+    apart.key = NULL;
+    contents_finish(&apart);
+    return err;
+}
+
+static int read_own(const struct tls_settings *settings,
+                    struct contents *contents, struct buf *why)
+{
+    const struct tls_store *own = &settings->own;
+    int err = contents_read(contents, own, settings->own_key == NULL, why);
+
+    if (err == 0 && settings->own_key != NULL) {
+        err = read_key(settings, contents, why);
+    }
+    if (err != 0) {
+        return err;
+    }
+    if (contents->key == NULL) {
+        return contents_fail(own, "has no private key", why);
+    }
+    if (!contents_sort(contents)) {
+        return contents_fail(own, "has no certificate that belongs to the key",
+                             why);
+    }
+    return 0;
+}
+
+static int load_own(SSL_CTX *ssl, const struct tls_settings *settings,
+                    struct buf *why)
+{
+    const struct tls_store *own = &settings->own;
+    struct contents contents = {0};
+    int err;
+
+    if (own->file == NULL) {
+        return 0;
+    }
+    err = read_own(settings, &contents, why);
+    if (err == 0) {
+        X509 *first = sk_X509_shift(contents.certificates);
+
+        if (SSL_CTX_use_cert_and_key(ssl, first, contents.key,
+                                     contents.certificates, 1) != 1) {
+            err = contents_fail(own, NULL, why);
+        }
+        X509_free(first);
+    }
+    if (err == 0) {
+        /* Issuer after issuer, without the root: a file may have any order. */
+        (void)SSL_CTX_build_cert_chain(
+            ssl, SSL_BUILD_CHAIN_FLAG_UNTRUSTED | SSL_BUILD_CHAIN_FLAG_NO_ROOT |
+                     SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR |
+                     SSL_BUILD_CHAIN_FLAG_CLEAR_ERROR);
+    }
+    contents_finish(&contents);
+    return err;
+}
+
+static int load_trust(SSL_CTX *ssl, const struct tls_settings *settings,
+                      struct buf *why)
+{
+    X509_STORE *store = SSL_CTX_get_cert_store(ssl);
+    struct contents contents;
+    int err, count;
+
+    if (settings->trust.file == NULL) {
+        (void)SSL_CTX_set_default_verify_paths(ssl);
+        return 0;
+    }
+    err = contents_read(&contents, &settings->trust, false, why);
+    count = sk_X509_num(contents.certificates);
+    if (err == 0 && count == 0) {
+        err = contents_fail(&settings->trust, "has no certificate", why);
+    }
+    for (int i = contents.trusted > 0 ? count - contents.trusted : 0;
+         err == 0 && i < count; i++) {
+        X509 *certificate = sk_X509_value(contents.certificates, i);
+
+        /* Clients with several certificates choose by these names. */
+        if (X509_STORE_add_cert(store, certificate) != 1 ||
+            (settings->server &&
+             SSL_CTX_add_client_CA(ssl, certificate) != 1)) {
+            err = contents_fail(&settings->trust, NULL, why);
+        }
+    }
+    /* As in Java, each certificate there is trusted itself, also one that
+     * another has signed. */
+    (void)X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+    contents_finish(&contents);
+    return err;
+}
+
+static int load_revoked(SSL_CTX *ssl, const struct tls_settings *settings,
+                        struct buf *why)
+{
+    X509_STORE *store = SSL_CTX_get_cert_store(ssl);
+    struct contents contents;
+    int err, count;
+
+    if (settings->revoked.file == NULL) {
+        return 0;
+    }
+    err = contents_read(&contents, &settings->revoked, false, why);
+    count = sk_X509_CRL_num(contents.revoked);
+    if (err == 0 && count == 0) {
+        err = contents_fail(&settings->revoked,
+                            "has no list of revoked certificates", why);
+    }
+    for (int i = 0; err == 0 && i < count; i++) {
+        if (X509_STORE_add_crl(store, sk_X509_CRL_value(contents.revoked, i)) !=
+            1) {
+            err = contents_fail(&settings->revoked, NULL, why);
+        }
+    }
+    (void)X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK |
+                                          X509_V_FLAG_CRL_CHECK_ALL);
+    contents_finish(&contents);
+    return err;
+}
+
+/* Which algorithms there are is up to the machine: in FIPS mode X25519 may be
+ * missing. Without any of ours OpenSSL's own list stays. */
+static void offer_groups(SSL_CTX *ssl, size_t count)
+{
+    struct buf list = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        /* The macro takes no constant. */
+        if (SSL_CTX_set1_groups_list(ssl, (char *)(uintptr_t)groups[i]) == 1) {
+            buf_printf(&list, "%s%s", list.len > 0 ? ":" : "", groups[i]);
+        }
+    }
+    if (list.len > 0) {
+        CHECK(SSL_CTX_set1_groups_list(ssl, buf_text(&list)) == 1);
+    }
+    buf_finish(&list);
+    ERR_clear_error();
+}
+
+/* NULL: this machine's OpenSSL is not fit for TLS. */
+static SSL_CTX *create(const struct tls_settings *settings)
+{
+    SSL_CTX *ssl = SSL_CTX_new(settings->server ? TLS_server_method()
+                                                : TLS_client_method());
+    int mode =
+        settings->peer == TLS_PEER_ANY ? SSL_VERIFY_NONE : SSL_VERIFY_PEER;
+
+    if (ssl == NULL ||
+        SSL_CTX_set_min_proto_version(ssl, settings->versions == TLS_1_3
+                                               ? TLS1_3_VERSION
+                                               : TLS1_2_VERSION) != 1 ||
+        SSL_CTX_set_max_proto_version(
+            ssl, settings->versions == TLS_1_2 ? TLS1_2_VERSION : 0) != 1) {
+        SSL_CTX_free(ssl);
+        return NULL;
+    }
+    offer_groups(ssl,
+                 settings->server && settings->cheap ? CHEAP_GROUPS : GROUPS);
+    (void)SSL_CTX_sess_set_cache_size(ssl, SESSIONS_MAX);
+    /* Each costs a sixth of a handshake, as OpenSSL reads the client's
+     * certificate again for it. A client that resumes gets the next one. */
+    CHECK(SSL_CTX_set_num_tickets(ssl, 1) == 1);
+    (void)SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION |
+                                       SSL_OP_IGNORE_UNEXPECTED_EOF);
+    (void)SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
+    SSL_CTX_set_read_ahead(ssl, 1);
+    if (settings->peer == TLS_PEER_MUST) {
+        mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    }
+    verify_prepare(ssl, mode);
+    /* Else a client with a certificate cannot resume. */
+    CHECK(SSL_CTX_set_session_id_context(
+              ssl, (const unsigned char *)session_id_context,
+              sizeof(session_id_context) - 1) == 1);
+    return ssl;
+}
+
+/* name: what is wrong; or NULL. cause NULL: OpenSSL's. */
+static int fail(const char *name, const char *cause, struct buf *why)
+{
+    if (name != NULL) {
+        buf_printf(why, "%s: ", name);
+    }
+    if (cause != NULL) {
+        buf_append_text(why, cause);
+    } else {
+        errors_take(NULL, why);
+    }
+    return ERR_INVALID;
+}
+
+static int create_context(const struct tls_settings *settings,
+                          struct tls_context **context, struct buf *why)
+{
+    SSL_CTX *ssl;
+    int err;
+
+    ERR_clear_error(); /* of others on this thread */
+    ssl = create(settings);
+    if (ssl == NULL) {
+        return fail(settings->own.name, NULL, why);
+    }
+    err = load_own(ssl, settings, why);
+    if (err == 0 && settings->peer != TLS_PEER_ANY) {
+        err = load_trust(ssl, settings, why);
+    }
+    if (err == 0 && settings->peer != TLS_PEER_ANY) {
+        err = load_revoked(ssl, settings, why);
+    }
+    if (err == 0 && settings->ciphers != NULL) {
+        err = ciphers_apply(ssl, settings->ciphers, why);
+    }
+    if (err == 0 && !ciphers_are_left(ssl)) {
+        err = fail(settings->ciphers != NULL ? settings->ciphers_name
+                                             : settings->own.name,
+                   "no cipher suite is left that the versions of TLS and this "
+                   "machine's OpenSSL allow",
+                   why);
+    }
+    if (err != 0) {
+        SSL_CTX_free(ssl);
+        return err;
+    }
+    *context = MEM_NEW(struct tls_context);
+    (*context)->ssl = ssl;
+    (*context)->server = settings->server;
+    (*context)->hosted = settings->hosted;
+    return 0;
+}
+
+int tls_context_create(const struct tls_settings *settings,
+                       struct tls_context **context, struct buf *why)
+{
+    int err;
+
+    *context = NULL;
+    err = host_enter(settings->hosted) ? create_context(settings, context, why)
+                                       : fail(NULL, HOST_EXITING, why);
+    host_leave(settings->hosted);
+    return err;
+}
+
+int tls_digests_check(struct buf *why)
+{
+    const EVP_MD *const digests[] = {EVP_sha1(), EVP_sha256()};
+    uint8_t digest[EVP_MAX_MD_SIZE];
+
+    for (size_t i = 0; i < sizeof(digests) / sizeof(digests[0]); i++) {
+        if (EVP_Digest("", 0, digest, NULL, digests[i], NULL) != 1) {
+            buf_printf(why,
+                       "OpenSSL has no %s on this machine: see its openssl.cnf",
+                       EVP_MD_get0_name(digests[i]));
+            ERR_clear_error();
+            return ERR_INVALID;
+        }
+    }
+    return 0;
+}
+
+struct tls_context *tls_context_copy(const struct tls_context *context)
+{
+    struct tls_context *copy = MEM_NEW(struct tls_context);
+
+    CHECK(SSL_CTX_up_ref(context->ssl) == 1);
+    *copy = *context;
+    return copy;
+}
+
+int tls_context_days_left(const struct tls_context *context)
+{
+    const X509 *own = SSL_CTX_get0_certificate(context->ssl);
+    int days = 0, seconds = 0;
+
+    CHECK(own != NULL);
+    /* From now on. It fails only for a time that is none. */
+    (void)ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(own));
+    return days < 0 || seconds < 0 ? -1 : days;
+}
+
+void tls_context_destroy(struct tls_context *context)
+{
+    if (context != NULL) {
+        if (host_enter(context->hosted)) {
+            SSL_CTX_free(context->ssl);
+        }
+        host_leave(context->hosted);
+        mem_free(context);
+    }
+}

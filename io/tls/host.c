@@ -1,0 +1,120 @@
+/* Protects OpenSSL from a host program that calls fork() or exit() while the
+ * client library's threads are using it.
+ *
+ * OpenSSL has no fork handlers, so a child process would inherit the locks that
+ * those threads hold, and its own TLS connections would hang. OpenSSL also
+ * frees its global state in an atexit() handler without waiting for them. */
+#include <errno.h>
+#include <openssl/ssl.h>
+#include <pthread.h>
+#include <signal.h>
+
+#include "base/check.h"
+#include "base/portable.h"
+#include "io/tls/tls_internal.h"
+
+/* Threads hold the read lock while they use OpenSSL. Writers take precedence,
+ * so that busy clients cannot delay fork() indefinitely. */
+static pthread_rwlock_t lock;
+static bool shut_down; /* protected by lock */
+static _Thread_local bool used;
+static _Thread_local volatile sig_atomic_t reading; /* holds the read lock */
+
+static void init_lock(void)
+{
+    CHECK(portable_rwlock_init_writers_first(&lock) == 0);
+}
+
+static void unlock(void)
+{
+    (void)pthread_rwlock_unlock(&lock);
+}
+
+/* Waits until the other threads have left OpenSSL. The calling thread can hold
+ * the read lock itself if it calls exit() or fork() in a signal handler. */
+static void exclude_users(void)
+{
+    if (reading) {
+        unlock();
+    }
+    (void)pthread_rwlock_wrlock(&lock);
+}
+
+static void restore_read_lock(void)
+{
+    if (reading) {
+        (void)pthread_rwlock_rdlock(&lock);
+    }
+}
+
+static void admit_users(void)
+{
+    unlock();
+    restore_read_lock();
+}
+
+/* A child has a new thread ID, so it cannot release the write lock. */
+static void admit_users_in_child(void)
+{
+    init_lock();
+    restore_read_lock();
+}
+
+static void on_openssl_cleanup(void)
+{
+    exclude_users();
+    shut_down = true;
+    admit_users();
+}
+
+/* Disables OpenSSL's cleanup at exit. That has no effect if the program has
+ * already initialized OpenSSL, so the cleanup must also be detected. */
+static void init(void)
+{
+    init_lock();
+    CHECK(pthread_atfork(exclude_users, admit_users, admit_users_in_child) ==
+          0);
+    exclude_users();
+    if (OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) == 1) {
+        (void)OPENSSL_atexit(on_openssl_cleanup);
+    } else {
+        shut_down = true;
+    }
+    admit_users();
+}
+
+bool host_enter(bool hosted)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    if (!hosted) {
+        return true;
+    }
+    (void)pthread_once(&once, init);
+    (void)pthread_rwlock_rdlock(&lock);
+    reading = true;
+    used = true;
+    return !shut_down;
+}
+
+void host_leave(bool hosted)
+{
+    int error = errno;
+
+    if (hosted) {
+        reading = false;
+        unlock();
+    }
+    errno = error;
+}
+
+/* OpenSSL would free the state by itself, but outside the lock. */
+void tls_thread_finish(void)
+{
+    if (used) {
+        if (host_enter(true)) {
+            OPENSSL_thread_stop();
+        }
+        host_leave(true);
+    }
+}

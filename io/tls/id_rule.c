@@ -1,0 +1,181 @@
+/* Takes a client's id from the alternative names of its certificate. */
+#include <openssl/x509v3.h>
+#include <regex.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/utf8.h"
+#include "io/tls/tls_internal.h"
+
+#define MATCHES_MAX 10 /* the whole and nine groups */
+
+struct tls_id_rule {
+    enum tls_id_type type;
+    regex_t match, extract;
+    size_t group;
+};
+
+/* POSIX takes what these mean in Java for something else, without a word. */
+static const char *java_only(const char *expression)
+{
+    for (const char *c = expression; *c != '\0'; c++) {
+        if (strncmp(c, "(?", 2) == 0) {
+            return "groups that begin with (? are not supported";
+        }
+        if (*c == '\\') {
+            c++;
+            if (strchr("acdefhknprtuvxzADEGHKNPQRVXZ0123456789", *c) != NULL) {
+                return "of letters and digits only \\w, \\W, \\s, \\S, \\b and "
+                       "\\B may follow a backslash";
+            }
+        } else if (strchr("*+?}", *c) != NULL && (c[1] == '?' || c[1] == '+')) {
+            return "repetitions are always greedy: *?, +?, ?? and *+ are not "
+                   "supported";
+        }
+    }
+    return NULL;
+}
+
+static int compile(regex_t *compiled, const char *expression, size_t group,
+                   struct buf *why)
+{
+    const char *reason;
+    char text[128];
+    int error;
+
+    expression = expression != NULL ? expression : ".*";
+    reason = java_only(expression);
+    if (reason == NULL) {
+        error = regcomp(compiled, expression, REG_EXTENDED);
+        if (error == 0 && compiled->re_nsub >= group) {
+            return 0;
+        }
+        if (error == 0) {
+            regfree(compiled);
+            reason = "has fewer groups than that";
+        } else {
+            (void)regerror(error, compiled, text, sizeof(text));
+            reason = text;
+        }
+    }
+    buf_append_text(why, reason);
+    return ERR_INVALID;
+}
+
+int tls_id_rule_create(enum tls_id_type type, const char *match,
+                       const char *extract, size_t group,
+                       struct tls_id_rule **rule, struct buf *why)
+{
+    struct tls_id_rule *made = MEM_NEW(struct tls_id_rule);
+
+    *rule = NULL;
+    CHECK(group < MATCHES_MAX);
+    if (compile(&made->match, match, 0, why) != 0) {
+        mem_free(made);
+        return ERR_INVALID;
+    }
+    if (compile(&made->extract, extract, group, why) != 0) {
+        regfree(&made->match);
+        mem_free(made);
+        return ERR_INVALID;
+    }
+    made->type = type;
+    made->group = group;
+    *rule = made;
+    return 0;
+}
+
+void tls_id_rule_destroy(struct tls_id_rule *rule)
+{
+    if (rule != NULL) {
+        regfree(&rule->match);
+        regfree(&rule->extract);
+        mem_free(rule);
+    }
+}
+
+/* The text of a name, or NULL if it is not of this type or holds a byte that no
+ * text has. */
+static const char *text_of(const GENERAL_NAME *name, enum tls_id_type type)
+{
+    int found;
+    const ASN1_STRING *value = GENERAL_NAME_get0_value(name, &found);
+    const char *text;
+
+    if (found != (int)type) {
+        return NULL;
+    }
+    text = (const char *)ASN1_STRING_get0_data(value);
+    return strlen(text) == (size_t)ASN1_STRING_length(value) &&
+                   strstr(text, UTF8_NEVER) == NULL
+               ? text
+               : NULL;
+}
+
+/* Appends the part of a name that is the id. False: there is none. */
+static bool extract(const char *name, const struct tls_id_rule *rule,
+                    struct buf *id)
+{
+    regmatch_t found[MATCHES_MAX];
+    const regmatch_t *part = &found[rule->group];
+
+    if (regexec(&rule->extract, name, MATCHES_MAX, found, 0) != 0 ||
+        part->rm_eo <= part->rm_so) {
+        return false;
+    }
+    buf_append(id, slice_make(name + part->rm_so,
+                              (size_t)(part->rm_eo - part->rm_so)));
+    return true;
+}
+
+/* False: not exactly one name fits. */
+static bool find_in_names(const GENERAL_NAMES *names,
+                          const struct tls_id_rule *rule, struct buf *id)
+{
+    const char *fitting = NULL;
+
+    for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+        const char *text = text_of(sk_GENERAL_NAME_value(names, i), rule->type);
+
+        if (text != NULL && regexec(&rule->match, text, 0, NULL, 0) == 0) {
+            if (fitting != NULL) {
+                return false;
+            }
+            fitting = text;
+        }
+    }
+    return fitting != NULL && extract(fitting, rule, id);
+}
+
+static void print_subject(const X509_NAME *name, struct buf *id)
+{
+    size_t before = id->len;
+    struct buf other = {0};
+
+    name_print(name, NAME_EXACT, id);
+    name_print(name, NAME_BEFORE_JAVA_25, &other);
+    if (!slice_equal(buf_bytes(&other), slice_after(buf_bytes(id), before))) {
+        buf_append_text(id, UTF8_NEVER);
+        buf_append(id, buf_bytes(&other));
+    }
+    buf_finish(&other);
+}
+
+void id_find(const X509 *certificate, const struct tls_id_rule *rule,
+             struct buf *id)
+{
+    GENERAL_NAMES *names;
+    bool found;
+
+    if (rule != NULL && rule->type != TLS_SUBJECT) {
+        names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+        found = find_in_names(names, rule, id);
+        GENERAL_NAMES_free(names);
+        if (found) {
+            return;
+        }
+    }
+    print_subject(X509_get_subject_name(certificate), id);
+}

@@ -1,0 +1,206 @@
+/* Reads Java's key stores of the form JKS, which keytool wrote before Java 9,
+ * and which tools for ZooKeeper write to this day. */
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <openssl/pkcs12.h>
+#include <openssl/sha.h>
+#include <openssl/x509.h>
+#include <string.h>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "io/tls/tls_internal.h"
+
+#define MAGIC 0xfeedfeedU
+#define TAG_KEY 1
+#define TAG_CERTIFICATE 2
+#define DATE_SIZE 8
+
+/* What is left of the file; ptr NULL: it is damaged. */
+struct rest {
+    const uint8_t *ptr;
+    size_t len;
+};
+
+static struct slice take(struct rest *rest, size_t len)
+{
+    struct slice taken = {rest->ptr, len};
+
+    if (rest->ptr == NULL || len > rest->len) {
+        *rest = (struct rest){0};
+        return (struct slice){0};
+    }
+    rest->ptr += len;
+    rest->len -= len;
+    return taken;
+}
+
+static uint32_t take32(struct rest *rest)
+{
+    struct slice bytes = take(rest, 4);
+
+    return bytes.ptr != NULL ? bytes_load32(bytes.ptr) : 0;
+}
+
+static void skip_text(struct rest *rest)
+{
+    struct slice len = take(rest, 2);
+
+    (void)take(rest, len.ptr != NULL ? bytes_load16(len.ptr) : 0);
+}
+
+/* Java's hash of a password, and of what belongs to it. */
+static void hash(const char *password, struct slice first, struct slice second,
+                 uint8_t digest[SHA_DIGEST_LENGTH])
+{
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    uint8_t *wide = NULL;
+    int wide_len = 0;
+
+    /* UTF-16 with a zero at its end. */
+    CHECK(OPENSSL_utf82uni(password, -1, &wide, &wide_len) != NULL);
+    CHECK(context != NULL &&
+          EVP_DigestInit_ex(context, EVP_sha1(), NULL) == 1 &&
+          EVP_DigestUpdate(context, wide, (size_t)wide_len - 2) == 1 &&
+          EVP_DigestUpdate(context, first.ptr, first.len) == 1 &&
+          EVP_DigestUpdate(context, second.ptr, second.len) == 1 &&
+          EVP_DigestFinal_ex(context, digest, NULL) == 1);
+    EVP_MD_CTX_free(context);
+    OPENSSL_clear_free(wide, (size_t)wide_len);
+}
+
+/* Behind the entries is a hash of the password and all before. Without a
+ * password it is not verified, as in Java: certificates are no secrets. */
+static bool check_password(struct slice entries, struct slice expected,
+                           const char *password)
+{
+    uint8_t digest[SHA_DIGEST_LENGTH];
+
+    if (password == NULL) {
+        return true;
+    }
+    hash(password, SLICE_LITERAL("Mighty Aphrodite"), entries, digest);
+    return memcmp(digest, expected.ptr, sizeof(digest)) == 0;
+}
+
+/* bytes: a salt, the key XOR a chain of hashes, and the key's hash. */
+static bool decrypt(struct slice bytes, const char *password, struct buf *key)
+{
+    uint8_t digest[SHA_DIGEST_LENGTH];
+    size_t len = bytes.len - 2 * sizeof(digest);
+
+    if (bytes.len < 2 * sizeof(digest)) {
+        return false;
+    }
+    memcpy(digest, bytes.ptr, sizeof(digest));
+    buf_append(key, slice_make(bytes.ptr + sizeof(digest), len));
+    for (size_t i = 0; i < len; i++) {
+        if (i % sizeof(digest) == 0) {
+            hash(password, slice_make(digest, sizeof(digest)),
+                 (struct slice){0}, digest);
+        }
+        key->data[i] ^= digest[i % sizeof(digest)];
+    }
+    hash(password, buf_bytes(key), (struct slice){0}, digest);
+    return memcmp(digest, bytes.ptr + bytes.len - sizeof(digest),
+                  sizeof(digest)) == 0;
+}
+
+/* Once the store's password is known to be right. */
+static bool take_key(struct contents *contents, struct slice bytes,
+                     const char *password)
+{
+    const uint8_t *at = bytes.ptr;
+    X509_SIG *hidden = d2i_X509_SIG(NULL, &at, (long)bytes.len);
+    const ASN1_OCTET_STRING *text = NULL;
+    struct buf key = {0};
+    bool ok = false;
+
+    if (hidden == NULL) {
+        return false;
+    }
+    X509_SIG_get0(hidden, NULL, &text);
+    if (password == NULL) {
+        ERR_raise(ERR_LIB_PKCS12, PKCS12_R_MAC_VERIFY_FAILURE);
+    } else if (decrypt(slice_make(ASN1_STRING_get0_data(text),
+                                  (size_t)ASN1_STRING_length(text)),
+                       password, &key)) {
+        ok = der_take_key(contents, buf_bytes(&key), NULL);
+    } else {
+        ERR_raise(ERR_LIB_USER, ERROR_KEY_PASSWORD);
+    }
+    buf_wipe(&key);
+    X509_SIG_free(hidden);
+    return ok;
+}
+
+static bool take_certificate(struct contents *contents, struct rest *rest,
+                             uint32_t version, bool trusted)
+{
+    const uint8_t *at;
+    struct slice bytes;
+
+    if (version > 1) {
+        skip_text(rest); /* "X.509" */
+    }
+    bytes = take(rest, take32(rest));
+    at = bytes.ptr;
+    return at != NULL &&
+           contents_add(contents, d2i_X509(NULL, &at, (long)bytes.len),
+                        trusted);
+}
+
+/* Of several keys the first counts. */
+static bool take_entry(struct contents *contents, struct rest *rest,
+                       uint32_t version, struct slice *key)
+{
+    uint32_t tag = take32(rest), count = 1;
+
+    skip_text(rest); /* its name */
+    (void)take(rest, DATE_SIZE);
+    if (tag == TAG_KEY) {
+        struct slice bytes = take(rest, take32(rest));
+
+        *key = key->ptr != NULL ? *key : bytes;
+        count = take32(rest);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        if (!take_certificate(contents, rest, version,
+                              tag == TAG_CERTIFICATE)) {
+            return false;
+        }
+    }
+    return tag == TAG_KEY || tag == TAG_CERTIFICATE;
+}
+
+bool jks_is(struct slice bytes)
+{
+    return bytes.len >= 4 && bytes_load32(bytes.ptr) == MAGIC;
+}
+
+bool jks_read(struct contents *contents, struct slice bytes,
+              const char *password, bool keys)
+{
+    struct rest rest = {bytes.ptr, bytes.len};
+    struct slice key = {0}, expected;
+    uint32_t version, count;
+    bool whole = true;
+
+    (void)take32(&rest);
+    version = take32(&rest);
+    count = take32(&rest);
+    for (uint32_t i = 0; whole && i < count; i++) {
+        whole = take_entry(contents, &rest, version, &key);
+    }
+    expected = take(&rest, SHA_DIGEST_LENGTH);
+    if (!whole || expected.ptr == NULL) {
+        ERR_raise(ERR_LIB_USER, ERROR_NOT_WHOLE);
+        return false;
+    }
+    bytes.len = (size_t)(expected.ptr - bytes.ptr);
+    if (!check_password(bytes, expected, password)) {
+        ERR_raise(ERR_LIB_PKCS12, PKCS12_R_MAC_VERIFY_FAILURE);
+        return false;
+    }
+    return !keys || key.ptr == NULL || take_key(contents, key, password);
+}

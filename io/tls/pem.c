@@ -1,0 +1,244 @@
+/* Reads PEM as people paste and save it: a block may begin anywhere in a line,
+ * with blanks, quotes or the end of another block before it, and its lines may
+ * be indented, empty, of any length, or all one. */
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <stdio.h>
+
+#include "base/check.h"
+#include "base/text_file.h"
+#include "io/tls/tls_internal.h"
+
+#define LINE_SIZE 64 /* OpenSSL takes no long ones */
+
+struct block {
+    struct slice before; /* in the line where it begins */
+    struct slice label;  /* such as CERTIFICATE */
+    struct slice body;
+};
+
+/* ---- blocks ---- */
+
+/* False: the mark is not there. */
+static bool split(struct slice text, const char *mark, struct slice *before,
+                  struct slice *behind)
+{
+    size_t len = strlen(mark);
+    const uint8_t *at =
+        text.len == 0 ? NULL : memmem(text.ptr, text.len, mark, len);
+
+    if (at == NULL) {
+        return false;
+    }
+    *before = slice_make(text.ptr, (size_t)(at - text.ptr));
+    *behind = slice_after(text, before->len + len);
+    return true;
+}
+
+static struct slice without_dashes(struct slice text)
+{
+    while (text.len > 0 && text.ptr[0] == '-') {
+        text = slice_after(text, 1);
+    }
+    while (text.len > 0 && text.ptr[text.len - 1] == '-') {
+        text.len--;
+    }
+    return text;
+}
+
+static struct slice last_line(struct slice text)
+{
+    size_t len = text.len;
+
+    while (len > 0 && text.ptr[len - 1] != '\n' && text.ptr[len - 1] != '\r') {
+        len--;
+    }
+    return slice_after(text, len);
+}
+
+static bool is_comment(struct slice text)
+{
+    return text.len > 0 && strchr("#;/", text.ptr[0]) != NULL;
+}
+
+/* False: none begins, or the next one has no end, and text stays before it. */
+static bool take_block(struct slice *text, struct block *block)
+{
+    struct slice before, inside, rest, behind, other;
+
+    while (split(*text, "-BEGIN ", &before, &inside)) {
+        block->before = slice_trim(without_dashes(last_line(before)));
+        if (split(inside, "-", &block->label, &rest) &&
+            split(rest, "-END ", &block->body, &behind) &&
+            !split(block->body, "-BEGIN ", &rest, &other)) {
+            block->label = slice_trim(block->label);
+            block->body = slice_trim(without_dashes(block->body));
+            *text = behind;
+            return true;
+        }
+        if (!is_comment(block->before)) {
+            return false;
+        }
+        *text = inside; /* a remark that mentions a block */
+    }
+    return false;
+}
+
+/* Appends the base64 of a line. Text from JSON has \n for the end of one. */
+static void print_base64(struct slice line, size_t *column, struct buf *out)
+{
+    for (size_t i = 0; i < line.len; i++) {
+        if (line.ptr[i] == '\\' && i + 1 < line.len &&
+            strchr("nr", line.ptr[i + 1]) != NULL) {
+            i++;
+        } else if (line.ptr[i] > ' ') {
+            if (*column == LINE_SIZE) {
+                buf_append_text(out, "\n");
+                *column = 0;
+            }
+            buf_append(out, slice_make(line.ptr + i, 1));
+            ++*column;
+        }
+    }
+}
+
+/* Appends the block as OpenSSL wants it. */
+static void print_block(const struct block *block, const char *label,
+                        struct buf *out)
+{
+    struct slice rest = block->body, line;
+    size_t column = 0;
+    bool headers = false; /* of a key that is encrypted in the old way */
+
+    buf_printf(out, "-----BEGIN %s-----\n", label);
+    while (text_take_line(&rest, &line)) {
+        line = slice_trim(line);
+        if (line.len > 0 && memchr(line.ptr, ':', line.len) != NULL) {
+            buf_append(out, line);
+            buf_append_text(out, "\n");
+            headers = true;
+        } else if (line.len > 0) {
+            buf_append_text(out, headers ? "\n" : "");
+            headers = false;
+            print_base64(line, &column, out);
+        }
+    }
+    buf_printf(out, "\n-----END %s-----\n", label);
+}
+
+/* ---- what they hold ---- */
+
+static bool take_certificate(struct contents *contents, BIO *in)
+{
+    X509 *certificate = PEM_read_bio_X509_AUX(in, NULL, password_give, NULL);
+
+    return certificate != NULL &&
+           sk_X509_push(contents->certificates, certificate) > 0;
+}
+
+static bool take_list(struct contents *contents, BIO *in)
+{
+    X509_CRL *list = PEM_read_bio_X509_CRL(in, NULL, password_give, NULL);
+
+    return list != NULL && sk_X509_CRL_push(contents->revoked, list) > 0;
+}
+
+static bool take_pkcs7(struct contents *contents, BIO *in)
+{
+    PKCS7 *bag = PEM_read_bio_PKCS7(in, NULL, password_give, NULL);
+
+    if (bag != NULL) {
+        der_take_pkcs7(contents, bag);
+    }
+    PKCS7_free(bag);
+    return bag != NULL;
+}
+
+static const struct {
+    const char *label, *plain; /* plain: what OpenSSL looks for */
+    bool (*take)(struct contents *contents, BIO *in);
+} kinds[] = {
+    {"CERTIFICATE", "CERTIFICATE", take_certificate},
+    {"X509 CERTIFICATE", "CERTIFICATE", take_certificate},
+    {"TRUSTED CERTIFICATE", "TRUSTED CERTIFICATE", take_certificate},
+    {"X509 CRL", "X509 CRL", take_list},
+    {"PKCS7", "PKCS7", take_pkcs7},
+    {"PKCS #7 SIGNED DATA", "PKCS7", take_pkcs7},
+    {"CMS", "PKCS7", take_pkcs7},
+};
+
+static bool take_key(struct contents *contents, const struct block *block,
+                     const char *password)
+{
+    struct buf plain = {0};
+    uint8_t *der = NULL;
+    char label[64];
+    long len = 0;
+    BIO *in;
+
+    (void)snprintf(label, sizeof(label), "%.*s", (int)block->label.len,
+                   (const char *)block->label.ptr);
+    print_block(block, label, &plain);
+    in = BIO_new_mem_buf(plain.data, (int)plain.len);
+    CHECK(in != NULL);
+    /* PEM_read_bio_PrivateKey() leaves memory behind in a library context that
+     * is not the process's. */
+    if (PEM_bytes_read_bio(&der, &len, NULL, PEM_STRING_EVP_PKEY, in,
+                           password_give, (void *)(uintptr_t)password) == 1) {
+        (void)der_take_key(contents, slice_make(der, (size_t)len), password);
+        OPENSSL_clear_free(der, (size_t)len);
+    }
+    if (contents->key == NULL && password != NULL &&
+        memmem(plain.data, plain.len, "ENCRYPTED", 9) != NULL) {
+        /* A wrong password may also give bytes that are no key. */
+        ERR_raise(ERR_LIB_PEM, PEM_R_BAD_DECRYPT);
+    }
+    BIO_free(in);
+    buf_wipe(&plain);
+    return contents->key != NULL;
+}
+
+/* Other blocks, such as a key's parameters, are passed over. */
+static bool take_other(struct contents *contents, const struct block *block)
+{
+    struct buf plain = {0};
+    bool ok = true;
+
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        if (slice_equal_text(block->label, kinds[i].label)) {
+            BIO *in;
+
+            print_block(block, kinds[i].plain, &plain);
+            in = BIO_new_mem_buf(plain.data, (int)plain.len);
+            CHECK(in != NULL);
+            ok = kinds[i].take(contents, in);
+            BIO_free(in);
+        }
+    }
+    buf_finish(&plain);
+    return ok;
+}
+
+bool pem_read(struct contents *contents, struct slice text,
+              const char *password, bool keys)
+{
+    struct slice before, behind;
+    struct block block;
+    bool ok = true;
+
+    while (ok && take_block(&text, &block)) {
+        if (is_comment(block.before) && is_comment(block.body)) {
+            continue;
+        }
+        if (!slice_ends_with(block.label, SLICE_LITERAL("PRIVATE KEY"))) {
+            ok = take_other(contents, &block);
+        } else if (keys && contents->key == NULL) {
+            ok = take_key(contents, &block, password);
+        }
+    }
+    if (ok && split(text, "-BEGIN ", &before, &behind)) {
+        ERR_raise(ERR_LIB_PEM, PEM_R_BAD_END_LINE);
+        ok = false;
+    }
+    return ok;
+}

@@ -1,0 +1,449 @@
+/* One TLS connection, read and written like a socket. */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#include <pthread.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "io/tls/tls_internal.h"
+
+/* Encrypted bytes that are collected for one send(). */
+#define OUTPUT_MAX ((size_t)64 * 1024)
+#define NAME_SIZE 256 /* of a host, which has 253 characters at most */
+
+struct tls_stream {
+    SSL *ssl; /* NULL if OpenSSL was shut down before the stream was created */
+    int fd;
+    bool hosted;
+    bool established; /* application data has been received */
+    struct buf out;   /* encrypted, from out_at on not yet sent */
+    size_t out_at;
+    bool ended;        /* the other end closed its socket */
+    bool drained;      /* what was received is no whole record */
+    int error;         /* errno of the socket; 0: none */
+    struct buf reason; /* text with its end; empty: nothing failed */
+};
+
+/* OpenSSL's own socket BIO raises SIGPIPE, which must not end a program that
+ * uses our client library. Writing always succeeds: the bytes wait in the
+ * stream for tls_flush(). */
+static BIO_METHOD *method;
+static pthread_once_t method_once = PTHREAD_ONCE_INIT;
+
+/* SSL_get_error() looks at the thread's list of errors. To clear it takes as
+ * long as to decrypt a small record, even if it is empty. */
+static void forget_errors(void)
+{
+    if (ERR_peek_error() != 0) {
+        ERR_clear_error();
+    }
+}
+
+static int bio_write(BIO *bio, const char *bytes, int size)
+{
+    struct tls_stream *stream = BIO_get_data(bio);
+
+    buf_append(&stream->out, slice_make(bytes, (size_t)size));
+    return size;
+}
+
+static int bio_read(BIO *bio, char *bytes, int size)
+{
+    struct tls_stream *stream = BIO_get_data(bio);
+    ssize_t got = recv(stream->fd, bytes, (size_t)size, 0);
+
+    BIO_clear_retry_flags(bio);
+    stream->ended = got == 0;
+    stream->drained = got <= 0; /* OpenSSL reads only when it needs more */
+    if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
+        BIO_set_retry_read(bio);
+    } else if (got < 0) {
+        stream->error = errno;
+    }
+    return (int)got;
+}
+
+static long bio_control(BIO *bio, int command, long number, void *arg)
+{
+    const struct tls_stream *stream = BIO_get_data(bio);
+
+    (void)number;
+    (void)arg;
+    return command == BIO_CTRL_FLUSH ||
+           (command == BIO_CTRL_EOF && stream->ended);
+}
+
+static void make_method(void)
+{
+    method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK,
+                          "corral socket");
+    CHECK(method != NULL);
+    CHECK(BIO_meth_set_write(method, bio_write) == 1);
+    CHECK(BIO_meth_set_read(method, bio_read) == 1);
+    CHECK(BIO_meth_set_ctrl(method, bio_control) == 1);
+}
+
+/* Its length; 0: the host is a name. */
+static size_t read_address(const char *host, uint8_t address[16])
+{
+    return inet_pton(AF_INET, host, address) == 1    ? 4
+           : inet_pton(AF_INET6, host, address) == 1 ? 16
+                                                     : 0;
+}
+
+/* A name as certificates have it: without the dot of the root (RFC 6066, 3). To
+ * OpenSSL an empty name means any: a dot alone is no name. */
+static const char *plain_name(const char *host, char name[NAME_SIZE])
+{
+    size_t len = strlen(host);
+
+    if (len == 0) {
+        return ".";
+    }
+    if (len == 1 || len > NAME_SIZE || host[len - 1] != '.') {
+        return host;
+    }
+    memcpy(name, host, len - 1);
+    name[len - 1] = '\0';
+    return name;
+}
+
+static void expect_host(SSL *ssl, const char *host)
+{
+    char name[NAME_SIZE];
+    uint8_t address[16];
+    size_t len = read_address(host, address);
+
+    if (len > 0) {
+        CHECK(X509_VERIFY_PARAM_set1_ip(SSL_get0_param(ssl), address, len) ==
+              1);
+        return;
+    }
+    host = plain_name(host, name);
+    CHECK(SSL_set1_host(ssl, host) == 1);
+    /* The macro takes no constant. */
+    (void)SSL_set_tlsext_host_name(ssl, (char *)(uintptr_t)host);
+}
+
+static void create_ssl(struct tls_stream *stream,
+                       const struct tls_context *context, const char *host)
+{
+    BIO *bio;
+
+    CHECK(pthread_once(&method_once, make_method) == 0);
+    bio = BIO_new(method);
+    stream->ssl = SSL_new(context->ssl);
+    if (stream->ssl == NULL && OPENSSL_init_crypto(0, NULL) != 1) {
+        BIO_free(bio); /* OpenSSL's cleanup has just begun. */
+        return;
+    }
+    CHECK(stream->ssl != NULL && bio != NULL);
+    BIO_set_data(bio, stream);
+    BIO_set_init(bio, 1);
+    SSL_set_bio(stream->ssl, bio, bio);
+    if (host != NULL) {
+        expect_host(stream->ssl, host);
+    }
+    if (context->server) {
+        SSL_set_accept_state(stream->ssl);
+    } else {
+        SSL_set_connect_state(stream->ssl);
+    }
+}
+
+struct tls_stream *tls_stream_create(const struct tls_context *context, int fd,
+                                     const char *host)
+{
+    struct tls_stream *stream = MEM_NEW(struct tls_stream);
+
+    stream->fd = fd;
+    stream->hosted = context->hosted;
+    if (host_enter(stream->hosted)) {
+        create_ssl(stream, context, host);
+    }
+    host_leave(stream->hosted);
+    return stream;
+}
+
+/* text NULL: OpenSSL's. */
+static void set_reason(struct tls_stream *stream, const char *text)
+{
+    buf_clear(&stream->reason);
+    if (text != NULL) {
+        buf_append_text(&stream->reason, text);
+    } else {
+        errors_take(NULL, &stream->reason);
+    }
+    buf_append(&stream->reason, slice_make("", 1));
+}
+
+/* Calls host_enter(), and returns false with errno set if the stream can no
+ * longer be used. After OpenSSL's cleanup, an established stream still has the
+ * ciphers that it needs, so an atexit() handler can close its session. */
+static bool enter(struct tls_stream *stream)
+{
+    if ((host_enter(stream->hosted) && stream->ssl != NULL) ||
+        stream->established) {
+        return true;
+    }
+    set_reason(stream, HOST_EXITING);
+    errno = EPROTO;
+    return false;
+}
+
+bool tls_has_output(const struct tls_stream *stream)
+{
+    return stream->out_at < stream->out.len;
+}
+
+int tls_flush(struct tls_stream *stream)
+{
+    while (tls_has_output(stream)) {
+        ssize_t sent = send(stream->fd, stream->out.data + stream->out_at,
+                            stream->out.len - stream->out_at, MSG_NOSIGNAL);
+
+        if (sent < 0 && errno == EINTR) {
+            continue;
+        }
+        if (sent < 0) {
+            if (errno != EAGAIN) {
+                stream->error = errno;
+                set_reason(stream, errno_text(errno));
+                errno = stream->error;
+            }
+            return -1;
+        }
+        stream->out_at += (size_t)sent;
+    }
+    buf_finish(&stream->out);
+    stream->out_at = 0;
+    return 0;
+}
+
+void tls_stream_destroy(struct tls_stream *stream)
+{
+    if (stream == NULL) {
+        return;
+    }
+    if (host_enter(stream->hosted) && stream->ssl != NULL) {
+        if (stream->reason.len == 0 && SSL_is_init_finished(stream->ssl)) {
+            (void)SSL_shutdown(stream->ssl);
+            (void)tls_flush(stream);
+        }
+        forget_errors();
+        SSL_free(stream->ssl);
+    }
+    host_leave(stream->hosted);
+    buf_finish(&stream->out);
+    buf_finish(&stream->reason);
+    mem_free(stream);
+}
+
+/* The result of a call of OpenSSL. 0: end of the stream; -1: errno says why. */
+static int outcome(struct tls_stream *stream, int returned)
+{
+    int error = SSL_get_error(stream->ssl, returned);
+
+    if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) {
+        errno = EAGAIN;
+        return -1;
+    }
+    if (error == SSL_ERROR_ZERO_RETURN) {
+        return 0;
+    }
+    if (stream->error != 0) {
+        set_reason(stream, errno_text(stream->error));
+        errno = stream->error;
+        return -1;
+    }
+    if (ERR_peek_error() == 0) {
+        set_reason(stream, "the other end broke off");
+    } else if (ERR_GET_REASON(ERR_peek_last_error()) ==
+               SSL_R_CERTIFICATE_VERIFY_FAILED) {
+        long why = SSL_get_verify_result(stream->ssl);
+
+        set_reason(stream, why == X509_V_ERR_CERT_HAS_EXPIRED
+                               ? "the other end's certificate has expired"
+                               : X509_verify_cert_error_string(why));
+    } else {
+        set_reason(stream, NULL);
+    }
+    forget_errors();
+    errno = EPROTO;
+    return -1;
+}
+
+static int handshake(struct tls_stream *stream)
+{
+    int done, result = 0;
+
+    if (SSL_is_init_finished(stream->ssl)) {
+        return 0;
+    }
+    forget_errors();
+    done = SSL_do_handshake(stream->ssl);
+    if (done != 1) {
+        result = outcome(stream, done);
+        if (result == 0) {
+            set_reason(stream, SSL_is_server(stream->ssl)
+                                   ? "the other end closed the connection"
+                                   : "the other end closed the connection: "
+                                     "perhaps its port is not for TLS");
+        }
+        result = result < 0 && errno == EAGAIN ? ERR_BUSY : ERR_CLOSED;
+    }
+    (void)tls_flush(stream); /* an alert, too */
+    return result;
+}
+
+int tls_handshake(struct tls_stream *stream)
+{
+    int result = enter(stream) ? handshake(stream) : ERR_CLOSED;
+
+    host_leave(stream->hosted);
+    return result;
+}
+
+static ssize_t decrypt(struct tls_stream *stream, void *bytes, size_t size)
+{
+    size_t got = 0;
+
+    forget_errors();
+    do {
+        size_t part = 0;
+        int ok =
+            SSL_read_ex(stream->ssl, (uint8_t *)bytes + got, size - got, &part);
+
+        if (ok != 1) {
+            int result = got > 0 ? 0 : outcome(stream, ok);
+            int error = errno;
+
+            /* The handshake's bytes, or an alert. */
+            (void)tls_flush(stream);
+            errno = error;
+            return got > 0 ? (ssize_t)got : result;
+        }
+        got += part;
+    } while (got < size && SSL_has_pending(stream->ssl));
+    return (ssize_t)got;
+}
+
+ssize_t tls_recv(struct tls_stream *stream, void *bytes, size_t size)
+{
+    ssize_t got = enter(stream) ? decrypt(stream, bytes, size) : -1;
+
+    host_leave(stream->hosted);
+    stream->established |= got > 0;
+    return got;
+}
+
+static ssize_t encrypt_records(struct tls_stream *stream, const void *bytes,
+                               size_t size)
+{
+    size_t taken = 0;
+
+    if (stream->out.len >= OUTPUT_MAX && tls_flush(stream) < 0) {
+        return -1;
+    }
+    forget_errors();
+    while (taken < size && stream->out.len < OUTPUT_MAX) {
+        size_t part = 0, left = size - taken;
+        int ok = SSL_write_ex(stream->ssl, (const uint8_t *)bytes + taken,
+                              min_size(left, OUTPUT_MAX), &part);
+
+        if (ok != 1) {
+            int result = taken > 0 ? 0 : outcome(stream, ok);
+            int error = errno;
+
+            (void)tls_flush(stream);
+            errno = error;
+            return taken > 0 ? (ssize_t)taken : result;
+        }
+        taken += part;
+    }
+    return (ssize_t)taken;
+}
+
+ssize_t tls_encrypt(struct tls_stream *stream, const void *bytes, size_t size)
+{
+    ssize_t taken = enter(stream) ? encrypt_records(stream, bytes, size) : -1;
+
+    host_leave(stream->hosted);
+    return taken;
+}
+
+ssize_t tls_send(struct tls_stream *stream, const void *bytes, size_t size)
+{
+    ssize_t taken;
+
+    if (tls_has_output(stream) && tls_flush(stream) < 0) {
+        return -1;
+    }
+    taken = tls_encrypt(stream, bytes, size);
+    if (taken > 0 && tls_flush(stream) < 0 && errno != EAGAIN) {
+        return -1;
+    }
+    return taken;
+}
+
+bool tls_has_input(const struct tls_stream *stream)
+{
+    return !stream->drained && stream->ssl != NULL &&
+           SSL_has_pending(stream->ssl) == 1;
+}
+
+size_t tls_memory(const struct tls_stream *stream)
+{
+    return stream->out.capacity;
+}
+
+bool tls_peer_matches(const struct tls_stream *stream, const char *host)
+{
+    X509 *certificate = SSL_get0_peer_certificate(stream->ssl);
+    uint8_t address[16];
+    size_t len = read_address(host, address);
+    char name[NAME_SIZE];
+
+    if (certificate == NULL) {
+        return false;
+    }
+    host = plain_name(host, name);
+    return len > 0
+               ? X509_check_ip(certificate, address, len, 0) == 1
+               : X509_check_host(certificate, host, strlen(host), 0, NULL) == 1;
+}
+
+bool tls_peer_id(const struct tls_stream *stream,
+                 const struct tls_id_rule *rule, struct buf *id)
+{
+    const X509 *certificate = SSL_get0_peer_certificate(stream->ssl);
+    size_t before = id->len;
+
+    if (certificate != NULL) {
+        id_find(certificate, rule, id);
+    }
+    /* An empty subject is that of many. */
+    return id->len > before;
+}
+
+void tls_binding(struct tls_stream *stream, uint8_t binding[TLS_BINDING_SIZE])
+{
+    static const char label[] = "EXPORTER-Channel-Binding";
+
+    CHECK(SSL_export_keying_material(stream->ssl, binding, TLS_BINDING_SIZE,
+                                     label, sizeof(label) - 1, NULL, 0,
+                                     1) == 1);
+}
+
+const char *tls_reason(const struct tls_stream *stream)
+{
+    return stream->reason.len > 0 ? (const char *)stream->reason.data
+                                  : "closed";
+}

@@ -1,0 +1,38 @@
+/* Computes a node's digest: a CRC-32 of path, data and stat. */
+#include "proto/apache/digest.h"
+
+#include <zlib.h>
+
+#include "proto/jute.h"
+
+enum { STAT_SIZE = 60 };
+
+static uLong add(uLong crc, struct slice bytes)
+{
+    return bytes.len == 0 ? crc : crc32_z(crc, bytes.ptr, bytes.len);
+}
+
+uint64_t apache_digest_of(const struct znode_record *node)
+{
+    uint8_t stat[STAT_SIZE];
+    struct jute_writer writer = {stat};
+    uLong crc = 0;
+
+    if (slice_starts_with(node->path, SLICE_LITERAL("/zookeeper/"))) {
+        return 0;
+    }
+    jute_write_long(&writer, (int64_t)node->czxid);
+    jute_write_long(&writer, (int64_t)node->mzxid);
+    jute_write_long(&writer, (int64_t)node->pzxid);
+    jute_write_long(&writer, node->ctime_ms);
+    jute_write_long(&writer, node->mtime_ms);
+    jute_write_int(&writer, node->version);
+    jute_write_int(&writer, (int32_t)node->sequence);
+    jute_write_int(&writer, node->aversion);
+    jute_write_long(&writer, (int64_t)node->ephemeral_owner);
+    if (node->path.len > 1) { /* the root's path is "" here */
+        crc = add(crc, node->path);
+    }
+    crc = add(crc, node->data);
+    return add(crc, slice_make(stat, sizeof(stat)));
+}

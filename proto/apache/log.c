@@ -1,0 +1,219 @@
+/* Reads log files. */
+#include "proto/apache/log.h"
+
+#include <inttypes.h>
+#include <zlib.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "proto/jute.h"
+
+#define MAGIC 0x5a4b4c47 /* "ZKLG" */
+#define END_MARK 0x42
+
+enum {
+    VERSION = 2,
+    HEADER_SIZE = 16,
+    HEAD_SIZE = 12,   /* of a record: long checksum, int length */
+    TXN_SIZE_MIN = 32 /* a TxnHeader */
+};
+
+enum phase {
+    PHASE_HEADER,
+    PHASE_RECORDS,
+    PHASE_PADDING, /* no whole record is here: only zeros may follow */
+    PHASE_BROKEN,  /* something else does: a torn tail, or damage */
+    PHASE_END,
+};
+
+struct apache_log {
+    enum phase phase;
+    struct buf input;
+    size_t at;
+    uint64_t offset; /* of input's first byte in the file */
+    uint64_t end;    /* of the last whole record */
+    bool ended;
+    bool torn;
+};
+
+struct apache_log *apache_log_create(void)
+{
+    return MEM_NEW(struct apache_log);
+}
+
+void apache_log_destroy(struct apache_log *log)
+{
+    if (log != NULL) {
+        buf_finish(&log->input);
+        mem_free(log);
+    }
+}
+
+void apache_log_feed(struct apache_log *log, struct slice bytes)
+{
+    size_t left = log->input.len - log->at;
+
+    if (log->at > left) {
+        memmove(log->input.data, log->input.data + log->at, left);
+        log->input.len = left;
+        log->offset += log->at;
+        log->at = 0;
+    }
+    buf_append(&log->input, bytes);
+}
+
+void apache_log_feed_end(struct apache_log *log)
+{
+    log->ended = true;
+}
+
+enum apache_log_end apache_log_ended(const struct apache_log *log,
+                                     uint64_t *offset)
+{
+    *offset = log->end;
+    return log->torn ? APACHE_LOG_TORN : APACHE_LOG_WHOLE;
+}
+
+static struct slice left_of(const struct apache_log *log)
+{
+    return slice_after(buf_bytes(&log->input), log->at);
+}
+
+/* A file that was made and not yet written is empty. */
+static int read_header(struct apache_log *log, struct apache_error *error)
+{
+    struct slice bytes = left_of(log);
+    struct jute_reader reader;
+    int32_t version;
+
+    if (bytes.len < HEADER_SIZE) {
+        if (log->ended) {
+            log->torn = bytes.len > 0;
+            log->phase = PHASE_END;
+        }
+        return ERR_NOT_FOUND;
+    }
+    jute_reader_init(&reader, bytes);
+    if (jute_read_int(&reader) != MAGIC) {
+        return apache_fail(error, 0, "the file is no log");
+    }
+    version = jute_read_int(&reader);
+    if (version != VERSION) {
+        return apache_fail(error, 4, "the log has the unknown version %d",
+                           version);
+    }
+    log->at += HEADER_SIZE;
+    log->phase = PHASE_RECORDS;
+    return 0;
+}
+
+/* Does a whole record with its checksum begin here? */
+static bool is_record(struct slice bytes)
+{
+    struct jute_reader reader;
+    uint64_t sum;
+    uint32_t len;
+
+    jute_reader_init(&reader, bytes);
+    sum = (uint64_t)jute_read_long(&reader);
+    len = (uint32_t)jute_read_int(&reader);
+    return reader.err == 0 && sum <= UINT32_MAX && len >= TXN_SIZE_MIN &&
+           reader.left.len > len && reader.left.ptr[len] == END_MARK &&
+           adler32_z(adler32(0, NULL, 0), reader.left.ptr, len) == sum;
+}
+
+static int read_record(struct apache_log *log, struct apache_log_record *record)
+{
+    struct slice bytes = left_of(log);
+    struct jute_reader reader;
+    uint32_t len;
+
+    if (bytes.len < HEAD_SIZE && !log->ended) {
+        return ERR_NOT_FOUND;
+    }
+    jute_reader_init(&reader, bytes);
+    (void)jute_read_long(&reader);
+    len = (uint32_t)jute_read_int(&reader);
+    if (bytes.len >= HEAD_SIZE && len > 0) {
+        if (bytes.len - HEAD_SIZE <= len && !log->ended) {
+            return ERR_NOT_FOUND;
+        }
+        if (is_record(bytes)) {
+            *record = (struct apache_log_record){
+                .offset = log->offset + log->at,
+                .bytes = slice_make(bytes.ptr + HEAD_SIZE, len),
+            };
+            log->at += HEAD_SIZE + (size_t)len + 1;
+            return 0;
+        }
+    }
+    log->end = log->offset + log->at;
+    log->phase = PHASE_PADDING;
+    return 0;
+}
+
+/* Zeros need not be kept. */
+static int read_padding(struct apache_log *log)
+{
+    struct slice bytes = left_of(log);
+    size_t zeros = 0;
+
+    while (zeros < bytes.len && bytes.ptr[zeros] == 0) {
+        zeros++;
+    }
+    /* A record may begin with some. */
+    log->at += zeros > HEAD_SIZE ? zeros - HEAD_SIZE : 0;
+    if (zeros < bytes.len) {
+        log->phase = PHASE_BROKEN;
+        return 0;
+    }
+    if (log->ended) {
+        log->phase = PHASE_END;
+    }
+    return ERR_NOT_FOUND;
+}
+
+/* Looks for a whole record in all that follows. */
+static int judge_broken(struct apache_log *log, struct apache_error *error)
+{
+    struct slice bytes = left_of(log);
+
+    if (!log->ended) {
+        return ERR_NOT_FOUND;
+    }
+    for (size_t i = 0; i + HEAD_SIZE < bytes.len; i++) {
+        if (is_record(slice_after(bytes, i))) {
+            return apache_fail(error, log->end,
+                               "a transaction is damaged, and whole ones "
+                               "follow it at %" PRIu64,
+                               log->offset + log->at + i);
+        }
+    }
+    log->torn = true;
+    log->phase = PHASE_END;
+    return ERR_NOT_FOUND;
+}
+
+int apache_log_next(struct apache_log *log, struct apache_log_record *record,
+                    struct apache_error *error)
+{
+    int err = 0;
+
+    if (log->phase == PHASE_HEADER) {
+        err = read_header(log, error);
+    }
+    if (err == 0 && log->phase == PHASE_RECORDS) {
+        err = read_record(log, record);
+        if (err != 0 || log->phase == PHASE_RECORDS) {
+            return err;
+        }
+    }
+    if (err == 0 && log->phase == PHASE_PADDING) {
+        err = read_padding(log);
+    }
+    if (err == 0 && log->phase == PHASE_BROKEN) {
+        err = judge_broken(log, error);
+    }
+    return err != 0 ? err : ERR_NOT_FOUND;
+}

@@ -1,0 +1,136 @@
+/* Packets between ZooKeeper's servers: reads and writes them. */
+#include "proto/apache/quorum.h"
+
+#include "base/bytes.h"
+#include "base/err.h"
+#include "proto/jute.h"
+
+#define HEAD_SIZE 12U            /* type and zxid */
+#define IDS_MAX 1024             /* of a packet */
+#define PROTOCOL_VERSION 0x10000 /* since 3.4 */
+#define AUTH_MAGIC UINT64_C(0x5f2435013501edcc)
+#define TOKEN_MAX ((size_t)64 * 1024)
+
+/* What a reader has of a packet that may not have come whole. */
+struct partial {
+    struct slice left;
+    int err;
+};
+
+static uint32_t take_number(struct partial *partial)
+{
+    uint32_t number;
+
+    if (partial->err != 0 || partial->left.len < 4) {
+        partial->err = partial->err != 0 ? partial->err : ERR_NOT_FOUND;
+        return 0;
+    }
+    number = bytes_load32(partial->left.ptr);
+    partial->left = slice_after(partial->left, 4);
+    return number;
+}
+
+static struct slice take_bytes(struct partial *partial, size_t max)
+{
+    int32_t len = (int32_t)take_number(partial);
+    struct slice bytes = {NULL, 0};
+
+    if (partial->err != 0 || len == JUTE_NULL) {
+        return bytes;
+    }
+    if (len < 0) {
+        partial->err = ERR_MALFORMED;
+    } else if ((size_t)len > max) {
+        partial->err = ERR_TOO_BIG;
+    } else if (partial->left.len < (size_t)len) {
+        partial->err = ERR_NOT_FOUND;
+    } else {
+        bytes = slice_make(partial->left.ptr, (size_t)len);
+        partial->left = slice_after(partial->left, (size_t)len);
+    }
+    return bytes;
+}
+
+static void skip_ids(struct partial *partial, size_t max)
+{
+    int32_t count = (int32_t)take_number(partial);
+
+    if (count > IDS_MAX || count < JUTE_NULL) {
+        partial->err = ERR_MALFORMED;
+    }
+    for (int32_t i = 0; i < count && partial->err == 0; i++) {
+        (void)take_bytes(partial, max);
+        (void)take_bytes(partial, max);
+    }
+}
+
+int quorum_packet_decode(struct slice *bytes, size_t data_max,
+                         struct quorum_packet *packet)
+{
+    struct partial partial = {.left = *bytes};
+
+    if (bytes->len < HEAD_SIZE) {
+        return ERR_NOT_FOUND;
+    }
+    packet->type = (int32_t)bytes_load32(bytes->ptr);
+    packet->zxid = bytes_load64(bytes->ptr + 4);
+    partial.left = slice_after(partial.left, HEAD_SIZE);
+    packet->data = take_bytes(&partial, data_max);
+    skip_ids(&partial, data_max);
+    if (partial.err == 0) {
+        *bytes = partial.left;
+    }
+    return partial.err;
+}
+
+void quorum_packet_encode(const struct quorum_packet *packet, struct buf *out)
+{
+    struct jute_writer writer = {
+        buf_extend(out, HEAD_SIZE + jute_size_bytes(packet->data) + 4)};
+
+    jute_write_int(&writer, packet->type);
+    jute_write_long(&writer, (int64_t)packet->zxid);
+    jute_write_bytes(&writer, packet->data);
+    jute_write_int(&writer, JUTE_NULL);
+}
+
+void quorum_auth_encode(enum quorum_auth status, struct slice token,
+                        struct buf *out)
+{
+    struct jute_writer writer = {buf_extend(out, 16 + token.len)};
+
+    jute_write_long(&writer, (int64_t)AUTH_MAGIC);
+    jute_write_int(&writer, status);
+    jute_write_bytes(
+        &writer,
+        slice_make(token.len > 0 ? token.ptr : (const void *)"", token.len));
+}
+
+int quorum_auth_decode(struct slice *bytes, int32_t *status,
+                       struct slice *token)
+{
+    struct partial partial = {.left = *bytes};
+
+    if (bytes->len < 8) {
+        return ERR_NOT_FOUND;
+    }
+    if (bytes_load64(bytes->ptr) != AUTH_MAGIC) {
+        return ERR_MALFORMED;
+    }
+    partial.left = slice_after(partial.left, 8);
+    *status = (int32_t)take_number(&partial);
+    *token = take_bytes(&partial, TOKEN_MAX);
+    if (partial.err == 0) {
+        *bytes = partial.left;
+    }
+    return partial.err;
+}
+
+void quorum_learner_info(uint64_t server_id, struct buf *out)
+{
+    struct jute_writer writer = {buf_extend(out, 20)};
+
+    jute_write_long(&writer, (int64_t)server_id);
+    jute_write_int(&writer, PROTOCOL_VERSION);
+    jute_write_long(&writer, 0); /* a later configuration would be refused */
+}

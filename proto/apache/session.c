@@ -1,0 +1,22 @@
+/* Session passwords: java.util.Random, seeded with the id and a constant. */
+#include "proto/apache/session.h"
+
+#define SECRET UINT64_C(0xb3415c00)
+#define MULTIPLIER UINT64_C(0x5deece66d)
+#define INCREMENT 0xb
+#define MASK ((UINT64_C(1) << 48) - 1)
+
+void apache_session_password(uint64_t session_id, uint8_t password[16])
+{
+    uint64_t state = (session_id ^ SECRET ^ MULTIPLIER) & MASK;
+
+    for (int i = 0; i < 16; i += 4) {
+        uint32_t drawn;
+
+        state = (state * MULTIPLIER + INCREMENT) & MASK;
+        drawn = (uint32_t)(state >> 16);
+        for (int j = 0; j < 4; j++) { /* nextBytes(): the lowest byte first */
+            password[i + j] = (uint8_t)(drawn >> (8 * j));
+        }
+    }
+}

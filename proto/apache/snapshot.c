@@ -1,0 +1,492 @@
+/* Reads snapshots. */
+#include "proto/apache/snapshot.h"
+
+#include <zlib.h>
+
+#include "proto/apache/acl.h"
+#include "proto/apache/session.h"
+#include "base/check.h"
+#include "base/err.h"
+#include "base/map.h"
+#include "base/mem.h"
+#include "proto/jute.h"
+#include "proto/path.h"
+#include "proto/txn.h"
+
+#define MAGIC 0x5a4b534e /* "ZKSN" */
+#define SIGNATURE SLICE_LITERAL("BenWasHere")
+/* Longer strings and data are damage: ZooKeeper's own limit is 1 MB, and nobody
+ * raises it so far. */
+#define LENGTH_MAX ((int64_t)1 << 28)
+#define ACL_SIZE_MAX ((size_t)1 << 24)
+
+enum {
+    VERSION = 2,
+    HEADER_SIZE = 16,
+    SESSION_SIZE = 12,
+    STAT_SIZE = 60,
+    SEAL_SIZE = 13,    /* a checksum and the string "/" */
+    TRAILER_MAX = 512, /* all behind the last node */
+    ACL_CHUNK = 4096,
+};
+
+enum phase {
+    PHASE_HEADER,
+    PHASE_SESSIONS_COUNT,
+    PHASE_SESSIONS,
+    PHASE_ACLS_COUNT,
+    PHASE_ACLS,
+    PHASE_NODES,
+    PHASE_TRAILER,
+    PHASE_SIGNATURE,
+    PHASE_END,
+};
+
+struct acl_entry {
+    struct map_link link; /* its key is the id */
+    const struct zk_acl *acl;
+    size_t count;
+};
+
+struct apache_snapshot {
+    enum apache_snapshot_form form;
+    enum phase phase;
+    struct buf input;
+    size_t at;       /* bytes of input that are taken */
+    uint64_t offset; /* of input's first byte in all that was fed */
+    uLong adler;     /* of all that is taken */
+    bool ended;
+    int32_t left; /* sessions or ACLs still to come */
+    struct arena *acl_arena;
+    struct map acls;
+    struct buf path; /* of the last node */
+};
+
+const struct zk_acl apache_missing_acl[1] = {
+    {0, {{(const uint8_t *)"missing", 7}, {(const uint8_t *)"", 0}}},
+};
+
+struct apache_snapshot *apache_snapshot_create(enum apache_snapshot_form form)
+{
+    struct apache_snapshot *s = MEM_NEW(struct apache_snapshot);
+
+    s->form = form;
+    s->phase =
+        form == APACHE_SNAPSHOT_FILE ? PHASE_HEADER : PHASE_SESSIONS_COUNT;
+    s->adler = adler32(0, NULL, 0);
+    s->acl_arena = arena_create(ACL_CHUNK);
+    map_init(&s->acls, 0);
+    return s;
+}
+
+void apache_snapshot_destroy(struct apache_snapshot *s)
+{
+    if (s == NULL) {
+        return;
+    }
+    buf_finish(&s->input);
+    buf_finish(&s->path);
+    map_finish(&s->acls);
+    arena_destroy(s->acl_arena);
+    mem_free(s);
+}
+
+void apache_snapshot_feed(struct apache_snapshot *s, struct slice bytes)
+{
+    size_t left = s->input.len - s->at;
+
+    /* Moves what is left only when more was taken: each byte moves few times.
+     */
+    if (s->at > left) {
+        memmove(s->input.data, s->input.data + s->at, left);
+        s->input.len = left;
+        s->offset += s->at;
+        s->at = 0;
+    }
+    buf_append(&s->input, bytes);
+}
+
+void apache_snapshot_feed_end(struct apache_snapshot *s)
+{
+    s->ended = true;
+}
+
+struct slice apache_snapshot_left(const struct apache_snapshot *s)
+{
+    return slice_after(buf_bytes(&s->input), s->at);
+}
+
+/* ERR_MALFORMED where nothing more can come, else ERR_NOT_FOUND. */
+static int wants_more(const struct apache_snapshot *s,
+                      struct apache_error *error)
+{
+    if (!s->ended) {
+        return ERR_NOT_FOUND;
+    }
+    return apache_fail(error, s->offset + s->input.len,
+                       "the snapshot ends too early");
+}
+
+static int damaged(const struct apache_snapshot *s, const char *what,
+                   struct apache_error *error)
+{
+    return apache_fail(error, s->offset + s->at, "%s", what);
+}
+
+static struct jute_reader take(struct apache_snapshot *s, size_t len)
+{
+    struct jute_reader reader;
+
+    CHECK(s->input.len - s->at >= len);
+    jute_reader_init(&reader, slice_make(s->input.data + s->at, len));
+    s->at += len;
+    if (s->form == APACHE_SNAPSHOT_FILE) {
+        s->adler = adler32_z(s->adler, reader.left.ptr, len);
+    }
+    return reader;
+}
+
+static int read_header(struct apache_snapshot *s, struct apache_error *error)
+{
+    struct jute_reader reader;
+    int32_t magic;
+    int32_t version;
+
+    if (apache_snapshot_left(s).len < HEADER_SIZE) {
+        return wants_more(s, error);
+    }
+    reader = take(s, HEADER_SIZE);
+    magic = jute_read_int(&reader);
+    version = jute_read_int(&reader);
+    if (magic != MAGIC) {
+        return apache_fail(error, 0, "the file is no snapshot");
+    }
+    if (version != VERSION) {
+        return apache_fail(error, 4, "the snapshot has the unknown version %d",
+                           version);
+    }
+    s->phase = PHASE_SESSIONS_COUNT;
+    return 0;
+}
+
+static int read_count(struct apache_snapshot *s, enum phase next,
+                      struct apache_error *error)
+{
+    struct jute_reader reader;
+
+    if (apache_snapshot_left(s).len < 4) {
+        return wants_more(s, error);
+    }
+    reader = take(s, 4);
+    s->left = jute_read_int(&reader);
+    if (s->left < 0) {
+        s->at -= 4;
+        return damaged(s, "a count is below 0", error);
+    }
+    s->phase = next;
+    return 0;
+}
+
+static int read_session(struct apache_snapshot *s, struct apache_item *item,
+                        struct apache_error *error)
+{
+    struct session_record *session = &item->session;
+    struct jute_reader reader;
+
+    if (apache_snapshot_left(s).len < SESSION_SIZE) {
+        return wants_more(s, error);
+    }
+    reader = take(s, SESSION_SIZE);
+    *item = (struct apache_item){.type = APACHE_ITEM_SESSION};
+    session->id = (uint64_t)jute_read_long(&reader);
+    session->timeout_ms = jute_read_int(&reader);
+    apache_session_password(session->id, session->password);
+    s->left--;
+    return 0;
+}
+
+/* Adds the length of a string at *at to *at. ERR_NOT_FOUND: it is not whole
+ * yet. */
+static int skip_bytes(const struct apache_snapshot *s, size_t *at,
+                      struct apache_error *error)
+{
+    struct slice bytes = apache_snapshot_left(s);
+    struct jute_reader reader;
+    int32_t len;
+
+    if (*at + 4 > bytes.len) {
+        return wants_more(s, error);
+    }
+    jute_reader_init(&reader, slice_after(bytes, *at));
+    len = jute_read_int(&reader);
+    if (len < JUTE_NULL || len > LENGTH_MAX) {
+        return apache_fail(error, s->offset + s->at + *at,
+                           "a string or data have the impossible length %d",
+                           len);
+    }
+    *at += 4 + (len > 0 ? (size_t)len : 0);
+    return *at > bytes.len ? wants_more(s, error) : 0;
+}
+
+/* The size of the ACL's entry at the beginning of the input: long id, the
+ * vector. */
+static int measure_acl(const struct apache_snapshot *s, size_t *size,
+                       struct apache_error *error)
+{
+    struct slice bytes = apache_snapshot_left(s);
+    struct jute_reader reader;
+    int32_t count;
+
+    *size = 12;
+    if (bytes.len < *size) {
+        return wants_more(s, error);
+    }
+    jute_reader_init(&reader, slice_after(bytes, 8));
+    count = jute_read_int(&reader);
+    for (int32_t i = 0; i < count; i++) {
+        int err;
+
+        *size += 4; /* permissions */
+        err = skip_bytes(s, size, error);
+        err = err != 0 ? err : skip_bytes(s, size, error);
+        if (err != 0) {
+            return err;
+        }
+        if (*size > ACL_SIZE_MAX) {
+            return damaged(s, "an ACL is impossibly long", error);
+        }
+    }
+    return 0;
+}
+
+static int read_acl(struct apache_snapshot *s, struct apache_error *error)
+{
+    struct jute_reader reader;
+    struct acl_entry *entry;
+    uint64_t id;
+    size_t size;
+    int err = measure_acl(s, &size, error);
+
+    if (err != 0) {
+        return err;
+    }
+    reader = take(s, size);
+    reader.left = arena_copy(s->acl_arena, reader.left);
+    id = (uint64_t)jute_read_long(&reader);
+    if (map_find_number(&s->acls, id) != NULL) {
+        s->at -= size;
+        return damaged(s, "an ACL occurs twice", error);
+    }
+    entry = ARENA_NEW(s->acl_arena, struct acl_entry, 1);
+    *entry = (struct acl_entry){0};
+    apache_read_acl(&reader, s->acl_arena, &entry->acl, &entry->count);
+    if (reader.err != 0 || reader.left.len > 0) {
+        s->at -= size;
+        return damaged(s, "an ACL does not parse", error);
+    }
+    map_add_number(&s->acls, &entry->link, id);
+    s->left--;
+    return 0;
+}
+
+static void set_acl(const struct apache_snapshot *s, int64_t id,
+                    struct znode_record *node)
+{
+    struct map_link *link = map_find_number(&s->acls, (uint64_t)id);
+
+    node->acl_count = 1;
+    if (link != NULL) {
+        const struct acl_entry *entry = MAP_ENTRY(link, struct acl_entry, link);
+
+        node->acl = entry->acl;
+        node->acl_count = entry->count;
+    } else {
+        node->acl = id == -1 ? apache_open_acl : apache_missing_acl;
+    }
+}
+
+/* A TTL node of a later ZooKeeper could have more than a TTL. */
+static bool is_known_owner(uint64_t owner)
+{
+    return owner >> 56 != 0xff ||
+           ((owner >> 40 & 0xffff) == 0 && (owner & ZK_TTL_MS_MAX) != 0);
+}
+
+static void get_stat(struct jute_reader *reader, struct znode_record *node)
+{
+    node->czxid = (zxid_t)jute_read_long(reader);
+    node->mzxid = (zxid_t)jute_read_long(reader);
+    node->ctime_ms = jute_read_long(reader);
+    node->mtime_ms = jute_read_long(reader);
+    node->version = jute_read_int(reader);
+    node->sequence = (uint32_t)jute_read_int(reader);
+    node->aversion = jute_read_int(reader);
+    node->ephemeral_owner = (uint64_t)jute_read_long(reader);
+    node->pzxid = (zxid_t)jute_read_long(reader);
+}
+
+/* The root's path is "", and "/" ends the list. */
+static int read_node(struct apache_snapshot *s, struct apache_item *item,
+                     struct apache_error *error)
+{
+    struct znode_record *node = &item->node;
+    struct jute_reader reader;
+    size_t path_size = 0;
+    size_t size;
+    int err = skip_bytes(s, &path_size, error);
+
+    if (err != 0) {
+        return err;
+    }
+    if (path_size == 5 && s->input.data[s->at + 4] == '/') {
+        (void)take(s, path_size);
+        s->phase =
+            s->form == APACHE_SNAPSHOT_FILE ? PHASE_TRAILER : PHASE_SIGNATURE;
+        return 0;
+    }
+    size = path_size;
+    err = skip_bytes(s, &size, error);
+    size += 8 + STAT_SIZE;
+    if (err == 0 && size > apache_snapshot_left(s).len) {
+        err = wants_more(s, error);
+    }
+    if (err != 0) {
+        return err;
+    }
+    reader = take(s, size);
+    *item = (struct apache_item){.type = APACHE_ITEM_NODE};
+    node->path = jute_read_bytes(&reader);
+    node->data = jute_read_bytes(&reader);
+    set_acl(s, jute_read_long(&reader), node);
+    get_stat(&reader, node);
+    if (node->path.len == 0) {
+        node->path = SLICE_LITERAL("/");
+    }
+    if (!path_is_valid(node->path) || !is_known_owner(node->ephemeral_owner)) {
+        s->at -= size;
+        return damaged(s, "a node has an invalid path or owner", error);
+    }
+    return 0;
+}
+
+/* Is there a seal behind the next len bytes? Takes both if so. The checksum is
+ * that of all bytes before it. */
+static bool take_sealed(struct apache_snapshot *s, size_t len)
+{
+    struct slice bytes = apache_snapshot_left(s);
+    struct jute_reader reader;
+    uLong adler;
+
+    if (bytes.len < len + SEAL_SIZE) {
+        return false;
+    }
+    adler = adler32_z(s->adler, bytes.ptr, len);
+    jute_reader_init(&reader, slice_after(bytes, len));
+    if ((uint64_t)jute_read_long(&reader) != adler ||
+        !slice_equal_text(jute_read_bytes(&reader), "/")) {
+        return false;
+    }
+    (void)take(s, len + SEAL_SIZE);
+    return true;
+}
+
+/* Behind the nodes: a seal; from 3.6 on a digest and a seal; from 3.9 on the
+ * zxid and a seal. Each of the last two can be switched off. */
+static int read_trailer(struct apache_snapshot *s, struct apache_item *item,
+                        struct apache_error *error)
+{
+    enum { DIGEST_SIZE = 20, ZXID_SIZE = 8 };
+    struct jute_reader reader;
+    struct slice bytes = apache_snapshot_left(s);
+
+    if (!s->ended) {
+        return bytes.len <= TRAILER_MAX
+                   ? ERR_NOT_FOUND
+                   : damaged(s, "bytes follow the end of the snapshot", error);
+    }
+    *item = (struct apache_item){.type = APACHE_ITEM_END};
+    if (!take_sealed(s, 0)) {
+        return damaged(s, "the snapshot fails its checksum", error);
+    }
+    jute_reader_init(&reader, apache_snapshot_left(s));
+    if (take_sealed(s, DIGEST_SIZE)) {
+        item->end.digest_zxid = (zxid_t)jute_read_long(&reader);
+        item->end.digest_version = jute_read_int(&reader);
+        item->end.digest = (uint64_t)jute_read_long(&reader);
+    }
+    (void)take_sealed(s, ZXID_SIZE);
+    if (apache_snapshot_left(s).len > 0) {
+        return damaged(s, "the bytes behind the snapshot fail their checksum",
+                       error);
+    }
+    s->phase = PHASE_END;
+    return 0;
+}
+
+static int read_signature(struct apache_snapshot *s, struct apache_item *item,
+                          struct apache_error *error)
+{
+    size_t size = 0;
+    struct jute_reader reader;
+    int err = skip_bytes(s, &size, error);
+
+    if (err != 0) {
+        return err;
+    }
+    reader = take(s, size);
+    if (!slice_equal(jute_read_bytes(&reader), SIGNATURE)) {
+        s->at -= size;
+        return damaged(s, "the leader's copy does not end as it should", error);
+    }
+    *item = (struct apache_item){.type = APACHE_ITEM_END};
+    s->phase = PHASE_END;
+    return 0;
+}
+
+int apache_snapshot_next(struct apache_snapshot *s, struct apache_item *item,
+                         struct apache_error *error)
+{
+    for (;;) {
+        int err = 0;
+
+        switch (s->phase) {
+            case PHASE_HEADER:
+                err = read_header(s, error);
+                break;
+            case PHASE_SESSIONS_COUNT:
+                err = read_count(s, PHASE_SESSIONS, error);
+                break;
+            case PHASE_SESSIONS:
+                if (s->left > 0) {
+                    return read_session(s, item, error);
+                }
+                s->phase = PHASE_ACLS_COUNT;
+                break;
+            case PHASE_ACLS_COUNT:
+                err = read_count(s, PHASE_ACLS, error);
+                break;
+            case PHASE_ACLS:
+                if (s->left > 0) {
+                    err = read_acl(s, error);
+                } else {
+                    s->phase = PHASE_NODES;
+                }
+                break;
+            case PHASE_NODES:
+                err = read_node(s, item, error);
+                if (err != 0 || s->phase == PHASE_NODES) {
+                    return err;
+                }
+                break;
+            case PHASE_TRAILER:
+                return read_trailer(s, item, error);
+            case PHASE_SIGNATURE:
+                return read_signature(s, item, error);
+            case PHASE_END:
+                UNREACHABLE();
+        }
+        if (err != 0) {
+            return err;
+        }
+    }
+}

@@ -1,0 +1,174 @@
+/* Writes snapshots. */
+#include <zlib.h>
+
+#include "proto/apache/acl.h"
+#include "proto/apache/snapshot.h"
+#include "base/check.h"
+#include "base/map.h"
+#include "base/mem.h"
+#include "proto/jute.h"
+
+enum { ARENA_CHUNK = 4096 };
+
+struct acl_entry {
+    struct map_link link; /* its key is the encoded list */
+    int64_t id;
+};
+
+struct apache_writer {
+    struct arena *arena;
+    struct map acls;
+    struct buf key;
+    uLong adler;
+};
+
+struct apache_writer *apache_writer_create(void)
+{
+    struct apache_writer *writer = MEM_NEW(struct apache_writer);
+
+    writer->arena = arena_create(ARENA_CHUNK);
+    map_init(&writer->acls, 0);
+    writer->adler = adler32(0, NULL, 0);
+    return writer;
+}
+
+void apache_writer_destroy(struct apache_writer *writer)
+{
+    if (writer == NULL) {
+        return;
+    }
+    map_finish(&writer->acls);
+    arena_destroy(writer->arena);
+    buf_finish(&writer->key);
+    mem_free(writer);
+}
+
+/* ZooKeeper knows this list by a number of its own. */
+static bool is_open(const struct zk_acl *acl, size_t count)
+{
+    return count == 1 && acl->perms == ZK_PERM_ALL &&
+           slice_equal(acl->id.scheme, apache_open_acl->id.scheme) &&
+           slice_equal(acl->id.id, apache_open_acl->id.id);
+}
+
+static void put_int(struct buf *out, int32_t value)
+{
+    bytes_store32(buf_extend(out, 4), (uint32_t)value);
+}
+
+static void put_bytes(struct buf *out, struct slice bytes)
+{
+    put_int(out, slice_is_absent(bytes) ? JUTE_NULL : (int32_t)bytes.len);
+    buf_append(out, bytes);
+}
+
+static struct slice acl_key(struct apache_writer *writer,
+                            const struct zk_acl *acl, size_t count)
+{
+    buf_clear(&writer->key);
+    put_int(&writer->key, (int32_t)count);
+    for (size_t i = 0; i < count; i++) {
+        put_int(&writer->key, acl[i].perms);
+        put_bytes(&writer->key, acl[i].id.scheme);
+        put_bytes(&writer->key, acl[i].id.id);
+    }
+    return buf_bytes(&writer->key);
+}
+
+void apache_writer_acl(struct apache_writer *writer, const struct zk_acl *acl,
+                       size_t count)
+{
+    struct acl_entry *entry;
+    struct slice key;
+
+    if (is_open(acl, count)) {
+        return;
+    }
+    key = acl_key(writer, acl, count);
+    if (map_find_bytes(&writer->acls, key) == NULL) {
+        entry = ARENA_NEW(writer->arena, struct acl_entry, 1);
+        *entry = (struct acl_entry){.id = (int64_t)map_count(&writer->acls)};
+        entry->id++; /* ZooKeeper's begin with 1 */
+        map_add_bytes(&writer->acls, &entry->link,
+                      arena_copy(writer->arena, key));
+    }
+}
+
+static void put_long(struct buf *out, int64_t value)
+{
+    bytes_store64(buf_extend(out, 8), (uint64_t)value);
+}
+
+/* Adds what was appended since `from` to the checksum. */
+static void add_sum(struct apache_writer *writer, const struct buf *out,
+                    size_t from)
+{
+    writer->adler = adler32_z(writer->adler, out->data + from, out->len - from);
+}
+
+void apache_writer_begin(struct apache_writer *writer,
+                         const struct session_record *sessions,
+                         size_t sessions_count, struct buf *out)
+{
+    size_t from = out->len;
+
+    buf_append(out, SLICE_LITERAL("ZKSN"));
+    put_int(out, 2);   /* version */
+    put_long(out, -1); /* no database id, as ZooKeeper writes it */
+    put_int(out, (int32_t)sessions_count);
+    for (size_t i = 0; i < sessions_count; i++) {
+        put_long(out, (int64_t)sessions[i].id);
+        put_int(out, sessions[i].timeout_ms);
+    }
+    put_int(out, (int32_t)map_count(&writer->acls));
+    for (struct map_link *link = map_first(&writer->acls); link != NULL;
+         link = map_next(&writer->acls, link)) {
+        put_long(out, MAP_ENTRY(link, struct acl_entry, link)->id);
+        buf_append(out, link->key.bytes);
+    }
+    add_sum(writer, out, from);
+}
+
+static int64_t acl_id(struct apache_writer *writer, const struct zk_acl *acl,
+                      size_t count)
+{
+    struct map_link *link;
+
+    if (is_open(acl, count)) {
+        return -1;
+    }
+    link = map_find_bytes(&writer->acls, acl_key(writer, acl, count));
+    CHECK(link != NULL);
+    return MAP_ENTRY(link, struct acl_entry, link)->id;
+}
+
+void apache_writer_node(struct apache_writer *writer,
+                        const struct znode_record *node, struct buf *out)
+{
+    size_t from = out->len;
+    bool root = node->path.len == 1;
+
+    put_bytes(out, root ? SLICE_LITERAL("") : node->path);
+    put_bytes(out, node->data);
+    put_long(out, acl_id(writer, node->acl, node->acl_count));
+    put_long(out, (int64_t)node->czxid);
+    put_long(out, (int64_t)node->mzxid);
+    put_long(out, node->ctime_ms);
+    put_long(out, node->mtime_ms);
+    put_int(out, node->version);
+    put_int(out, (int32_t)node->sequence);
+    put_int(out, node->aversion);
+    put_long(out, (int64_t)node->ephemeral_owner);
+    put_long(out, (int64_t)node->pzxid);
+    add_sum(writer, out, from);
+}
+
+void apache_writer_end(struct apache_writer *writer, struct buf *out)
+{
+    size_t from = out->len;
+
+    put_bytes(out, SLICE_LITERAL("/"));
+    add_sum(writer, out, from);
+    put_long(out, (int64_t)writer->adler);
+    put_bytes(out, SLICE_LITERAL("/"));
+}

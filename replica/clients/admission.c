@@ -1,0 +1,270 @@
+/* Decides which client frames are processed now and which stay in the inbox of
+ * their connection. */
+#include "replica/stats/activity.h"
+#include "replica/replica_internal.h"
+
+/* A connection whose frames wait for their turn is read up to this size of its
+ * inbox, so that its pings are answered. */
+#define INBOX_BYTES_MAX ((size_t)64 * 1024)
+
+/* The work limit for processing the remaining frames of a closed connection. */
+#define LAST_FRAMES_UNITS ((uint64_t)8 * SLICE_UNITS)
+
+/* The local session is being upgraded to a global one: local_sessions.c. */
+static bool is_upgrading(const struct conn *conn)
+{
+    return conn->state == CONN_OPEN && conn_is_local(conn) &&
+           session_closing(conn->session);
+}
+
+/* A session that is already open waits for a leader even in read-only mode. */
+static bool is_served(const struct replica *r, const struct conn *conn,
+                      const struct client_frame *frame)
+{
+    bool reads = frame->op != NULL && frame->op->kind == ZK_OP_READ;
+
+    return (r->service.serving || (reads && reads_after_removal(r))) &&
+           !is_upgrading(conn);
+}
+
+static enum frame_outcome take(struct replica *r, struct conn *conn,
+                               const struct client_frame *frame)
+{
+    switch (conn->state) {
+        case CONN_NEW:
+            return r->service.serving || r->service.read_only
+                       ? handshake_take(r, conn, frame)
+                       : FRAME_DEFERRED;
+        case CONN_HANDSHAKE:
+            return FRAME_DEFERRED;
+        case CONN_OPEN:
+            if (!is_served(r, conn, frame)) {
+                return FRAME_DEFERRED;
+            }
+            return conn->identity == r->identities.alone &&
+                           conn->identity != NULL
+                       ? client_take(r, conn, frame)
+                       : turn_take(r, conn, frame);
+        case CONN_READ_ONLY:
+            return client_take(r, conn, frame);
+        case CONN_CLOSING:
+        case CONN_GONE:
+            break;
+    }
+    return FRAME_TAKEN;
+}
+
+/* server/ reads no more from the connection while its inbox has frames, unless
+ * they only wait for their turn. */
+static void hold_frame(struct replica *r, struct conn *conn,
+                       const struct client_frame *frame, enum frame_outcome why)
+{
+    if (conn->state == CONN_GONE) {
+        return;
+    }
+    if (conn->inbox_bytes > INBOX_BYTES_MAX) {
+        conn_pause(r, conn, PAUSE_INBOX);
+    } else if (list_empty(&conn->inbox) && why == FRAME_DEFERRED) {
+        list_push_back(&r->conns.inboxes, &conn->in_inboxes);
+        conn_pause(r, conn, PAUSE_INBOX);
+    }
+    inbox_add(r, conn, frame);
+    if (why == FRAME_OUT_OF_TURN) {
+        turn_wait(r, conn);
+    }
+}
+
+/* No leader has heard from this session for so long that it may be expired. */
+static bool held_too_long(const struct replica *r, const struct conn *conn)
+{
+    return r->service.leaderless_since_ms != 0 &&
+           r->now_ms - r->service.leaderless_since_ms >=
+               session_timeout_ms(conn->session);
+}
+
+void admit_frame(struct replica *r, const struct replica_input *input)
+{
+    struct conn *conn = conn_find(r, input->conn_id);
+    struct client_frame frame;
+    enum frame_outcome outcome;
+    uint64_t output;
+
+    /* The server may have closed the connection while the frame was on its
+     * way. */
+    if (conn == NULL) {
+        return;
+    }
+    frame = frame_decode(input->frame, r->now_ms);
+    r->counts.received++;
+    r->counts.traffic.bytes_received += sizeof(int32_t) + input->frame.len;
+    conn->counts.received++;
+    /* A frame extends its session even if it has to wait. */
+    conn_touch(r, conn);
+    if (conn->state == CONN_OPEN && frame.has_header &&
+        frame.header.type == ZK_OP_PING && !conn->guarded) {
+        if (!held_too_long(r, conn)) {
+            client_ping(r, conn);
+        }
+        return;
+    }
+    output = conn->output;
+    outcome = frames_wait(r) || !list_empty(&conn->inbox)
+                  ? FRAME_DEFERRED
+                  : take(r, conn, &frame);
+    if (outcome != FRAME_TAKEN) {
+        hold_frame(r, conn, &frame, outcome);
+    }
+    if (--r->activity->until_sample == 0) {
+        activity_sample(r, conn, &frame, conn->output - output);
+    }
+}
+
+void admit_last_frames(struct replica *r, struct conn *conn)
+{
+    uint64_t end = budget_spent(&r->budget) + LAST_FRAMES_UNITS;
+    bool taken = true;
+
+    /* No frame may pass one that is not taken. */
+    while (taken && conn->state == CONN_OPEN && !list_empty(&conn->inbox) &&
+           !frames_wait(r) && conn->output < r->config.output_mark &&
+           budget_spent(&r->budget) < end) {
+        struct held_frame *held =
+            LIST_ENTRY(conn->inbox.next, struct held_frame, link);
+
+        list_remove(&held->link);
+        (void)identity_active(r, conn);
+        /* Queued reads are discarded with the connection, so they must not
+         * delay its writes. */
+        conn_forget_long_reads(r, conn);
+        taken = is_served(r, conn, &held->frame) &&
+                client_take(r, conn, &held->frame) == FRAME_TAKEN;
+        inbox_free(r, conn, held);
+    }
+}
+
+/* Returns false if the connection's next frame waits until a write is
+ * possible. Frames also wait while the client does not take its answers. */
+static bool take_inbox(struct replica *r, struct conn *conn)
+{
+    while (conn->state != CONN_GONE && !list_empty(&conn->inbox) &&
+           !frames_wait(r) && !budget_exhausted(&r->budget) &&
+           conn->output < r->config.output_mark) {
+        struct held_frame *held =
+            LIST_ENTRY(conn->inbox.next, struct held_frame, link);
+        enum frame_outcome outcome;
+
+        list_remove(&held->link);
+        outcome = take(r, conn, &held->frame);
+        if (outcome == FRAME_OUT_OF_TURN) {
+            list_push_front(&conn->inbox, &held->link);
+            turn_wait(r, conn);
+            if (conn->inbox_bytes <= INBOX_BYTES_MAX / 2) {
+                conn_resume(r, conn, PAUSE_INBOX);
+            }
+            return true;
+        }
+        if (outcome == FRAME_DEFERRED && conn->state != CONN_GONE) {
+            list_push_front(&conn->inbox, &held->link);
+            return conn->state == CONN_HANDSHAKE || is_upgrading(conn) ||
+                   conn->sasl == SASL_CHECKING || conn->asks_history ||
+                   held->frame.header.type == ZK_OP_HISTORY ||
+                   to_leader_possible(r);
+        }
+        budget_charge(&r->budget, COST_FRAME);
+        inbox_free(r, conn, held);
+    }
+    if (conn->state != CONN_GONE && list_empty(&conn->inbox)) {
+        list_remove(&conn->in_inboxes);
+        conn_resume(r, conn, PAUSE_INBOX);
+    }
+    return true;
+}
+
+/* Leaves the connection in the list for what its next frame waits for. */
+static void take_conn(struct replica *r, struct conn *conn)
+{
+    list_remove(&conn->in_inboxes);
+    list_push_back(&r->conns.inboxes, &conn->in_inboxes);
+    if (!take_inbox(r, conn)) {
+        list_remove(&conn->in_inboxes);
+        list_push_back(&r->conns.writers, &conn->in_inboxes);
+    }
+}
+
+static void take_turns(struct replica *r, enum turn_kind kind)
+{
+    while (!budget_exhausted(&r->budget) && turn_begin(r, kind)) {
+        struct conn *conn;
+
+        while (!budget_exhausted(&r->budget) && (conn = turn_next(r)) != NULL) {
+            take_conn(r, conn);
+        }
+        turn_end(r);
+    }
+}
+
+/* Serves the connections that are waiting to write. Stops as soon as no more
+ * writes can be proposed, because many connections may be waiting for little
+ * capacity. A connection that has written moves to the back of the list. */
+static void take_writers(struct replica *r)
+{
+    while (!list_empty(&r->conns.writers) && !budget_exhausted(&r->budget) &&
+           !frames_wait(r) && to_leader_possible(r)) {
+        struct conn *conn =
+            LIST_ENTRY(r->conns.writers.next, struct conn, in_inboxes);
+
+        take_conn(r, conn);
+    }
+}
+
+static void take_inboxes(struct replica *r)
+{
+    struct list todo;
+
+    if (list_empty(&r->conns.inboxes)) {
+        return;
+    }
+    /* Connections move to a list of their own first, because processing a frame
+     * may close any connection. */
+    list_init(&todo);
+    list_push_back(&r->conns.inboxes, &todo);
+    list_remove(&r->conns.inboxes);
+    while (!list_empty(&todo) && !budget_exhausted(&r->budget)) {
+        take_conn(r, LIST_ENTRY(todo.next, struct conn, in_inboxes));
+    }
+    /* Connections that the budget did not reach stay at the front. */
+    while (!list_empty(&todo)) {
+        struct list *last = todo.prev;
+
+        list_remove(last);
+        list_push_front(&r->conns.inboxes, last);
+    }
+}
+
+void admit_inboxes(struct replica *r)
+{
+    r->conns.inboxes_wake = false;
+    if (!inboxes_hold(r) || frames_wait(r)) {
+        return;
+    }
+    take_writers(r);
+    take_inboxes(r);
+    take_turns(r, TURN_WRITES);
+    /* The budget may have ended in the middle of an inbox. */
+    if (budget_exhausted(&r->budget) && inboxes_hold(r)) {
+        r->conns.inboxes_wake = true;
+    }
+}
+
+/* Reads do not wait for deliveries or jobs, which may go on for long. */
+void admit_turns(struct replica *r)
+{
+    uint64_t left = budget_left(&r->budget);
+
+    take_turns(r, TURN_READS);
+    if (budget_exhausted(&r->budget) ||
+        !list_empty(&r->turns.lanes[TURN_WRITES])) {
+        r->conns.inboxes_wake = true;
+    }
+    budget_grant(&r->budget, left);
+}

@@ -1,0 +1,332 @@
+/* Reports the changes that watches have missed. */
+#include "replica/clients/missed_events.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "replica/replica_internal.h"
+
+/* The memory limits for notes, per connection and in total. Once half of either
+ * limit is used, only RECONNECT notes are added. */
+#define CONN_BYTES_MAX ((size_t)128 * 1024)
+#define TOTAL_BYTES_MAX ((size_t)32 * 1024 * 1024)
+#define CONNS_PER_TICK 256
+
+enum action { SEND_EVENT, RESTORE_WATCH, RECONNECT };
+
+/* An action to perform when the connection regains read access to the path. */
+struct note {
+    struct list link;
+    enum action action;
+    enum zk_event_type type; /* SEND_EVENT */
+    enum watch_list which;   /* RESTORE_WATCH */
+    zxid_t zxid_seen;        /* RESTORE_WATCH */
+    struct slice path;       /* stored after the struct */
+};
+
+struct backlog {
+    struct map_link link; /* the key is the ID of the connection */
+    /* RECONNECT notes first, then other notes from oldest to newest. */
+    struct list notes;
+    size_t bytes;
+    bool reconnect; /* close the connection after the other notes */
+    /* The values at the last check. The connection can regain access only if a
+     * subtree ACL changes or the client adds credentials. */
+    uint64_t fence_changes;
+    size_t auth_count;
+};
+
+static struct backlog *backlog_of(struct map_link *link)
+{
+    return link == NULL ? NULL : MAP_ENTRY(link, struct backlog, link);
+}
+
+static void drop_note(struct replica *r, struct backlog *backlog,
+                      struct note *note)
+{
+    backlog->bytes -= sizeof(*note) + note->path.len;
+    r->missed.bytes -= sizeof(*note) + note->path.len;
+    list_remove(&note->link);
+    mem_free(note);
+}
+
+static void drop_backlog(struct replica *r, struct backlog *backlog)
+{
+    LIST_EACH (&backlog->notes, at, after) {
+        drop_note(r, backlog, LIST_ENTRY(at, struct note, link));
+    }
+    map_remove(&r->missed.by_conn, &backlog->link);
+    mem_free(backlog);
+}
+
+void missed_events_init(struct replica *r, uint64_t hash_seed)
+{
+    map_init(&r->missed.by_conn, hash_seed);
+}
+
+void missed_events_finish(struct replica *r)
+{
+    while (map_count(&r->missed.by_conn) > 0) {
+        drop_backlog(r, backlog_of(map_first(&r->missed.by_conn)));
+    }
+    map_finish(&r->missed.by_conn);
+}
+
+static struct backlog *find_or_add(struct replica *r, const struct conn *conn)
+{
+    struct backlog *backlog =
+        backlog_of(map_find_number(&r->missed.by_conn, conn_id(conn)));
+
+    if (backlog == NULL) {
+        backlog = MEM_NEW(struct backlog);
+        list_init(&backlog->notes);
+        backlog->fence_changes = r->fences.table->changes;
+        backlog->auth_count = conn->auth.count;
+        map_add_number(&r->missed.by_conn, &backlog->link, conn_id(conn));
+    }
+    return backlog;
+}
+
+/* Returns the path of the innermost subtree ACL that refuses the read, or an
+ * absent slice if the path is one that only the superuser may read. */
+static struct slice refusing_subtree(const struct replica *r,
+                                     const struct conn *conn, struct slice path)
+{
+    struct fence_request request = {path, ZK_PERM_READ, conn->auth.items,
+                                    conn->auth.count};
+    struct slice found = {NULL, 0};
+    const struct fence *fence;
+    size_t at = 0;
+
+    while ((fence = fences_next_over(r->fences.table, path, &at)) != NULL) {
+        if (!fence_allows(r->tree, fence, FENCE_ENFORCED, &request)) {
+            found = fence_path(fence);
+        }
+    }
+    return found;
+}
+
+static bool will_reconnect(struct replica *r, const struct backlog *backlog,
+                           struct slice subtree)
+{
+    LIST_EACH (&backlog->notes, at, after) {
+        const struct note *note = LIST_ENTRY(at, struct note, link);
+
+        budget_charge(&r->budget, 1);
+        if (note->action != RECONNECT) {
+            break;
+        }
+        if (slice_equal(note->path, subtree)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool fits(const struct replica *r, const struct backlog *backlog,
+                 struct slice path, size_t fraction)
+{
+    size_t size = sizeof(struct note) + path.len;
+
+    return backlog->bytes + size <= CONN_BYTES_MAX / fraction &&
+           r->missed.bytes + size <= TOTAL_BYTES_MAX / fraction;
+}
+
+/* Adds a note to the connection's backlog. If memory is short, stores a
+ * RECONNECT note instead, because one such note covers all events in its
+ * subtree. */
+static void keep(struct replica *r, const struct conn *conn, struct note note,
+                 struct slice path)
+{
+    struct backlog *backlog = find_or_add(r, conn);
+    struct note *copy;
+
+    if (note.action == RECONNECT || !fits(r, backlog, path, 2)) {
+        note.action = RECONNECT;
+        path = refusing_subtree(r, conn, path);
+        if (slice_is_absent(path) || !fits(r, backlog, path, 1) ||
+            will_reconnect(r, backlog, path)) {
+            return;
+        }
+    }
+    copy = mem_alloc(sizeof(*copy) + path.len);
+    *copy = note;
+    copy->path = slice_make(copy + 1, path.len);
+    if (path.len > 0) {
+        memcpy(copy + 1, path.ptr, path.len);
+    }
+    (note.action == RECONNECT ? list_push_front
+                              : list_push_back)(&backlog->notes, &copy->link);
+    backlog->bytes += sizeof(*copy) + path.len;
+    r->missed.bytes += sizeof(*copy) + path.len;
+}
+
+void missed_events_withhold(struct replica *r, const struct conn *conn,
+                            enum zk_event_type type, struct slice path,
+                            bool one_shot)
+{
+    keep(r, conn,
+         (struct note){.action = one_shot ? SEND_EVENT : RECONNECT,
+                       .type = type},
+         path);
+}
+
+/* Returns an enum zk_event_type, or 0 if no event was missed. */
+static int missed_event(enum watch_list which, const struct znode *node,
+                        int64_t seen)
+{
+    if (which == LIST_EXIST) {
+        return node == NULL ? 0 : ZK_EVENT_CREATED;
+    }
+    if (node == NULL) {
+        return ZK_EVENT_DELETED;
+    }
+    if (which == LIST_DATA) {
+        return (int64_t)znode_mzxid(node) > seen ? ZK_EVENT_DATA_CHANGED : 0;
+    }
+    return (int64_t)znode_pzxid(node) > seen ? ZK_EVENT_CHILDREN_CHANGED : 0;
+}
+
+/* Returns true if the ACL allows the connection to read. A request can name the
+ * same znodes many times, so results are cached in verdicts, which is indexed
+ * by ACL ID. verdicts may be NULL. */
+static bool may_read(const struct replica *r, const struct conn *conn,
+                     uint32_t acl_id, struct buf *verdicts)
+{
+    enum { UNKNOWN, ALLOWED, DENIED };
+
+    if (verdicts == NULL) {
+        return read_allowed(r, conn, acl_id, ZK_PERM_READ);
+    }
+    if (acl_id >= verdicts->len) {
+        size_t missing = (size_t)acl_id + 1 - verdicts->len;
+
+        memset(buf_extend(verdicts, missing), UNKNOWN, missing);
+    }
+    if (verdicts->data[acl_id] == UNKNOWN) {
+        verdicts->data[acl_id] =
+            read_allowed(r, conn, acl_id, ZK_PERM_READ) ? ALLOWED : DENIED;
+    }
+    return verdicts->data[acl_id] == ALLOWED;
+}
+
+/* Sends the event that the client missed, before the reply, or else sets the
+ * watch. Without READ permission on the node no event is sent, as always. */
+void missed_events_restore_watch(struct replica *r, struct conn *conn,
+                                 enum watch_list which, struct slice path,
+                                 zxid_t zxid_seen, struct buf *verdicts)
+{
+    const struct znode *node;
+    int event;
+
+    /* As a get sets no watch there: it would show by its end that the node has
+     * changed. */
+    if (!fence_admits_read(r, conn, path)) {
+        keep(r, conn,
+             (struct note){.action = RESTORE_WATCH,
+                           .which = which,
+                           .zxid_seen = zxid_seen},
+             path);
+        return;
+    }
+    (void)read_find(r, path, &node);
+    event = missed_event(which, node, (int64_t)zxid_seen);
+    if (event == 0) {
+        watch_add(r->watches, which == LIST_CHILD ? WATCH_CHILD : WATCH_DATA,
+                  path, conn_id(conn));
+    } else if (node == NULL ||
+               may_read(r, conn, znode_acl_id(node), verdicts)) {
+        event_send(r, conn, (enum zk_event_type)event, UINT64_MAX, path);
+    }
+}
+
+/* Performs the actions of the notes whose paths the connection may now read.
+ * Returns false if may_pause is set and the budget is exhausted before the last
+ * note. */
+static bool catch_up(struct replica *r, struct backlog *backlog,
+                     struct conn *conn, bool may_pause)
+{
+    if (backlog->fence_changes == r->fences.table->changes &&
+        backlog->auth_count == conn->auth.count) {
+        return true;
+    }
+    LIST_EACH (&backlog->notes, at, after) {
+        struct note *note = LIST_ENTRY(at, struct note, link);
+
+        budget_charge(&r->budget, 1);
+        if (conn->state == CONN_GONE ||
+            !fence_lets(r, conn, note->path, ZK_PERM_READ)) {
+            continue;
+        }
+        switch (note->action) {
+            case SEND_EVENT:
+                event_send(r, conn, note->type, UINT64_MAX, note->path);
+                break;
+            case RESTORE_WATCH:
+                missed_events_restore_watch(r, conn, note->which, note->path,
+                                            note->zxid_seen, NULL);
+                break;
+            case RECONNECT:
+                backlog->reconnect = true;
+                break;
+        }
+        drop_note(r, backlog, note);
+        if (may_pause && budget_exhausted(&r->budget) &&
+            !list_empty(&backlog->notes)) {
+            return false; /* Continue in a later tick. */
+        }
+    }
+    backlog->fence_changes = r->fences.table->changes;
+    backlog->auth_count = conn->auth.count;
+    return true;
+}
+
+void missed_events_before_read(struct replica *r, struct conn *conn)
+{
+    struct map *by_conn = &r->missed.by_conn;
+    struct backlog *backlog =
+        map_count(by_conn) == 0
+            ? NULL
+            : backlog_of(map_find_number(by_conn, conn_id(conn)));
+
+    if (backlog != NULL) {
+        (void)catch_up(r, backlog, conn, false);
+    }
+}
+
+struct conn *missed_events_catch_up(struct replica *r)
+{
+    struct map *by_conn = &r->missed.by_conn;
+    size_t left = min_size(map_count(by_conn), CONNS_PER_TICK);
+
+    /* Wait while a transaction is being applied, because a partially applied
+     * multi that replaces a subtree ACL leaves the subtree unprotected. Also
+     * wait for any job, which may be iterating over the watches. */
+    if (r->delivery.active || r->job.type != JOB_NONE) {
+        return NULL;
+    }
+    for (; left > 0 && !budget_exhausted(&r->budget); left--) {
+        struct backlog *backlog = backlog_of(map_first(by_conn));
+        struct conn *conn;
+        uint64_t id;
+
+        if (backlog == NULL) {
+            break;
+        }
+        id = backlog->link.key.number;
+        conn = conn_find(r, id);
+        budget_charge(&r->budget, 1);
+        if (conn != NULL && catch_up(r, backlog, conn, true) &&
+            backlog->reconnect && conn->state != CONN_GONE) {
+            drop_backlog(r, backlog);
+            return conn;
+        }
+        if (conn == NULL || list_empty(&backlog->notes)) {
+            drop_backlog(r, backlog);
+        } else {
+            map_remove(by_conn, &backlog->link);
+            map_add_number(by_conn, &backlog->link, id);
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,352 @@
+/* The owner of a session: a server and one of its connections. The leader keeps
+ * it in memory as (server, request id of the handshake). When a session moves,
+ * its old connection loses it at once, and late requests of that are dropped. A
+ * resume through another server is also a transaction: the old server may be
+ * slow or cut off, and must close its connection before it serves under the
+ * next leader, which does not know the owner (ZOOKEEPER-417). */
+#include "proto/apache/session.h"
+#include "base/bytes.h"
+#include "base/check.h"
+#include "replica/replica_internal.h"
+
+struct origin owner_origin(uint64_t server_id, const struct peer_msg *msg)
+{
+    struct origin origin = {.id = server_id};
+
+    if (msg->type == PEER_REQUEST) {
+        origin.request = msg->request.origin_request;
+        origin.attachment = msg->request.attachment;
+        origin.session_id = msg->request.session_id;
+        origin.auth = msg->request.auth;
+        origin.auth_count = msg->request.auth_count;
+    } else if (msg->type == PEER_SYNC_REQUEST) {
+        origin.request = msg->sync_request.origin_request;
+        origin.attachment = msg->sync_request.attachment;
+        origin.session_id = msg->sync_request.session_id;
+    }
+    return origin;
+}
+
+int32_t owner_clamp_timeout(const struct replica *r, int32_t asked_ms)
+{
+    if (asked_ms < r->config.session_timeout_ms_min) {
+        return r->config.session_timeout_ms_min;
+    }
+    if (asked_ms > r->config.session_timeout_ms_max) {
+        return r->config.session_timeout_ms_max;
+    }
+    return asked_ms;
+}
+
+void owner_on_open(struct replica *r, uint64_t server_id,
+                   const struct peer_msg *msg)
+{
+    struct origin origin = {.id = server_id,
+                            .request = msg->open_session.origin_request};
+    uint8_t password[16];
+    struct prep_context context;
+    struct txn txn;
+
+    CHECK(propose_possible(r));
+    memcpy(password, msg->open_session.password, sizeof(password));
+    origin.session_id = msg->open_session.session_id != 0
+                            ? msg->open_session.session_id
+                            : session_id_make(server_id, zab_next_zxid(r->zab));
+    /* The client of a local session has received its password already. */
+    if (r->config.zookeeper_passwords && msg->open_session.session_id == 0) {
+        apache_session_password(origin.session_id, password);
+    }
+    propose_context(r, &origin, &context);
+    prep_create_session(r->prep, &context,
+                        owner_clamp_timeout(r, msg->open_session.timeout_ms),
+                        password, &txn);
+    propose_txn(r, &txn);
+}
+
+static void propose_move(struct replica *r, const struct session *session,
+                         uint64_t server_id, uint64_t attachment)
+{
+    struct origin origin = {.id = server_id,
+                            .request = attachment,
+                            .session_id = session_id(session)};
+    struct prep_context context;
+    struct txn txn;
+
+    propose_context(r, &origin, &context);
+    prep_move_session(r->prep, &context, &txn);
+    propose_txn(r, &txn);
+}
+
+/* Closes the connection of this handshake, open or still waiting, if it still
+ * owns the session. */
+static void close_conn(struct replica *r, uint64_t id, uint64_t attachment,
+                       const char *why)
+{
+    const struct session *session = session_find(r->sessions, id);
+    const struct wait *wait = wait_find(r, attachment);
+    struct conn *conn;
+
+    conn = session == NULL ? NULL : conn_find(r, session_conn(session));
+    if ((conn == NULL || conn->attachment != attachment) && wait != NULL) {
+        conn = conn_find(r, wait->conn_id);
+    }
+    if (conn != NULL && conn->attachment == attachment &&
+        conn->session_id == id) {
+        conn_close(r, conn, why);
+    }
+}
+
+/* A learner that is not synced will send RECLAIM, and gets SESSION_MOVED
+ * then. */
+static void send_session_moved(struct replica *r, uint64_t id,
+                               uint64_t server_id, uint64_t attachment)
+{
+    uint64_t via = r->learners.paths[server_id];
+    struct peer_msg *msg;
+
+    if (server_id == r->self_id) {
+        close_conn(r, id, attachment, "session moved to another server");
+    } else if (via != 0 && zab_peer_synced(r->zab, via)) {
+        msg = peer_send_by(r, server_id, via, PEER_SESSION_MOVED);
+        msg->session_moved.session_id = id;
+        msg->session_moved.attachment = attachment;
+    }
+}
+
+static void set_owner(struct replica *r, struct session *session,
+                      uint64_t server_id, uint64_t attachment)
+{
+    uint64_t old_id = session_owner(session);
+    uint64_t old_attachment = session_attachment(session);
+
+    session_set_owner(session, server_id, attachment);
+    if (old_id == 0 || (old_id == server_id && old_attachment == attachment)) {
+        return;
+    }
+    if (old_id == r->self_id) {
+        close_conn(r, session_id(session), old_attachment,
+                   "session resumed on another connection");
+    } else {
+        send_session_moved(r, session_id(session), old_id, old_attachment);
+    }
+}
+
+/* A number is not enough: a machine and the one that replaces it have the same.
+ * The upper half of a request id identifies the process. */
+static bool stays(const struct session *session, uint64_t server_id,
+                  uint64_t origin_request)
+{
+    return session_owner(session) == server_id &&
+           session_attachment(session) >> 32 == origin_request >> 32;
+}
+
+static void accept_owner(struct replica *r, struct session *session,
+                         uint64_t server_id, const struct peer_msg *msg)
+{
+    uint64_t origin_request = msg->revalidate.origin_request;
+    /* A removed server may still have the old connection, and be added
+     * again. */
+    bool others = !r->standalone || r->members.record.payload != NULL;
+    bool moves = others && !stays(session, server_id, origin_request);
+    const struct wait *wait;
+
+    set_owner(r, session, server_id, origin_request);
+    session_renegotiate(session,
+                        owner_clamp_timeout(r, msg->revalidate.timeout_ms));
+    session_touch(r->sessions, session, r->now_ms);
+    if (server_id == r->self_id) {
+        /* The session is attached before the reply is sent, so that it does not
+         * expire while the client waits for us. */
+        wait = wait_find(r, origin_request);
+        session_attach(session, wait == NULL ? 0 : wait->conn_id);
+    }
+    if (moves) {
+        propose_move(r, session, server_id, origin_request);
+    }
+    propose_barrier(r,
+                    &(struct barrier){.kind = BARRIER_SESSION,
+                                      .origin_id = server_id,
+                                      .origin_request = origin_request,
+                                      .session_id = session_id(session),
+                                      .timeout_ms = session_timeout_ms(session),
+                                      .ok = true});
+}
+
+static void refuse(struct replica *r, uint64_t server_id,
+                   const struct peer_msg *msg)
+{
+    propose_barrier(
+        r, &(struct barrier){.kind = BARRIER_SESSION,
+                             .origin_id = server_id,
+                             .origin_request = msg->revalidate.origin_request,
+                             .session_id = msg->revalidate.session_id});
+}
+
+/* The decision is made at once, by the applied sessions and those being closed.
+ * The reply waits for a barrier: by then all requests of the old connection are
+ * delivered, and a leader that was replaced sends no reply. */
+void owner_on_revalidate(struct replica *r, uint64_t server_id,
+                         const struct peer_msg *msg)
+{
+    struct session *session =
+        session_find(r->sessions, msg->revalidate.session_id);
+
+    if (session != NULL && !session_closing(session) &&
+        session_password_equal(session,
+                               slice_make(msg->revalidate.password,
+                                          sizeof(msg->revalidate.password)))) {
+        accept_owner(r, session, server_id, msg);
+    } else {
+        refuse(r, server_id, msg);
+    }
+}
+
+static bool next_claim(struct slice *claims, struct origin *origin,
+                       int32_t *timeout_ms)
+{
+    if (claims->len < PEER_RECLAIM_SIZE) {
+        return false;
+    }
+    origin->session_id = bytes_load64(claims->ptr);
+    origin->attachment = bytes_load64(claims->ptr + 8);
+    *timeout_ms = (int32_t)bytes_load32(claims->ptr + 16);
+    *claims = slice_after(*claims, PEER_RECLAIM_SIZE);
+    return true;
+}
+
+static bool is_owner(const struct session *session, const struct origin *origin)
+{
+    return session_owner(session) == origin->id &&
+           session_attachment(session) == origin->attachment;
+}
+
+bool owner_accepts(struct replica *r, struct session *session,
+                   const struct origin *origin)
+{
+    if (session_owner(session) == 0) {
+        session_set_owner(session, origin->id, origin->attachment);
+        return true;
+    }
+    if (is_owner(session, origin)) {
+        return true;
+    }
+    send_session_moved(r, session_id(session), origin->id, origin->attachment);
+    return false;
+}
+
+static void reclaim(struct replica *r, const struct origin *origin,
+                    int32_t timeout_ms)
+{
+    struct session *session = session_find(r->sessions, origin->session_id);
+
+    if (session == NULL || session_closing(session)) {
+        send_session_moved(r, origin->session_id, origin->id,
+                           origin->attachment);
+        return;
+    }
+    if (!owner_accepts(r, session, origin)) {
+        return;
+    }
+    /* The client keeps the time-out that the last leader gave it. */
+    if (timeout_ms > 0) {
+        session_renegotiate(session, timeout_ms);
+    }
+    session_touch(r->sessions, session, r->now_ms);
+}
+
+void owner_on_reclaim(struct replica *r, uint64_t server_id,
+                      const struct peer_msg *msg)
+{
+    for (uint32_t i = 0; i < msg->payloads_count; i++) {
+        struct slice claims = blob_bytes(msg->payloads[i]);
+        struct origin origin = {.id = server_id};
+        int32_t timeout_ms;
+
+        while (next_claim(&claims, &origin, &timeout_ms)) {
+            reclaim(r, &origin, timeout_ms);
+            budget_charge(&r->budget, COST_EVENT);
+        }
+    }
+}
+
+static void touch_owned(struct replica *r, const struct origin *origin)
+{
+    struct session *session = session_find(r->sessions, origin->session_id);
+
+    /* Deadlines exist only while we lead. */
+    if (r->role.leading && session != NULL && is_owner(session, origin)) {
+        session_touch(r->sessions, session, r->now_ms);
+    }
+}
+
+void owner_touch(struct replica *r, uint64_t server_id,
+                 const struct peer_msg *msg)
+{
+    struct origin origin = owner_origin(server_id, msg);
+
+    touch_owned(r, &origin);
+    for (uint32_t i = 0; msg->type == PEER_RECLAIM && i < msg->payloads_count;
+         i++) {
+        struct slice claims = blob_bytes(msg->payloads[i]);
+        int32_t timeout_ms;
+
+        while (next_claim(&claims, &origin, &timeout_ms)) {
+            touch_owned(r, &origin);
+        }
+    }
+}
+
+/* Learners report their own connections, with RECLAIM. */
+void owner_begin(struct replica *r)
+{
+    struct session *session = NULL;
+
+    while ((session = session_next(r->sessions, session)) != NULL) {
+        session_set_owner(session, 0, 0);
+    }
+    CONNS_EACH (r, conn, after) {
+        if (conn->state == CONN_OPEN) {
+            session_set_owner(conn->session, r->self_id, conn->attachment);
+        }
+    }
+}
+
+void owner_on_moved(struct replica *r, const struct peer_msg *msg)
+{
+    close_conn(r, msg->session_moved.session_id, msg->session_moved.attachment,
+               "session moved to another server");
+}
+
+/* SESSION_MOVED may be lost with its leader, but the transactions of the
+ * session's new server arrive, before we serve under the next leader. A
+ * connection that is open here was resumed after all earlier ones, so this one
+ * is newer. */
+void owner_delivered(struct replica *r, const struct txn *txn)
+{
+    struct session *session;
+    struct conn *conn;
+
+    /* Transactions that a server creates itself have no request. Another
+     * machine may have had our number meanwhile. */
+    if (txn->origin_request == 0 || (txn->origin_id == r->self_id &&
+                                     wait_is_ours(r, txn->origin_request))) {
+        return;
+    }
+    session = session_find(r->sessions, txn->session_id);
+    conn = session == NULL ? NULL : conn_find(r, session_conn(session));
+    if (conn != NULL && conn->state == CONN_OPEN) {
+        conn_close(r, conn, "session moved to another server");
+    }
+}
+
+void owner_ask(struct replica *r, struct peer_msg *msg)
+{
+    if (!r->role.leading) {
+        msg->epoch = zab_epoch(r->zab);
+        *peer_send(r, r->role.leader_id, msg->type) = *msg;
+    } else if (msg->type == PEER_OPEN_SESSION) {
+        owner_on_open(r, r->self_id, msg);
+    } else {
+        owner_on_revalidate(r, r->self_id, msg);
+    }
+}

@@ -1,0 +1,227 @@
+/* Reads are answered from this server's tree. */
+#include "base/check.h"
+#include "proto/history.h"
+#include "replica/stats/activity.h"
+#include "replica/replica_internal.h"
+
+static enum zk_code get_data(struct replica *r, struct conn *conn,
+                             const struct client_request *request,
+                             struct client_reply *reply)
+{
+    const struct znode *node;
+    enum zk_code code = read_find(r, request->path_watch.path, &node);
+
+    if (code != ZK_OK) {
+        return code;
+    }
+    if (!read_allowed(r, conn, znode_acl_id(node), ZK_PERM_READ)) {
+        return ZK_NO_AUTH;
+    }
+    if (request->path_watch.watch) {
+        watch_add(r->watches, WATCH_DATA, request->path_watch.path,
+                  conn_id(conn));
+    }
+    reply->data.data = znode_data(node);
+    znode_stat(node, &reply->data.stat);
+    return ZK_OK;
+}
+
+/* Unlike other reads, exists sets its watch even if there is no node. */
+static enum zk_code exists(struct replica *r, struct conn *conn,
+                           const struct client_request *request,
+                           struct client_reply *reply)
+{
+    struct slice path = request->path_watch.path;
+    const struct znode *node;
+    enum zk_code code = read_find(r, path, &node);
+
+    if (code == ZK_MARSHALLING_ERROR) {
+        return code;
+    }
+    if (node == NULL && slice_equal_text(path, ZK_HISTORY_PROBE)) {
+        reply->stat = (struct zk_stat){.mzxid = r->zxid_permissions};
+        return ZK_OK;
+    }
+    if (path.len > 0 && memchr(path.ptr, '\0', path.len) != NULL) {
+        return ZK_BAD_ARGUMENTS;
+    }
+    if (node != NULL &&
+        !read_allowed(r, conn, znode_acl_id(node), ZK_PERM_READ)) {
+        return ZK_NO_AUTH;
+    }
+    if (request->path_watch.watch) {
+        watch_add(r->watches, WATCH_DATA, path, conn_id(conn));
+    }
+    if (node != NULL) {
+        znode_stat(node, &reply->stat);
+    }
+    return code;
+}
+
+static enum zk_code get_acl(struct replica *r, struct conn *conn,
+                            const struct client_request *request,
+                            struct client_reply *reply)
+{
+    const struct znode *node;
+    enum zk_code code = read_find(r, request->path.path, &node);
+    uint32_t acl_id;
+    bool admin;
+
+    if (code != ZK_OK) {
+        return code;
+    }
+    acl_id = znode_acl_id(node);
+    admin = read_allowed(r, conn, acl_id, ZK_PERM_ADMIN);
+    if (!admin && !read_allowed(r, conn, acl_id, ZK_PERM_READ)) {
+        return ZK_NO_AUTH;
+    }
+    reply->acl.acl = tree_acl(r->tree, acl_id, &reply->acl.acl_count);
+    if (!admin || !fence_lets(r, conn, request->path.path, ZK_PERM_ADMIN)) {
+        budget_charge(&r->budget, reply->acl.acl_count / 4);
+        reply->acl.acl =
+            acl_mask_digests(reply->acl.acl, reply->acl.acl_count, r->arena);
+    }
+    znode_stat(node, &reply->acl.stat);
+    return ZK_OK;
+}
+
+/* The super user is listed as "super" without a name, after the id that proved
+ * it. */
+static void who_am_i(struct replica *r, const struct conn *conn,
+                     struct client_reply *reply)
+{
+    struct zk_client_info *infos =
+        ARENA_NEW(r->arena, struct zk_client_info, conn->auth.count + 1);
+
+    for (size_t i = 0; i < conn->auth.count; i++) {
+        const struct zk_auth *auth = &conn->auth.items[i];
+
+        infos[i].scheme = auth->scheme;
+        infos[i].user = auth_user(auth);
+    }
+    reply->infos.infos = infos;
+    reply->infos.infos_count = conn->auth.count;
+}
+
+static enum zk_code load(struct replica *r, const struct conn *conn,
+                         const struct zk_report_request *request,
+                         struct zk_report_response *response)
+{
+    if (slice_equal_text(request->query, "fences")) {
+        return fences_report(r, conn, request, response);
+    }
+    return read_usage_is(request) ? read_usage(r, conn, request, response)
+                                  : activity_report(r, conn, request, response);
+}
+
+static enum read_status read_op(struct replica *r, struct conn *conn,
+                                const struct client_request *request,
+                                struct client_reply *reply)
+{
+    switch ((int)request->op) {
+        case ZK_OP_GET_DATA:
+            reply->code = get_data(r, conn, request, reply);
+            break;
+        case ZK_OP_EXISTS:
+            reply->code = exists(r, conn, request, reply);
+            break;
+        case ZK_OP_GET_CHILDREN:
+        case ZK_OP_GET_CHILDREN2:
+            return read_names(r, conn, request, reply);
+        case ZK_OP_CHILDREN_PAGE:
+            return read_page(r, conn, request, reply);
+        case ZK_OP_FIND:
+            reply->code = read_found(r, conn, &request->find, &reply->find);
+            break;
+        case ZK_OP_GET_ACL:
+            reply->code = get_acl(r, conn, request, reply);
+            break;
+        case ZK_OP_GET_EPHEMERALS:
+            return read_ephemerals(r, conn, request, reply);
+        case ZK_OP_GET_ALL_CHILDREN_NUMBER:
+            return read_count(r, conn, request, reply);
+        case ZK_OP_MULTI_READ:
+            return read_multi(r, conn, request, reply);
+        case ZK_OP_SET_WATCHES:
+        case ZK_OP_SET_WATCHES2:
+            return read_set_watches(r, conn, request, reply);
+        case ZK_OP_ADD_WATCH:
+            reply->code = read_add_watch(r, conn, request);
+            reply->value.value = 0;
+            break;
+        case ZK_OP_CHECK_WATCHES:
+        case ZK_OP_REMOVE_WATCHES:
+            reply->code = read_check_watches(r, conn, request);
+            break;
+        case ZK_OP_WHO_AM_I:
+            who_am_i(r, conn, reply);
+            break;
+        case ZK_OP_SESSIONS:
+            reply->code =
+                read_sessions(r, conn, &request->report, &reply->report);
+            break;
+        case ZK_OP_LOAD:
+            reply->code = load(r, conn, &request->report, &reply->report);
+            break;
+        default: /* the op table has no other reads */
+            UNREACHABLE();
+    }
+    return READ_ANSWER;
+}
+
+/* A connection can queue dozens of reads, so a list of children also counts as
+ * long if this many lists of the same size would not fit into one step. */
+#define SHORT_LISTS_AT_ONCE 16
+
+bool read_may_be_long(struct replica *r, const struct client_frame *frame)
+{
+    struct client_request request;
+    const struct znode *node;
+
+    switch (frame->header.type) {
+        case ZK_OP_GET_CHILDREN:
+        case ZK_OP_GET_CHILDREN2:
+            return request_decode(r, frame->bytes, &request) == 0 &&
+                   read_find(r, request.path_watch.path, &node) == ZK_OK &&
+                   (read_list_is_long(r, node) ||
+                    znode_children_count(node) >
+                        names_at_once(r) / SHORT_LISTS_AT_ONCE);
+        case ZK_OP_CHILDREN_PAGE:
+        case ZK_OP_GET_EPHEMERALS:
+        case ZK_OP_GET_ALL_CHILDREN_NUMBER:
+        case ZK_OP_MULTI_READ:
+        case ZK_OP_SET_WATCHES:
+        case ZK_OP_SET_WATCHES2:
+            return true;
+        default:
+            return false;
+    }
+}
+
+bool read_run(struct replica *r, struct conn *conn,
+              const struct client_frame *frame)
+{
+    struct client_request request;
+    struct client_reply reply;
+
+    reply.code = ZK_OK;
+    if (request_decode(r, frame->bytes, &request) != 0) {
+        reply.code = ZK_MARSHALLING_ERROR;
+    }
+    reply.xid = request.xid;
+    reply.op = request.op;
+    reply.zxid = r->zxid_delivered;
+    r->reading = (struct slice){NULL, 0};
+    if (reply.code == ZK_OK) {
+        r->reading = read_path(&request);
+        if (!slice_is_absent(r->reading) &&
+            !fence_admits_read(r, conn, r->reading)) {
+            reply.code = ZK_NO_AUTH;
+        } else if (read_op(r, conn, &request, &reply) == READ_LONG) {
+            return false;
+        }
+    }
+    reply_send(r, conn, &reply);
+    count_answer(r, conn, request.op, request.xid, frame->taken_ms);
+    return true;
+}

@@ -1,0 +1,349 @@
+/* Collects what the clients have asked of late. */
+#include "replica/stats/activity.h"
+
+#include "base/bytes.h"
+#include "base/mem.h"
+#include "replica/replica_internal.h"
+
+/* The first requests of a period are all looked at, for quiet servers; of the
+ * others one of GAP on average. */
+#define SAMPLED_FIRST 16
+#define GAP 32
+
+static struct activity_period *current_period(struct activity *activity)
+{
+    return &activity->periods[(activity->periods_begun - 1) % ACTIVITY_PERIODS];
+}
+
+static struct activity_totals totals_of(const struct counts *counts)
+{
+    struct activity_totals totals = {.reads = counts->answers[ZK_OP_READ],
+                                     .writes = counts->answers[ZK_OP_WRITE]};
+
+    memcpy(totals.ops, counts->ops, sizeof(totals.ops));
+    memcpy(totals.steps, counts->steps, sizeof(totals.steps));
+    return totals;
+}
+
+struct activity_totals activity_since(const struct replica *r,
+                                      const struct activity_totals *before)
+{
+    struct activity_totals since = totals_of(&r->counts);
+
+    for (size_t i = 0; i < CLIENT_OPS_COUNT; i++) {
+        since.ops[i] -= before->ops[i];
+    }
+    since.reads = histogram_since(&since.reads, &before->reads);
+    since.writes = histogram_since(&since.writes, &before->writes);
+    for (size_t i = 0; i < INSPECT_STEPS; i++) {
+        since.steps[i] = histogram_since(&since.steps[i], &before->steps[i]);
+    }
+    return since;
+}
+
+/* To a tenth: the histogram knows no more. */
+static double rounded(double ms)
+{
+    return (double)(uint64_t)(ms * 10 + 0.5) / 10;
+}
+
+struct activity_latency activity_latency(const struct histogram *times)
+{
+    return (struct activity_latency){
+        .count = histogram_count(times),
+        .p50_ms = rounded(histogram_quantile(times, 0.5)),
+        .p99_ms = rounded(histogram_quantile(times, 0.99)),
+    };
+}
+
+uint64_t activity_requests(const struct activity_totals *totals)
+{
+    uint64_t count = 0;
+
+    for (size_t i = 0; i < CLIENT_OPS_COUNT; i++) {
+        count += i == CLIENT_OP_PING ? 0 : totals->ops[i];
+    }
+    return count;
+}
+
+uint64_t activity_first_period(const struct replica *r)
+{
+    const struct activity *activity = r->activity;
+    uint64_t number = activity->periods_begun - 1;
+
+    while (number > 0 && activity->periods_begun - number < ACTIVITY_PERIODS &&
+           r->now_ms - activity_period_at(activity, number - 1)->begin_ms <
+               (int64_t)ACTIVITY_PERIODS * ACTIVITY_PERIOD_MS + 1000) {
+        number--;
+    }
+    return number;
+}
+
+static void begin_period(struct replica *r)
+{
+    struct activity *activity = r->activity;
+
+    activity->periods_begun++;
+    samples_finish(&current_period(activity)->kept);
+    *current_period(activity) = (struct activity_period){
+        .begin_ms = r->now_ms, .before = totals_of(&r->counts)};
+}
+
+static void end_period(struct replica *r)
+{
+    struct activity *activity = r->activity;
+    const struct activity_period *period = current_period(activity);
+    struct activity_totals totals = activity_since(r, &period->before);
+
+    activity->points[activity->points_made % ACTIVITY_POINTS] =
+        (struct activity_point){
+            .begin_ms = period->begin_ms,
+            .end_ms = r->now_ms,
+            .requests = activity_requests(&totals),
+            .connections = map_count(&r->conns.by_id),
+            .reads = activity_latency(&totals.reads),
+            .writes = activity_latency(&totals.writes),
+        };
+    activity->points_made++;
+}
+
+static int64_t this_minute(const struct replica *r)
+{
+    return r->now_ms / 60000 + 1;
+}
+
+static struct activity_minute *minute_at(struct activity *activity,
+                                         int64_t number)
+{
+    return &activity->minutes[number % ACTIVITY_MINUTES];
+}
+
+void activity_tick(struct replica *r)
+{
+    struct activity *activity = r->activity;
+
+    if (current_period(activity)->begin_ms == 0) { /* the server has started */
+        current_period(activity)->begin_ms = r->now_ms;
+    } else if (r->now_ms - current_period(activity)->begin_ms >=
+               ACTIVITY_PERIOD_MS) {
+        end_period(r);
+        begin_period(r);
+    }
+    if (minute_at(activity, this_minute(r))->number != this_minute(r)) {
+        activity->slow_over_ms = 0;
+    }
+}
+
+void activity_init(struct replica *r)
+{
+    r->activity = MEM_NEW(struct activity);
+    r->activity->until_sample = 1;
+    r->activity->gap = 1;
+    r->activity->periods_begun = 1;
+    prng_init(&r->activity->prng, 1);
+}
+
+void activity_finish(struct replica *r)
+{
+    for (size_t i = 0; i < ACTIVITY_PERIODS; i++) {
+        samples_finish(&r->activity->periods[i].kept);
+    }
+    mem_free(r->activity);
+}
+
+/* ---- clients and subtrees ------------------------------------------------ */
+
+static struct slice address_of(const struct conn *conn)
+{
+    for (size_t i = 0; i < conn->auth.count; i++) {
+        if (slice_equal_text(conn->auth.items[i].scheme, "ip")) {
+            return conn->auth.items[i].id;
+        }
+    }
+    return SLICE_LITERAL("");
+}
+
+static size_t append(char text[IDENTITY_MAX], size_t len, struct slice more)
+{
+    size_t size = min_size(more.len, IDENTITY_MAX - len);
+
+    if (size > 0) {
+        memcpy(text + len, more.ptr, size);
+    }
+    return len + size;
+}
+
+/* "digest:app"; "" for a client that has only an address. */
+static struct slice identity_of(const struct conn *conn,
+                                char text[IDENTITY_MAX])
+{
+    size_t len = 0;
+
+    for (size_t i = 0; i < conn->auth.count && len == 0; i++) {
+        const struct zk_auth *auth = &conn->auth.items[i];
+        struct slice user = auth_user(auth);
+
+        if (!slice_equal_text(auth->scheme, "ip")) {
+            len = append(text, len, auth->scheme);
+            len = append(text, len, slice_make(":", user.len > 0));
+            len = append(text, len, user);
+        }
+    }
+    return slice_make(text, len);
+}
+
+/* The path at which a request begins, or the first part of a multi. */
+static struct slice path_of(const struct client_frame *frame)
+{
+    bool nested = frame->header.type == ZK_OP_MULTI ||
+                  frame->header.type == ZK_OP_MULTI_READ;
+    size_t at = nested ? 8 + 9 : 8; /* behind the headers */
+    size_t len;
+
+    if (!frame->has_header || frame->op == NULL ||
+        frame->op->kind == ZK_OP_SESSION || frame->op->kind == ZK_OP_INTERNAL ||
+        frame->bytes.len < at + 4) {
+        return SLICE_LITERAL("");
+    }
+    len = bytes_load32(frame->bytes.ptr + at);
+    at += 4;
+    if (len > frame->bytes.len - at || len == 0 ||
+        frame->bytes.ptr[at] != '/') {
+        return SLICE_LITERAL("");
+    }
+    return slice_make(frame->bytes.ptr + at, len);
+}
+
+/* The first two names of the path: "/app/locks". */
+static struct slice subtree_of(struct slice path)
+{
+    size_t slashes = 0;
+
+    for (size_t i = 0; i < path.len; i++) {
+        slashes += path.ptr[i] == '/';
+        if (slashes == 3) {
+            return slice_make(path.ptr, i);
+        }
+    }
+    return path;
+}
+
+static void add(struct replica *r, const struct conn *conn, struct slice path,
+                uint64_t requests, uint64_t bytes)
+{
+    struct heavy_hitters *loudest = current_period(r->activity)->loudest;
+    char identity[IDENTITY_MAX];
+
+    heavy_hitters_add(&loudest[ACTIVITY_ADDRESSES], address_of(conn), requests,
+                      bytes);
+    heavy_hitters_add(&loudest[ACTIVITY_IDENTITIES],
+                      identity_of(conn, identity), requests, bytes);
+    heavy_hitters_add(&loudest[ACTIVITY_SUBTREES], subtree_of(path), requests,
+                      bytes);
+}
+
+static void keep(struct replica *r, const struct conn *conn,
+                 const struct client_frame *frame, struct slice path)
+{
+    struct samples *kept = &current_period(r->activity)->kept;
+    char identity[IDENTITY_MAX];
+
+    if (path.len > 0 && !question_is(frame) &&
+        !samples_skip(kept, r->activity->gap)) {
+        samples_keep(
+            kept, &(struct sample){.path = path,
+                                   .identity = identity_of(conn, identity),
+                                   .address = address_of(conn),
+                                   .session_id = conn->session_id,
+                                   .requests = r->activity->gap,
+                                   .writes = frame->op->kind == ZK_OP_WRITE});
+    }
+}
+
+/* The distance to the next sample is random, because clients may repeat a
+ * pattern of requests. */
+void activity_sample(struct replica *r, const struct conn *conn,
+                     const struct client_frame *frame, uint64_t sent)
+{
+    struct activity *activity = r->activity;
+    struct slice path = path_of(frame);
+
+    add(r, conn, path, activity->gap,
+        activity->gap * (frame->bytes.len + sent));
+    keep(r, conn, frame, path);
+    activity->gap =
+        ++current_period(activity)->samples < SAMPLED_FIRST
+            ? 1
+            : 1 + (uint32_t)(prng_next(&activity->prng) % (2 * GAP - 1));
+    activity->until_sample = activity->gap;
+}
+
+void activity_long_read(struct replica *r, const struct conn *conn,
+                        struct slice path, uint64_t sent)
+{
+    add(r, conn, path, 0, sent);
+}
+
+/* ---- slow requests ------------------------------------------------------- */
+
+static uint8_t copy_text(char *to, size_t size, struct slice text)
+{
+    size_t len = min_size(text.len, size);
+
+    if (len > 0) {
+        memcpy(to, text.ptr, len);
+    }
+    return (uint8_t)len;
+}
+
+/* The entry to replace, and the latency that the next one has to exceed. */
+static struct activity_slow *place_in(struct activity_minute *minute)
+{
+    struct activity_slow *fastest = &minute->slow[0];
+
+    if (minute->count < ACTIVITY_SLOW_MAX) {
+        return &minute->slow[minute->count++];
+    }
+    for (size_t i = 1; i < minute->count; i++) {
+        fastest = minute->slow[i].ms < fastest->ms ? &minute->slow[i] : fastest;
+    }
+    return fastest;
+}
+
+static int64_t fastest_of(const struct activity_minute *minute)
+{
+    int64_t ms = minute->slow[0].ms;
+
+    for (size_t i = 1; i < minute->count; i++) {
+        ms = minute->slow[i].ms < ms ? minute->slow[i].ms : ms;
+    }
+    return minute->count < ACTIVITY_SLOW_MAX ? 0 : ms;
+}
+
+void activity_slow(struct replica *r, const struct conn *conn,
+                   const struct client_op *op, int64_t taken_ms)
+{
+    struct activity_minute *minute = minute_at(r->activity, this_minute(r));
+    struct activity_slow *slow;
+    char identity[IDENTITY_MAX];
+
+    if (minute->number != this_minute(r)) {
+        *minute = (struct activity_minute){.number = this_minute(r)};
+    }
+    slow = place_in(minute);
+    *slow = (struct activity_slow){
+        .at_ms = r->now_ms,
+        .ms = r->now_ms - taken_ms,
+        .op = op,
+        .session_id = conn->session_id,
+        .steps = slow_steps(r, taken_ms),
+    };
+    slow->path_len =
+        copy_text(slow->path, sizeof(slow->path),
+                  op->kind == ZK_OP_READ ? r->reading : slow_path(r));
+    slow->address_len =
+        copy_text(slow->address, sizeof(slow->address), address_of(conn));
+    slow->identity_len = copy_text(slow->identity, sizeof(slow->identity),
+                                   identity_of(conn, identity));
+    r->activity->slow_over_ms = fastest_of(minute);
+}

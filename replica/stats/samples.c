@@ -1,0 +1,72 @@
+/* Keeps a limited number of requests that stand for all of a period. */
+#include "replica/stats/samples.h"
+
+#include "base/mem.h"
+
+static struct slice copy_to(uint8_t **to, struct slice text)
+{
+    struct slice copy = slice_make(*to, text.len);
+
+    if (text.len > 0) {
+        memcpy(*to, text.ptr, text.len);
+    }
+    *to += text.len;
+    return copy;
+}
+
+/* Gives one block, with the texts behind the struct. */
+static struct sample *sample_copy(const struct sample *sample)
+{
+    struct slice path = slice_make(sample->path.ptr,
+                                   min_size(sample->path.len, SAMPLE_PATH_MAX));
+    struct sample *copy = mem_alloc(sizeof(*copy) + path.len +
+                                    sample->identity.len + sample->address.len);
+    uint8_t *texts = (uint8_t *)(copy + 1);
+
+    *copy = *sample;
+    copy->path = copy_to(&texts, path);
+    copy->identity = copy_to(&texts, sample->identity);
+    copy->address = copy_to(&texts, sample->address);
+    return copy;
+}
+
+/* The first of each two stands for both from now on. */
+static void halve(struct samples *samples)
+{
+    for (size_t i = 0; i < SAMPLES_MAX / 2; i++) {
+        struct sample *second = samples->items[2 * i + 1];
+
+        samples->items[i] = samples->items[2 * i];
+        samples->items[i]->requests += second->requests;
+        mem_free(second);
+    }
+    samples->count = SAMPLES_MAX / 2;
+    samples->skip = 2 * samples->skip + 1;
+}
+
+void samples_finish(struct samples *samples)
+{
+    for (size_t i = 0; i < samples->count; i++) {
+        mem_free(samples->items[i]);
+    }
+    *samples = (struct samples){0};
+}
+
+bool samples_skip(struct samples *samples, uint64_t requests)
+{
+    if (samples->skipped >= samples->skip) {
+        return false;
+    }
+    samples->skipped++;
+    samples->items[samples->count - 1]->requests += requests;
+    return true;
+}
+
+void samples_keep(struct samples *samples, const struct sample *sample)
+{
+    if (samples->count == SAMPLES_MAX) {
+        halve(samples);
+    }
+    samples->items[samples->count++] = sample_copy(sample);
+    samples->skipped = 0;
+}

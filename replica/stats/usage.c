@@ -1,0 +1,310 @@
+/* load with the query "usage PATH": which clients of this server use PATH and
+ * each of its children. Its pages have the sampled requests of the last minute,
+ * then the watches, then the fences. docs/wire-protocol.md has the lines. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/json.h"
+#include "proto/path.h"
+#include "replica/stats/activity.h"
+#include "replica/replica_internal.h"
+
+#define QUERY "usage "
+#define PAGE_BYTES_MAX ((size_t)64 * 1024)
+#define PLACE_DIGITS_MAX 18
+#define LINE_BYTES 48 /* without its texts */
+/* In units of budget. */
+#define COST_LINE 4
+#define PATH_BYTES_PER_UNIT 64
+
+/* What one session does in one child. */
+struct use {
+    struct slice name; /* absent: at PATH itself */
+    uint64_t session_id;
+    struct slice identity, address; /* of samples */
+    uint64_t reads, writes, watches;
+};
+
+struct page {
+    struct replica *r;
+    const struct conn *asks;
+    struct slice path;
+    struct use *uses;
+    size_t count;
+    size_t units; /* of work that are left */
+    size_t bytes; /* of the reply that are left, roughly */
+};
+
+static bool has_room(const struct page *page)
+{
+    return page->units > 0 && page->bytes > 0;
+}
+
+static void spend(struct page *page, size_t units, size_t bytes)
+{
+    page->units -= min_size(units, page->units);
+    page->bytes -= min_size(bytes, page->bytes);
+}
+
+/* True if path is root or below it. *name is then the child of root that path
+ * is in, or absent. */
+static bool child_of(struct slice root, struct slice path, struct slice *name)
+{
+    struct slice rest;
+    const uint8_t *slash;
+
+    *name = (struct slice){0};
+    if (slice_equal(path, root)) {
+        return true;
+    }
+    root.len -= root.len == 1;
+    if (path.len <= root.len || path.ptr[root.len] != '/' ||
+        !slice_starts_with(path, root)) {
+        return false;
+    }
+    rest = slice_after(path, root.len + 1);
+    slash = memchr(rest.ptr, '/', rest.len);
+    *name =
+        slash == NULL ? rest : slice_make(rest.ptr, (size_t)(slash - rest.ptr));
+    return true;
+}
+
+/* Adds a use at path, if it belongs to the report. */
+static void add(struct page *page, struct slice path, struct use use)
+{
+    path.len = min_size(path.len, SAMPLE_PATH_MAX);
+    spend(page, 1 + path.len / PATH_BYTES_PER_UNIT, 0);
+    if (child_of(page->path, path, &use.name) &&
+        fence_lets(page->r, page->asks, path, ZK_PERM_READ)) {
+        page->uses[page->count++] = use;
+        spend(page, 0, LINE_BYTES + use.name.len + use.identity.len);
+    }
+}
+
+/* ---- The parts. Each returns where the next page begins. ----------------- */
+
+static struct slice place(struct replica *r, char part, uint64_t number)
+{
+    char *text = ARENA_NEW(r->arena, char, 24);
+
+    return slice_make(text,
+                      (size_t)snprintf(text, 24, "%c%" PRIu64, part, number));
+}
+
+/* at: a period's number times SAMPLES_MAX, and a sample's. */
+static struct slice add_samples(struct page *page, uint64_t at)
+{
+    const struct activity *activity = page->r->activity;
+    uint64_t first = activity_first_period(page->r) * SAMPLES_MAX;
+
+    for (at = at < first ? first : at;
+         at / SAMPLES_MAX < activity->periods_begun; at++) {
+        const struct samples *samples =
+            &activity_period_at(activity, at / SAMPLES_MAX)->kept;
+        const struct sample *sample;
+
+        if (at % SAMPLES_MAX >= samples->count) {
+            continue;
+        }
+        if (!has_room(page)) {
+            return place(page->r, 's', at);
+        }
+        sample = samples->items[at % SAMPLES_MAX];
+        add(page, sample->path,
+            (struct use){.session_id = sample->session_id,
+                         .identity = sample->identity,
+                         .address = sample->address,
+                         .reads = sample->writes ? 0 : sample->requests,
+                         .writes = sample->writes ? sample->requests : 0});
+    }
+    return place(page->r, 'w', 0);
+}
+
+static struct slice add_watches(struct page *page, uint64_t at)
+{
+    const struct watch_table *watches = page->r->watches;
+
+    for (; at < watch_slots(watches); at++) {
+        const struct conn *conn = NULL;
+        struct watch_view watch;
+
+        if (!has_room(page)) {
+            return place(page->r, 'w', at);
+        }
+        if (watch_in_slot(watches, at, &watch)) {
+            conn = conn_find(page->r, watch.conn_id);
+        }
+        if (conn == NULL) {
+            spend(page, 1, 0);
+        } else {
+            add(page, watch.path,
+                (struct use){.session_id = conn->session_id, .watches = 1});
+        }
+    }
+    return place(page->r, 'f', 0);
+}
+
+/* Puts a fence if it is at or above PATH, or at one of its children. */
+static void put_fence(struct page *page, const struct fence *fence,
+                      struct buf *out)
+{
+    struct json json = {.out = out};
+    struct slice path = fence_path(fence), name = {0};
+
+    spend(page, 1 + path.len / PATH_BYTES_PER_UNIT, 0);
+    if (!path_is_within(page->path, fence->link.key.bytes)) {
+        if (!slice_equal(path_parent(path), page->path)) {
+            return;
+        }
+        name = path_name(path);
+    }
+    json_open(&json, NULL, '{');
+    json_slice(&json, "name", name);
+    json_bool(&json, "fenced", fence->nodes[FENCE_ENFORCED] != NULL);
+    json_bool(&json, "trial", fence->nodes[FENCE_TRIAL] != NULL);
+    json_bool(&json, "passes",
+              fence_lets(page->r, page->asks, path, ZK_PERM_READ));
+    json_close(&json, '}');
+    buf_append_text(out, "\n");
+    spend(page, COST_LINE, LINE_BYTES + name.len);
+}
+
+/* at: how many fences earlier pages have passed. A path would name the place
+ * better, but may be that of a fence behind another. */
+static struct slice put_fences(struct page *page, uint64_t at, struct buf *out)
+{
+    const struct map *map = &page->r->fences.table->by_path;
+    uint64_t number = 0;
+
+    for (struct map_link *link = map_first(map); link != NULL;
+         link = map_next(map, link), number++) {
+        if (!has_room(page)) {
+            return place(page->r, 'f', number);
+        }
+        if (number >= at) {
+            put_fence(page, MAP_ENTRY(link, struct fence, link), out);
+        }
+    }
+    return (struct slice){NULL, 0};
+}
+
+/* ---- The reply ----------------------------------------------------------- */
+
+static int compare_uses(const void *a, const void *b)
+{
+    const struct use *x = a, *y = b;
+    int order;
+
+    if (x->session_id != y->session_id) {
+        return x->session_id < y->session_id ? -1 : 1;
+    }
+    order = slice_compare(x->name, y->name);
+    return order != 0 ? order : slice_compare(x->identity, y->identity);
+}
+
+static void put_use(const struct use *use, struct buf *out)
+{
+    struct json json = {.out = out};
+    char session[24];
+
+    (void)snprintf(session, sizeof(session), "0x%" PRIx64, use->session_id);
+    json_open(&json, NULL, '{');
+    json_slice(&json, "name", use->name);
+    json_text(&json, "session", session);
+    if (use->watches > 0) {
+        json_int(&json, "watches", (int64_t)use->watches);
+    } else {
+        json_slice(&json, "identity", use->identity);
+        json_slice(&json, "address", use->address);
+        json_int(&json, "reads", (int64_t)use->reads);
+        json_int(&json, "writes", (int64_t)use->writes);
+    }
+    json_close(&json, '}');
+    buf_append_text(out, "\n");
+}
+
+/* Puts a line for each session and child. */
+static void put_uses(struct page *page, struct buf *out)
+{
+    qsort(page->uses, page->count, sizeof(*page->uses), compare_uses);
+    for (size_t i = 0; i < page->count; i++) {
+        struct use *use = &page->uses[i];
+
+        if (i + 1 < page->count && compare_uses(use, use + 1) == 0) {
+            use[1].reads += use->reads;
+            use[1].writes += use->writes;
+            use[1].watches += use->watches;
+        } else {
+            put_use(use, out);
+            budget_charge(&page->r->budget, COST_LINE);
+        }
+    }
+}
+
+static void put_period(const struct replica *r, struct buf *out)
+{
+    const struct activity_period *first =
+        activity_period_at(r->activity, activity_first_period(r));
+
+    buf_printf(out, "{\"period_ms\":%" PRId64 "}\n",
+               r->now_ms - first->begin_ms);
+}
+
+/* Reads the number behind the part's letter. */
+static bool read_place(struct slice after, uint64_t *at)
+{
+    *at = 0;
+    for (size_t i = 1; i < after.len; i++) {
+        if (i > PLACE_DIGITS_MAX || after.ptr[i] < '0' || after.ptr[i] > '9') {
+            return false;
+        }
+        *at = *at * 10 + (uint64_t)(after.ptr[i] - '0');
+    }
+    return true;
+}
+
+bool read_usage_is(const struct zk_report_request *request)
+{
+    return slice_starts_with(request->query, SLICE_LITERAL(QUERY));
+}
+
+enum zk_code read_usage(struct replica *r, const struct conn *asks,
+                        const struct zk_report_request *request,
+                        struct zk_report_response *response)
+{
+    size_t units = max_size(nodes_per_slice(r), 1);
+    struct page page = {
+        .r = r,
+        .asks = asks,
+        .path = slice_after(request->query, strlen(QUERY)),
+        .units = units,
+        .bytes = min_size(r->config.reply_size_max / 8, PAGE_BYTES_MAX)};
+    struct buf *lines = &r->scratch;
+    uint8_t part = request->after.len == 0 ? 's' : request->after.ptr[0];
+    uint64_t at;
+
+    if (!access_administers(r, asks->auth.items, asks->auth.count)) {
+        return ZK_NO_AUTH;
+    }
+    if (page.path.len >= SAMPLE_PATH_MAX || !path_is_valid(page.path) ||
+        (part != 's' && part != 'w' && part != 'f') ||
+        !read_place(request->after, &at)) {
+        return ZK_BAD_ARGUMENTS;
+    }
+    if (!fence_lets(r, asks, page.path, ZK_PERM_READ)) {
+        return ZK_NO_AUTH;
+    }
+    page.uses = ARENA_NEW(r->arena, struct use, units);
+    buf_clear(lines);
+    if (request->after.len == 0) {
+        put_period(r, lines);
+    }
+    response->next = part == 's'   ? add_samples(&page, at)
+                     : part == 'w' ? add_watches(&page, at)
+                                   : put_fences(&page, at, lines);
+    put_uses(&page, lines);
+    budget_charge(&r->budget, units - page.units);
+    response->lines = buf_bytes(lines);
+    return ZK_OK;
+}

@@ -1,0 +1,344 @@
+/* Keeps clients' reads and events behind the fences (znode/fence.h), and counts
+ * whom fences and trials refuse. The leader checks writes: znode/prep_rules.c.
+ */
+#include "replica/tenants/fences.h"
+
+#include "base/heavy_hitters.h"
+#include "base/json.h"
+#include "base/mem.h"
+#include "replica/stats/activity.h"
+#include "replica/replica_internal.h"
+
+/* The log has a line for each client that a fence refuses for the first time,
+ * up to this many in a period. Of known clients it has one in a period. */
+#define LOG_PERIOD_MS 10000
+#define LOG_LINES_MAX 20
+#define PAGE_BYTES ((size_t)64 * 1024)
+
+/* Of one fence or trial, since it was set. */
+struct refusals {
+    struct map_link link; /* key: the address of its node */
+    zxid_t czxid;
+    bool wanted; /* while those of removed fences are looked for */
+    uint64_t count;
+    struct heavy_hitters clients;
+};
+
+void fences_begin(struct replica *r, uint64_t hash_seed)
+{
+    r->fences = (struct replica_fences){.table = tree_fences(r->tree)};
+    map_init(&r->fences.refusals, hash_seed);
+}
+
+static void drop_unwanted(struct map *map)
+{
+    struct map_link *link = map_first(map);
+
+    while (link != NULL) {
+        struct refusals *refusals = MAP_ENTRY(link, struct refusals, link);
+
+        link = map_next(map, link);
+        if (refusals->wanted) {
+            refusals->wanted = false;
+        } else {
+            map_remove(map, &refusals->link);
+            mem_free(refusals);
+        }
+    }
+}
+
+void fences_end(struct replica *r)
+{
+    drop_unwanted(&r->fences.refusals);
+    map_finish(&r->fences.refusals);
+}
+
+/* NULL: it has refused nobody. */
+static struct refusals *refusals_find(const struct replica *r,
+                                      const struct znode *node)
+{
+    struct map_link *link =
+        map_find_number(&r->fences.refusals, (uint64_t)(uintptr_t)node);
+    struct refusals *refusals;
+    struct zk_stat stat;
+
+    if (link == NULL) {
+        return NULL;
+    }
+    refusals = MAP_ENTRY(link, struct refusals, link);
+    znode_stat(node, &stat);
+    if (refusals->czxid != stat.czxid) {
+        refusals->czxid = stat.czxid;
+        refusals->count = 0;
+        refusals->clients.count = 0;
+    }
+    return refusals;
+}
+
+/* "digest:bob", or "ip:10.0.0.7" for a client without a name. */
+static struct slice client_name(struct replica *r,
+                                const struct fence_request *request)
+{
+    const struct zk_auth *chosen = request->auth;
+    struct buf *text = &r->scratch;
+
+    for (size_t i = 0; i < request->auth_count; i++) {
+        if (slice_equal_text(chosen->scheme, "ip")) {
+            chosen = &request->auth[i];
+        }
+    }
+    buf_clear(text);
+    if (request->auth_count > 0) {
+        buf_append(text, chosen->scheme);
+        buf_append_text(text, ":");
+        buf_append(text, auth_user(chosen));
+    }
+    return arena_copy(
+        r->arena, slice_make(text->data, min_size(text->len, IDENTITY_MAX)));
+}
+
+static bool is_new(const struct heavy_hitters *clients, struct slice client)
+{
+    for (size_t i = 0; i < clients->count; i++) {
+        if (slice_equal(heavy_hitter_key(&clients->items[i]), client)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool may_log(struct replica *r, bool new_client)
+{
+    struct replica_fences *fences = &r->fences;
+
+    if (r->now_ms >= fences->log_period_end_ms) {
+        fences->log_period_end_ms = r->now_ms + LOG_PERIOD_MS;
+        fences->log_lines = 0;
+    }
+    if (fences->log_lines >= (new_client ? LOG_LINES_MAX : 1U)) {
+        return false;
+    }
+    fences->log_lines++;
+    return true;
+}
+
+static const char *perm_name(enum zk_perm perm)
+{
+    switch ((int)perm) {
+        case ZK_PERM_READ:
+            return "read";
+        case ZK_PERM_WRITE:
+            return "write";
+        case ZK_PERM_CREATE:
+            return "create";
+        case ZK_PERM_DELETE:
+            return "delete";
+        default:
+            return "admin";
+    }
+}
+
+/* quoted() has one buffer, and a line has three texts. */
+static const char *kept_quoted(struct replica *r, struct slice text)
+{
+    const char *line = quoted(r, text);
+
+    return (const char *)arena_copy(r->arena,
+                                    slice_make(line, strlen(line) + 1))
+        .ptr;
+}
+
+static void count(struct replica *r, const struct fence *fence,
+                  enum fence_kind kind, const struct fence_request *request)
+{
+    const struct znode *node = fence->nodes[kind];
+    struct refusals *refusals = refusals_find(r, node);
+    struct slice client = client_name(r, request);
+
+    if (refusals == NULL) {
+        map_add_number(&r->fences.refusals, &MEM_NEW(struct refusals)->link,
+                       (uint64_t)(uintptr_t)node);
+        refusals = refusals_find(r, node);
+    }
+    if (may_log(r, is_new(&refusals->clients, client))) {
+        replica_log(r, REPLICA_WARN,
+                    kind == FENCE_TRIAL ? "fence_would_refuse"
+                                        : "fence_refused",
+                    "fence=%s client=%s permission=%s path=%s",
+                    kept_quoted(r, fence_path(fence)), kept_quoted(r, client),
+                    perm_name(request->perm), kept_quoted(r, request->path));
+    }
+    refusals->count++;
+    heavy_hitters_add(&refusals->clients, client, 1, 0);
+}
+
+void fences_count(struct replica *r, const struct fence_request *request)
+{
+    const struct fence *fence;
+    size_t at = 0;
+
+    while ((fence = fences_next_over(r->fences.table, request->path, &at)) !=
+           NULL) {
+        if (!fence_allows(r->tree, fence, FENCE_TRIAL, request)) {
+            count(r, fence, FENCE_TRIAL, request);
+        }
+        if (!fence_allows(r->tree, fence, FENCE_ENFORCED, request)) {
+            count(r, fence, FENCE_ENFORCED, request);
+            return;
+        }
+    }
+}
+
+static struct fence_request request_of(const struct conn *conn,
+                                       struct slice path, enum zk_perm perm)
+{
+    return (struct fence_request){path, perm, conn->auth.items,
+                                  conn->auth.count};
+}
+
+bool fence_lets(const struct replica *r, const struct conn *conn,
+                struct slice path, enum zk_perm perm)
+{
+    struct fence_request request = request_of(conn, path, perm);
+
+    return fences_check(r->tree, &request) != FENCE_REFUSES;
+}
+
+bool fence_lets_into(const struct replica *r, const struct conn *conn,
+                     const struct znode *node)
+{
+    return !fences_exist(r->fences.table) || !znode_may_be_fenced(node) ||
+           fence_lets(r, conn, tree_path(r->tree, node, r->arena),
+                      ZK_PERM_READ);
+}
+
+bool fence_check_read(struct replica *r, struct conn *conn, struct slice path)
+{
+    struct fence_request request = request_of(conn, path, ZK_PERM_READ);
+    enum fence_verdict verdict =
+        fences_check_read(r->tree, &request, &conn->fence_pass);
+
+    if (verdict != FENCE_PASSES) {
+        fences_count(r, &request);
+    }
+    return verdict != FENCE_REFUSES;
+}
+
+bool inspect_is_public(const struct replica *replica, struct slice path)
+{
+    struct fence_request request = {.path = path, .perm = ZK_PERM_READ};
+
+    return fences_check(replica->tree, &request) != FENCE_REFUSES;
+}
+
+static void put_fence(const struct replica *r, const struct fence *fence,
+                      enum fence_kind kind, struct buf *lines)
+{
+    const struct refusals *refusals = refusals_find(r, fence->nodes[kind]);
+    struct json json = {.out = lines};
+
+    json_open(&json, NULL, '{');
+    json_slice(&json, "path", fence_path(fence));
+    json_bool(&json, "trial", kind == FENCE_TRIAL);
+    json_int(&json, "refused", refusals == NULL ? 0 : (int64_t)refusals->count);
+    json_open(&json, "clients", '[');
+    for (size_t i = 0; refusals != NULL && i < refusals->clients.count; i++) {
+        const struct heavy_hitter *client = &refusals->clients.items[i];
+
+        json_open(&json, NULL, '{');
+        json_slice(&json, "client", heavy_hitter_key(client));
+        json_int(&json, "requests", (int64_t)client->requests);
+        json_close(&json, '}');
+    }
+    json_close(&json, ']');
+    json_close(&json, '}');
+    buf_append_text(lines, "\n");
+}
+
+/* A page is named by the path of its first fence. */
+enum zk_code fences_report(struct replica *r, const struct conn *conn,
+                           const struct zk_report_request *request,
+                           struct zk_report_response *response)
+{
+    const struct map *map = &r->fences.table->by_path;
+    struct map_link *link = map_first(map);
+    struct buf *lines = &r->scratch;
+
+    if (!acl_is_super(conn->auth.items, conn->auth.count)) {
+        return ZK_NO_AUTH;
+    }
+    if (request->after.len > 0) {
+        link = map_find_bytes(
+            map, slice_make(request->after.ptr,
+                            request->after.len == 1 ? 0 : request->after.len));
+        if (link == NULL) {
+            return ZK_OPERATION_TIMEOUT; /* begin again */
+        }
+    }
+    buf_clear(lines);
+    for (; link != NULL &&
+           lines->len < min_size(PAGE_BYTES, r->config.reply_size_max / 4);
+         link = map_next(map, link)) {
+        const struct fence *fence = MAP_ENTRY(link, struct fence, link);
+
+        for (enum fence_kind kind = 0; kind < FENCE_KINDS; kind++) {
+            if (fence->nodes[kind] != NULL) {
+                put_fence(r, fence, kind, lines);
+            }
+        }
+    }
+    budget_charge(&r->budget, r->config.slice_units / 4);
+    response->lines = buf_bytes(lines);
+    response->next = link == NULL
+                         ? (struct slice){NULL, 0}
+                         : fence_path(MAP_ENTRY(link, struct fence, link));
+    return ZK_OK;
+}
+
+static void forget_removed(struct replica *r)
+{
+    const struct map *map = &r->fences.table->by_path;
+
+    for (struct map_link *link = map_first(map); link != NULL;
+         link = map_next(map, link)) {
+        for (enum fence_kind kind = 0; kind < FENCE_KINDS; kind++) {
+            const struct znode *node =
+                MAP_ENTRY(link, struct fence, link)->nodes[kind];
+            struct refusals *refusals =
+                node == NULL ? NULL : refusals_find(r, node);
+
+            if (refusals != NULL) {
+                refusals->wanted = true;
+            }
+        }
+    }
+    drop_unwanted(&r->fences.refusals);
+}
+
+/* Hellos refuse such a server from now on (replica_version_least()), but its
+ * link may be older than the first fence here. */
+static void drop_old_links(struct replica *r)
+{
+    static const char why[] = "its release does not know fences";
+
+    for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
+        uint64_t id = zab_member_id(r->zab, i);
+
+        if (peer_is_older(r, id, PEER_VERSION_FENCES)) {
+            peer_broken(r, PEER_LINK_LEARNER, id, why);
+            peer_broken(r, PEER_LINK_LEADER, id, why);
+        }
+    }
+}
+
+void fences_tick(struct replica *r)
+{
+    if (r->fences.changes_seen == r->fences.table->changes) {
+        return;
+    }
+    r->fences.changes_seen = r->fences.table->changes;
+    forget_removed(r);
+    if (r->fences.table->enforced > 0) {
+        drop_old_links(r);
+    }
+}

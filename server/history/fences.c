@@ -1,0 +1,126 @@
+/* Checks the subtree ACLs (fences) that were in effect at a point in time,
+ * using the same rules as znode/fence.c. Only the subtree ACLs of the path and
+ * its ancestors are read from the index, so the cost of a check does not depend
+ * on the total number of subtree ACLs. */
+#include "server/history/query.h"
+#include "proto/fence.h"
+#include "proto/path.h"
+#include "znode/quota.h"
+
+#define FENCES SLICE_LITERAL(FENCES_PATH)
+
+/* Returns true if any subtree ACL existed at this position. An ordinary znode
+ * that a client has created at FENCES_PATH does not count. */
+static bool fences_existed(struct index *index, struct position position)
+{
+    const struct zk_acl *acl;
+    struct past_node parent;
+    size_t count;
+
+    if (index_node_at(index, FENCES, position, &parent) != NODE_EXISTS) {
+        return false;
+    }
+    acl = index_peek_acl(index, parent.acl, &count);
+    return parent.children.count > 0 && fence_is_parent_acl(acl, count);
+}
+
+/* Returns true if an enforced subtree ACL on sight.path denies access. Does not
+ * check the ancestors of the path. */
+static bool refuses(struct asking *asking, struct sight sight,
+                    enum zk_perm perm)
+{
+    struct index *index = sight.chapter->index;
+    const struct zk_acl *acl;
+    struct past_node node;
+    struct slice path;
+    size_t count;
+
+    if (!fence_path_is_valid(sight.path)) {
+        return false;
+    }
+    arena_reset(asking->scratch);
+    path = fence_node_path(sight.path, FENCE_ENFORCED, asking->scratch);
+    /* Call index_latest() first, because only that function caches the fact
+     * that a znode has never existed. */
+    if (index_latest(index, path, &node) == NODE_UNKNOWN ||
+        index_node_at(index, path, sight.position, &node) != NODE_EXISTS) {
+        return false;
+    }
+    acl = index_peek_acl(index, node.acl, &count);
+    return node.data.size > 0 || count == 0 ||
+           !asking_acl_allows(asking, acl, count, perm);
+}
+
+/* Returns the length of the longest common ancestor of two paths, which may be
+ * one of the paths itself. Returns 0 if either path is empty. */
+static size_t common_ancestor_len(struct slice a, struct slice b)
+{
+    size_t shorter = min_size(a.len, b.len), common = min_size(shorter, 1);
+
+    for (size_t len = 1; len <= shorter && a.ptr[len - 1] == b.ptr[len - 1];
+         len++) {
+        if ((len == a.len || a.ptr[len] == '/') &&
+            (len == b.len || b.ptr[len] == '/')) {
+            common = len;
+        }
+    }
+    return common;
+}
+
+/* Returns the path length of the outermost subtree ACL that denies access to
+ * sight.path, or 0 if there is none. */
+static size_t outermost_refusing(struct asking *asking, struct sight sight,
+                                 enum zk_perm perm)
+{
+    struct unfenced_path *known = sight.position.zxid == UINT64_MAX
+                                      ? &asking->unfenced_now
+                                      : &asking->unfenced_then;
+    struct slice subject = sight.path;
+    size_t passed = 0, refusing = 0;
+
+    if (known->chapter == sight.chapter && known->zxid == sight.position.zxid &&
+        known->perm == perm) {
+        passed = common_ancestor_len(buf_bytes(&known->path), subject);
+    }
+    for (size_t len = passed + 1;
+         refusing == 0 && len <= min_size(subject.len, FENCE_PATH_MAX); len++) {
+        if (len == 1 || len == subject.len || subject.ptr[len] == '/') {
+            sight.path = slice_make(subject.ptr, len);
+            if (refuses(asking, sight, perm)) {
+                refusing = len;
+            } else {
+                passed = len;
+            }
+        }
+    }
+    known->chapter = sight.chapter;
+    known->zxid = sight.position.zxid;
+    known->perm = perm;
+    buf_clear(&known->path);
+    buf_append(&known->path, slice_make(subject.ptr, passed));
+    return refusing;
+}
+
+size_t fences_refusing(struct asking *asking, struct sight sight,
+                       enum zk_perm perm)
+{
+    struct index *index = sight.chapter->index;
+    struct slice subject = sight.path;
+    struct past_node parent;
+    size_t len;
+
+    sight.position = position_after(sight.position.zxid);
+    if (asking->super || index_latest(index, FENCES, &parent) == NODE_UNKNOWN ||
+        slice_equal_text(subject, "/zookeeper/config")) {
+        return 0;
+    }
+    if (path_is_within(sight.path, FENCES)) {
+        return fences_existed(index, sight.position) ? FENCES.len : 0;
+    }
+    if (path_is_within(subject, QUOTA_ROOT)) {
+        subject = slice_after(subject, QUOTA_ROOT.len);
+    }
+    sight.path = subject.len == 0 ? SLICE_LITERAL("/") : subject;
+    len = outermost_refusing(asking, sight, perm);
+    return len > 0 && fences_existed(index, sight.position) ? len : 0;
+}

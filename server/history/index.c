@@ -1,0 +1,446 @@
+/* Opens an index, checks that it is whole, and writes its batches.
+ *
+ * LevelDB drops damaged parts of its own log, not always with an error, and
+ * goes on with what follows. So each batch removes the key of the batch before
+ * it and adds its own: if one is lost, two such keys are left. The first batch
+ * has the head. */
+#include <errno.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "server/history/index_internal.h"
+
+#define INDEX_FORMAT 5
+#define FILTER_BITS 10 /* for each key */
+#define BLOCK_CACHE_BYTES ((size_t)2 << 20)
+#define WRITE_BUFFER_BYTES ((size_t)8 << 20)
+#define READER_CACHE_BYTES ((size_t)1 << 20)
+#define ARENA_SIZE ((size_t)16 << 10)
+/* LevelDB's least. Tables are mapped into memory, and need no descriptor. */
+#define OPEN_FILES 74
+/* See stop_compressing(). */
+#define COMPRESSED_KEY_MAX ((size_t)2048)
+#define UNCOMPRESSED_TABLE_BYTES ((size_t)16 << 20)
+
+static atomic_uint disk_faults;
+
+static void fail(struct index *index, int err, const char *why)
+{
+    if (index->err == 0) {
+        index->err = err;
+        (void)snprintf(index->failure, sizeof(index->failure), "%s", why);
+    }
+}
+
+/* Takes a text of LevelDB's, or NULL. */
+static void check(struct index *index, char *error)
+{
+    if (error != NULL) {
+        fail(index, strstr(error, "Corruption") == error ? ERR_CORRUPT : ERR_IO,
+             error);
+        leveldb_free(error);
+    }
+}
+
+/* The number of a table that LevelDB lists and the directory lacks, or 0. A
+ * table's line begins with " NUMBER:". */
+static unsigned long missing_table(const struct index *index)
+{
+    char *tables = leveldb_property_value(index->db, "leveldb.sstables");
+    unsigned long missing = 0;
+
+    for (const char *line = tables;
+         missing == 0 && line != NULL && (line = strstr(line, "\n ")) != NULL;
+         line++) {
+        unsigned long number = strtoul(line, NULL, 10);
+        char name[32], path[VOLUME_PATH_SIZE];
+
+        (void)snprintf(name, sizeof(name), "%06lu.ldb", number);
+        volume_path(path, index->dir, name);
+        missing = access(path, F_OK) != 0 && errno == ENOENT ? number : 0;
+    }
+    leveldb_free(tables);
+    return missing;
+}
+
+/* A compaction may remove a table between the list and the look at it. Then
+ * the next list does not have it. */
+void index_check_misses(struct index *index)
+{
+    unsigned long missing = 0, before;
+
+    if (!index->missed || index->err != 0) {
+        return;
+    }
+    index->missed = false;
+    do {
+        before = missing;
+        missing = missing_table(index);
+    } while (missing != before && missing != 0);
+    if (missing != 0) {
+        fail(index, ERR_CORRUPT, "a table is missing");
+    }
+}
+
+void index_doubt(struct index *index, const char *why)
+{
+    index_check_misses(index); /* that would be the cause */
+    fail(index, ERR_CORRUPT, why);
+}
+
+void index_doubt_all(void)
+{
+    atomic_fetch_add(&disk_faults, 1);
+}
+
+int index_error(struct index *index)
+{
+    if (index->disk_faults != atomic_load(&disk_faults)) {
+        index_doubt(index, "the disk did not give a page of an index");
+    }
+    return index->err;
+}
+
+const char *index_failure(const struct index *index)
+{
+    return index->failure;
+}
+
+struct progress *index_progress(struct index *index)
+{
+    return &index->progress;
+}
+
+void index_put(struct index *index, struct slice value)
+{
+    leveldb_writebatch_put(
+        index->batch, (const char *)index->key.data, index->key.len,
+        value.len == 0 ? "" : (const char *)value.ptr, value.len);
+    index->batch_bytes += index->key.len + value.len;
+    index->has_long_key |= index->key.len > COMPRESSED_KEY_MAX;
+    index->dirty = true;
+}
+
+void index_delete(struct index *index)
+{
+    leveldb_writebatch_delete(index->batch, (const char *)index->key.data,
+                              index->key.len);
+    index->batch_bytes += index->key.len;
+    index->dirty = true;
+}
+
+leveldb_iterator_t *index_iterator(struct index *index,
+                                   leveldb_iterator_t **iterator)
+{
+    if (index->err == 0 && *iterator == NULL) {
+        *iterator = leveldb_create_iterator(index->db, index->reading);
+    }
+    return index->err == 0 ? *iterator : NULL;
+}
+
+/* An iterator skips a damaged block, and only its status tells. */
+bool index_pair(struct index *index, leveldb_iterator_t *iterator,
+                struct pair *pair)
+{
+    char *error = NULL;
+
+    leveldb_iter_get_error(iterator, &error);
+    check(index, error);
+    if (index->err != 0 || !leveldb_iter_valid(iterator)) {
+        return false;
+    }
+    pair->key.ptr = (const uint8_t *)leveldb_iter_key(iterator, &pair->key.len);
+    pair->value.ptr =
+        (const uint8_t *)leveldb_iter_value(iterator, &pair->value.len);
+    index->work += pair->key.len + pair->value.len;
+    return true;
+}
+
+static bool seeker_has(struct index *index, size_t prefix_len,
+                       struct pair *pair)
+{
+    return index_pair(index, index->seeker, pair) &&
+           slice_starts_with(pair->key,
+                             slice_make(index->key.data, prefix_len));
+}
+
+static bool is_behind_seeker(struct index *index, size_t prefix_len)
+{
+    struct pair pair;
+
+    return seeker_has(index, prefix_len, &pair) &&
+           slice_compare(pair.key, buf_bytes(&index->key)) < 0;
+}
+
+/* A seek reads a block of each level. A node's log wants the very next key. */
+bool index_seek(struct index *index, size_t prefix_len, struct pair *pair)
+{
+    bool is_next = false;
+
+    if (index_iterator(index, &index->seeker) == NULL) {
+        return false;
+    }
+    if (is_behind_seeker(index, prefix_len)) {
+        leveldb_iter_next(index->seeker);
+        is_next = !is_behind_seeker(index, prefix_len);
+    }
+    if (!is_next) {
+        index->work += WORK_LOOKUP + index->key.len;
+        leveldb_iter_seek(index->seeker, (const char *)index->key.data,
+                          index->key.len);
+    }
+    return seeker_has(index, prefix_len, pair);
+}
+
+bool index_seek_next(struct index *index, size_t prefix_len, struct pair *pair)
+{
+    leveldb_iter_next(index->seeker);
+    return seeker_has(index, prefix_len, pair);
+}
+
+bool index_find(struct index *index)
+{
+    char *error = NULL;
+    char *value;
+    size_t len;
+
+    if (index->err != 0) {
+        return false;
+    }
+    value =
+        leveldb_get(index->db, index->reading, (const char *)index->key.data,
+                    index->key.len, &len, &error);
+    check(index, error);
+    index->work += WORK_LOOKUP + index->key.len + (value == NULL ? 0 : len);
+    if (value == NULL) {
+        index->missed = true;
+        return false;
+    }
+    buf_clear(&index->value);
+    buf_append(&index->value, slice_make(value, len));
+    leveldb_free(value);
+    return true;
+}
+
+bool index_get(struct index *index)
+{
+    if (!index_find(index)) {
+        index_doubt(index, "a record is missing");
+    }
+    return index->err == 0;
+}
+
+static void drop_iterators(struct index *index)
+{
+    leveldb_iterator_t **iterators[] = {&index->seeker, &index->walker};
+
+    for (size_t i = 0; i < 2; i++) {
+        if (*iterators[i] != NULL) {
+            leveldb_iter_destroy(*iterators[i]);
+            *iterators[i] = NULL;
+        }
+    }
+}
+
+/* Reopens the database without compression, to limit memory use when keys are
+ * long. LevelDB keeps the index block of every open table in memory, and that
+ * block contains a full key for each data block. Long paths compress so well
+ * that a decompressed index block could be many times larger than its table.
+ * Without compression, LevelDB reads the block directly from the mapped file.
+ *
+ * Also increases the table size, because LevelDB keeps two keys of every table
+ * in memory. */
+static void stop_compressing(struct index *index)
+{
+    char *error = NULL;
+
+    if (index->err != 0) {
+        return;
+    }
+    drop_iterators(index);
+    leveldb_close(index->db);
+    index->compressed = false;
+    leveldb_options_set_compression(index->options, leveldb_no_compression);
+    leveldb_options_set_max_file_size(index->options, UNCOMPRESSED_TABLE_BYTES);
+    index->db = leveldb_open(index->options, index->dir, &error);
+    check(index, error);
+}
+
+static void write_batch(struct index *index)
+{
+    char *error = NULL;
+
+    for (; index->changed != NULL;
+         index->changed = index->changed->next_changed) {
+        struct cached_node *node = index->changed;
+
+        node->changed = false;
+        key_begin(index, KEY_LATEST);
+        buf_append(&index->key, node->link.key.bytes);
+        index_put(index, slice_make(&node->latest, sizeof(node->latest)));
+    }
+    if (index->has_long_key && index->compressed) {
+        stop_compressing(index);
+        key_begin(index, KEY_UNCOMPRESSED);
+        index_put(index, (struct slice){0});
+    }
+    key_begin(index, KEY_BATCH);
+    key_add_number(index, index->batches++);
+    index_delete(index);
+    key_begin(index, KEY_BATCH);
+    key_add_number(index, index->batches);
+    index_put(index, slice_make(&index->progress, sizeof(index->progress)));
+    if (index_error(index) == 0) {
+        leveldb_write(index->db, index->writing, index->batch, &error);
+        check(index, error);
+    }
+    leveldb_writebatch_clear(index->batch);
+    index->dirty = false;
+    index->batch_bytes = 0;
+    drop_iterators(index);
+}
+
+void index_flush(struct index *index)
+{
+    if (index->dirty) {
+        write_batch(index);
+    }
+}
+
+static void caches_init(struct index *index)
+{
+    index->arena = arena_create(ARENA_SIZE);
+    index->peeked_acl = arena_create(ARENA_SIZE);
+    map_init(&index->nodes, index->hash_seed);
+    map_init(&index->acls_by_number, index->hash_seed);
+    map_init(&index->acls_by_bytes, index->hash_seed);
+}
+
+static void caches_finish(struct index *index)
+{
+    map_finish(&index->nodes);
+    map_finish(&index->acls_by_number);
+    map_finish(&index->acls_by_bytes);
+    arena_destroy(index->peeked_acl);
+    arena_destroy(index->arena);
+}
+
+void index_trim(struct index *index, bool grows)
+{
+    index_flush(index);
+    if (arena_used(index->arena) > (grows ? CACHE_BYTES : READER_CACHE_BYTES)) {
+        caches_finish(index);
+        caches_init(index);
+    }
+    index->work = 0;
+}
+
+void index_spill(struct index *index)
+{
+    uint64_t has_base = index->progress.has_base;
+
+    if (index->batch_bytes > WRITE_BUFFER_BYTES) {
+        index->progress.has_base = 0;
+        index_trim(index, true);
+        index->progress.has_base = has_base;
+    }
+}
+
+uint64_t index_take_work(struct index *index)
+{
+    uint64_t work = index->work;
+
+    index->work = 0;
+    return work;
+}
+
+static void read_progress(struct index *index, struct slice head)
+{
+    struct pair pair;
+
+    buf_clear(&index->key);
+    if (!index_seek(index, 0, &pair)) {
+        key_begin(index, KEY_HEAD);
+        index_put(index, head);
+        return;
+    }
+    key_begin(index, KEY_HEAD);
+    if (!index_get(index) || !slice_equal(buf_bytes(&index->value), head)) {
+        index_doubt(index, "it is of another chapter or release");
+    }
+    key_begin(index, KEY_BATCH);
+    if (!index_seek(index, 1, &pair) || pair.key.len != 9 ||
+        pair.value.len != sizeof(index->progress)) {
+        index_doubt(index, "its progress is missing");
+        return;
+    }
+    index->batches = bytes_load64(pair.key.ptr + 1);
+    memcpy(&index->progress, pair.value.ptr, sizeof(index->progress));
+    if (index_seek_next(index, 1, &pair)) {
+        index_doubt(index, "a batch is missing");
+    }
+    key_begin(index, KEY_UNCOMPRESSED);
+    if (index_seek(index, 1, &pair)) {
+        stop_compressing(index);
+    }
+}
+
+struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed)
+{
+    const uint64_t head[] = {INDEX_FORMAT, identity};
+    struct index *index = MEM_NEW(struct index);
+    char *error = NULL;
+
+    (void)snprintf(index->dir, sizeof(index->dir), "%s", dir);
+    index->hash_seed = hash_seed;
+    index->compressed = true;
+    index->disk_faults = atomic_load(&disk_faults);
+    caches_init(index);
+    index->blocks = leveldb_cache_create_lru(BLOCK_CACHE_BYTES);
+    index->filter = leveldb_filterpolicy_create_bloom(FILTER_BITS);
+    index->options = leveldb_options_create();
+    leveldb_options_set_filter_policy(index->options, index->filter);
+    leveldb_options_set_create_if_missing(index->options, 1);
+    leveldb_options_set_paranoid_checks(index->options, 1);
+    leveldb_options_set_cache(index->options, index->blocks);
+    leveldb_options_set_write_buffer_size(index->options, WRITE_BUFFER_BYTES);
+    leveldb_options_set_max_open_files(index->options, OPEN_FILES);
+    index->reading = leveldb_readoptions_create();
+    leveldb_readoptions_set_verify_checksums(index->reading, 1);
+    index->writing = leveldb_writeoptions_create();
+    index->batch = leveldb_writebatch_create();
+    index->db = leveldb_open(index->options, dir, &error);
+    check(index, error);
+    read_progress(index, slice_make(head, sizeof(head)));
+    return index;
+}
+
+void index_close(struct index *index)
+{
+    if (index == NULL) {
+        return;
+    }
+    drop_iterators(index);
+    if (index->db != NULL) {
+        leveldb_close(index->db);
+    }
+    leveldb_writebatch_destroy(index->batch);
+    leveldb_writeoptions_destroy(index->writing);
+    leveldb_readoptions_destroy(index->reading);
+    leveldb_options_destroy(index->options);
+    leveldb_filterpolicy_destroy(index->filter);
+    leveldb_cache_destroy(index->blocks);
+    caches_finish(index);
+    for (size_t i = 0; i < SEARCHES; i++) {
+        buf_finish(&index->searches[i].key);
+        buf_finish(&index->searches[i].name);
+    }
+    tail_finish(&index->tail);
+    buf_finish(&index->key);
+    buf_finish(&index->value);
+    mem_free(index);
+}

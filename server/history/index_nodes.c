@@ -1,0 +1,423 @@
+/* The index by path: the states of a node, its children, its ACLs. */
+#include "base/err.h"
+#include "server/history/index_internal.h"
+#include "proto/client_records.h"
+#include "proto/path.h"
+#include "proto/pb.h"
+
+/* Names that one search for a child passes: some tens of milliseconds. */
+#define NAMES_MAX 5000
+#define ACL_OPEN 0 /* its number; it is not stored */
+
+struct cached_acl {
+    struct map_link by_number, by_bytes;
+    const struct zk_acl *acl;
+    size_t count;
+};
+
+/* Returns NULL if the bytes are not an ACL. The result points into them. */
+static struct cached_acl *parse_acl(struct index *index, struct slice bytes,
+                                    struct arena *arena)
+{
+    struct cached_acl *parsed = ARENA_NEW(arena, struct cached_acl, 1);
+    struct jute_reader reader;
+
+    jute_reader_init(&reader, bytes);
+    parsed->count = read_vector_acl(&reader, arena, &parsed->acl);
+    if (reader.err != 0) {
+        index_doubt(index, "an ACL does not parse");
+        return NULL;
+    }
+    return parsed;
+}
+
+/* Returns NULL if the bytes are not an ACL. */
+static struct cached_acl *cache_acl(struct index *index, uint64_t number,
+                                    struct slice bytes)
+{
+    struct slice copy = arena_copy(index->arena, bytes);
+    struct cached_acl *cached = parse_acl(index, copy, index->arena);
+
+    if (cached == NULL) {
+        return NULL;
+    }
+    map_add_number(&index->acls_by_number, &cached->by_number, number);
+    if (map_find_bytes(&index->acls_by_bytes, copy) == NULL) {
+        map_add_bytes(&index->acls_by_bytes, &cached->by_bytes, copy);
+    }
+    return cached;
+}
+
+/* An ACL that has left the cache gets a new number. */
+uint64_t index_add_acl(struct index *index, const struct zk_acl *acl,
+                       size_t count)
+{
+    struct jute_writer writer;
+    struct map_link *link;
+
+    if (pb_acl_is_open(acl, count)) {
+        return ACL_OPEN;
+    }
+    buf_clear(&index->value);
+    writer.at = buf_extend(&index->value, size_vector_acl(acl, count));
+    write_vector_acl(&writer, acl, count);
+    link = map_find_bytes(&index->acls_by_bytes, buf_bytes(&index->value));
+    if (link != NULL) {
+        return MAP_ENTRY(link, struct cached_acl, by_bytes)
+            ->by_number.key.number;
+    }
+    key_begin(index, KEY_ACL);
+    key_add_number(index, ++index->progress.acls);
+    index_put(index, buf_bytes(&index->value));
+    (void)cache_acl(index, index->progress.acls, buf_bytes(&index->value));
+    return index->progress.acls;
+}
+
+static const struct zk_acl *find_acl(struct index *index, uint64_t acl,
+                                     bool keep, size_t *count)
+{
+    static const struct zk_acl nobody = {
+        .id = {{(const uint8_t *)"world", 5}, {(const uint8_t *)"anyone", 6}}};
+    const struct cached_acl *cached = NULL;
+    const struct zk_acl *open;
+    struct map_link *link;
+
+    if (acl == ACL_OPEN) {
+        pb_acl_get(NULL, 0, false, NULL, &open, count);
+        return open;
+    }
+    link = map_find_number(&index->acls_by_number, acl);
+    key_begin(index, KEY_ACL);
+    key_add_number(index, acl);
+    if (link != NULL) {
+        cached = MAP_ENTRY(link, struct cached_acl, by_number);
+    } else if (index_get(index)) {
+        struct slice bytes = buf_bytes(&index->value);
+
+        arena_reset(index->peeked_acl);
+        cached = keep ? cache_acl(index, acl, bytes)
+                      : parse_acl(index, bytes, index->peeked_acl);
+    }
+    *count = cached == NULL ? 1 : cached->count;
+    index->work += WORK_CACHED * *count; /* The caller checks every entry. */
+    return cached == NULL ? &nobody : cached->acl;
+}
+
+const struct zk_acl *index_acl(struct index *index, uint64_t acl, size_t *count)
+{
+    return find_acl(index, acl, true, count);
+}
+
+const struct zk_acl *index_peek_acl(struct index *index, uint64_t acl,
+                                    size_t *count)
+{
+    return find_acl(index, acl, arena_used(index->arena) <= CACHE_BYTES, count);
+}
+
+/* Keys have their positions inverted: a seek finds the newest one first. */
+static struct position inverse(struct position position)
+{
+    return (struct position){~position.zxid, ~position.part};
+}
+
+static void key_add_name(struct index *index, struct slice name)
+{
+    buf_append(&index->key, name);
+    *buf_extend(&index->key, 1) = '\0';
+}
+
+/* The children of a node stand together. Returns the length without the
+ * position. */
+static size_t node_key(struct index *index, struct slice path,
+                       struct position position)
+{
+    key_begin(index, KEY_NODE);
+    key_add_name(index, path.len == 1 ? SLICE_LITERAL("") : path_parent(path));
+    key_add_name(index, path_name(path));
+    key_add_position(index, inverse(position));
+    return index->key.len - POSITION_SIZE;
+}
+
+static size_t children_key(struct index *index, struct slice path,
+                           struct position position)
+{
+    key_begin(index, KEY_CHILDREN);
+    key_add_name(index, path);
+    key_add_position(index, inverse(position));
+    return index->key.len - POSITION_SIZE;
+}
+
+static void deleted_key(struct index *index, struct slice path, zxid_t czxid)
+{
+    key_begin(index, KEY_DELETED);
+    key_add_number(index, czxid);
+    buf_append(&index->key, path);
+}
+
+static enum node_state state_after(uint32_t kind)
+{
+    return kind == ZK_HISTORY_DELETED || kind == ZK_HISTORY_EXPIRED
+               ? NODE_DELETED
+               : NODE_EXISTS;
+}
+
+static struct cached_node *find_cached(struct index *index, struct slice path)
+{
+    struct map_link *link = map_find_bytes(&index->nodes, path);
+
+    index->work += WORK_CACHED + path.len;
+    return link == NULL ? NULL : MAP_ENTRY(link, struct cached_node, link);
+}
+
+static struct cached_node *add_cached(struct index *index, struct slice path)
+{
+    struct cached_node *cached = ARENA_NEW(index->arena, struct cached_node, 1);
+
+    cached->changed = false;
+    map_add_bytes(&index->nodes, &cached->link, arena_copy(index->arena, path));
+    return cached;
+}
+
+/* A seek reads a block of each level. A look-up of one key reads one block, as
+ * the filters know where it is not. */
+static struct latest_node read_latest(struct index *index, struct slice path)
+{
+    struct latest_node latest = {.state = NODE_UNKNOWN};
+
+    key_begin(index, KEY_LATEST);
+    buf_append(&index->key, path);
+    if (index_find(index) && index->value.len == sizeof(latest)) {
+        memcpy(&latest, index->value.data, sizeof(latest));
+    }
+    return latest;
+}
+
+static struct cached_node *get_cached(struct index *index, struct slice path)
+{
+    struct cached_node *cached = find_cached(index, path);
+
+    if (cached == NULL) {
+        cached = add_cached(index, path);
+        cached->latest = read_latest(index, path);
+    }
+    return cached;
+}
+
+static void mark_changed(struct index *index, struct cached_node *cached,
+                         zxid_t zxid)
+{
+    cached->latest.zxid = zxid;
+    if (!cached->changed) {
+        cached->changed = true;
+        cached->next_changed = index->changed;
+        index->changed = cached;
+    }
+}
+
+void index_add_change(struct index *index, struct slice path,
+                      struct position position,
+                      const struct past_change *change)
+{
+    struct cached_node *cached = find_cached(index, path);
+    uint8_t kind = (uint8_t)change->kind;
+
+    cached = cached != NULL ? cached : add_cached(index, path);
+    cached->latest.state = state_after(kind);
+    cached->latest.node = change->node;
+    mark_changed(index, cached, position.zxid);
+    /* A later part of its multi may create another node with this czxid. */
+    if (cached->latest.state == NODE_DELETED &&
+        change->node.czxid != position.zxid) {
+        deleted_key(index, path, change->node.czxid);
+        index_put(index, slice_make(&change->node.acl, sizeof(uint64_t)));
+    }
+    (void)node_key(index, path, position);
+    index_put(index, slice_make(&kind, 1));
+    key_begin(index, KEY_CHANGE);
+    key_add_position(index, position);
+    buf_clear(&index->value);
+    buf_append(&index->value, slice_make(change, sizeof(*change)));
+    buf_append(&index->value, path);
+    index_put(index, buf_bytes(&index->value));
+    tail_add(&index->tail, path, position, change);
+}
+
+/* The node's last change up to the position. */
+static bool find_change(struct index *index, struct slice path,
+                        struct position position, struct found_change *found)
+{
+    struct pair pair;
+
+    if (!index_seek(index, node_key(index, path, position), &pair)) {
+        return false;
+    }
+    found->position = inverse(key_position(pair.key));
+    found->path = path;
+    key_begin(index, KEY_CHANGE);
+    key_add_position(index, found->position);
+    if (!index_get(index) ||
+        index->value.len != sizeof(found->change) + path.len) {
+        index_doubt(index, "a change does not parse");
+        return false;
+    }
+    memcpy(&found->change, index->value.data, sizeof(found->change));
+    return true;
+}
+
+enum node_state index_node_at(struct index *index, struct slice path,
+                              struct position position, struct past_node *node)
+{
+    const struct cached_node *cached = find_cached(index, path);
+    struct latest_node latest =
+        cached != NULL ? cached->latest : read_latest(index, path);
+    struct found_change found;
+    struct pair pair;
+
+    *node = latest.node;
+    if (!position_is_before(position, position_after(latest.zxid))) {
+        return (enum node_state)latest.state;
+    }
+    if (!find_change(index, path, position, &found)) {
+        return NODE_UNKNOWN;
+    }
+    *node = found.change.node;
+    if (index_seek(index, children_key(index, path, position), &pair) &&
+        position_is_before(found.position, inverse(key_position(pair.key))) &&
+        pair.value.len == sizeof(node->children)) {
+        memcpy(&node->children, pair.value.ptr, sizeof(node->children));
+    }
+    return state_after(found.change.kind);
+}
+
+enum node_state index_latest(struct index *index, struct slice path,
+                             struct past_node *node)
+{
+    struct latest_node latest;
+
+    /* Stop adding to a full cache, because the ancestors of one deep path can
+     * require many times the size of the cache. */
+    if (arena_used(index->arena) > CACHE_BYTES &&
+        find_cached(index, path) == NULL) {
+        latest = read_latest(index, path);
+    } else {
+        latest = get_cached(index, path)->latest;
+    }
+    *node = latest.node;
+    return (enum node_state)latest.state;
+}
+
+void index_set_children(struct index *index, struct slice path,
+                        struct position position, struct past_children children)
+{
+    struct cached_node *cached = get_cached(index, path);
+
+    cached->latest.node.children = children;
+    mark_changed(index, cached, position.zxid);
+    (void)children_key(index, path, position);
+    index_put(index, slice_make(&children, sizeof(children)));
+}
+
+bool index_last_acl(struct index *index, struct slice path, zxid_t czxid,
+                    uint64_t *acl)
+{
+    deleted_key(index, path, czxid);
+    if (!index_find(index) || index->value.len != sizeof(*acl)) {
+        return false;
+    }
+    memcpy(acl, index->value.data, sizeof(*acl));
+    return true;
+}
+
+bool index_change_before(struct index *index, struct slice path,
+                         struct position position, struct found_change *found)
+{
+    if (position.part == 0 && position.zxid == 0) {
+        return false;
+    }
+    position.zxid -= position.part == 0;
+    position.part--;
+    return find_change(index, path, position, found) &&
+           found->change.kind != ZK_HISTORY_NODE;
+}
+
+/* To the next name that a child has ever had. */
+static bool next_name(struct index *index, struct slice path, zxid_t zxid,
+                      struct buf *name, bool *existed)
+{
+    size_t name_at = 1 + path.len + 1;
+    struct pair pair;
+
+    key_begin(index, KEY_NODE);
+    key_add_name(index, path);
+    buf_append(&index->key, buf_bytes(name));
+    *buf_extend(&index->key, 1) = 1; /* behind the name's NUL */
+    if (!index_seek(index, name_at, &pair)) {
+        return false;
+    }
+    buf_clear(name);
+    buf_append(name, slice_make(pair.key.ptr + name_at,
+                                pair.key.len - name_at - 1 - POSITION_SIZE));
+    index->key.len = name_at;
+    key_add_name(index, buf_bytes(name));
+    key_add_position(index, inverse(position_after(zxid)));
+    *existed = (inverse(key_position(pair.key)).zxid <= zxid ||
+                index_seek(index, index->key.len - POSITION_SIZE, &pair)) &&
+               pair.value.len == 1 &&
+               state_after(pair.value.ptr[0]) == NODE_EXISTS;
+    return true;
+}
+
+/* By the key in index->value. SEARCHES: none was interrupted. */
+static size_t find_search(const struct index *index)
+{
+    size_t at = 0;
+
+    while (at < SEARCHES && !slice_equal(buf_bytes(&index->searches[at].key),
+                                         buf_bytes(&index->value))) {
+        at++;
+    }
+    return at;
+}
+
+static void set_bytes(struct buf *to, const struct buf *from)
+{
+    buf_clear(to);
+    buf_append(to, buf_bytes(from));
+}
+
+/* A queue or a lock has had millions of children. The place among them stays
+ * here: a client must not get such a name as the end of its page. */
+int index_next_child(struct index *index, struct slice path, zxid_t zxid,
+                     struct buf *name, size_t *steps)
+{
+    size_t at;
+    bool existed;
+
+    buf_clear(&index->value);
+    bytes_store64(buf_extend(&index->value, 8), zxid);
+    buf_append(&index->value, path);
+    *buf_extend(&index->value, 1) = '\0';
+    buf_append(&index->value, buf_bytes(name));
+    at = find_search(index);
+    if (at < SEARCHES) {
+        set_bytes(name, &index->searches[at].name);
+    }
+    for (size_t passed = 0; passed < NAMES_MAX;) {
+        size_t cost = 1 + (path.len + name->len) / WORK_LOOKUP;
+
+        if (!next_name(index, path, zxid, name, &existed)) {
+            return ERR_NOT_FOUND;
+        }
+        if (existed) {
+            return 0;
+        }
+        passed += cost;
+        *steps += cost;
+    }
+    if (at == SEARCHES) {
+        at = index->searches_begun++ % SEARCHES;
+        set_bytes(&index->searches[at].key, &index->value);
+    }
+    set_bytes(&index->searches[at].name, name);
+    return ERR_BUSY;
+}

@@ -1,0 +1,87 @@
+/* Keeps the last changes in memory, from the first walk forward on. Each
+ * follower looks at every change, and a step in LevelDB costs too much for
+ * that. */
+#include "base/mem.h"
+#include "server/history/index_internal.h"
+
+/* Then the older half goes: some 40,000 changes are there at least. */
+#define TAIL_BYTES ((size_t)16 << 20)
+
+struct tail_change {
+    struct position position;
+    size_t path_end; /* in the tail's paths */
+    struct past_change change;
+};
+
+void tail_finish(struct tail *tail)
+{
+    mem_free(tail->changes);
+    buf_finish(&tail->paths);
+}
+
+static void drop_half(struct tail *tail)
+{
+    size_t count = (tail->count + 1) / 2;
+    size_t bytes = tail->changes[count - 1].path_end;
+
+    tail->after = tail->changes[count - 1].position;
+    tail->count -= count;
+    for (size_t i = 0; i < tail->count; i++) {
+        tail->changes[i] = tail->changes[count + i];
+        tail->changes[i].path_end -= bytes;
+    }
+    tail->paths.len -= bytes;
+    memmove(tail->paths.data, tail->paths.data + bytes, tail->paths.len);
+}
+
+void tail_add(struct tail *tail, struct slice path, struct position position,
+              const struct past_change *change)
+{
+    if (!tail->on) {
+        return;
+    }
+    if (tail->count * sizeof(*tail->changes) + tail->paths.len > TAIL_BYTES) {
+        drop_half(tail);
+    }
+    tail->changes = mem_grow(tail->changes, &tail->capacity, tail->count + 1,
+                             sizeof(*tail->changes));
+    buf_append(&tail->paths, path);
+    tail->changes[tail->count++] =
+        (struct tail_change){position, tail->paths.len, *change};
+}
+
+void tail_seek(struct tail *tail, struct position position, zxid_t indexed)
+{
+    size_t high = tail->count;
+
+    if (!tail->on) {
+        tail->on = true;
+        tail->after = position_after(indexed);
+    }
+    tail->has_walk = !position_is_before(position, tail->after);
+    for (tail->next = 0; tail->next < high;) {
+        size_t middle = (tail->next + high) / 2;
+
+        if (position_is_before(position, tail->changes[middle].position)) {
+            high = middle;
+        } else {
+            tail->next = middle + 1;
+        }
+    }
+}
+
+bool tail_next(struct tail *tail, struct found_change *found)
+{
+    const struct tail_change *at;
+    size_t begin;
+
+    if (tail->next == tail->count) {
+        return false;
+    }
+    at = &tail->changes[tail->next];
+    begin = tail->next++ == 0 ? 0 : at[-1].path_end;
+    found->position = at->position;
+    found->path = slice_make(tail->paths.data + begin, at->path_end - begin);
+    found->change = at->change;
+    return true;
+}

@@ -1,0 +1,410 @@
+/* Turns the records of a base, and transactions, into changes in the index. */
+#include "server/history/indexer.h"
+
+#include "base/crc32c.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "proto/fence.h"
+#include "proto/path.h"
+#include "proto/stored_value.h"
+#include "proto/txn.h"
+#include "store/checkpoint.h"
+#include "znode/acl.h"
+#include "znode/tree.h"
+
+#define BYTES_PER_UNIT 4096
+/* Long paths count as extra work, because each change stores its path in about
+ * six keys and the whole batch is held in memory. */
+#define PATH_BYTES_PER_UNIT 256
+/* Unlike data, an ACL is copied into the batch and into the cache. */
+#define ACL_BYTES_PER_UNIT 512
+#define ARENA_SIZE ((size_t)16 << 10)
+
+struct base_loader {
+    struct volume volume;
+    struct checkpoint_part part;
+    struct run_merge merge;
+    struct arena *arena;
+    struct position position; /* of the next node */
+    size_t acl_bytes;         /* of the last record */
+};
+
+/* One transaction. */
+struct adding {
+    struct index *index;
+    const struct reader *reader;
+    const struct txn *txn;
+    struct change_listener listener;
+    struct slice rest; /* of its payload: stored_value_next() */
+    struct position position;
+    size_t path_bytes, acl_bytes; /* of the changes so far */
+};
+
+/* in: the file, and the offset of message in it. */
+static struct place place_of(struct stored_value value, const uint8_t *message,
+                             struct place in)
+{
+    if (slice_is_absent(value.data)) {
+        return (struct place){.kind = PLACE_NULL};
+    }
+    in.offset += (uint64_t)(value.data.ptr - message);
+    in.size = (uint32_t)value.data.len;
+    in.crc = crc32c(0, value.data);
+    in.kind = value.erased ? PLACE_ERASED : in.kind;
+    return in;
+}
+
+/* Counts a child more or less. False: there is no such parent. */
+static bool change_parent(struct index *index, struct slice path,
+                          struct position position, struct past_children by)
+{
+    struct past_node parent;
+    struct past_children *children = &parent.children;
+
+    if (path.len == 1 ||
+        index_latest(index, path_parent(path), &parent) != NODE_EXISTS) {
+        return false;
+    }
+    children->count += by.count;
+    children->pzxid = by.pzxid > children->pzxid ? by.pzxid : children->pzxid;
+    if (by.sequence > children->sequence) {
+        children->sequence = by.sequence;
+    }
+    index_set_children(index, path_parent(path), position, *children);
+    return true;
+}
+
+static void add_change(struct index *index, struct slice path,
+                       struct position position,
+                       const struct past_change *change)
+{
+    index_add_change(index, path, position, change);
+    if ((change->kind == ZK_HISTORY_NODE ||
+         change->kind == ZK_HISTORY_CREATED) &&
+        zk_owner_kind(change->node.owner) == ZK_NODE_EPHEMERAL) {
+        index_add_ephemeral(index, change->node.owner, path);
+    }
+}
+
+/* ---- the base */
+
+/* A record of a built-in node takes the place of its first state. */
+static int add_znode(struct base_loader *loader, struct index *index,
+                     const struct znode_record *record, struct place data)
+{
+    struct position end = position_after(loader->position.zxid);
+    struct past_change change = {
+        .kind = ZK_HISTORY_NODE,
+        .node = {.czxid = record->czxid,
+                 .mzxid = record->mzxid,
+                 .ctime_ms = record->ctime_ms,
+                 .mtime_ms = record->mtime_ms,
+                 .owner = record->ephemeral_owner,
+                 .acl = index_add_acl(index, record->acl, record->acl_count),
+                 .acl_zxid = end.zxid,
+                 .version = record->version,
+                 .aversion = record->aversion,
+                 .children = {record->pzxid, record->sequence, 0},
+                 .data = data}};
+    struct past_node before;
+
+    if (path_is_builtin(record->path) &&
+        index_latest(index, record->path, &before) == NODE_EXISTS) {
+        change.node.children.count = before.children.count;
+        index_set_children(index, record->path, end, change.node.children);
+    } else if (record->path.len > 1 &&
+               !change_parent(index, record->path, end,
+                              (struct past_children){.count = 1}) &&
+               index_error(index) == 0) {
+        return volume_damage(&loader->volume, loader->part.dir, 0,
+                             "a node has no parent");
+    }
+    add_change(index, record->path, loader->position, &change);
+    loader->position.part++;
+    return 0;
+}
+
+static void add_builtin_nodes(struct base_loader *loader, struct index *index)
+{
+    struct tree *tree = tree_create(0);
+    const struct znode *root = tree_find(tree, SLICE_LITERAL("/"));
+    struct buf path = {0};
+
+    for (const struct znode *node = root; node != NULL;
+         node = znode_walk_next(root, node)) {
+        struct znode_record record;
+
+        tree_record(tree, node, &path, &record);
+        /* Their data are empty, and parents come first. */
+        (void)add_znode(loader, index, &record,
+                        (struct place){.kind = PLACE_RUN});
+    }
+    buf_finish(&path);
+    tree_destroy(tree);
+}
+
+static int add_entry(struct base_loader *loader, struct index *index)
+{
+    const struct run_cursor *cursor =
+        &loader->merge.cursors[loader->merge.heap[0]];
+    struct slice raw = cursor->entry.raw;
+    struct place block = {.file = cursor->run->number,
+                          .offset = cursor->next - cursor->block.len,
+                          .kind = PLACE_RUN,
+                          .run_kind = cursor->run->kind};
+    struct znode_record record;
+    struct record_entry entry;
+
+    if (cursor->entry.key.ptr[0] != 'n') {
+        return 0; /* sessions, with their passwords, are no history */
+    }
+    arena_reset(loader->arena);
+    if (record_next(&raw, &entry) != 0 ||
+        record_get_znode(&entry, loader->arena, &record) != 0) {
+        return volume_damage(&loader->volume, cursor->run->path, block.offset,
+                             "a node does not parse");
+    }
+    loader->acl_bytes = acl_stored_bytes(record.acl, record.acl_count);
+    return add_znode(loader, index, &record,
+                     place_of(stored_value_of_znode(entry.value),
+                              cursor->block.data, block));
+}
+
+static int open_base(struct base_loader *loader)
+{
+    struct checkpoint_part *part = &loader->part;
+    int err = checkpoint_open_part(part, &loader->volume);
+
+    if (err == 0 && part->marker.zxid != loader->position.zxid) {
+        err = volume_damage(&loader->volume, part->dir, 0,
+                            "a file of the checkpoint is missing");
+    }
+    return err != 0 ? err
+                    : run_merge_open(&loader->merge, &loader->volume,
+                                     part->runs, part->count);
+}
+
+struct base_loader *base_loader_create(const char *dir, zxid_t base)
+{
+    struct base_loader *loader = MEM_NEW(struct base_loader);
+
+    memcpy(loader->part.dir, dir, strlen(dir) + 1);
+    loader->arena = arena_create(ARENA_SIZE);
+    loader->position.zxid = base;
+    return loader;
+}
+
+void base_loader_destroy(struct base_loader *loader)
+{
+    if (loader != NULL) {
+        run_merge_close(&loader->merge);
+        checkpoint_close_part(&loader->part);
+        arena_destroy(loader->arena);
+        mem_free(loader);
+    }
+}
+
+int base_loader_run(struct base_loader *loader, struct index *index,
+                    size_t count)
+{
+    int err = 0;
+
+    if (!loader->part.open) {
+        err = open_base(loader);
+        add_builtin_nodes(loader, index);
+    }
+    for (size_t done = 0; err == 0 && done < count; done++) {
+        const struct run_entry *entry = run_merge_entry(&loader->merge);
+
+        if (entry == NULL) {
+            index_progress(index)->has_base = 1;
+            index_progress(index)->zxid = loader->position.zxid;
+            break;
+        }
+        done += entry->raw.len / BYTES_PER_UNIT +
+                entry->key.len / PATH_BYTES_PER_UNIT;
+        loader->acl_bytes = 0;
+        err = add_entry(loader, index);
+        done += loader->acl_bytes / ACL_BYTES_PER_UNIT;
+        err = err != 0 ? err : run_merge_next(&loader->merge);
+    }
+    return err;
+}
+
+const char *base_loader_failure(const struct base_loader *loader)
+{
+    return loader->volume.failure;
+}
+
+/* ---- transactions */
+
+static uint64_t add_acl(struct adding *adding, const struct zk_acl *acl,
+                        size_t count)
+{
+    adding->acl_bytes += acl_stored_bytes(acl, count);
+    return index_add_acl(adding->index, acl, count);
+}
+
+static void finish_change(struct adding *adding, struct slice path,
+                          struct past_change *change)
+{
+    bool fences = path_is_within(path, SLICE_LITERAL(FENCES_PATH));
+
+    change->time_ms = adding->txn->time_ms;
+    change->session_id = adding->txn->session_id;
+    add_change(adding->index, path, adding->position, change);
+    adding->listener.changed(adding->listener.arg,
+                             fences ? SLICE_LITERAL("") : path,
+                             adding->position.zxid);
+    adding->position.part++;
+    adding->path_bytes += path.len;
+}
+
+/* These return false if the change does not fit the index. */
+static bool create(struct adding *adding, const struct txn *op,
+                   struct place data)
+{
+    zxid_t zxid = adding->position.zxid;
+    struct past_change change = {
+        .kind = ZK_HISTORY_CREATED,
+        .node = {.czxid = zxid,
+                 .mzxid = zxid,
+                 .ctime_ms = adding->txn->time_ms,
+                 .mtime_ms = adding->txn->time_ms,
+                 .owner = op->create.ephemeral_owner,
+                 .acl = add_acl(adding, op->create.acl, op->create.acl_count),
+                 .acl_zxid = zxid,
+                 .children.pzxid = zxid,
+                 .data = data}};
+
+    if (!change_parent(
+            adding->index, op->create.path, adding->position,
+            (struct past_children){zxid, op->create.parent_sequence, 1})) {
+        return false;
+    }
+    finish_change(adding, op->create.path, &change);
+    return true;
+}
+
+static bool remove_node(struct adding *adding, struct slice path,
+                        struct past_change *change)
+{
+    if (change->node.children.count != 0 ||
+        !change_parent(adding->index, path, adding->position,
+                       (struct past_children){.pzxid = adding->position.zxid,
+                                              .count = UINT64_MAX})) {
+        return false;
+    }
+    if (zk_owner_kind(change->node.owner) == ZK_NODE_EPHEMERAL) {
+        index_remove_ephemeral(adding->index, change->node.owner, path);
+    }
+    finish_change(adding, path, change);
+    return true;
+}
+
+static bool add_op(struct adding *adding, const struct txn *op)
+{
+    const struct log_walk *walk = &adding->reader->walk;
+    struct place data =
+        place_of(stored_value_next(&adding->rest), walk->payload.ptr,
+                 (struct place){.file = adding->reader->segment,
+                                .offset = walk->item + LOG_RECORD_HEADER_SIZE,
+                                .kind = PLACE_SEGMENT});
+    struct slice path = txn_path(op);
+    struct past_change change = {0};
+    struct past_node *node = &change.node;
+
+    if (path.len == 0 || op->op == ZK_OP_CHECK) {
+        return true;
+    }
+    if (op->op == ZK_OP_CREATE) {
+        return create(adding, op, data);
+    }
+    if (index_latest(adding->index, path, node) != NODE_EXISTS) {
+        return false;
+    }
+    if (op->op == ZK_OP_DELETE) {
+        change.kind = ZK_HISTORY_DELETED;
+        change.by_server = op->request_op == ZK_OP_DELETE_CONTAINER;
+        return remove_node(adding, path, &change);
+    }
+    if (op->op == ZK_OP_SET_DATA) {
+        change.kind = ZK_HISTORY_SET;
+        node->data = data;
+        node->version = op->set_data.version;
+        node->mzxid = adding->position.zxid;
+        node->mtime_ms = adding->txn->time_ms;
+    } else {
+        change.kind = ZK_HISTORY_ACL_SET;
+        change.acl_before = node->acl;
+        node->acl = add_acl(adding, op->set_acl.acl, op->set_acl.acl_count);
+        node->acl_zxid = adding->position.zxid;
+        node->aversion = op->set_acl.version;
+    }
+    finish_change(adding, path, &change);
+    return true;
+}
+
+/* By their paths, so that all servers have the same order. */
+static bool remove_ephemerals(struct adding *adding)
+{
+    uint64_t session_id = adding->txn->session_id;
+    struct buf path = {0};
+    bool fits = true;
+
+    while (fits && index_next_ephemeral(adding->index, session_id, &path)) {
+        struct past_change change = {.kind = ZK_HISTORY_EXPIRED};
+
+        fits = index_latest(adding->index, buf_bytes(&path), &change.node) ==
+                   NODE_EXISTS &&
+               remove_node(adding, buf_bytes(&path), &change);
+        index_spill(adding->index);
+    }
+    buf_finish(&path);
+    return fits;
+}
+
+static bool add_txn(struct adding *adding)
+{
+    const struct txn *txn = adding->txn;
+    bool fits = true;
+
+    if (txn->op == ZK_OP_CLOSE_SESSION) {
+        index_flush(adding->index); /* so that its last nodes are found */
+        fits = remove_ephemerals(adding);
+    } else if (txn->op != ZK_OP_MULTI) {
+        fits = add_op(adding, txn);
+    }
+    for (size_t i = 0; txn->op == ZK_OP_MULTI && i < txn->multi.count; i++) {
+        fits = fits && add_op(adding, &txn->multi.ops[i]);
+    }
+    if (!slice_is_absent(txn->who)) {
+        index_add_who(adding->index, txn->session_id, adding->position.zxid,
+                      txn->who);
+    }
+    return fits;
+}
+
+size_t indexer_add(struct index *index, const struct reader *reader,
+                   struct arena *arena, struct change_listener listener)
+{
+    const struct log_walk *walk = &reader->walk;
+    struct txn txn;
+    struct adding adding = {.index = index,
+                            .reader = reader,
+                            .txn = &txn,
+                            .listener = listener,
+                            .rest = walk->payload,
+                            .position.zxid = walk->zxid};
+
+    if (txn_decode(walk->payload, arena, &txn) != 0 || !add_txn(&adding)) {
+        index_doubt(index, INDEXER_MISFIT);
+        return 1;
+    }
+    index_add_time(index, walk->zxid, txn.time_ms);
+    index_progress(index)->zxid = walk->zxid;
+    index_progress(index)->log = reader_place(reader);
+    return 1 + adding.position.part + walk->payload.len / BYTES_PER_UNIT +
+           adding.path_bytes / PATH_BYTES_PER_UNIT +
+           adding.acl_bytes / ACL_BYTES_PER_UNIT;
+}

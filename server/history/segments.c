@@ -1,0 +1,267 @@
+/* Lists segments, and reads records across them. */
+#include "server/history/segments.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/bytes.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "store/log.h"
+
+static int compare(const void *a, const void *b)
+{
+    const struct known_segment *left = a;
+    const struct known_segment *right = b;
+
+    if (left->generation != right->generation) {
+        return left->generation < right->generation ? -1 : 1;
+    }
+    if (left->first != right->first) {
+        return left->first < right->first ? -1 : 1;
+    }
+    return (int)right->kept - (int)left->kept;
+}
+
+static bool list_dir(struct segments *segments, bool kept)
+{
+    DIR *listing = opendir(kept ? segments->kept_dir : segments->live_dir);
+    bool listed = listing != NULL || errno == ENOENT;
+    struct known_segment found = {.kept = kept};
+    const char *name;
+
+    while ((name = file_next(&listing)) != NULL) {
+        if (log_parse_name(name, &found.generation, &found.first)) {
+            segments->items = mem_grow(segments->items, &segments->capacity,
+                                       segments->count + 1, sizeof(found));
+            segments->items[segments->count++] = found;
+        }
+    }
+    return listed;
+}
+
+/* The live ones first: one that is purged meanwhile is in either list. */
+static int list_both(struct segments *segments)
+{
+    size_t count = 1;
+
+    if (!list_dir(segments, false) || !list_dir(segments, true)) {
+        segments->count = 0;
+        return ERR_IO;
+    }
+    if (segments->count == 0) {
+        return 0;
+    }
+    qsort(segments->items, segments->count, sizeof(*segments->items), compare);
+    for (size_t i = 1; i < segments->count; i++) {
+        const struct known_segment *last = &segments->items[count - 1];
+
+        if (segments->items[i].generation != last->generation ||
+            segments->items[i].first != last->first) {
+            segments->items[count++] = segments->items[i];
+        }
+    }
+    segments->count = count;
+    return 0;
+}
+
+int segments_list(struct segments *segments)
+{
+    struct known_segment *old = segments->items;
+    size_t old_count = segments->count;
+    int err;
+
+    segments->items = NULL;
+    segments->count = segments->capacity = 0;
+    err = list_both(segments);
+    for (size_t i = 0; i < segments->count && old_count > 0; i++) {
+        const struct known_segment *same =
+            bsearch(&segments->items[i], old, old_count, sizeof(*old), compare);
+
+        segments->items[i].erased = same != NULL ? same->erased : 0;
+    }
+    mem_free(old);
+    return err;
+}
+
+void segments_finish(struct segments *segments)
+{
+    mem_free(segments->items);
+}
+
+size_t segments_after(const struct segments *segments,
+                      const struct chapter_head *head, zxid_t zxid)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < segments->count; i++) {
+        if (segments->items[i].generation == head->generation) {
+            count = segments->items[i].first <= zxid + 1 ? 1 : count + 1;
+        }
+    }
+    return count;
+}
+
+/* A kept one may have been rewritten, so that name goes first. */
+int segments_open(const struct segments *segments, uint32_t generation,
+                  zxid_t first, char *path)
+{
+    const char *dirs[] = {segments->kept_dir, segments->live_dir,
+                          segments->kept_dir};
+    int fd = -1;
+
+    errno = ENOENT;
+    for (size_t i = 0; i < 3 && fd < 0 && errno == ENOENT; i++) {
+        log_path_in(dirs[i], generation, first, path);
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+    }
+    /* Reading ahead would make large folios of pages that the log will write:
+     * zero_ahead() in store/log.c. */
+    if (fd >= 0) {
+        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
+    }
+    return fd;
+}
+
+void reader_init(struct reader *reader, struct segments *segments,
+                 const struct chapter_head *head, zxid_t zxid)
+{
+    *reader = (struct reader){
+        .segments = segments, .head = head, .walk.fd = -1, .last = zxid};
+}
+
+void reader_finish(struct reader *reader)
+{
+    log_walk_close(&reader->walk);
+}
+
+int reader_enter(struct reader *reader, zxid_t first)
+{
+    struct log_walk *walk = &reader->walk;
+
+    log_walk_close(walk);
+    *walk = (struct log_walk){.volume = &reader->volume,
+                              .path = reader->path,
+                              .salt = reader->head->salt,
+                              .generation = reader->head->generation};
+    walk->fd =
+        segments_open(reader->segments, walk->generation, first, reader->path);
+    reader->segment = first;
+    if (walk->fd >= 0) {
+        return file_size(walk->volume, walk->fd, walk->path, &walk->end);
+    }
+    return errno == ENOENT
+               ? volume_damage(walk->volume, walk->path, 0, "it is missing")
+               : volume_fail(walk->volume, "open", walk->path);
+}
+
+int reader_resume(struct reader *reader, const struct log_place *place)
+{
+    struct log_walk *walk = &reader->walk;
+    uint8_t crc[4] = {0};
+    size_t len;
+    int err = reader_enter(reader, place->segment);
+
+    if (err == 0) {
+        err = file_read(walk->volume, walk->fd, walk->path, crc, sizeof(crc),
+                        place->record_offset, &len);
+    }
+    if (err == 0 &&
+        (place->offset > walk->end || bytes_load32(crc) != place->chain)) {
+        err = ERR_CORRUPT;
+    }
+    walk->offset = place->offset;
+    walk->linked = true;
+    walk->chain = (uint32_t)place->chain;
+    walk->number = place->batch;
+    walk->last = reader->last;
+    return err;
+}
+
+/* The last segment that begins before the wanted record, else the next one. */
+static int enter_next(struct reader *reader)
+{
+    const struct segments *segments = reader->segments;
+    zxid_t best = 0;
+
+    if (segments_list(reader->segments) != 0) {
+        return volume_fail(&reader->volume, "open", segments->live_dir);
+    }
+    for (size_t i = 0; i < segments->count; i++) {
+        const struct known_segment *segment = &segments->items[i];
+
+        if (segment->generation == reader->head->generation &&
+            segment->first > reader->segment &&
+            (best == 0 || segment->first <= reader->last + 1)) {
+            best = segment->first;
+        }
+    }
+    return best != 0 ? reader_enter(reader, best)
+                     : volume_damage(&reader->volume, segments->kept_dir, 0,
+                                     "the end of the log is missing");
+}
+
+int reader_next(struct reader *reader)
+{
+    struct log_walk *walk = &reader->walk;
+    int err = reader->segment == 0 ? enter_next(reader) : 0;
+
+    while (err == 0) {
+        zxid_t before = walk->last;
+        enum log_item item = log_walk_next(walk);
+        bool dirty;
+
+        if (item == LOG_RECORD && walk->zxid > reader->last) {
+            if (before != reader->last) {
+                return volume_damage(walk->volume, walk->path, walk->item,
+                                     "records before this one are missing");
+            }
+            reader->last = walk->zxid;
+            return 0;
+        }
+        /* Damage before the wanted record does no harm. */
+        if (item == LOG_BAD) {
+            err = log_walk_resume(walk, &dirty);
+        }
+        if (item == LOG_END || err == ERR_NOT_FOUND) {
+            err = enter_next(reader);
+        } else if (item == LOG_FAILED) {
+            err = ERR_IO;
+        }
+    }
+    return err;
+}
+
+struct log_place reader_place(const struct reader *reader)
+{
+    return (struct log_place){.segment = reader->segment,
+                              .record_offset = reader->walk.item,
+                              .offset = reader->walk.offset,
+                              .batch = reader->walk.number,
+                              .chain = reader->walk.chain};
+}
+
+zxid_t reader_committed(struct reader *reader)
+{
+    const struct segments *segments = reader->segments;
+    zxid_t committed = 0;
+
+    for (size_t i = segments->count; i-- > 0 && committed == 0;) {
+        enum log_item item;
+
+        if (segments->items[i].generation != reader->head->generation ||
+            reader_enter(reader, segments->items[i].first) != 0) {
+            continue;
+        }
+        while ((item = log_walk_next(&reader->walk)) == LOG_BATCH ||
+               item == LOG_RECORD) {
+            if (reader->walk.header.committed > committed) {
+                committed = reader->walk.header.committed;
+            }
+        }
+    }
+    return committed;
+}

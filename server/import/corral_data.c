@@ -1,0 +1,234 @@
+/* Reads our checkpoint, then the log behind it. */
+#include "server/import/corral_data.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/err.h"
+#include "server/import/progress.h"
+#include "store/store.h"
+
+enum { READ_SIZE = 1024 * 1024, ARENA_CHUNK = 65536, BUCKET_MS = 2000 };
+#define UNUSED_MAX \
+    (UINT64_C(1) << 20) /* bytes of a checkpoint without znodes */
+
+struct reading {
+    struct store *store;
+    struct loaded *loaded;
+    struct arena *arena;
+    struct marker_record marker;
+    struct progress progress;
+    const char *data_dir;
+    char *text;
+};
+
+static int fail(const struct reading *reading, const char *what)
+{
+    const char *why = store_failure(reading->store);
+
+    (void)snprintf(reading->text, APACHE_TEXT_SIZE, "%s: %s%s%s",
+                   reading->data_dir, what, *why != '\0' ? ": " : "", why);
+    return ERR_CORRUPT;
+}
+
+static int load_entry(struct reading *reading, const struct record_entry *entry)
+{
+    struct session_record session;
+    struct znode_record znode;
+    int err = 0;
+
+    if (entry->key.len > 0 && entry->key.ptr[0] == 'n') {
+        err = record_get_znode(entry, reading->arena, &znode);
+        return err != 0 ? err : tree_load(reading->loaded->tree, &znode);
+    }
+    if (entry->key.len > 0 && entry->key.ptr[0] == 's') {
+        err = record_get_session(entry, &session);
+        return err != 0 ? err
+                        : session_load(reading->loaded->sessions, &session);
+    }
+    if (entry->key.len > 0 && entry->key.ptr[0] == 'm') {
+        return record_get_marker(entry, &reading->marker);
+    }
+    return 0; /* what has no place in ZooKeeper */
+}
+
+static int load_records(struct reading *reading, struct slice list)
+{
+    struct record_entry entry;
+    int err;
+
+    arena_reset(reading->arena);
+    while ((err = record_next(&list, &entry)) == 0) {
+        err = load_entry(reading, &entry);
+        if (err != 0) {
+            break;
+        }
+    }
+    progress_show(&reading->progress, reading->data_dir, 0,
+                  tree_count(reading->loaded->tree), "znodes");
+    return err == ERR_NOT_FOUND
+               ? 0
+               : fail(reading, "the checkpoint has a damaged record");
+}
+
+static int read_checkpoint(struct reading *reading)
+{
+    struct loaded *loaded = reading->loaded;
+    const struct store_op read = {.type = STORE_READ_SNAP,
+                                  .size_max = READ_SIZE};
+    struct store_result result = {0};
+    int err = 0;
+
+    tree_load_begin(loaded->tree);
+    session_load_begin(loaded->sessions);
+    loaded->zxid = store_durable(reading->store)->zxid_checkpoint;
+    while (err == 0 && !result.last && loaded->zxid != 0) {
+        store_run(reading->store, &read, 1, &result);
+        if (result.err != 0) {
+            err = fail(reading, "the checkpoint cannot be read");
+        } else if (result.payload != NULL) {
+            err = load_records(reading, blob_bytes(result.payload));
+            blob_unref(result.payload);
+        }
+    }
+    tree_load_end(loaded->tree);
+    if (err == 0 && loaded->zxid != 0 &&
+        (reading->marker.tree_digest != tree_digest(loaded->tree) ||
+         reading->marker.session_digest != session_digest(loaded->sessions))) {
+        err = fail(reading, "the checkpoint is damaged: its digests differ");
+    }
+    return err;
+}
+
+static int apply(struct reading *reading, zxid_t zxid, struct slice payload)
+{
+    struct loaded *loaded = reading->loaded;
+    struct apply_result result;
+    struct session *session;
+    struct txn txn;
+    int err;
+
+    arena_reset(reading->arena);
+    err = txn_decode(payload, reading->arena, &txn);
+    if (err != 0) {
+        return err;
+    }
+    while (!tree_apply(loaded->tree, zxid, &txn, reading->arena, &result)) {
+    }
+    session = session_find(loaded->sessions, txn.session_id);
+    if (txn.op == ZK_OP_CREATE_SESSION && session == NULL) {
+        (void)session_add(loaded->sessions, txn.session_id,
+                          txn.create_session.timeout_ms,
+                          txn.create_session.password, zxid);
+    } else if (txn.op == ZK_OP_CLOSE_SESSION && session != NULL) {
+        session_remove(loaded->sessions, session);
+    }
+    loaded->zxid = zxid;
+    loaded->time_ms = txn.time_ms;
+    loaded->txns++;
+    return 0;
+}
+
+static int apply_records(struct reading *reading, struct slice list)
+{
+    struct slice payload;
+    zxid_t zxid;
+    int err;
+
+    while ((err = record_next_log(&list, &zxid, &payload)) == 0) {
+        err = apply(reading, zxid, payload);
+        if (err != 0) {
+            break;
+        }
+    }
+    return err == ERR_NOT_FOUND ? 0
+                                : fail(reading, "the log has a damaged record");
+}
+
+static int read_log(struct reading *reading)
+{
+    struct loaded *loaded = reading->loaded;
+    struct store_result result = {0};
+    int err = 0;
+
+    if (store_durable(reading->store)->zxid_last <= loaded->zxid) {
+        return 0;
+    }
+    while (err == 0 && !result.last) {
+        const struct store_op read = {.type = STORE_READ_LOG,
+                                      .zxid = loaded->zxid,
+                                      .size_max = READ_SIZE};
+
+        store_run(reading->store, &read, 1, &result);
+        if (result.err != 0) {
+            err = fail(reading, "the log cannot be read");
+        } else if (result.payload != NULL) {
+            err = apply_records(reading, blob_bytes(result.payload));
+            blob_unref(result.payload);
+        }
+    }
+    return err;
+}
+
+static int load_store(struct reading *reading)
+{
+    int err;
+
+    *reading->loaded = (struct loaded){
+        .tree = tree_create(0), .sessions = session_table_create(0, BUCKET_MS)};
+    reading->arena = arena_create(ARENA_CHUNK);
+    err = read_checkpoint(reading);
+    if (err == 0) {
+        err = read_log(reading);
+    }
+    arena_destroy(reading->arena);
+    return err;
+}
+
+int load_corral_data(const struct import_place *place, struct loaded *loaded,
+                     char text[APACHE_TEXT_SIZE])
+{
+    const struct store_options options = {
+        .data_dir = place->data_dir,
+        .log_dir = place->log_dir,
+        .segment_size = (uint64_t)1024 * 1024,
+        .sync = true,
+        .server_id = place->server_id,
+    };
+    struct reading reading = {
+        .loaded = loaded, .data_dir = place->data_dir, .text = text};
+    int err;
+
+    *loaded = (struct loaded){0};
+    if (!store_is_in(place->data_dir)) {
+        (void)snprintf(text, APACHE_TEXT_SIZE, "%s has no data of Corral's",
+                       place->data_dir);
+        return ERR_NOT_FOUND;
+    }
+    err = store_open(&options, &reading.store, text, APACHE_TEXT_SIZE);
+    if (err == 0) {
+        err = load_store(&reading);
+    }
+    store_close(reading.store);
+    return err;
+}
+
+bool corral_data_is_used(struct store *store, const char *data_dir)
+{
+    struct tree *unused = tree_create(0);
+    char text[APACHE_TEXT_SIZE];
+    struct store_stats stats;
+    struct loaded loaded;
+    struct reading reading = {
+        .store = store, .loaded = &loaded, .data_dir = data_dir, .text = text};
+    bool is = true;
+
+    store_stats(store, &stats);
+    if (stats.data_bytes <= UNUSED_MAX) {
+        is = load_store(&reading) != 0 ||
+             tree_count(loaded.tree) > tree_count(unused);
+        load_finish(&loaded);
+    }
+    tree_destroy(unused);
+    return is;
+}

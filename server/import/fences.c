@@ -1,0 +1,49 @@
+/* Names the fenced subtrees. */
+#include "server/import/fences.h"
+
+#include <stdio.h>
+
+#include "server/import/corral_data.h"
+#include "proto/path.h"
+#include "znode/fence.h"
+
+void import_print_fences(const struct tree *tree, const char *server)
+{
+    const struct znode *parent = tree_find(tree, SLICE_LITERAL(FENCES_PATH));
+    struct arena *arena;
+
+    if (tree_fences(tree)->enforced == 0) {
+        return;
+    }
+    (void)printf("Warning: %s has no fences. These subtrees are open there to "
+                 "all whom\nthe ACLs of their nodes allow:\n",
+                 server);
+    arena = arena_create(4096);
+    for (const struct znode *node = znode_walk_next(parent, parent);
+         node != NULL; node = znode_walk_next(parent, node)) {
+        enum fence_kind kind;
+        struct slice path;
+
+        arena_reset(arena);
+        if (fence_name_parse(path_name(znode_path(node, arena)), arena, &path,
+                             &kind) &&
+            kind == FENCE_ENFORCED) {
+            (void)printf("  %.*s\n", (int)path.len, (const char *)path.ptr);
+        }
+    }
+    arena_destroy(arena);
+    (void)puts("The fences stay in " FENCES_PATH
+               ", and count again in this release.");
+}
+
+void import_print_fences_of(const struct import_place *place,
+                            const char *server)
+{
+    char why[APACHE_TEXT_SIZE];
+    struct loaded loaded = {0};
+
+    if (load_corral_data(place, &loaded, why) == 0) {
+        import_print_fences(loaded.tree, server);
+    }
+    load_finish(&loaded);
+}

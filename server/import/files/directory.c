@@ -1,0 +1,150 @@
+/* Lists the files of a data directory. */
+#include "server/import/files/directory.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/portable.h"
+
+/* Gives DIR/version-2, or DIR if there is none. */
+static char *find_version(const char *dir)
+{
+    char *below = text_printf("%s/version-2", dir);
+
+    if (access(below, F_OK) == 0) {
+        return below;
+    }
+    mem_free(below);
+    return mem_copy_text(dir);
+}
+
+static void free_names(struct apache_name *names, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        mem_free(names[i].path);
+    }
+    mem_free(names);
+}
+
+void apache_directory_finish(struct apache_directory *directory)
+{
+    free_names(directory->snapshots, directory->snapshots_count);
+    free_names(directory->logs, directory->logs_count);
+    *directory = (struct apache_directory){0};
+}
+
+/* PREFIX HEX, for snapshots also with .gz or .snappy. */
+static bool take_zxid(const char *name, const char *prefix, zxid_t *zxid)
+{
+    char *end;
+
+    if (strncmp(name, prefix, strlen(prefix)) != 0) {
+        return false;
+    }
+    name += strlen(prefix);
+    if (strspn(name, "0123456789abcdefABCDEF") == 0) {
+        return false;
+    }
+    errno = 0;
+    *zxid = strtoull(name, &end, 16);
+    return errno == 0 && (*end == '\0' ||
+                          (prefix[0] == 's' && (strcmp(end, ".gz") == 0 ||
+                                                strcmp(end, ".snappy") == 0)));
+}
+
+static int by_zxid(const void *left, const void *right)
+{
+    zxid_t a = ((const struct apache_name *)left)->zxid;
+    zxid_t b = ((const struct apache_name *)right)->zxid;
+
+    return a < b ? -1 : a > b;
+}
+
+static int read_names(const char *dir, const char *prefix,
+                      struct apache_name **names, size_t *count,
+                      char text[APACHE_TEXT_SIZE])
+{
+    DIR *listing = opendir(dir);
+    const struct dirent *entry;
+    size_t capacity = 0;
+    zxid_t zxid;
+
+    if (listing == NULL) {
+        (void)snprintf(text, APACHE_TEXT_SIZE, "%s: %s", dir,
+                       errno_text(errno));
+        return ERR_IO;
+    }
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): nobody else reads this dir */
+    while ((entry = readdir(listing)) != NULL) {
+        if (take_zxid(entry->d_name, prefix, &zxid)) {
+            *names = mem_grow(*names, &capacity, *count + 1, sizeof(**names));
+            (*names)[(*count)++] = (struct apache_name){
+                text_printf("%s/%s", dir, entry->d_name), zxid};
+        }
+    }
+    (void)closedir(listing);
+    if (*count > 0) {
+        qsort(*names, *count, sizeof(**names), by_zxid);
+    }
+    return 0;
+}
+
+static void reverse(struct apache_name *names, size_t count)
+{
+    for (size_t i = 0; i < count / 2; i++) {
+        struct apache_name name = names[i];
+
+        names[i] = names[count - 1 - i];
+        names[count - 1 - i] = name;
+    }
+}
+
+static uint32_t read_epoch(const char *dir, const char *name)
+{
+    char *path = text_printf("%s/%s", dir, name);
+    FILE *file = fopen(path, "re");
+    char text[32] = "";
+    unsigned long epoch;
+
+    mem_free(path);
+    if (file == NULL) {
+        return 0;
+    }
+    (void)!fgets(text, sizeof(text), file); /* empty: 0 */
+    (void)fclose(file);
+    epoch = strtoul(text, NULL, 10);
+    return epoch > INT32_MAX ? 0 : (uint32_t)epoch;
+}
+
+int apache_directory_read(const char *data_dir, const char *log_dir,
+                          struct apache_directory *directory,
+                          char text[APACHE_TEXT_SIZE])
+{
+    char *snapshots = find_version(data_dir);
+    char *logs = find_version(log_dir != NULL ? log_dir : data_dir);
+    int err;
+
+    *directory = (struct apache_directory){0};
+    err = read_names(snapshots, "snapshot.", &directory->snapshots,
+                     &directory->snapshots_count, text);
+    if (err == 0) {
+        err = read_names(logs, "log.", &directory->logs, &directory->logs_count,
+                         text);
+    }
+    reverse(directory->snapshots, directory->snapshots_count);
+    directory->epoch_accepted = read_epoch(snapshots, "acceptedEpoch");
+    directory->epoch_current = read_epoch(snapshots, "currentEpoch");
+    mem_free(snapshots);
+    mem_free(logs);
+    if (err != 0) {
+        apache_directory_finish(directory);
+    }
+    return err;
+}

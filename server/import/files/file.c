@@ -1,0 +1,220 @@
+/* Reads files, compressed or not. */
+#include "server/import/files/file.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <snappy-c.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <zlib.h>
+
+#include "base/buf.h"
+#include "base/bytes.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/portable.h"
+
+enum {
+    PIECE_SIZE = 256 * 1024,
+    SNAPPY_HEADER_SIZE = 16, /* magic, version, compatible version */
+};
+#define SNAPPY_BLOCK_MAX ((size_t)64 * 1024 * 1024)
+
+static const uint8_t snappy_magic[8] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
+
+enum kind { PLAIN, GZIP, SNAPPY };
+
+struct apache_file {
+    enum kind kind;
+    char *path;
+    FILE *stream;
+    gzFile gzip;
+    uint64_t size, at; /* bytes on disk */
+    struct buf packed, piece;
+};
+
+static bool ends_in(const char *path, const char *end)
+{
+    size_t len = strlen(path);
+
+    return len >= strlen(end) && strcmp(path + len - strlen(end), end) == 0;
+}
+
+static int fail(const struct apache_file *file, char text[APACHE_TEXT_SIZE])
+{
+    (void)snprintf(text, APACHE_TEXT_SIZE, "%s: %s", file->path,
+                   errno_text(errno));
+    return ERR_IO;
+}
+
+static int damaged(const struct apache_file *file, const char *what,
+                   char text[APACHE_TEXT_SIZE])
+{
+    (void)snprintf(text, APACHE_TEXT_SIZE, "%s: offset %" PRIu64 ": %s",
+                   file->path, file->at, what);
+    return ERR_MALFORMED;
+}
+
+static int open_stream(struct apache_file *file, char text[APACHE_TEXT_SIZE])
+{
+    struct stat stat;
+
+    file->stream = fopen(file->path, "re");
+    if (file->stream == NULL || fstat(fileno(file->stream), &stat) != 0) {
+        return fail(file, text);
+    }
+    file->size = (uint64_t)stat.st_size;
+    if (file->kind == GZIP) {
+        file->gzip = gzopen(file->path, "rbe");
+        if (file->gzip == NULL) {
+            return fail(file, text);
+        }
+        (void)gzbuffer(file->gzip, PIECE_SIZE); /* else a smaller one */
+    }
+    return 0;
+}
+
+void apache_file_close(struct apache_file *file)
+{
+    if (file == NULL) {
+        return;
+    }
+    if (file->gzip != NULL) {
+        (void)gzclose(file->gzip); /* only read */
+    }
+    if (file->stream != NULL) {
+        (void)fclose(file->stream);
+    }
+    buf_finish(&file->packed);
+    buf_finish(&file->piece);
+    mem_free(file->path);
+    mem_free(file);
+}
+
+int apache_file_open(const char *path, struct apache_file **file,
+                     char text[APACHE_TEXT_SIZE])
+{
+    struct apache_file *made = MEM_NEW(struct apache_file);
+    int err;
+
+    made->path = mem_copy_text(path);
+    made->kind = ends_in(path, ".gz")       ? GZIP
+                 : ends_in(path, ".snappy") ? SNAPPY
+                                            : PLAIN;
+    err = open_stream(made, text);
+    if (err != 0) {
+        apache_file_close(made);
+        made = NULL;
+    }
+    *file = made;
+    return err;
+}
+
+/* Reads up to len bytes into out; fewer only at the end. */
+static int read_bytes(struct apache_file *file, struct buf *out, size_t len,
+                      char text[APACHE_TEXT_SIZE])
+{
+    size_t got;
+
+    buf_clear(out);
+    got = fread(buf_extend(out, len), 1, len, file->stream);
+    out->len = got;
+    file->at += got;
+    return got < len && ferror(file->stream) ? fail(file, text) : 0;
+}
+
+static int read_gzip(struct apache_file *file, char text[APACHE_TEXT_SIZE])
+{
+    int got;
+    int code = Z_OK;
+
+    buf_clear(&file->piece);
+    got = gzread(file->gzip, buf_extend(&file->piece, PIECE_SIZE), PIECE_SIZE);
+    file->piece.len = got > 0 ? (size_t)got : 0;
+    file->at = (uint64_t)gzoffset(file->gzip);
+    if (got < PIECE_SIZE) { /* a cut file is an error of its last piece */
+        (void)gzerror(file->gzip, &code);
+    }
+    if (code == Z_ERRNO) {
+        return fail(file, text);
+    }
+    return got < 0 || code != Z_OK
+               ? damaged(file, "the gzip stream is damaged", text)
+               : 0;
+}
+
+/* Skips the rest of a header whose first four bytes were read, and reads the
+ * four behind it. */
+static int skip_header(struct apache_file *file, char text[APACHE_TEXT_SIZE])
+{
+    int err = read_bytes(file, &file->packed, SNAPPY_HEADER_SIZE - 4, text);
+
+    if (err != 0) {
+        return err;
+    }
+    if (file->packed.len < SNAPPY_HEADER_SIZE - 4 ||
+        memcmp(file->packed.data, snappy_magic + 4, 4) != 0) {
+        return damaged(file, "the snappy header is damaged", text);
+    }
+    return read_bytes(file, &file->packed, 4, text);
+}
+
+/* A header, then blocks behind their length; a file that was appended to has
+ * more headers. */
+static int read_snappy(struct apache_file *file, char text[APACHE_TEXT_SIZE])
+{
+    size_t len = 0;
+    int err = read_bytes(file, &file->packed, 4, text);
+
+    buf_clear(&file->piece);
+    while (err == 0 && file->packed.len == 4 &&
+           memcmp(file->packed.data, snappy_magic, 4) == 0) {
+        err = skip_header(file, text);
+    }
+    if (err != 0 || file->packed.len == 0) {
+        return err;
+    }
+    if (file->packed.len == 4) {
+        len = bytes_load32(file->packed.data);
+    }
+    if (len == 0 || len > SNAPPY_BLOCK_MAX) {
+        return damaged(file, "a snappy block has no length", text);
+    }
+    err = read_bytes(file, &file->packed, len, text);
+    if (err != 0) {
+        return err;
+    }
+    if (file->packed.len < len ||
+        snappy_uncompressed_length((const char *)file->packed.data, len,
+                                   &len) != SNAPPY_OK ||
+        len > SNAPPY_BLOCK_MAX ||
+        snappy_uncompress((const char *)file->packed.data, file->packed.len,
+                          (char *)buf_extend(&file->piece, len),
+                          &len) != SNAPPY_OK) {
+        buf_clear(&file->piece);
+        return damaged(file, "a snappy block is damaged", text);
+    }
+    return 0;
+}
+
+int apache_file_read(struct apache_file *file, struct slice *piece,
+                     char text[APACHE_TEXT_SIZE])
+{
+    int err;
+
+    if (file->kind == GZIP) {
+        err = read_gzip(file, text);
+    } else if (file->kind == SNAPPY) {
+        err = read_snappy(file, text);
+    } else {
+        err = read_bytes(file, &file->piece, PIECE_SIZE, text);
+    }
+    *piece = buf_bytes(&file->piece);
+    return err;
+}
+
+unsigned apache_file_progress(const struct apache_file *file)
+{
+    return file->size == 0 ? 1000 : (unsigned)(file->at * 1000 / file->size);
+}

@@ -1,0 +1,285 @@
+/* corrald --import. */
+#include "server/import/import.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "server/import/as_owner.h"
+#include "server/import/load.h"
+#include "server/import/save.h"
+#include "store/store.h"
+
+struct counts {
+    size_t containers, ttls, quotas;
+};
+
+static int fail(const char *text)
+{
+    (void)fprintf(stderr, "corrald: %s\n", text);
+    return EXIT_FAILURE;
+}
+
+bool import_was_interrupted(const char *data_dir)
+{
+    static const char *const names[] = {IMPORT_DIR, "state.0", "state.1"};
+    bool there[3];
+
+    for (size_t i = 0; i < 3; i++) {
+        struct buf path = {0};
+
+        buf_printf(&path, "%s/%s", data_dir, names[i]);
+        there[i] = access(buf_text(&path), F_OK) == 0;
+        buf_finish(&path);
+    }
+    return there[0] && !there[1] && !there[2];
+}
+
+static bool same_file(const char *left, const char *right)
+{
+    struct stat a, b;
+
+    return stat(left, &a) == 0 && stat(right, &b) == 0 &&
+           a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
+/* ZooKeeper's zoo.cfg often serves Corral, too: its dataLogDir has the logs. */
+static int find_log_dir_data(const struct import_options *options,
+                             struct apache_directory *directory,
+                             char text[APACHE_TEXT_SIZE])
+{
+    struct apache_directory other;
+    int err =
+        apache_directory_read(options->from, options->to.log_dir, &other, text);
+
+    if (err != 0 || other.logs_count == 0) {
+        if (err == 0) {
+            apache_directory_finish(&other);
+        }
+        return 0; /* it need not be there */
+    }
+    if (directory->logs_count > 0 &&
+        !same_file(directory->logs[0].path, other.logs[0].path)) {
+        (void)snprintf(
+            text, APACHE_TEXT_SIZE,
+            "ZooKeeper's logs are in %s and in %s: name the one that "
+            "it used with --import-log DIR",
+            options->from, options->to.log_dir);
+        apache_directory_finish(&other);
+        return ERR_INVALID;
+    }
+    apache_directory_finish(directory);
+    *directory = other;
+    return 0;
+}
+
+/* On failure nothing is left to be finished. */
+static int read_directory(const struct import_options *options,
+                          struct apache_directory *directory,
+                          char text[APACHE_TEXT_SIZE])
+{
+    bool none =
+        options->from_log != NULL && strcmp(options->from_log, "none") == 0;
+    int err = apache_directory_read(
+        options->from, none ? NULL : options->from_log, directory, text);
+
+    if (err == 0 && options->from_log == NULL) {
+        err = find_log_dir_data(options, directory, text);
+    } else if (err != 0) {
+        return err;
+    }
+    if (err == 0 && (directory->logs_count > 0 || none)) {
+        return 0;
+    }
+    if (err == 0) {
+        (void)snprintf(text, APACHE_TEXT_SIZE,
+                       directory->snapshots_count == 0
+                           ? "%s has no data of ZooKeeper's"
+                           : "%s has no logs of ZooKeeper's, and without them "
+                             "the latest changes are missing. Give its "
+                             "dataLogDir with --import-log DIR, or "
+                             "--import-log none if a snapshot is all there is",
+                       options->from_log != NULL ? options->from_log
+                                                 : options->from);
+        err = ERR_NOT_FOUND;
+    }
+    apache_directory_finish(directory);
+    return err;
+}
+
+/* No client could read or back up such a znode. */
+static int check_sizes(const struct import_options *options,
+                       const struct loaded *loaded, char text[APACHE_TEXT_SIZE])
+{
+    const struct znode *root = tree_find(loaded->tree, SLICE_LITERAL("/"));
+
+    for (const struct znode *node = root; node != NULL;
+         node = znode_walk_next(root, node)) {
+        size_t size = znode_data(node).len;
+
+        if (size > options->data_max) {
+            struct arena *arena = arena_create(1024);
+            struct slice path = znode_path(node, arena);
+
+            (void)snprintf(text, APACHE_TEXT_SIZE,
+                           "%.*s has %zu bytes, and clients can read %" PRIu64
+                           ": set jute.maxbuffer in zoo.cfg, as it is set "
+                           "for ZooKeeper (at most 64 MiB)",
+                           path.len < 300 ? (int)path.len : 300,
+                           (const char *)path.ptr, size, options->data_max);
+            arena_destroy(arena);
+            return ERR_INVALID;
+        }
+    }
+    return 0;
+}
+
+void import_print_time(const char *before, int64_t time_ms)
+{
+    time_t seconds = (time_t)(time_ms / 1000);
+    struct tm parts;
+    char text[32];
+
+    if (time_ms > 0 && gmtime_r(&seconds, &parts) != NULL &&
+        strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &parts) > 0) {
+        (void)printf("%s%s UTC", before, text);
+    }
+}
+
+static struct counts count(const struct loaded *loaded)
+{
+    const struct znode *root = tree_find(loaded->tree, SLICE_LITERAL("/"));
+    struct counts counts = {0};
+
+    for (const struct znode *node = root; node != NULL;
+         node = znode_walk_next(root, node)) {
+        enum zk_node_kind kind = zk_owner_kind(znode_owner(node));
+
+        counts.containers += kind == ZK_NODE_CONTAINER;
+        counts.ttls += kind == ZK_NODE_TTL;
+    }
+    counts.quotas = tree_quotas_count(loaded->tree);
+    return counts;
+}
+
+static void print_loaded(const struct loaded *loaded)
+{
+    struct counts counts = count(loaded);
+
+    (void)printf("%s%s, %" PRIu64 " transactions of the logs: up to zxid "
+                 "0x%" PRIx64,
+                 loaded->snapshot != NULL ? "Snapshot " : "No snapshot",
+                 loaded->snapshot != NULL ? loaded->snapshot : "", loaded->txns,
+                 loaded->zxid);
+    import_print_time(" of ", loaded->time_ms);
+    (void)putchar('\n');
+    (void)printf("%zu znodes, %" PRIu64
+                 " bytes; %zu ephemeral, %zu containers, "
+                 "%zu with a time to live, %zu quotas; %zu sessions\n",
+                 tree_count(loaded->tree) - 1, tree_data_size(loaded->tree),
+                 tree_ephemerals_count(loaded->tree), counts.containers,
+                 counts.ttls, counts.quotas, session_count(loaded->sessions));
+    if (loaded->digest_equal) {
+        (void)puts("ZooKeeper's digest of the whole tree is the same.");
+    } else if (loaded->digest_known) {
+        (void)puts("Warning: ZooKeeper's digest of the tree is another one: "
+                   "this server's copy\nmay have differed from the others'. "
+                   "Compare with --check on another server.");
+    }
+    if (loaded->dead_sessions > 0) {
+        (void)printf("Deleted the ephemeral nodes of %" PRIu64
+                     " sessions that had ended.\n",
+                     loaded->dead_sessions);
+    }
+    (void)printf("%.*s", (int)loaded->notes.len,
+                 loaded->notes.len > 0 ? (const char *)loaded->notes.data : "");
+}
+
+/* A standalone server of ZooKeeper's is in epoch 0, which ours do not have:
+ * the same place in epoch 1 is behind it. The znodes' zxids stay. */
+static struct save_options
+save_options_of(const struct import_options *options,
+                const struct apache_directory *directory, zxid_t zxid)
+{
+    struct save_options how = {
+        .data_dir = options->to.data_dir,
+        .log_dir = options->to.log_dir,
+        .server_id = options->to.server_id,
+        .zxid = zxid_epoch(zxid) > 0 ? zxid : zxid_make(1, zxid_counter(zxid)),
+        .epoch_accepted = directory->epoch_accepted,
+        .epoch_current = directory->epoch_current,
+    };
+
+    if (how.epoch_current < zxid_epoch(how.zxid)) {
+        how.epoch_current = zxid_epoch(how.zxid);
+    }
+    if (how.epoch_accepted < how.epoch_current) {
+        how.epoch_accepted = how.epoch_current;
+    }
+    return how;
+}
+
+static int import_all(const struct import_options *options,
+                      const struct apache_directory *directory,
+                      struct loaded *loaded, char text[APACHE_TEXT_SIZE])
+{
+    struct save_options how;
+    int err = load_directory(directory, loaded, text);
+
+    if (err != 0) {
+        return err;
+    }
+    print_loaded(loaded);
+    err = check_sizes(options, loaded, text);
+    if (err != 0) {
+        return err;
+    }
+    if (options->check) {
+        (void)puts("Nothing was written (--check).");
+        return 0;
+    }
+    how = save_options_of(options, directory, loaded->zxid);
+    as_owner_begin(how.data_dir);
+    err = save(loaded, &how, text);
+    as_owner_end();
+    if (err == 0) {
+        (void)printf("Imported into %s. ZooKeeper's files are unchanged.\n",
+                     how.data_dir);
+    }
+    return err;
+}
+
+int import_run(const struct import_options *options)
+{
+    char text[APACHE_TEXT_SIZE] = "";
+    struct apache_directory directory;
+    struct loaded loaded = {0};
+    const struct import_place *to = &options->to;
+    int err;
+
+    if (!options->check && !import_was_interrupted(to->data_dir) &&
+        (store_is_in(to->data_dir) || store_is_in(to->log_dir))) {
+        (void)snprintf(text, sizeof(text),
+                       "%s has data of Corral's, which an import never "
+                       "replaces: give another dataDir, or move them away",
+                       store_is_in(to->data_dir) ? to->data_dir : to->log_dir);
+        return fail(text);
+    }
+    if (read_directory(options, &directory, text) != 0) {
+        return fail(text);
+    }
+    err = import_all(options, &directory, &loaded, text);
+    if (err != 0) { /* what was left out before may be why */
+        (void)fprintf(stderr, "%.*s", (int)loaded.notes.len,
+                      loaded.notes.len > 0 ? (const char *)loaded.notes.data
+                                           : "");
+    }
+    load_finish(&loaded);
+    apache_directory_finish(&directory);
+    return err == 0 ? EXIT_SUCCESS : fail(text);
+}

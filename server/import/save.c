@@ -1,0 +1,320 @@
+/* Writes a data directory. */
+#include "server/import/save.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "server/import/import.h"
+#include "server/import/progress.h"
+#include "store/remove_tree.h"
+#include "store/store.h"
+
+#define CHUNK_SIZE ((size_t)1024 * 1024)
+
+struct saving {
+    const struct loaded *loaded;
+    const struct save_options *options;
+    struct store *store;
+    struct buf list;
+    struct progress progress;
+    char *dir; /* where the files are written */
+    char *text;
+};
+
+static int fail(struct saving *saving, const char *path)
+{
+    (void)snprintf(saving->text, APACHE_TEXT_SIZE, "%s: %s", path,
+                   errno_text(errno));
+    return ERR_IO;
+}
+
+static int open_store(struct saving *saving)
+{
+    const struct store_options options = {
+        .data_dir = saving->dir,
+        .log_dir = saving->dir,
+        .segment_size = (uint64_t)1024 * 1024, /* none is written */
+        .sync = true,
+        .server_id = saving->options->server_id,
+    };
+
+    return store_open(&options, &saving->store, saving->text, APACHE_TEXT_SIZE);
+}
+
+static int run(struct saving *saving, struct store_op *op)
+{
+    struct store_result result;
+
+    store_run(saving->store, op, 1, &result);
+    if (result.err != 0) {
+        const char *why = store_failure(saving->store);
+
+        (void)snprintf(saving->text, APACHE_TEXT_SIZE, "%s",
+                       *why != '\0' ? why : err_text(result.err));
+    }
+    return result.err;
+}
+
+/* Writes the list if it has that many bytes. */
+static int flush(struct saving *saving, size_t least)
+{
+    struct store_op chunk = {.type = STORE_SNAP_CHUNK};
+    int err;
+
+    if (saving->list.len < least) {
+        return 0;
+    }
+    chunk.payload = blob_copy(buf_bytes(&saving->list));
+    buf_clear(&saving->list);
+    err = run(saving, &chunk);
+    blob_unref(chunk.payload);
+    return err;
+}
+
+static int write_sessions(struct saving *saving)
+{
+    const struct session_table *sessions = saving->loaded->sessions;
+    int err = 0;
+
+    for (const struct session *session = session_next(sessions, NULL);
+         session != NULL && err == 0;
+         session = session_next(sessions, session)) {
+        struct session_record record = {
+            .id = session_id(session),
+            .timeout_ms = session_timeout_ms(session),
+            .zxid = session_zxid(session),
+        };
+
+        session_password_copy(session, record.password);
+        record_put_session(&saving->list, &record);
+        err = flush(saving, CHUNK_SIZE);
+    }
+    return err;
+}
+
+static int write_nodes(struct saving *saving)
+{
+    const struct tree *tree = saving->loaded->tree;
+    const struct znode *root = tree_find(tree, SLICE_LITERAL("/"));
+    struct buf path = {0};
+    size_t count = 0;
+    int err = 0;
+
+    for (const struct znode *node = root; node != NULL && err == 0;
+         node = znode_walk_next(root, node)) {
+        struct znode_record record;
+
+        tree_record(tree, node, &path, &record);
+        record_put_znode(&saving->list, &record);
+        err = flush(saving, CHUNK_SIZE);
+        progress_show(&saving->progress, saving->options->data_dir,
+                      (unsigned)(count * 1000 / tree_count(tree)), count,
+                      "znodes");
+        count++;
+    }
+    buf_finish(&path);
+    return err;
+}
+
+static void put_marker(struct saving *saving)
+{
+    const struct loaded *loaded = saving->loaded;
+    const struct marker_record marker = {
+        .zxid = saving->options->zxid,
+        .tree_digest = tree_digest(loaded->tree),
+        .session_digest = session_digest(loaded->sessions),
+        .znode_count = tree_count(loaded->tree) - 1, /* the root counts twice */
+        .session_count = session_count(loaded->sessions),
+    };
+
+    record_put_marker(&saving->list, &marker);
+}
+
+/* The servers of an ensemble are imported one by one, each perhaps a few
+ * transactions ahead of another, and must recognize one another: by the oldest
+ * node that no session owns. */
+static void make_cluster_id(const struct loaded *loaded, uint8_t id[16])
+{
+    const struct znode *root = tree_find(loaded->tree, SLICE_LITERAL("/"));
+    const struct znode *oldest = NULL;
+    struct buf path = {0}, text = {0};
+    struct znode_record record = {0};
+    struct zk_stat stat, least = {0};
+    uint8_t hash[32];
+    unsigned len;
+
+    for (const struct znode *node = root; node != NULL;
+         node = znode_walk_next(root, node)) {
+        znode_stat(node, &stat);
+        if (stat.czxid > 0 && znode_owner(node) == 0 &&
+            (oldest == NULL || stat.czxid < least.czxid)) {
+            oldest = node;
+            least = stat;
+        }
+    }
+    if (oldest != NULL) {
+        tree_record(loaded->tree, oldest, &path, &record);
+    }
+    buf_printf(&text, "corral import %llx %lld ",
+               (unsigned long long)record.czxid, (long long)record.ctime_ms);
+    buf_append(&text, record.path);
+    CHECK(EVP_Digest(text.data, text.len, hash, &len, EVP_sha256(), NULL) == 1);
+    memcpy(id, hash, 16);
+    buf_finish(&path);
+    buf_finish(&text);
+}
+
+static int write_all(struct saving *saving)
+{
+    const struct loaded *loaded = saving->loaded;
+    struct store_op begin = {.type = STORE_SNAP_BEGIN};
+    struct store_op end = {.type = STORE_SNAP_END,
+                           .zxid = saving->options->zxid};
+    struct store_op epochs = {
+        .type = STORE_EPOCHS,
+        .epoch_accepted = saving->options->epoch_accepted,
+        .epoch_current = saving->options->epoch_current,
+    };
+    int err = run(saving, &begin);
+
+    if (err == 0) {
+        err = write_sessions(saving);
+    }
+    if (err == 0) {
+        err = write_nodes(saving);
+    }
+    if (err == 0) {
+        put_marker(saving);
+        err = flush(saving, 0);
+    }
+    if (err == 0) {
+        err = run(saving, &end);
+    }
+    make_cluster_id(loaded, epochs.cluster_id);
+    return err != 0 ? err : run(saving, &epochs);
+}
+
+static int move(struct saving *saving, const char *name)
+{
+    char *from = text_printf("%s/%s", saving->dir, name);
+    char *to = text_printf("%s/%s", saving->options->data_dir, name);
+    int err;
+
+    remove_tree(to); /* of an interrupted import */
+    err = rename(from, to) == 0 ? 0 : fail(saving, to);
+    mem_free(from);
+    mem_free(to);
+    return err;
+}
+
+static int sync_dir(struct saving *saving, const char *dir)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int err = fd < 0 || fsync(fd) != 0 ? fail(saving, dir) : 0;
+
+    if (fd >= 0) {
+        (void)close(fd); /* synced, or failed already */
+    }
+    return err;
+}
+
+/* The checkpoint goes first. It counts with the state file that names it. */
+static int go_live(struct saving *saving)
+{
+    static const char *const names[] = {"checkpoint.2", "state.0", "state.1"};
+    const char *data_dir = saving->options->data_dir;
+    int err = sync_dir(saving, saving->dir);
+
+    if (err == 0 && mkdir(saving->options->log_dir, 0777) != 0 &&
+        errno != EEXIST) {
+        err = fail(saving, saving->options->log_dir);
+    }
+    for (size_t i = 0; i < 3 && err == 0; i++) {
+        err = move(saving, names[i]);
+        if (err == 0) {
+            err = sync_dir(saving, data_dir);
+        }
+    }
+    for (size_t i = 3; i > 0 && err != 0; i--) { /* the state files first */
+        char *path = text_printf("%s/%s", data_dir, names[i - 1]);
+
+        remove_tree(path);
+        mem_free(path);
+    }
+    return err;
+}
+
+/* Refuses the import if either the import or the server that starts afterward
+ * would remove files that Corral did not create. */
+static int check_foreign(struct saving *saving)
+{
+    const struct save_options *options = saving->options;
+    char path[PATH_MAX];
+    bool found;
+
+    if (access(saving->dir, F_OK) == 0) { /* An import was interrupted. */
+        (void)snprintf(path, sizeof(path), "%s", saving->dir);
+        found = !store_owns_directory(saving->dir);
+    } else {
+        found = store_find_foreign(options->data_dir, path, sizeof(path)) ||
+                store_find_foreign(options->log_dir, path, sizeof(path));
+    }
+    if (found) {
+        (void)snprintf(saving->text, APACHE_TEXT_SIZE,
+                       "%.300s: " STORE_FOREIGN_TEXT, path);
+    }
+    return found ? ERR_IO : 0;
+}
+
+/* fail() writes into text. */
+int save(const struct loaded *loaded, const struct save_options *options,
+         /* NOLINTNEXTLINE(readability-non-const-parameter) */
+         char text[APACHE_TEXT_SIZE])
+{
+    struct saving saving = {.loaded = loaded, .options = options, .text = text};
+    int err;
+
+    if (mkdir(options->data_dir, 0777) != 0 && errno != EEXIST) {
+        return fail(&saving, options->data_dir);
+    }
+    saving.dir = text_printf("%s/" IMPORT_DIR, options->data_dir);
+    if (check_foreign(&saving) != 0) {
+        mem_free(saving.dir);
+        return ERR_IO;
+    }
+    /* Another import has it locked. */
+    err = access(saving.dir, F_OK) == 0 ? open_store(&saving) : 0;
+    store_close(saving.store);
+    if (err != ERR_BUSY) {
+        remove_tree(saving.dir);
+        err = open_store(&saving);
+        if (err == 0) {
+            err = write_all(&saving);
+            store_close(saving.store);
+        }
+        if (err == 0 && !import_was_interrupted(options->data_dir)) {
+            (void)snprintf(text, APACHE_TEXT_SIZE,
+                           "%s got data of Corral's while this import ran: "
+                           "they stay as they are",
+                           options->data_dir);
+            err = ERR_BUSY;
+        }
+        if (err == 0) {
+            err = go_live(&saving);
+        }
+        remove_tree(saving.dir);
+    }
+    buf_finish(&saving.list);
+    mem_free(saving.dir);
+    return err;
+}

@@ -1,0 +1,286 @@
+/* The thread that writes lines, and the queue before it. */
+#include "server/log/line_writer.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "store/owner.h"
+#include "io/thread.h"
+
+#define QUEUE_SIZE ((size_t)1 << 20)
+#define LOOK_MS 1000 /* how often it checks for dropped lines */
+#define LAST_MS 2000 /* without progress for this time: give up */
+#define FILE_MODE 0640
+
+/* Opens without blocking, so that a pipe without a reader is an error and not a
+ * wait. write_all() waits where it must. */
+static int open_file(struct line_writer *writer)
+{
+    int fd =
+        open(writer->file,
+             O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK,
+             FILE_MODE);
+    int err = 0;
+
+    if (fd < 0) {
+        return -1;
+    }
+    owner_inherit(writer->file);
+    if (writer->fd < 0) {
+        writer->fd = fd;
+        return 0;
+    }
+    if (dup2(fd, writer->fd) < 0) {
+        err = errno;
+    }
+    (void)close(fd); /* nothing was written through it */
+    errno = err;
+    return err == 0 ? 0 : -1;
+}
+
+/* Gives how much was written: less than len when more cannot be. Another
+ * process that shares the descriptor may have made it non-blocking. */
+static size_t write_all(struct line_writer *writer, const char *text,
+                        size_t len)
+{
+    size_t done = 0;
+
+    while (done < len) {
+        ssize_t n = write(writer->fd, text + done, len - done);
+
+        if (n >= 0) {
+            done += (size_t)n;
+            atomic_fetch_add(&writer->progress, 1);
+        } else if (errno == EAGAIN) {
+            struct pollfd out = {.fd = writer->fd, .events = POLLOUT};
+
+            (void)poll(&out, 1, -1); /* the next write() reports errors */
+        } else if (errno != EINTR) {
+            break;
+        }
+    }
+    return done;
+}
+
+/* If it fails, the old file is used on. */
+static void open_again(struct line_writer *writer)
+{
+    struct log_line line;
+
+    if (writer->file == NULL || open_file(writer) == 0) {
+        log_event(LOG_INFO, "reloaded", "what=%s", writer->what);
+        return;
+    }
+    log_begin(&line, LOG_ERROR, writer->failed);
+    log_text(&line, "file", writer->file);
+    log_text(&line, "reason", errno_text(errno));
+    log_end(&line);
+}
+
+static uint64_t count_lines(const char *text, size_t len)
+{
+    uint64_t lines = 0;
+
+    for (size_t i = 0; i < len; i++) {
+        lines += text[i] == '\n' ? 1 : 0;
+    }
+    return lines;
+}
+
+/* As many whole lines as a pipe takes atomically: others may write into the
+ * same pipe. */
+static size_t piece(const char *text, size_t len)
+{
+    size_t end = min_size(len, PIPE_BUF);
+
+    while (end > 0 && text[end - 1] != '\n') {
+        end--;
+    }
+    return end > 0 ? end : len;
+}
+
+/* The number of lines lost. On a full disk a line may be cut: the next one
+ * begins on a line of its own. */
+static uint64_t write_lines(struct line_writer *writer, const char *text,
+                            size_t len)
+{
+    uint64_t lost = 0;
+
+    while (len > 0) {
+        size_t size = piece(text, len), done = 0;
+
+        if (!writer->torn || write_all(writer, "\n", 1) == 1) {
+            writer->torn = false;
+            done = write_all(writer, text, size);
+        }
+        if (done < size) {
+            writer->torn |= done > 0 && text[done - 1] != '\n';
+            lost += count_lines(text + done, size - done);
+        }
+        text += size;
+        len -= size;
+    }
+    return lost;
+}
+
+/* Writes how many lines were lost. Gives the number still to be written. */
+static uint64_t write_lost_line(struct line_writer *writer, uint64_t lost)
+{
+    char line[LINE_WRITER_LINE_MAX];
+    size_t len = lost == 0 ? 0 : writer->lost_line(line, lost);
+
+    return len == 0 || write_lines(writer, line, len) == 0 ? 0 : lost;
+}
+
+/* Writes the queue, then how many lines had no room in it. */
+static uint64_t write_queue(struct line_writer *writer, uint64_t lost)
+{
+    char *taken;
+    size_t len;
+    uint64_t dropped, failed;
+
+    CHECK(pthread_mutex_lock(&writer->mutex) == 0);
+    taken = writer->queue;
+    len = writer->len;
+    dropped = writer->dropped;
+    writer->queue = writer->writing;
+    writer->writing = taken;
+    writer->len = 0;
+    writer->dropped = 0;
+    CHECK(pthread_mutex_unlock(&writer->mutex) == 0);
+    if (len > 0) {
+        lost = write_lost_line(writer, lost);
+    }
+    failed = write_lines(writer, taken, len);
+    atomic_fetch_add(&writer->lost, failed);
+    return write_lost_line(writer, lost + failed + dropped);
+}
+
+static void *run(void *arg)
+{
+    struct line_writer *writer = arg;
+    uint64_t lost = 0;
+
+    atomic_store(&writer->tid, portable_gettid());
+    for (;;) {
+        struct timespec until = clock_after(LOOK_MS);
+        uint64_t asked;
+
+        /* an early or late wake-up does no harm */
+        (void)portable_sem_wait_until(&writer->wake, &until);
+        if (writer->turn != NULL) {
+            writer->turn();
+        }
+        asked = atomic_load(&writer->asked);
+        if (atomic_exchange(&writer->reopen, false)) {
+            open_again(writer);
+        }
+        lost = write_queue(writer, lost);
+        if (atomic_load(&writer->last_len) > 0) {
+            (void)write_all(writer, writer->last,
+                            atomic_exchange(&writer->last_len, 0));
+        }
+        atomic_store(&writer->done, asked);
+    }
+    return NULL;
+}
+
+int line_writer_start(struct line_writer *writer)
+{
+    pthread_t thread;
+
+    if (writer->file != NULL && open_file(writer) != 0) {
+        return -1;
+    }
+    CHECK(pthread_mutex_init(&writer->mutex, NULL) == 0);
+    atomic_flag_clear(&writer->has_last);
+    writer->queue = mem_alloc(QUEUE_SIZE);
+    writer->writing = mem_alloc(QUEUE_SIZE);
+    CHECK(sem_init(&writer->wake, 0, 0) == 0);
+    atomic_store(&writer->started, true);
+    thread_start(&thread, run, writer);
+    CHECK(pthread_detach(thread) == 0); /* it may block in write() for ever */
+    return 0;
+}
+
+/* After one dropped line all are dropped until the thread has taken the queue:
+ * so the count stands where lines are missing. */
+void line_writer_put(struct line_writer *writer, struct slice lines)
+{
+    bool wake;
+
+    if (lines.len == 0) {
+        return;
+    }
+    CHECK(pthread_mutex_lock(&writer->mutex) == 0);
+    wake = writer->len == 0;
+    if (writer->dropped > 0 || lines.len > QUEUE_SIZE - writer->len) {
+        uint64_t count = count_lines((const char *)lines.ptr, lines.len);
+
+        writer->dropped += count;
+        atomic_fetch_add(&writer->lost, count);
+    } else {
+        memcpy(writer->queue + writer->len, lines.ptr, lines.len);
+        writer->len += lines.len;
+    }
+    CHECK(pthread_mutex_unlock(&writer->mutex) == 0);
+    if (wake) {
+        CHECK(sem_post(&writer->wake) == 0);
+    }
+}
+
+void line_writer_reopen(struct line_writer *writer)
+{
+    atomic_store(&writer->reopen, true);
+    (void)sem_post(&writer->wake); /* it cannot fail */
+}
+
+uint64_t line_writer_lost(const struct line_writer *writer)
+{
+    return atomic_load(&writer->lost);
+}
+
+static int64_t now_ms(void)
+{
+    struct timespec now;
+
+    (void)clock_gettime(CLOCK_MONOTONIC, &now); /* it cannot fail */
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* Calls only what a signal handler may call. */
+void line_writer_last(struct line_writer *writer, const char *text, size_t len)
+{
+    static const struct timespec some = {0, 1000000};
+    uint64_t progress = atomic_load(&writer->progress);
+    int64_t until_ms = now_ms() + LAST_MS;
+    uint64_t round;
+
+    if (!atomic_load(&writer->started) ||
+        atomic_load(&writer->tid) == portable_gettid()) {
+        (void)!write(writer->fd, text, len); /* no thread does */
+        return;
+    }
+    if (len > 0 && !atomic_flag_test_and_set(&writer->has_last)) {
+        writer->last = text;
+        atomic_store(&writer->last_len, len);
+    }
+    round = atomic_fetch_add(&writer->asked, 1) + 1;
+    (void)sem_post(&writer->wake); /* it cannot fail */
+    while (atomic_load(&writer->done) < round && now_ms() < until_ms) {
+        (void)nanosleep(&some, NULL); /* shorter is fine, too */
+        if (atomic_load(&writer->progress) != progress) {
+            progress = atomic_load(&writer->progress);
+            until_ms = now_ms() + LAST_MS;
+        }
+    }
+}

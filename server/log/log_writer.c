@@ -1,0 +1,104 @@
+/* The log's lines go to standard error, or to a file in its place. */
+#include "server/log/log_writer.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "server/log/journal.h"
+#include "server/log/line_writer.h"
+
+#define LAST_TEXT_MAX 20000 /* enough for a backtrace */
+
+static bool to_journal; /* set before other threads start */
+
+static size_t lost_line(char *text, uint64_t lines)
+{
+    struct log_line line;
+    size_t prefix = to_journal ? JOURNAL_PREFIX_LEN : 0;
+
+    log_begin(&line, LOG_WARN, "log_lines_lost");
+    log_int(&line, "lines", (int64_t)lines);
+    if (line.len == 0) { /* warnings are off */
+        return 0;
+    }
+    line.text[line.len++] = '\n';
+    memcpy(text, JOURNAL_WARNING, prefix);
+    memcpy(text + prefix, line.text, line.len);
+    return prefix + line.len;
+}
+
+/* One writer, as base/log.h has one sink. */
+static struct line_writer writer = {.fd = STDERR_FILENO,
+                                    .lost_line = lost_line,
+                                    .turn = log_sweep,
+                                    .what = "log",
+                                    .failed = "log_not_reopened"};
+
+void log_writer_put(struct slice lines)
+{
+    struct buf marked = {0};
+
+    if (to_journal) {
+        journal_append(lines, &marked);
+        lines = buf_bytes(&marked);
+    }
+    line_writer_put(&writer, lines);
+    buf_finish(&marked);
+}
+
+static void take_line(void *arg, struct slice line)
+{
+    (void)arg;
+    log_writer_put(line);
+}
+
+void log_writer_last(const char *text, size_t len)
+{
+    static atomic_flag used = ATOMIC_FLAG_INIT;
+    static char marked[LAST_TEXT_MAX] = JOURNAL_ERROR;
+
+    /* The text reports a crash, so the heap must not be used. */
+    if (to_journal && len > 0 && !atomic_flag_test_and_set(&used)) {
+        len = min_size(len, sizeof(marked) - JOURNAL_PREFIX_LEN);
+        memcpy(marked + JOURNAL_PREFIX_LEN, text, len);
+        text = marked;
+        len += JOURNAL_PREFIX_LEN;
+    }
+    line_writer_last(&writer, text, len);
+}
+
+static void flush(void *arg)
+{
+    (void)arg;
+    log_writer_last(NULL, 0);
+}
+
+int log_writer_start(const char *file)
+{
+    char *copy = file != NULL ? mem_copy_text(file) : NULL;
+
+    writer.file = copy;
+    to_journal = file == NULL && journal_reads(STDERR_FILENO);
+    if (line_writer_start(&writer) != 0) {
+        int err = errno;
+
+        mem_free(copy);
+        writer.file = NULL;
+        errno = err;
+        return -1;
+    }
+    log_limit_lines();
+    log_set_sink(take_line, NULL);
+    log_set_flush(flush);
+    check_set_writer(log_writer_last);
+    return 0;
+}
+
+void log_writer_reopen(void)
+{
+    line_writer_reopen(&writer);
+}

@@ -1,0 +1,55 @@
+/* Opens the data as a start would, and writes them by store/. */
+#include "server/maintenance/downgrade.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "server/import/as_owner.h"
+#include "server/import/fences.h"
+#include "server/config/config.h"
+#include "store/old/downgrade.h"
+#include "store/store.h"
+
+int downgrade_run(const struct config *config)
+{
+    const struct store_options options = {
+        .data_dir = config->data_dir,
+        .log_dir = config->log_dir,
+        .segment_size = config->segment_size,
+        .reserve_size = config->disk_reserve,
+        .sync = true,
+        .server_id = config->ensemble ? config->my_id : 0,
+    };
+    char error[512] = "the dataDir has no data";
+    struct store *store = NULL;
+    uint32_t format = 0;
+    int err = ERR_NOT_FOUND;
+
+    as_owner_begin(config->data_dir);
+    if (store_is_in(config->data_dir)) {
+        /* First: to read the data afterwards would upgrade them again. */
+        import_print_fences_of(&(struct import_place){config->data_dir,
+                                                      config->log_dir,
+                                                      options.server_id},
+                               "the older corrald");
+        err = store_open(&options, &store, error, sizeof(error));
+    }
+    if (err == 0) {
+        err = store_downgrade(store, &format);
+        (void)snprintf(error, sizeof(error), "%s", store_failure(store));
+    }
+    store_close(store);
+    as_owner_end();
+    if (err != 0) {
+        (void)fprintf(stderr, "corrald: no way back: %s\n", error);
+        return EXIT_FAILURE;
+    }
+    (void)printf("%s is in disk format %" PRIu32
+                 " again: the older corrald may start now%s.\n",
+                 config->data_dir, format,
+                 format == 1 ? ""
+                             : ",\nif it is one that can change the members");
+    return EXIT_SUCCESS;
+}

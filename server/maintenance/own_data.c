@@ -1,0 +1,79 @@
+/* Moves a server's data away, so that it takes those of the others. */
+#include "server/maintenance/own_data.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "server/import/as_owner.h"
+#include "server/import/corral_data.h"
+#include "server/config/config.h"
+#include "server/maintenance/zookeeper_data.h"
+#include "store/store.h"
+
+int own_data_leave(const struct store_options *options, struct store **store,
+                   char *error, size_t error_size)
+{
+    int err;
+
+    if (!store_durable(*store)->alone) {
+        return 0;
+    }
+    if (corral_data_is_used(*store, options->data_dir)) {
+        log_event(LOG_WARN, "own_data",
+                  "reason=\"the data are of the time before this server had "
+                  "others beside it: 'corrald --new-ensemble' begins the "
+                  "ensemble with them, 'corrald --set-aside' lets it take a "
+                  "copy of the others'\"");
+        return 0;
+    }
+    store_close(*store);
+    *store = NULL;
+    err = store_move_away(options, NULL, error, error_size);
+    if (err != 0) {
+        return err;
+    }
+    log_event(LOG_INFO, "own_data_left",
+              "reason=\"there were no znodes in them before this server became "
+              "a member\"");
+    return store_open(options, store, error, error_size);
+}
+
+static int fail(const char *why)
+{
+    (void)fprintf(stderr, "corrald: nothing is set aside: %s\n", why);
+    return EXIT_FAILURE;
+}
+
+int own_data_set_aside(const struct config *config)
+{
+    const struct store_options options = {
+        .data_dir = config->data_dir, .log_dir = config->log_dir, .sync = true};
+    char error[512] = "";
+    uint64_t number;
+    int err;
+
+    if (!config_has_others(config)) {
+        return fail("the zoo.cfg names no other servers to take a copy from");
+    }
+    if (!store_is_in(config->data_dir) && !store_is_in(config->log_dir)) {
+        return fail("there are no data");
+    }
+    as_owner_begin(config->data_dir);
+    err = zookeeper_data_give_up(config->data_dir);
+    if (err == 0) {
+        err = store_move_away(&options, &number, error, sizeof(error));
+    }
+    as_owner_end();
+    if (err != 0) {
+        return fail(error[0] != '\0' ? error : err_text(err));
+    }
+    (void)printf("The data are in %s/left.%" PRIu64 " now.\nStart corrald as "
+                 "ever: it takes a copy from the other servers, which have to "
+                 "be a\nquorum without it. If the disk has no room for both, "
+                 "remove left.%" PRIu64 " before.\n",
+                 config->data_dir, number, number);
+    return EXIT_SUCCESS;
+}

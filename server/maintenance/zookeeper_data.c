@@ -1,0 +1,238 @@
+/* Finds ZooKeeper's data in directories without Corral's, and half imports. */
+#include "server/maintenance/zookeeper_data.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "server/import/import.h"
+#include "server/process/operator.h"
+#include "store/store.h"
+
+#define GIVEN_UP "zookeeper.old"
+
+static bool begins(const char *name, const char *prefix)
+{
+    return strncmp(name, prefix, strlen(prefix)) == 0;
+}
+
+/* True: text is a hexadecimal zxid, then one of ends. */
+static bool is_zxid(const char *text, const char *const *ends)
+{
+    size_t digits = strspn(text, "0123456789abcdefABCDEF");
+
+    for (; digits > 0 && *ends != NULL; ends++) {
+        if (strcmp(text + digits, *ends) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ZooKeeper's logs and snapshots begin with a magic number. A file that we may
+ * not read counts, too: ZooKeeper often runs as its own user. */
+static bool has_magic(const char *path, const char *magic)
+{
+    FILE *file = fopen(path, "re");
+    char start[4];
+    bool same;
+
+    if (file == NULL) {
+        return true;
+    }
+    same = fread(start, 1, sizeof(start), file) == sizeof(start) &&
+           memcmp(start, magic, sizeof(start)) == 0;
+    (void)fclose(file); /* read only */
+    return same;
+}
+
+static const char *const plain[] = {"", NULL};
+
+static bool is_zookeepers(const char *path, const char *name)
+{
+    static const char *const compressed[] = {".gz", ".snappy", NULL};
+
+    if (begins(name, "log.")) {
+        return is_zxid(name + 4, plain) && has_magic(path, "ZKLG");
+    }
+    return begins(name, "snapshot.") &&
+           (is_zxid(name + 9, compressed) ||
+            (is_zxid(name + 9, plain) && has_magic(path, "ZKSN")));
+}
+
+/* When these data were given up; 0: never. */
+static time_t given_up(const char *data_dir)
+{
+    char *path = text_printf("%s/" GIVEN_UP, data_dir);
+    struct stat status;
+    time_t when = stat(path, &status) == 0 ? status.st_mtime : 0;
+
+    mem_free(path);
+    return when;
+}
+
+static bool is_newer(const char *path, time_t when)
+{
+    struct stat status;
+
+    return stat(path, &status) != 0 || status.st_mtime > when;
+}
+
+struct search {
+    time_t newer_than;
+    bool used; /* leaves out what ZooKeeper writes before its first client */
+};
+
+/* True: path names the first of ZooKeeper's files there. */
+static bool find_in_directory(const char *directory, struct search search,
+                              struct buf *path)
+{
+    DIR *dir = opendir(directory);
+    const struct dirent *entry;
+    bool found = false;
+
+    if (dir == NULL) {
+        return false;
+    }
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread reads this dir */
+    while (!found && (entry = readdir(dir)) != NULL) {
+        buf_clear(path);
+        buf_printf(path, "%s/%s", directory, entry->d_name);
+        found = is_zookeepers(buf_text(path), entry->d_name) &&
+                is_newer(buf_text(path), search.newer_than) &&
+                !(search.used && strcmp(entry->d_name, "snapshot.0") == 0);
+    }
+    (void)closedir(dir);
+    return found;
+}
+
+static bool find(const char *directory, struct search search, struct buf *path)
+{
+    char *below = text_printf("%s/version-2", directory);
+    bool found = find_in_directory(directory, search, path) ||
+                 find_in_directory(below, search, path);
+
+    mem_free(below);
+    return found;
+}
+
+bool zookeeper_data_find(const char *data_dir, const char *log_dir,
+                         struct buf *what)
+{
+    const struct search search = {.newer_than = given_up(data_dir)};
+    struct buf path = {0};
+    bool found = false;
+
+    if (import_was_interrupted(data_dir)) {
+        buf_printf(what,
+                   "an import into %.255s was interrupted: run 'corrald "
+                   "--import' again, or remove %.255s/" IMPORT_DIR
+                   " to begin with an empty tree",
+                   data_dir, data_dir);
+        found = true;
+    } else if (!store_is_in(data_dir) && !store_is_in(log_dir) &&
+               (find(data_dir, search, &path) ||
+                find(log_dir, search, &path))) {
+        buf_printf(what,
+                   "%.255s is ZooKeeper's, and there are no data of Corral's "
+                   "own: clients would see an empty tree. To take ZooKeeper's "
+                   "data over, stop it and run 'corrald --import %.255s' with "
+                   "this zoo.cfg. To begin with an empty tree, move "
+                   "ZooKeeper's files away",
+                   buf_text(&path), data_dir);
+        found = true;
+    }
+    buf_finish(&path);
+    return found;
+}
+
+int zookeeper_data_give_up(const char *data_dir)
+{
+    char *path = text_printf("%s/" GIVEN_UP, data_dir);
+    FILE *file;
+    int err = 0;
+
+    (void)unlink(path); /* for another time */
+    file = fopen(path, "we");
+    if (file == NULL || fclose(file) != 0) {
+        err = ERR_IO;
+    }
+    mem_free(path);
+    return err;
+}
+
+bool zookeeper_data_is_new(const char *data_dir, const char *log_dir)
+{
+    char *ours = text_printf("%s/" OPERATOR_FILE, data_dir);
+    struct buf what = {0};
+    bool new = access(ours, F_OK) != 0 &&
+               zookeeper_data_find(data_dir, log_dir, &what);
+
+    buf_finish(&what);
+    mem_free(ours);
+    return new;
+}
+
+/* When a server of ours last wrote there; 0: never. */
+static time_t last_written(const char *data_dir, const char *log_dir)
+{
+    char *path = text_printf("%s/lock", data_dir);
+    struct stat status;
+    time_t last = stat(path, &status) == 0 ? status.st_mtime : 0;
+    DIR *dir = last != 0 ? opendir(log_dir) : NULL;
+    const struct dirent *entry;
+
+    mem_free(path);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread reads this dir */
+    while (dir != NULL && (entry = readdir(dir)) != NULL) {
+        path = text_printf("%s/%s", log_dir, entry->d_name);
+        if (begins(entry->d_name, "log.") &&
+            !is_zookeepers(path, entry->d_name) && is_newer(path, last) &&
+            stat(path, &status) == 0) {
+            last = status.st_mtime;
+        }
+        mem_free(path);
+    }
+    if (dir != NULL) {
+        (void)closedir(dir);
+    }
+    return last;
+}
+
+bool zookeeper_data_is_newer(const char *data_dir, const char *log_dir,
+                             struct buf *what)
+{
+    const struct search search = {.newer_than =
+                                      last_written(data_dir, log_dir)};
+    struct buf path = {0};
+    bool newer = search.newer_than != 0 && (find(data_dir, search, &path) ||
+                                            find(log_dir, search, &path));
+
+    if (newer) {
+        buf_printf(
+            what,
+            "%.255s is newer than Corral's data: ZooKeeper has run here "
+            "since. To take its data over, move everything but version-2 "
+            "and myid out of %.255s and %.255s. To go on with Corral's, "
+            "move version-2 away",
+            buf_text(&path), data_dir, log_dir);
+    }
+    buf_finish(&path);
+    return newer;
+}
+
+bool zookeeper_data_is_used(const char *data_dir, const char *log_dir)
+{
+    const struct search search = {.used = true};
+    struct buf path = {0};
+    bool used = find(data_dir, search, &path) || find(log_dir, search, &path);
+
+    buf_finish(&path);
+    return used;
+}

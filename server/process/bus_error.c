@@ -1,0 +1,133 @@
+/* Ends the process with a clear line when a mapped file cannot be read, unless
+ * it is one of the history's. */
+#include "server/process/bus_error.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "server/history/history.h"
+#include "server/log/log_writer.h"
+
+/* All of this runs in a signal handler: no allocation, no stdio. */
+
+#define PATH_SIZE 1024
+
+/* A line of /proc/self/maps, parsed byte by byte: begin-end rwxp offset dev
+ * inode path */
+struct mapping {
+    uint64_t begin, end;
+    int field; /* 0: begin, 1: end, 2: what is skipped, 3: the path */
+    char path[PATH_SIZE];
+    size_t len;
+};
+
+static void put_digit(uint64_t *number, char c)
+{
+    *number = *number * 16 + (uint64_t)(c <= '9' ? c - '0' : c - 'a' + 10);
+}
+
+static void put_char(struct mapping *at, char c)
+{
+    if (at->field == 0 && c != '-') {
+        put_digit(&at->begin, c);
+    } else if (at->field == 1 && c != ' ') {
+        put_digit(&at->end, c);
+    } else if (at->field < 2 || (at->field == 2 && c == '/')) {
+        at->field++;
+    }
+    /* The log line quotes the path: no quote may end it. */
+    if (at->field == 3 && at->len < PATH_SIZE - 1) {
+        at->path[at->len++] = '?';
+        if (c >= ' ' && c < 0x7f && c != '"' && c != '\\') {
+            at->path[at->len - 1] = c;
+        }
+    }
+}
+
+static bool search_maps(int fd, uint64_t address, struct mapping *found)
+{
+    char text[1024];
+    ssize_t len;
+
+    memset(found, 0, sizeof(*found));
+    while ((len = read(fd, text, sizeof(text))) > 0) {
+        for (ssize_t i = 0; i < len; i++) {
+            if (text[i] != '\n') {
+                put_char(found, text[i]);
+            } else if (found->begin <= address && address < found->end) {
+                return found->len > 0;
+            } else {
+                memset(found, 0, sizeof(*found));
+            }
+        }
+    }
+    return false;
+}
+
+/* Finds the file mapped at this address. */
+static bool find_file(uint64_t address, struct mapping *found)
+{
+    int fd = open("/proc/self/maps", O_RDONLY | O_CLOEXEC);
+    bool is_file = fd >= 0 && search_maps(fd, address, found);
+
+    if (fd >= 0) {
+        (void)close(fd); /* only read */
+    }
+    return is_file;
+}
+
+static bool put_zeros(char *address)
+{
+    size_t page = (size_t)getpagesize();
+
+    return mmap(address - (uintptr_t)address % page, page, PROT_READ,
+                MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) != MAP_FAILED;
+}
+
+static void append(char *text, size_t *len, const char *more)
+{
+    for (size_t i = 0; more[i] != '\0'; i++) {
+        text[(*len)++] = more[i];
+    }
+}
+
+static void on_bus_error(int number, siginfo_t *info, void *context)
+{
+    static char text[PATH_SIZE + 256];
+    struct mapping mapping;
+    int error = errno;
+    size_t len = 0;
+
+    (void)context;
+    if (info->si_code <= 0 ||
+        !find_file((uint64_t)(uintptr_t)info->si_addr, &mapping)) {
+        (void)signal(number, SIG_DFL); /* sent by another process, or a bug */
+        (void)raise(number);
+        return;
+    }
+    if (history_bears_bus_error(mapping.path) && put_zeros(info->si_addr)) {
+        errno = error;
+        return;
+    }
+    append(text, &len, "level=error event=disk_failed reason=\"read ");
+    append(text, &len, mapping.path);
+    append(text, &len, ": the disk does not give it, or it was cut short\"\n");
+    log_writer_last(text, len);
+    _exit(EXIT_FAILURE);
+}
+
+void bus_error_install(void)
+{
+    struct sigaction take = {.sa_sigaction = on_bus_error,
+                             .sa_flags = SA_SIGINFO};
+
+    CHECK(sigaction(SIGBUS, &take, NULL) == 0);
+}

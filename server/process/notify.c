@@ -1,0 +1,171 @@
+/* Datagrams to the service manager.
+ *
+ * The protocol is one datagram of text, and promised to stay; libsystemd would
+ * bring a compressor or two and a cipher library into the process for it. */
+#include "server/process/notify.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <pthread.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include "base/check.h"
+#include "base/log.h"
+
+/* Between two loops the data are read again, without a watchdog. */
+#define UNWATCHED_S 3600
+
+/* Set once, before threads start. */
+static struct {
+    int fd; /* 0: there is no service manager */
+    socklen_t address_size;
+    struct sockaddr_un address;
+    uint64_t watchdog_us; /* the manager ends a server that is silent for
+                             longer; 0: never */
+} manager;
+
+/* Messages that the manager had no room for, the oldest first: one of each
+ * kind, which are STATUS, READY, RELOADING, STOPPING and WATCHDOG_USEC. */
+enum { UNSENT_MAX = 5, TEXT_SIZE = 480 };
+static struct {
+    pthread_mutex_t mutex;
+    unsigned count;
+    char texts[UNSENT_MAX][TEXT_SIZE];
+} unsent = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+
+void notify_find(void)
+{
+    /* NOLINTBEGIN(concurrency-mt-unsafe): there is one thread yet */
+    const char *path = getenv("NOTIFY_SOCKET");
+    const char *watchdog_us = getenv("WATCHDOG_USEC");
+    /* NOLINTEND(concurrency-mt-unsafe) */
+    size_t len = path != NULL ? strlen(path) : 0;
+
+    if (len == 0) {
+        return;
+    }
+    if ((path[0] != '/' && path[0] != '@') ||
+        len >= sizeof(manager.address.sun_path)) {
+        struct log_line line;
+
+        log_begin(&line, LOG_WARN, "notify_socket_bad");
+        log_text(&line, "path", path);
+        log_end(&line);
+        return;
+    }
+    manager.address.sun_family = AF_UNIX;
+    memcpy(manager.address.sun_path, path, len);
+    if (path[0] == '@') { /* an abstract name: no file */
+        manager.address.sun_path[0] = '\0';
+    }
+    manager.address_size =
+        (socklen_t)(offsetof(struct sockaddr_un, sun_path) + len);
+    manager.fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (manager.fd < 0) {
+        manager.fd = 0;
+    }
+    if (watchdog_us != NULL) {
+        manager.watchdog_us = strtoull(watchdog_us, NULL, 10);
+    }
+}
+
+bool notify_wanted(void)
+{
+    return manager.fd != 0;
+}
+
+/* False: the manager has to read other messages first. */
+static bool send_now(const char *text)
+{
+    return sendto(manager.fd, text, strlen(text), MSG_NOSIGNAL,
+                  (const struct sockaddr *)&manager.address,
+                  manager.address_size) >= 0 ||
+           (errno != EAGAIN && errno != ENOBUFS);
+}
+
+static void remove_unsent(unsigned i)
+{
+    unsent.count--;
+    memmove(unsent.texts[i], unsent.texts[i + 1],
+            (unsent.count - i) * sizeof(unsent.texts[0]));
+}
+
+static void send_unsent(void)
+{
+    while (unsent.count > 0 && send_now(unsent.texts[0])) {
+        remove_unsent(0);
+    }
+}
+
+/* Replaces an earlier one of its kind, which is outdated. */
+static void keep(const char *text)
+{
+    size_t kind = strcspn(text, "=") + 1;
+
+    for (unsigned i = 0; i < unsent.count; i++) {
+        if (strncmp(unsent.texts[i], text, kind) == 0) {
+            remove_unsent(i);
+            break;
+        }
+    }
+    CHECK(unsent.count < UNSENT_MAX);
+    (void)snprintf(unsent.texts[unsent.count++], TEXT_SIZE, "%s", text);
+}
+
+void notify_again(void)
+{
+    CHECK(pthread_mutex_lock(&unsent.mutex) == 0);
+    send_unsent();
+    CHECK(pthread_mutex_unlock(&unsent.mutex) == 0);
+}
+
+void notify(const char *text)
+{
+    if (manager.fd == 0) {
+        return;
+    }
+    CHECK(pthread_mutex_lock(&unsent.mutex) == 0);
+    send_unsent();
+    if (unsent.count > 0 || !send_now(text)) {
+        keep(text);
+    }
+    CHECK(pthread_mutex_unlock(&unsent.mutex) == 0);
+}
+
+/* ---- the watchdog ---- */
+
+static void set_watchdog(uint64_t us)
+{
+    char text[48];
+
+    (void)snprintf(text, sizeof(text), "WATCHDOG_USEC=%" PRIu64, us);
+    if (manager.watchdog_us != 0) {
+        notify(text);
+    }
+}
+
+void notify_watch(int64_t period_ms)
+{
+    uint64_t least_us = (uint64_t)period_ms * 4000;
+
+    set_watchdog(manager.watchdog_us > least_us ? manager.watchdog_us
+                                                : least_us);
+}
+
+void notify_alive(void)
+{
+    if (manager.watchdog_us != 0) {
+        (void)send_now(
+            "WATCHDOG=1"); /* a lost one does no harm: the next follows soon */
+    }
+}
+
+void notify_unwatch(void)
+{
+    set_watchdog(UNWATCHED_S * UINT64_C(1000000));
+}

@@ -1,0 +1,38 @@
+/* Reads the file of the oracle. */
+#include "server/process/oracle.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "base/text_file.h"
+
+#define ASK_MS 1000
+
+bool oracle_ask(struct oracle *oracle, const char *path, int64_t now_ms)
+{
+    bool before = oracle->yes;
+    struct buf text = {0};
+    uint8_t bytes[16];
+    const char *why;
+    ssize_t len = 0;
+    int fd;
+
+    if (path == NULL || now_ms - oracle->asked_ms < ASK_MS) {
+        return oracle->yes;
+    }
+    oracle->asked_ms = now_ms;
+    fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd >= 0) {
+        len = read(fd, bytes, sizeof(bytes));
+        (void)close(fd); /* only read */
+    }
+    (void)text_decode(slice_make(bytes, len > 0 ? (size_t)len : 0), &text,
+                      &why); /* a missing file means no */
+    oracle->yes = text.len > 0 && text.data[0] == '1';
+    buf_finish(&text);
+    if (oracle->yes != before) {
+        log_event(LOG_WARN, "oracle", "alone=%s", oracle->yes ? "yes" : "no");
+    }
+    return oracle->yes;
+}

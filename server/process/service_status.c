@@ -1,0 +1,102 @@
+/* Reports this server's role to the service manager, and if it is ready. */
+#include "server/process/service_status.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "proto/server_id.h"
+#include "replica/inspect.h"
+#include "server/process/notify.h"
+
+#define LOOK_MS 500
+/* Longer than an election among servers that are there takes. */
+#define WAIT_MS 3000
+
+static void describe(const struct inspect_server *server, const char *why,
+                     bool migrates, char *text, size_t size)
+{
+    if (migrates) {
+        (void)snprintf(text, size, "moving in from ZooKeeper: %s",
+                       server->serving ? "follows its leader" : server->phase);
+    } else if (!server->serving) {
+        (void)snprintf(text, size, "%s%s",
+                       server->read_only ? "read-only, waiting: " : "waiting: ",
+                       why[0] != '\0' ? why : server->phase);
+    } else if (server->standalone) {
+        (void)snprintf(text, size, "standalone");
+    } else if (server->role == ZAB_LEADING) {
+        (void)snprintf(text, size, "leader");
+    } else {
+        (void)snprintf(text, size, "%s of server %" PRIu64,
+                       server->role == ZAB_OBSERVING ? "observer" : "follower",
+                       server_number(server->leader_id));
+    }
+}
+
+/* A server that loads its data or copies a leader's is busy, and does not
+ * wait. */
+static bool waits_for_others(const struct inspect_server *server)
+{
+    return strcmp(server->phase, "election") == 0 ||
+           strcmp(server->phase, "discovery") == 0 ||
+           strcmp(server->phase, "sync") == 0;
+}
+
+void service_status_update(struct service_status *known,
+                           const struct replica *replica,
+                           const struct net_peer *peers, bool migrates,
+                           int64_t now_ms)
+{
+    char why[WAITING_SIZE];
+    struct inspect_server server;
+    char status[sizeof(known->text)];
+    char text[sizeof(status) + 32];
+
+    if (!notify_wanted()) {
+        return;
+    }
+    notify_again();
+    if (known->ready && now_ms < known->looked_ms + LOOK_MS) {
+        return;
+    }
+    known->looked_ms = now_ms;
+    inspect_server(replica, &server);
+    if (!waits_for_others(&server)) {
+        known->waits_since_ms = 0;
+    } else if (known->waits_since_ms == 0) {
+        known->waits_since_ms = now_ms;
+    }
+    if (!known->ready && (server.serving || migrates ||
+                          (known->waits_since_ms != 0 &&
+                           now_ms >= known->waits_since_ms + WAIT_MS))) {
+        known->ready = true;
+        notify("READY=1");
+    }
+    waiting_why(replica, peers, why);
+    describe(&server, why, migrates, status, sizeof(status));
+    if (strcmp(status, known->text) != 0) {
+        memcpy(known->text, status, sizeof(status));
+        (void)snprintf(text, sizeof(text), "STATUS=%s", status);
+        notify(text);
+    }
+}
+
+void service_status_reloading(const struct service_status *known)
+{
+    char text[80];
+
+    (void)snprintf(text, sizeof(text), "RELOADING=1\nMONOTONIC_USEC=%" PRId64,
+                   clock_monotonic_us());
+    if (known->ready) {
+        notify(text);
+    }
+}
+
+void service_status_reloaded(const struct service_status *known)
+{
+    if (known->ready) {
+        notify("READY=1");
+    }
+}

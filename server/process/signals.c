@@ -1,0 +1,122 @@
+/* What each signal does. */
+#include "server/process/signals.h"
+
+#include <event2/event.h>
+#include <event2/event_struct.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "server/log/audit.h"
+#include "server/process/bus_error.h"
+#include "server/log/log_writer.h"
+#include "server/loop.h"
+
+/* Other servers reload, report or ignore these: ending by one of them would be
+ * an accident. */
+static const int harmless[] = {SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
+static const int ends[] = {SIGTERM, SIGINT};
+
+#define HARMLESS_COUNT (sizeof(harmless) / sizeof(harmless[0]))
+#define ENDS_COUNT (sizeof(ends) / sizeof(ends[0]))
+
+struct signals {
+    struct loop *loop;
+    struct event events[HARMLESS_COUNT + ENDS_COUNT];
+};
+
+/* Before the loop runs: a start can be interrupted at any point, like by a
+ * crash. */
+static void end_at_once(int signal)
+{
+    (void)signal;
+    log_writer_last(NULL, 0);
+    _exit(EXIT_SUCCESS);
+}
+
+static void set_harmless(int how)
+{
+    sigset_t set;
+
+    CHECK(sigemptyset(&set) == 0);
+    for (size_t i = 0; i < HARMLESS_COUNT; i++) {
+        CHECK(sigaddset(&set, harmless[i]) == 0);
+    }
+    CHECK(pthread_sigmask(how, &set, NULL) == 0);
+}
+
+void signals_prepare(void)
+{
+    /* SIGPIPE, SIGXFSZ: write() reports the error. SIGTTOU: a terminal would
+     * stop background processes that write. SIGCHLD: as process 1 of a
+     * container we get orphans, which the kernel removes when it is ignored. */
+    static const int ignored[] = {SIGPIPE, SIGXFSZ, SIGTTOU, SIGCHLD};
+    struct sigaction ignore = {.sa_handler = SIG_IGN};
+    struct sigaction end = {.sa_handler = end_at_once};
+
+    for (size_t i = 0; i < sizeof(ignored) / sizeof(ignored[0]); i++) {
+        CHECK(sigaction(ignored[i], &ignore, NULL) == 0);
+    }
+    for (size_t i = 0; i < ENDS_COUNT; i++) {
+        CHECK(sigaction(ends[i], &end, NULL) == 0);
+    }
+    while (waitpid(-1, NULL, WNOHANG) > 0) {
+        /* children of the shell that became corrald by exec */
+    }
+    set_harmless(SIG_BLOCK);
+    bus_error_install();
+}
+
+/* SIGHUP: what a running server can reload. */
+static void reload(struct signals *signals)
+{
+    log_writer_reopen();
+    audit_reopen();
+    loop_reload(signals->loop);
+}
+
+static void on_signal(evutil_socket_t fd, short what, void *arg)
+{
+    struct signals *signals = arg;
+    int signal = (int)fd;
+
+    (void)what;
+    if (signal == SIGTERM || signal == SIGINT) {
+        log_event(LOG_INFO, "stopping", "signal=%d", signal);
+        loop_end(signals->loop);
+    } else if (signal == SIGHUP) {
+        reload(signals);
+    } else {
+        log_event(LOG_INFO, "signal_ignored", "signal=%d", signal);
+    }
+}
+
+struct signals *signals_open(struct event_base *base, struct loop *loop)
+{
+    struct signals *signals = MEM_NEW(struct signals);
+
+    signals->loop = loop;
+    for (size_t i = 0; i < HARMLESS_COUNT + ENDS_COUNT; i++) {
+        int signal =
+            i < HARMLESS_COUNT ? harmless[i] : ends[i - HARMLESS_COUNT];
+
+        CHECK(event_assign(&signals->events[i], base, signal,
+                           EV_SIGNAL | EV_PERSIST, on_signal, signals) == 0);
+        CHECK(event_add(&signals->events[i], NULL) == 0);
+    }
+    set_harmless(SIG_UNBLOCK);
+    return signals;
+}
+
+void signals_close(struct signals *signals)
+{
+    set_harmless(SIG_BLOCK);
+    for (size_t i = 0; i < HARMLESS_COUNT + ENDS_COUNT; i++) {
+        (void)event_del(&signals->events[i]);
+    }
+    mem_free(signals);
+}

@@ -1,0 +1,123 @@
+/* Logs why a member of an ensemble does not serve. */
+#include "server/process/waiting.h"
+
+#include <inttypes.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/line.h"
+#include "base/log.h"
+#include "replica/inspect.h"
+#include "server/peers/peers.h"
+#include "server/view.h"
+
+#define FIRST_MS 1000 /* longer than an election takes */
+#define AGAIN_MS 10000
+#define CHANGED_MS 3000 /* before a changed reason is logged */
+
+void waiting_why(const struct replica *replica, const struct net_peer *peers,
+                 char why[WAITING_SIZE])
+{
+    struct line line = {.text = why, .size = WAITING_SIZE};
+
+    inspect_waiting(replica, why, WAITING_SIZE);
+    line.len = strlen(why);
+    if (line.len > 0) {
+        net_peer_foreign(peers, &line);
+    }
+}
+
+/* Includes the last zxid in the transaction log, so that an operator can tell
+ * which server has the most recent data after the loss of a majority. */
+static void log_reason(struct waiting *waiting, const struct replica *replica,
+                       const char *why, int64_t now_ms)
+{
+    struct inspect_server server;
+    struct log_line line;
+    char zxid[32];
+
+    inspect_server(replica, &server);
+    (void)snprintf(zxid, sizeof(zxid), "0x%" PRIx64, server.zxid_logged);
+    waiting->logged_ms = now_ms;
+    (void)snprintf(waiting->logged, sizeof(waiting->logged), "%s", why);
+    log_begin(&line, LOG_INFO, "waiting");
+    log_text(&line, "why", why);
+    log_int(&line, "ms", now_ms - waiting->since_ms);
+    log_text(&line, "zxid", zxid);
+    log_end(&line);
+}
+
+static void count_elections(struct elections *elections,
+                            const struct replica *replica, int64_t now_ms)
+{
+    uint64_t looks = inspect_looks(replica);
+    struct inspect_server server;
+
+    recent_count_look(&elections->looks, looks, now_ms);
+    recent_count_look(&elections->rejoins, elections->rejoins_total, now_ms);
+    recent_count_look(&elections->leader_changes,
+                      elections->leader_changes_total, now_ms);
+    if (looks == elections->looks_counted) {
+        return;
+    }
+    inspect_server(replica, &server);
+    if (!server.serving || server.role == ZAB_LOOKING) {
+        return;
+    }
+    if (elections->epoch == server.epoch) {
+        elections->rejoins_total++;
+    } else if (elections->epoch != 0) {
+        elections->leader_changes_total++;
+    }
+    elections->epoch = server.epoch;
+    elections->looks_counted = looks;
+}
+
+void waiting_check(struct waiting *waiting, const struct replica *replica,
+                   const struct net_peer *peers, int64_t now_ms)
+{
+    char why[WAITING_SIZE];
+    int64_t age_ms;
+
+    if (!inspect_misses_voters(replica)) {
+        waiting->missing_since_ms = 0;
+    } else if (waiting->missing_since_ms == 0) {
+        waiting->missing_since_ms = now_ms;
+    }
+    count_elections(&waiting->elections, replica, now_ms);
+    waiting_why(replica, peers, why);
+    if (why[0] == '\0') {
+        *waiting = (struct waiting){.elections = waiting->elections};
+        return;
+    }
+    if (waiting->since_ms == 0) {
+        waiting->since_ms = now_ms;
+    }
+    age_ms = now_ms - waiting->logged_ms;
+    if (waiting->logged_ms == 0) {
+        if (now_ms - waiting->since_ms >= FIRST_MS) {
+            log_reason(waiting, replica, why, now_ms);
+        }
+    } else if (age_ms >= AGAIN_MS ||
+               (age_ms >= CHANGED_MS && strcmp(why, waiting->logged) != 0)) {
+        log_reason(waiting, replica, why, now_ms);
+    }
+}
+
+void waiting_view(const struct waiting *waiting, const struct net_peer *peers,
+                  int64_t now_ms, struct loop_view *view)
+{
+    const struct elections *elections = &waiting->elections;
+
+    waiting_why(view->replica, peers, view->waiting);
+    view->looks =
+        recent_count_get(&elections->looks, inspect_looks(view->replica));
+    view->rejoins =
+        recent_count_get(&elections->rejoins, elections->rejoins_total);
+    view->leader_changes = recent_count_get(&elections->leader_changes,
+                                            elections->leader_changes_total);
+    if (waiting->missing_since_ms != 0) {
+        view->voters_missing_ms = now_ms - waiting->missing_since_ms;
+    }
+}

@@ -1,0 +1,232 @@
+/* Finds out whether the loop and its helpers still make progress. */
+#include "server/process/watchdog.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "server/disk.h"
+#include "server/process/notify.h"
+#include "io/thread.h"
+
+#define CHECKS 10              /* checks per limit */
+#define CLIENT_THREADS_MAX 128 /* half of them for TLS handshakes */
+/* A thread that used this percentage of CPU is working, not hung. */
+#define WORK_SHARE 25
+
+/* What a watched thread has done so far. */
+struct progress {
+    uint64_t moves;
+    uint64_t io;     /* reads and writes, in numbers and bytes */
+    uint64_t cpu_us; /* CPU time */
+};
+
+struct watched {
+    const char *name;
+    struct progress seen;
+    int64_t still_ms; /* time without progress while this thread ran */
+};
+
+/* A client thread. */
+struct client {
+    const struct thread_pulse *pulse;
+    struct watched watched;
+};
+
+struct watchdog {
+    struct disk *disk;
+    int64_t limit_ms;
+    bool fatal;
+    pthread_t thread;
+    pthread_mutex_t mutex;
+    pthread_cond_t stop;
+    bool stopping; /* under the mutex */
+    atomic_uint_fast64_t loop_moves, stalls;
+    struct watched loop_watched; /* the thread's own, as the next */
+    struct watched disk_watched[DISK_THREADS_COUNT];
+    struct client clients[CLIENT_THREADS_MAX];
+    atomic_size_t clients_count;
+};
+
+static void report_stall(struct watchdog *watchdog, struct watched *watched)
+{
+    watched->still_ms = 0;
+    (void)atomic_fetch_add(&watchdog->stalls, 1);
+    log_event(watchdog->fatal ? LOG_ERROR : LOG_WARN, "stalled",
+              "what=%s ms=%lld", watched->name, (long long)watchdog->limit_ms);
+    if (watchdog->fatal) {
+        log_flush();
+        abort();
+    }
+}
+
+static void check(struct watchdog *watchdog, struct watched *watched, bool idle,
+                  const struct progress *now)
+{
+    uint64_t work_us = (uint64_t)watchdog->limit_ms * 1000 / WORK_SHARE;
+
+    if (idle || now->moves != watched->seen.moves ||
+        now->io != watched->seen.io ||
+        now->cpu_us >= watched->seen.cpu_us + work_us) {
+        watched->seen = *now;
+        watched->still_ms = 0;
+        return;
+    }
+    watched->still_ms += watchdog->limit_ms / CHECKS;
+    if (watched->still_ms >= watchdog->limit_ms) {
+        report_stall(watchdog, watched);
+    }
+}
+
+/* Reads a small file of /proc about a thread; "" when it cannot be read. */
+static void read_text(int tid, const char *name, char *text, size_t size)
+{
+    char path[64];
+    FILE *file;
+    size_t len = 0;
+
+    (void)snprintf(path, sizeof(path), "/proc/self/task/%d/%s", tid, name);
+    file = fopen(path, "re");
+    if (file != NULL) {
+        len = fread(text, 1, size - 1, file);
+        (void)fclose(file); /* read only */
+    }
+    text[len] = '\0';
+}
+
+static void read_progress(int tid, struct progress *now)
+{
+    char text[512];
+
+    read_text(tid, "schedstat", text, sizeof(text));
+    now->cpu_us = strtoull(text, NULL, 10) / 1000;
+    read_text(tid, "io", text, sizeof(text));
+    for (const char *at = strchr(text, ':'); at != NULL;
+         at = strchr(at + 1, ':')) {
+        now->io += strtoull(at + 1, NULL, 10);
+    }
+}
+
+static void check_disk(struct watchdog *watchdog, enum disk_thread thread)
+{
+    struct disk_pulse pulse;
+    struct progress now = {0};
+
+    disk_pulse(watchdog->disk, thread, &pulse);
+    now.moves = pulse.moves;
+    if (pulse.busy) {
+        read_progress(pulse.tid, &now);
+    }
+    check(watchdog, &watchdog->disk_watched[thread], !pulse.busy, &now);
+}
+
+static void check_all(struct watchdog *watchdog)
+{
+    struct progress loop = {.moves = atomic_load_explicit(
+                                &watchdog->loop_moves, memory_order_relaxed)};
+
+    check(watchdog, &watchdog->loop_watched, false, &loop);
+    for (size_t i = 0; i < atomic_load(&watchdog->clients_count); i++) {
+        struct client *client = &watchdog->clients[i];
+        struct progress now = {.moves = atomic_load(&client->pulse->moves)};
+
+        check(watchdog, &client->watched, false, &now);
+    }
+    if (watchdog->disk != NULL) {
+        check_disk(watchdog, DISK_LOG);
+        check_disk(watchdog, DISK_CHECKPOINT);
+    }
+}
+
+static void *run(void *arg)
+{
+    struct watchdog *watchdog = arg;
+    int64_t period_ms = watchdog->limit_ms / CHECKS;
+    bool stopping = false;
+
+    notify_watch(period_ms);
+    while (!stopping) {
+        struct timespec until = clock_after(period_ms);
+        int err = 0;
+
+        CHECK(pthread_mutex_lock(&watchdog->mutex) == 0);
+        while (!watchdog->stopping && err == 0) {
+            err = pthread_cond_timedwait(&watchdog->stop, &watchdog->mutex,
+                                         &until);
+            CHECK(err == 0 || err == ETIMEDOUT);
+        }
+        stopping = watchdog->stopping;
+        CHECK(pthread_mutex_unlock(&watchdog->mutex) == 0);
+        if (!stopping) {
+            check_all(watchdog);
+            notify_alive();
+        }
+    }
+    notify_unwatch();
+    return NULL;
+}
+
+struct watchdog *watchdog_start(struct disk *disk, int64_t limit_ms, bool fatal)
+{
+    struct watchdog *watchdog = MEM_NEW(struct watchdog);
+
+    CHECK(limit_ms >= CHECKS);
+    watchdog->disk = disk;
+    watchdog->limit_ms = limit_ms;
+    watchdog->fatal = fatal;
+    watchdog->loop_watched.name = "loop";
+    watchdog->disk_watched[DISK_LOG].name = "disk";
+    watchdog->disk_watched[DISK_CHECKPOINT].name = "checkpoint";
+    CHECK(pthread_mutex_init(&watchdog->mutex, NULL) == 0);
+    CHECK(portable_cond_init_monotonic(&watchdog->stop) == 0);
+    thread_start(&watchdog->thread, run, watchdog);
+    return watchdog;
+}
+
+void watchdog_stop(struct watchdog *watchdog)
+{
+    if (watchdog == NULL) {
+        return;
+    }
+    CHECK(pthread_mutex_lock(&watchdog->mutex) == 0);
+    watchdog->stopping = true;
+    CHECK(pthread_cond_signal(&watchdog->stop) == 0);
+    CHECK(pthread_mutex_unlock(&watchdog->mutex) == 0);
+    CHECK(pthread_join(watchdog->thread, NULL) == 0);
+    CHECK(pthread_cond_destroy(&watchdog->stop) == 0);
+    CHECK(pthread_mutex_destroy(&watchdog->mutex) == 0);
+    mem_free(watchdog);
+}
+
+void watchdog_watch(struct watchdog *watchdog, const struct thread_pulse *pulse)
+{
+    size_t count = atomic_load(&watchdog->clients_count);
+
+    CHECK(count < CLIENT_THREADS_MAX);
+    watchdog->clients[count].pulse = pulse;
+    watchdog->clients[count].watched.name = "clients";
+    atomic_store(&watchdog->clients_count, count + 1);
+}
+
+void watchdog_loop_moved(struct watchdog *watchdog)
+{
+    if (watchdog != NULL) {
+        atomic_fetch_add_explicit(&watchdog->loop_moves, 1,
+                                  memory_order_relaxed);
+    }
+}
+
+uint64_t watchdog_stalls(const struct watchdog *watchdog)
+{
+    return atomic_load(&watchdog->stalls);
+}

@@ -1,0 +1,333 @@
+/* The variables of Bitnami's image, bitnami/zookeeper. */
+#include <ctype.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "tools/container/images.h"
+#include "tools/container/settings.h"
+
+#define SEPARATORS ";," SETTINGS_BLANKS
+
+/* ---- servers ---- */
+
+/* Gives the number behind "::", and shortens word by both. */
+static struct slice take_number(struct slice *word)
+{
+    size_t at = word->len;
+    struct slice number;
+
+    while (at > 0 && isdigit(word->ptr[at - 1])) {
+        at--;
+    }
+    if (at < 2 || word->ptr[at - 1] != ':' || word->ptr[at - 2] != ':') {
+        return (struct slice){NULL, 0};
+    }
+    number = slice_after(*word, at);
+    word->len = at - 2;
+    return number;
+}
+
+/* HOST:PORT:PORT[:ROLE], all with ::NUMBER behind, or none: then they are
+ * counted. */
+static void take_servers(struct settings *settings, const char *list)
+{
+    const char *port = settings_find(settings, "clientPort");
+    size_t count = 0, numbered = 0;
+    struct slice word;
+
+    while (settings_take_word(&list, SEPARATORS, &word)) {
+        struct slice number = take_number(&word);
+        char *key, *value;
+
+        count++;
+        numbered += number.len > 0 ? 1 : 0;
+        key = number.len > 0 ? text_printf("server.%.*s", (int)number.len,
+                                           (const char *)number.ptr)
+                             : text_printf("server.%zu", count);
+        value =
+            text_printf("%.*s;%s", (int)word.len, (const char *)word.ptr, port);
+        settings_set_server(settings, "ZOO_SERVERS", key,
+                            slice_from_text(value));
+        mem_free(key);
+        mem_free(value);
+    }
+    if (numbered > 0 && numbered < count) {
+        settings_error(settings,
+                       mem_copy_text("ZOO_SERVERS: some servers have a number "
+                                     "behind ::, and others have none"));
+    }
+}
+
+/* A single server is none: the image then starts a standalone one. */
+static bool has_several(const char *list)
+{
+    struct slice word;
+    size_t count = 0;
+
+    while (settings_take_word(&list, SEPARATORS, &word)) {
+        count++;
+    }
+    return count > 1;
+}
+
+/* ---- users ---- */
+
+static void put_user(struct slice name, struct slice password, struct buf *jaas)
+{
+    buf_printf(jaas, "\n    user_%.*s=\"", (int)name.len,
+               (const char *)name.ptr);
+    for (size_t i = 0; i < password.len; i++) {
+        if (password.ptr[i] == '"' || password.ptr[i] == '\\') {
+            buf_append_text(jaas, "\\");
+        }
+        buf_append(jaas, slice_make(password.ptr + i, 1));
+    }
+    buf_append_text(jaas, "\"");
+}
+
+/* Names and passwords have the same order. */
+static void put_users(struct settings *settings)
+{
+    const char *names = settings_get(settings, "ZOO_SERVER_USERS", "");
+    const char *passwords = settings_get(settings, "ZOO_SERVER_PASSWORDS", "");
+    struct slice name, password;
+    bool has_name, has_password;
+
+    if (*names == '\0') {
+        settings_error(settings, mem_copy_text("ZOO_ENABLE_AUTH needs "
+                                               "ZOO_SERVER_USERS and "
+                                               "ZOO_SERVER_PASSWORDS"));
+        return;
+    }
+    for (;;) {
+        has_name = settings_take_word(&names, SEPARATORS, &name);
+        has_password = settings_take_word(&passwords, SEPARATORS, &password);
+        if (!has_name || !has_password) {
+            break;
+        }
+        put_user(name, password, &settings->jaas);
+    }
+    if (has_name || has_password) {
+        settings_error(
+            settings, mem_copy_text("ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS "
+                                    "have different numbers of words"));
+    }
+}
+
+/* Bitnami's image starts without ALLOW_ANONYMOUS_LOGIN. Refuse to start only if
+ * another variable shows that the user expects authentication. */
+static void report_missing_authentication(struct settings *settings)
+{
+    if (settings_has(settings, "ALLOW_ANONYMOUS_LOGIN") ||
+        settings_has(settings, "ZOO_SERVER_USERS")) {
+        settings_error(settings, mem_copy_text("ZOO_ENABLE_AUTH is not yes: if "
+                                               "everybody may connect, set "
+                                               "ALLOW_ANONYMOUS_LOGIN=yes"));
+        return;
+    }
+    settings_note(settings,
+                  mem_copy_text("clients can connect without authentication "
+                                "(set ZOO_ENABLE_AUTH=yes to require it, or "
+                                "ALLOW_ANONYMOUS_LOGIN=yes to confirm)"));
+}
+
+/* Bitnami's image sets an ACL on "/" for these users. Corral instead requires
+ * every session to authenticate, which also protects the znodes below "/". */
+static void take_users(struct settings *settings)
+{
+    bool open = settings_is_yes(settings, "ALLOW_ANONYMOUS_LOGIN");
+
+    if (!settings_is_yes(settings, "ZOO_ENABLE_AUTH")) {
+        if (!open) {
+            report_missing_authentication(settings);
+        }
+        return;
+    }
+    if (open) {
+        settings_note(
+            settings,
+            mem_copy_text("ALLOW_ANONYMOUS_LOGIN has no effect beside "
+                          "ZOO_ENABLE_AUTH: clients must log in"));
+    }
+    buf_append_text(&settings->jaas,
+                    "Server {\n    org.apache.zookeeper.server."
+                    "auth.DigestLoginModule required");
+    put_users(settings);
+    buf_append_text(&settings->jaas, ";\n};\n");
+    settings_set_text(settings, "sessionRequireClientSASLAuth", "true");
+    /* These two are for zkCli.sh. */
+    (void)settings_get(settings, "ZOO_CLIENT_USER", NULL);
+    (void)settings_get(settings, "ZOO_CLIENT_PASSWORD", NULL);
+}
+
+/* ---- between servers ---- */
+
+/* A hash, because a password may be shorter than a secret has to be. */
+static void put_secret(struct settings *settings, struct slice password)
+{
+    struct buf text = {0}, line = {0};
+    uint8_t hash[EVP_MAX_MD_SIZE];
+    unsigned len = 0;
+
+    buf_append_text(&text, "corral quorum secret\n");
+    buf_append(&text, password);
+    CHECK(EVP_Digest(text.data, text.len, hash, &len, EVP_sha256(), NULL) == 1);
+    for (unsigned i = 0; i < len; i++) {
+        buf_printf(&line, "%02x", hash[i]);
+    }
+    buf_append_text(&line, "\n");
+    if (settings->secrets.len == 0 ||
+        memmem(settings->secrets.data, settings->secrets.len, line.data,
+               line.len) == NULL) {
+        buf_append(&settings->secrets, buf_bytes(&line));
+    }
+    buf_wipe(&text);
+    buf_wipe(&line);
+}
+
+/* Our servers have no SASL between them, but prove that they know a secret. */
+static void take_quorum_users(struct settings *settings)
+{
+    const char *own, *others;
+    struct slice password;
+
+    if (!settings_is_yes(settings, "ZOO_ENABLE_QUORUM_AUTH")) {
+        return;
+    }
+    own = settings_get(settings, "ZOO_QUORUM_LEARNER_PASSWORD", "");
+    others = settings_get(settings, "ZOO_QUORUM_SERVER_PASSWORDS", "");
+    (void)settings_get(settings, "ZOO_QUORUM_LEARNER_USER", NULL);
+    (void)settings_get(settings, "ZOO_QUORUM_SERVER_USERS", NULL);
+    if (*own == '\0') {
+        settings_error(settings, mem_copy_text("ZOO_ENABLE_QUORUM_AUTH needs "
+                                               "ZOO_QUORUM_LEARNER_PASSWORD"));
+        return;
+    }
+    put_secret(settings, slice_from_text(own));
+    while (settings_take_word(&others, SEPARATORS, &password)) {
+        put_secret(settings, password);
+    }
+}
+
+/* ---- keys ---- */
+
+static void take_tls(struct settings *settings)
+{
+    static const struct settings_row clients[] = {
+        {"ZOO_TLS_PORT_NUMBER", "secureClientPort", "3181", false},
+        {"ZOO_TLS_CLIENT_AUTH", "ssl.clientAuth", NULL, false},
+        {"ZOO_TLS_CLIENT_KEYSTORE_FILE", "ssl.keyStore.location", NULL, false},
+        {"ZOO_TLS_CLIENT_KEYSTORE_TYPE", "ssl.keyStore.type", NULL, false},
+        {"ZOO_TLS_CLIENT_KEYSTORE_PASSWORD", "ssl.keyStore.password", NULL,
+         false},
+        {"ZOO_TLS_CLIENT_TRUSTSTORE_FILE", "ssl.trustStore.location", NULL,
+         false},
+        {"ZOO_TLS_CLIENT_TRUSTSTORE_TYPE", "ssl.trustStore.type", NULL, false},
+        {"ZOO_TLS_CLIENT_TRUSTSTORE_PASSWORD", "ssl.trustStore.password", NULL,
+         false},
+    };
+    static const struct settings_row quorum[] = {
+        {"ZOO_TLS_QUORUM_ENABLE", "sslQuorum", NULL, true},
+        {"ZOO_TLS_QUORUM_CLIENT_AUTH", "ssl.quorum.clientAuth", NULL, false},
+        {"ZOO_TLS_QUORUM_KEYSTORE_FILE", "ssl.quorum.keyStore.location", NULL,
+         false},
+        {"ZOO_TLS_QUORUM_KEYSTORE_TYPE", "ssl.quorum.keyStore.type", NULL,
+         false},
+        {"ZOO_TLS_QUORUM_KEYSTORE_PASSWORD", "ssl.quorum.keyStore.password",
+         NULL, false},
+        {"ZOO_TLS_QUORUM_TRUSTSTORE_FILE", "ssl.quorum.trustStore.location",
+         NULL, false},
+        {"ZOO_TLS_QUORUM_TRUSTSTORE_TYPE", "ssl.quorum.trustStore.type", NULL,
+         false},
+        {"ZOO_TLS_QUORUM_TRUSTSTORE_PASSWORD", "ssl.quorum.trustStore.password",
+         NULL, false},
+    };
+
+    if (settings_is_yes(settings, "ZOO_TLS_CLIENT_ENABLE")) {
+        SETTINGS_TAKE_ROWS(settings, clients);
+    }
+    if (settings_is_yes(settings, "ZOO_TLS_QUORUM_ENABLE")) {
+        SETTINGS_TAKE_ROWS(settings, quorum);
+    }
+}
+
+/* ZOO_CFG_A_B=VALUE is a.b=VALUE, except for a variable of the official image,
+ * which has no effect in this one. */
+static void take_keys(struct settings *settings)
+{
+    static const char prefix[] = "ZOO_CFG_";
+    const char *name;
+    size_t at = 0;
+
+    while ((name = settings_next(settings, prefix, &at)) != NULL) {
+        char *key = mem_copy_text(name + strlen(prefix));
+
+        for (char *c = strchr(key, '_'); c != NULL; c = strchr(c, '_')) {
+            *c = '.';
+        }
+        if (strcmp(key, "EXTRA") != 0) {
+            settings_take(settings, name, key);
+        }
+        mem_free(key);
+    }
+}
+
+void bitnami_take(struct settings *settings)
+{
+    static const struct settings_row rows[] = {
+        {"ZOO_DATA_LOG_DIR", "dataLogDir", NULL, false},
+        {"ZOO_PORT_NUMBER", "clientPort", "2181", false},
+        {"ZOO_TICK_TIME", "tickTime", "2000", false},
+        {"ZOO_INIT_LIMIT", "initLimit", "10", false},
+        {"ZOO_SYNC_LIMIT", "syncLimit", "5", false},
+        {"ZOO_MAX_CNXNS", "maxCnxns", NULL, false},
+        {"ZOO_MAX_CLIENT_CNXNS", "maxClientCnxns", "60", false},
+        {"ZOO_MAX_SESSION_TIMEOUT", "maxSessionTimeout", "40000", false},
+        {"ZOO_AUTOPURGE_INTERVAL", "autopurge.purgeInterval", NULL, false},
+        {"ZOO_AUTOPURGE_RETAIN_COUNT", "autopurge.snapRetainCount", NULL,
+         false},
+        {"ZOO_PRE_ALLOC_SIZE", "preAllocSize", NULL, false},
+        {"ZOO_SNAPCOUNT", "snapCount", NULL, false},
+        {"ZOO_4LW_COMMANDS_WHITELIST", "4lw.commands.whitelist", "srvr, mntr",
+         false},
+        {"ZOO_RECONFIG_ENABLED", "reconfigEnabled", NULL, true},
+        {"ZOO_LISTEN_ALLIPS_ENABLED", "quorumListenOnAllIPs", NULL, true},
+        {"ZOO_PEER_TYPE", "peerType", NULL, false},
+        {"ZOO_ENABLE_ADMIN_SERVER", "admin.enableServer", "true", true},
+        {"ZOO_ADMIN_SERVER_ADDRESS", "admin.serverAddress", NULL, false},
+        {"ZOO_ADMIN_SERVER_PORT_NUMBER", "admin.serverPort", NULL, false},
+        {"ZOO_FIPS_MODE", "fips-mode", NULL, true},
+    };
+    static const struct settings_row metrics[] = {
+        {"ZOO_PROMETHEUS_METRICS_PORT_NUMBER", "metricsProvider.httpPort",
+         "7000", false},
+    };
+    const char *servers = settings_get(settings, "ZOO_SERVERS", "");
+
+    settings->config_dir = SETTINGS_BITNAMI_CONFIG_DIR;
+    settings->my_id =
+        mem_copy_text(settings_get(settings, "ZOO_SERVER_ID", "1"));
+    settings_set_text(settings, "dataDir", "/bitnami/zookeeper/data");
+    /* Health checks expect the admin port, which Bitnami enables by default.
+     * Because it also serves the HTTP API, expose it only on request. */
+    if (!settings_has(settings, "ZOO_ENABLE_ADMIN_SERVER") &&
+        !settings_has(settings, "ZOO_CFG_admin_enableServer") &&
+        settings_find(settings, "admin.serverAddress") == NULL) {
+        settings_set_text(settings, "admin.serverAddress", "127.0.0.1");
+    }
+    SETTINGS_TAKE_ROWS(settings, rows);
+    settings_take_level(settings, "ZOO_LOG_LEVEL");
+    if (has_several(servers)) {
+        take_servers(settings, servers);
+    }
+    take_users(settings);
+    take_quorum_users(settings);
+    take_tls(settings);
+    if (settings_is_yes(settings, "ZOO_ENABLE_PROMETHEUS_METRICS")) {
+        SETTINGS_TAKE_ROWS(settings, metrics);
+    }
+    take_keys(settings);
+}

@@ -1,0 +1,73 @@
+/* The variables of Confluent's image, confluentinc/cp-zookeeper. */
+#include <string.h>
+
+#include "base/mem.h"
+#include "tools/container/images.h"
+#include "tools/container/settings.h"
+#include "server/config/config.h"
+
+/* Items with ";" or "," between are PREFIX1, PREFIX2, ... */
+static void take_list(struct settings *settings, const char *name,
+                      const char *prefix)
+{
+    const char *rest = settings_get(settings, name, "");
+    size_t count = 0;
+    struct slice item;
+
+    while (settings_take_word(&rest, ";," SETTINGS_BLANKS, &item)) {
+        char *key = text_printf("%s%zu", prefix, ++count);
+
+        settings_set(settings, key, item);
+        settings->given = true;
+        mem_free(key);
+    }
+}
+
+/* ZOOKEEPER_SSL_KEYSTORE_LOCATION is ssl.keyStore.location. */
+static void take_keys(struct settings *settings)
+{
+    static const char prefix[] = "ZOOKEEPER_";
+    const char *name;
+    size_t at = 0;
+
+    while ((name = settings_next(settings, prefix, &at)) != NULL) {
+        const char *key = config_key_of_letters(name + strlen(prefix));
+
+        if (key != NULL) {
+            settings_take(settings, name, key);
+        }
+    }
+}
+
+void confluent_take(struct settings *settings)
+{
+    static const struct settings_row rows[] = {
+        /* As this image spells them. */
+        {"ZOOKEEPER_SSL_OCPS", "ssl.ocsp", NULL, false},
+        {"ZOOKEEPER_SSL_QUORUM_OCPS", "ssl.quorum.ocsp", NULL, false},
+        {"ZOOKEEPER_AUTH_PROVIDER_X509", "authProvider.x509", NULL, false},
+        {"ZOOKEEPER_AUTH_PROVIDER_SASL", "authProvider.sasl", NULL, false},
+    };
+
+    settings->config_dir = SETTINGS_CONFIG_DIR; /* it has no place for one */
+    settings->my_id =
+        mem_copy_text(settings_get(settings, "ZOOKEEPER_SERVER_ID", NULL));
+    settings_set_text(settings, "dataDir", "/var/lib/zookeeper/data");
+    settings_set_text(settings, "dataLogDir", "/var/lib/zookeeper/log");
+    if (settings_has(settings, "ZOOKEEPER_SERVERS")) {
+        settings_set_text(settings, "initLimit", "10");
+        settings_set_text(settings, "syncLimit", "5");
+        if (settings->my_id == NULL) {
+            settings_error(settings,
+                           mem_copy_text("ZOOKEEPER_SERVERS needs "
+                                         "ZOOKEEPER_SERVER_ID, the number of "
+                                         "this server among them"));
+        }
+    }
+    take_list(settings, "ZOOKEEPER_SERVERS", "server.");
+    take_list(settings, "ZOOKEEPER_GROUPS", "group.");
+    take_list(settings, "ZOOKEEPER_WEIGHTS", "weight.");
+    settings_take_level(settings, "ZOOKEEPER_LOG4J_ROOT_LOGLEVEL");
+    SETTINGS_TAKE_ROWS(settings, rows);
+    take_keys(settings);
+}

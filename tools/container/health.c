@@ -1,0 +1,105 @@
+/* Asks the local server whether it can serve clients. */
+#include "tools/container/health.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "tools/container/prepare.h"
+#include "tools/container/program.h"
+#include "server/config/config.h"
+
+/* Returns HOST:PORT for a listener. The caller must free the result. */
+static char *local_address(const char *host, uint16_t port)
+{
+    if (host == NULL || config_is_any(host)) {
+        host = "127.0.0.1";
+    }
+    return text_printf(strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host,
+                       port);
+}
+
+/* Sends "srvr", whose reply contains a line such as "Mode: leader". */
+static bool ask_client_port(const char *host, uint16_t port)
+{
+    char *address = local_address(host, port);
+    bool serving = program_succeeds((const char *[]){"corral", "--timeout",
+                                                     "4s", "--servers", address,
+                                                     "word", "srvr", NULL});
+
+    mem_free(address);
+    return serving;
+}
+
+/* Makes corral use TLS and present the server's own certificate. The server's
+ * certificate is not verified, because it rarely names a local address and the
+ * check sends nothing confidential. */
+static void use_server_certificate(const struct config_tls *tls)
+{
+    const struct config_store *store = tls->client_key_store.file != NULL
+                                           ? &tls->client_key_store
+                                           : &tls->key_store;
+    char *password = config_store_password(store);
+
+    (void)setenv("CORRAL_TLS", "insecure", 1);
+    if (store->file != NULL) {
+        (void)setenv("CORRAL_TLS_CERT", store->file, 1);
+        (void)unsetenv("CORRAL_TLS_KEY");
+    }
+    if (password != NULL) {
+        (void)setenv("CORRAL_TLS_PASSWORD", password, 1);
+    }
+    mem_free(password);
+}
+
+/* A server with a full disk still serves reads, as "srvr" would report. */
+static bool ask_admin_port(const struct config_admin *admin)
+{
+    char *address = local_address(admin->address, admin->port);
+    char *url = text_printf("%s://%s/readyz?exclude=disk",
+                            admin->https_only ? "https" : "http", address);
+    bool serving = program_succeeds((const char *[]){
+        "curl", "--fail", "--silent", "--show-error", "--insecure", "--globoff",
+        "--noproxy", "*", "--max-time", "4", url, NULL});
+
+    mem_free(url);
+    mem_free(address);
+    return serving;
+}
+
+/* The TLS port refuses the server's certificate if that is valid for servers
+ * only, or if another CA issues the client certificates. */
+static bool ask_tls_server(const struct config *config)
+{
+    use_server_certificate(&config->client_tls);
+    if (ask_client_port(config->secure_address, config->secure_port)) {
+        return true;
+    }
+    if (config->admin.enabled) {
+        return ask_admin_port(&config->admin);
+    }
+    (void)fputs("zkServer.sh: if the TLS port refuses the server's own "
+                "certificate, set ssl.client.keyStore.location to a client "
+                "certificate or enable the admin server\n",
+                stderr);
+    return false;
+}
+
+int health_check(const char *file)
+{
+    char *path = file != NULL ? mem_copy_text(file) : prepare_find();
+    struct config config = {0};
+    bool serving = false;
+
+    log_set_level(LOG_ERROR);
+    if (config_read(&config, path, NULL) == 0) {
+        serving =
+            config.client_port_given && config.client_port != 0
+                ? ask_client_port(config.client_address, config.client_port)
+                : ask_tls_server(&config);
+    }
+    config_finish(&config);
+    mem_free(path);
+    return serving ? EXIT_SUCCESS : EXIT_FAILURE;
+}

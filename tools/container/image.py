@@ -1,0 +1,340 @@
+#!/usr/bin/python3
+"""Makes the container's image, an archive for `docker load` and `podman load`.
+It needs Debian, but no engine, and root only to install what is missing.
+
+    tools/container/image.py [--build DIR] [--out FILE]
+    tools/container/image.py --build DIR --overlay DIR
+
+Without --build the programs are built in ./build.
+
+The image has our programs, busybox, bash, curl, nc, getent, the libraries that
+these need and the time zones, from the packages of this machine's Debian, with
+their licences.
+
+The Dockerfile uses --overlay, which writes only the files that Corral adds to
+a base image, and lists the packages that they need in
+usr/share/doc/corral/packages."""
+
+import argparse
+import glob
+import hashlib
+import io
+import json
+import os
+import re
+import subprocess
+import sys
+import tarfile
+import tempfile
+import time
+from typing import Any, Dict, List, Optional, Set
+
+SOURCE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+OURS = 'corrald', 'corral', 'corral-container'
+DEBIANS = ('/usr/bin/busybox', '/usr/bin/bash', '/usr/bin/nc.openbsd',
+           '/usr/bin/getent', '/usr/bin/curl')
+USER = 1000  # of ZooKeeper's official image
+
+# Where the images of ZooKeeper have what people call by its path.
+LINKS = {
+    'docker-entrypoint.sh': '/usr/bin/corral-container',
+    'usr/bin/zkServer.sh': 'corral-container',
+    'usr/bin/zkCli.sh': 'corral-container',
+    'usr/bin/zookeeper-shell': 'corral-container',
+    'usr/bin/cub': 'corral-container',
+    'entrypoint.sh': '/usr/bin/corral-container',
+    'run.sh': '/usr/bin/corral-container',
+    'opt/bitnami/zookeeper/bin': '/usr/bin',
+    'opt/bitnami/scripts/zookeeper/entrypoint.sh':
+        '/usr/bin/corral-container',
+    'opt/bitnami/scripts/zookeeper/run.sh': '/usr/bin/corral-container',
+    'opt/bitnami/scripts/zookeeper/healthcheck.sh':
+        '/usr/bin/corral-container',
+    'etc/confluent/docker/run': '/usr/bin/corral-container',
+}
+# A base image has these links already.
+SYSTEM_LINKS = {
+    'bin': 'usr/bin', 'sbin': 'usr/sbin', 'lib': 'usr/lib',
+    'lib64': 'usr/lib64', 'usr/bin/nc': 'nc.openbsd',
+}
+# The official image has its release in this path, which health checks call.
+LAST_RELEASES = {'3.5': 10, '3.6': 4, '3.7': 2, '3.8': 9, '3.9': 9}
+LINKS.update({'apache-zookeeper-%s.%d-bin/bin' % (release, patch): '/usr/bin'
+              for release, last in LAST_RELEASES.items()
+              for patch in range(last + 1)})
+VOLUMES = ['/data', '/datalog', '/var/lib/zookeeper/data',
+           '/var/lib/zookeeper/log']
+# Anybody may write there: the engine gives a new volume the same mode.
+WRITABLE = [path[1:] for path in VOLUMES] + [
+    'var/lib/zookeeper',  # the dataDir of many a zoo.cfg
+    'conf', 'logs', 'bitnami/zookeeper/data',
+    'opt/bitnami/zookeeper/conf']
+DIRECTORIES = 'dev', 'proc', 'run', 'sys', 'root', 'usr/sbin'
+FILES = {
+    'etc/passwd': 'root:x:0:0:root:/root:/bin/sh\n'
+                  'zookeeper:x:%d:%d::/data:/bin/sh\n'
+                  'nobody:x:65534:65534::/:/bin/false\n' % (USER, USER),
+    'etc/group': 'root:x:0:\nzookeeper:x:%d:\nnogroup:x:65534:\n' % USER,
+    # Without it names of /etc/hosts are not found.
+    'etc/nsswitch.conf': 'passwd: files\ngroup: files\nhosts: files dns\n',
+}
+
+
+def output(*command: str) -> str:
+    return subprocess.run(command, check=True, text=True,
+                          stdout=subprocess.PIPE).stdout
+
+
+def read(path: str) -> bytes:
+    with open(path, 'rb') as file:
+        return file.read()
+
+
+def built() -> str:
+    """Installs what is missing, and builds where quickstart does."""
+    build = os.path.join(SOURCE, 'build')
+    subprocess.run(
+        ['sh', '-eu', '-c', 'root=$1; . "$root/scripts/common.sh"\n'
+         'need build container\nconfigured "$2" --disable-tests\n'
+         'built_visibly "$2" ' + ' '.join(OURS), 'image.py', SOURCE, build],
+        check=True, stdout=sys.stderr)
+    return build
+
+
+class Tree:
+    """The root file system, as entries of a tar file by their paths."""
+
+    def __init__(self, made: int) -> None:
+        self.made = made
+        self.entries: Dict[str, tarfile.TarInfo] = {}
+        self.contents: Dict[str, bytes] = {}
+        self.debians: Set[str] = set()  # files of packages
+
+    def add(self, path: str, kind: bytes, mode: int, owner: int = 0) -> \
+            tarfile.TarInfo:
+        above = os.path.dirname(path)
+        if above and above not in self.entries:
+            self.add(above, tarfile.DIRTYPE, 0o755)
+        entry = tarfile.TarInfo(path)
+        entry.type, entry.mode, entry.mtime = kind, mode, self.made
+        entry.uid = entry.gid = owner
+        self.entries[path] = entry
+        return entry
+
+    def file(self, path: str, content: bytes, mode: int = 0o644) -> None:
+        self.add(path, tarfile.REGTYPE, mode).size = len(content)
+        self.contents[path] = content
+
+    def link(self, path: str, target: str) -> None:
+        self.add(path, tarfile.SYMTYPE, 0o777).linkname = target
+
+    def packages(self) -> List[str]:
+        """Those that the files are of. Debian lists some libraries without the
+        /usr that they are in."""
+        names = {name: path for path in self.debians
+                 for name in (path, path.replace('/usr/', '/', 1))}
+        found = subprocess.run(['dpkg', '-S', *names], text=True,
+                               stdout=subprocess.PIPE,
+                               stderr=subprocess.DEVNULL).stdout
+        pairs = [line.split(': ', 1) for line in found.splitlines()]
+        lost = self.debians - {names.get(path, '') for _, path in pairs}
+        if lost:
+            raise SystemExit('image.py: of no package: ' + ', '.join(lost))
+        return sorted({package for package, _ in pairs})
+
+    def libraries(self, program: str) -> None:
+        for line in output('ldd', program).splitlines():
+            found = re.search(r'(?:=> )?(/\S+) \(0x', line)
+            if not found:
+                continue
+            name = found.group(1)
+            path = name if name.startswith('/usr/') else '/usr' + name
+            if path[1:] not in self.entries:
+                self.file(path[1:], read(name), 0o755)
+                self.debians.add(os.path.realpath(name))
+
+    def terminals(self) -> None:
+        """Those that a shell may run in."""
+        place = '/usr/lib/terminfo/'
+        if not os.path.exists(place + 'x/xterm'):  # since Debian 13
+            place = '/usr/share/terminfo/'
+        for path in ('l/linux', 's/screen', 's/screen-256color',
+                     't/tmux-256color', 'v/vt100', 'x/xterm',
+                     'x/xterm-256color'):
+            self.file(place[1:] + path, read(place + path))
+        self.debians.add(place + 'x/xterm')
+
+    def time_zones(self) -> None:
+        """Without its file a zone in TZ means UTC: `--at 14:30` would be
+        another moment."""
+        place = '/usr/share/zoneinfo/'
+        self.debians.add(place + 'Etc/UTC')
+        for above, directories, names in os.walk(place):
+            directories[:] = set(directories) - {'posix', 'right'}
+            for name in set(names) - {'localtime'}:  # that is this machine's
+                path = os.path.join(above, name)
+                if os.path.islink(path):
+                    self.link(path[1:], os.readlink(path))
+                elif read(path).startswith(b'TZif'):
+                    self.file(path[1:], read(path))
+
+    def licences(self) -> None:
+        """Where Debian has them, and the packages for scanners of images."""
+        common = set()
+        packages = self.packages()
+        for package in packages:
+            name = package.split(':')[0]
+            text = read('/usr/share/doc/%s/copyright' % name)
+            self.file('usr/share/doc/%s/copyright' % name, text)
+            common |= set(re.findall(rb'common-licenses/([\w.-]*\w)', text))
+        for status in output('dpkg-query', '-s', *packages).split('\n\n'):
+            self.file('var/lib/dpkg/status.d/' + status.split()[1],
+                      status.encode())
+        for licence in common | {b'Apache-2.0'}:
+            path = '/usr/share/common-licenses/' + licence.decode()
+            if os.path.exists(path):
+                self.file(path[1:], read(path))
+
+    def tar(self) -> bytes:
+        """The same bytes for the same files."""
+        out = io.BytesIO()
+        with tarfile.open(fileobj=out, mode='w') as tar:
+            for path in sorted(self.entries):
+                tar.addfile(self.entries[path],
+                            io.BytesIO(self.contents.get(path, b'')))
+        return out.getvalue()
+
+
+def own_files(build: str, made: int) -> Tree:
+    """Returns Corral's programs, and the paths of ZooKeeper's images."""
+    tree = Tree(made)
+    for path, target in LINKS.items():
+        tree.link(path, target)
+    for path in WRITABLE:
+        tree.add(path, tarfile.DIRTYPE, 0o1777, USER)
+    with tempfile.TemporaryDirectory() as directory:
+        for name in OURS:
+            stripped = os.path.join(directory, name)
+            output('strip', '-o', stripped, os.path.join(build, name))
+            tree.file('usr/bin/' + name, read(stripped), 0o755)
+    pod = 'contrib/kubernetes/corral-pod'
+    tree.file('usr/bin/corral-pod', read(os.path.join(SOURCE, pod)), 0o755)
+    tree.file('usr/share/doc/corral/copyright',
+              read(os.path.join(SOURCE, 'debian', 'copyright')))
+    return tree
+
+
+def write_overlay(build: str, made: int, directory: str) -> None:
+    """Writes Corral's files and the list of the packages that they need."""
+    tree, needed = own_files(build, made), Tree(made)
+    for name in OURS:
+        needed.libraries(os.path.join(build, name))
+    tree.file('usr/share/doc/corral/packages',
+              ''.join(name + '\n' for name in needed.packages()).encode())
+    os.makedirs(directory, exist_ok=True)
+    subprocess.run(['tar', '-xpf', '-', '-C', directory], input=tree.tar(),
+                   check=True)
+
+
+def tree_of(build: str, made: int) -> Tree:
+    tree = own_files(build, made)
+    for path, target in SYSTEM_LINKS.items():
+        tree.link(path, target)
+    for path in DIRECTORIES:
+        tree.add(path, tarfile.DIRTYPE, 0o755)
+    tree.add('tmp', tarfile.DIRTYPE, 0o1777)
+    for path, text in FILES.items():
+        tree.file(path, text.encode())
+    for name in OURS:
+        tree.libraries(os.path.join(build, name))
+    for program in DEBIANS:
+        real = os.path.realpath(program)
+        tree.file(program[1:], read(real), 0o755)
+        tree.debians.add(real)
+        tree.libraries(real)
+    # OpenSSL loads it for the key stores of Java 8, so ldd does not name it.
+    for module in glob.glob('/usr/lib/*/ossl-modules/legacy.so'):
+        tree.file(module[1:], read(module), 0o755)
+        tree.debians.add(module)
+    for applet in output('busybox', '--list').split():
+        if 'usr/bin/' + applet not in tree.entries:
+            tree.link('usr/bin/' + applet, 'busybox')
+    tree.terminals()
+    tree.time_zones()
+    tree.licences()
+    return tree
+
+
+def configuration(tree: Tree, layer: bytes, version: str) -> Dict[str, Any]:
+    """What an engine does with the root file system."""
+    second = 1000000000
+    return {
+        'architecture': output('dpkg', '--print-architecture').strip(),
+        'os': 'linux',
+        'created': time.strftime('%Y-%m-%dT%H:%M:%SZ',
+                                 time.gmtime(tree.made)),
+        'config': {
+            'Entrypoint': ['/docker-entrypoint.sh'],
+            'Cmd': ['zkServer.sh', 'start-foreground'],
+            'Env': ['PATH=/usr/bin:/usr/sbin', 'ZOOCFGDIR=/conf'],
+            'WorkingDir': '/apache-zookeeper-3.9.9-bin',
+            'ExposedPorts': {'%d/tcp' % port: {}
+                             for port in (2181, 2888, 3888, 8080)},
+            'Volumes': {path: {} for path in VOLUMES},
+            'Healthcheck': {
+                'Test': ['CMD', 'zkServer.sh', 'status'],
+                'Interval': 10 * second, 'Timeout': 5 * second,
+                'StartPeriod': 60 * second, 'Retries': 3},
+            'Labels': {'org.opencontainers.image.title': 'corral',
+                       'org.opencontainers.image.version': version,
+                       'org.opencontainers.image.licenses': 'Apache-2.0'},
+        },
+        'rootfs': {'type': 'layers', 'diff_ids': [
+            'sha256:' + hashlib.sha256(layer).hexdigest()]},
+        'history': [{'created_by': 'tools/container/image.py'}],
+    }
+
+
+def archive_of(tree: Tree, version: str) -> bytes:
+    """As `docker save` writes it. Podman would lose the health check in OCI's
+    form, and may not read a compressed archive."""
+    layer = tree.tar()
+    config = json.dumps(configuration(tree, layer, version)).encode()
+    name = hashlib.sha256(config).hexdigest() + '.json'
+    archive = Tree(tree.made)
+    archive.file('layer.tar', layer)
+    archive.file(name, config)
+    archive.file('manifest.json', json.dumps([{
+        'Config': name, 'Layers': ['layer.tar'],
+        'RepoTags': ['corral:' + version, 'corral:latest']}]).encode())
+    return archive.tar()
+
+
+def main(arguments: Optional[List[str]] = None) -> None:
+    assert __doc__
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument('--build', help='has the programs')
+    parser.add_argument('--out', help='the archive (corral-VERSION.tar)')
+    parser.add_argument('--overlay', metavar='DIR',
+                        help='write files for a base image, not an archive')
+    options = parser.parse_args(arguments)
+    build = options.build or built()
+    version = output(os.path.join(build, 'corrald'), '--version').split()[1]
+    made = int(os.environ.get('SOURCE_DATE_EPOCH') or
+               os.path.getmtime(os.path.join(build, 'corrald')))
+    if options.overlay:
+        write_overlay(build, made, options.overlay)
+        return
+    archive = archive_of(tree_of(build, made), version)
+    path = options.out or 'corral-%s.tar' % version
+    with open(path, 'wb') as out:
+        out.write(archive)
+    print('%s: %.1f MB' % (path, len(archive) / 1e6), file=sys.stderr)
+
+
+if __name__ == '__main__':
+    try:
+        main()
+    except OSError as error:  # such as a --build without the programs
+        sys.exit('image.py: %s: %s' % (error.filename, error.strerror))

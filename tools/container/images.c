@@ -1,0 +1,159 @@
+/* Finds out for which image a container's variables were written. */
+#include "tools/container/images.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "tools/container/settings.h"
+
+static bool has_any(const struct settings *settings, const char *const *names)
+{
+    for (; *names != NULL; names++) {
+        if (settings_has(settings, *names)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Somebody may have left the other image's variable there. */
+static void check_ids(struct settings *settings)
+{
+    static const char *const names[] = {"ZOO_MY_ID", "ZOO_SERVER_ID",
+                                        "ZOOKEEPER_SERVER_ID"};
+
+    for (size_t i = 0; settings->my_id != NULL && i < 3; i++) {
+        const char *id = settings_get(settings, names[i], settings->my_id);
+
+        if (strcmp(id, settings->my_id) != 0) {
+            settings_error(settings,
+                           text_printf("is this server %s, or %s as %s says?",
+                                       settings->my_id, id, names[i]));
+        }
+    }
+}
+
+enum image image_only(unsigned images)
+{
+    return (images & (images - 1)) == 0 ? (enum image)images : IMAGE_NONE;
+}
+
+static bool has_official_id(const struct settings *settings)
+{
+    return settings_has(settings, "ZOO_MY_ID") &&
+           !settings_has(settings, "ZOO_SERVER_ID") &&
+           !settings_has(settings, "ZOOKEEPER_SERVER_ID");
+}
+
+/* Bitnami's image needs no variable at all, so its volume or a setting that
+ * only this image understands is enough. Release 0.3.0 treated such a container
+ * as one of the official image, and the data that it wrote must stay in use. */
+static bool suggests_bitnami(const struct settings *settings)
+{
+    static const char *const names[] = {"ZOO_TLS_CLIENT_ENABLE",
+                                        "ZOO_TLS_QUORUM_ENABLE",
+                                        "ZOO_ENABLE_QUORUM_AUTH", NULL};
+    const struct settings_input *input = settings->input;
+    const char *servers = settings_peek(settings, "ZOO_SERVERS", "");
+
+    if (input->official_in_use || has_official_id(settings)) {
+        return false;
+    }
+    return input->mounted_for == IMAGE_BITNAMI ||
+           input->filled_by == IMAGE_BITNAMI || has_any(settings, names) ||
+           (strpbrk(servers, ",; ") != NULL && strchr(servers, '=') == NULL);
+}
+
+/* The images that would start with these variables. */
+static unsigned find_possible(const struct settings *settings)
+{
+    static const char *const confluent[] = {"ZOOKEEPER_CLIENT_PORT",
+                                            "ZOOKEEPER_SECURE_CLIENT_PORT",
+                                            "ZOOKEEPER_SERVER_ID", NULL};
+    static const char *const bitnami[] = {"ALLOW_ANONYMOUS_LOGIN",
+                                          "ZOO_ENABLE_AUTH", "ZOO_SERVER_ID",
+                                          "ZOO_PORT_NUMBER", NULL};
+    unsigned images = IMAGE_OFFICIAL;
+
+    if (has_any(settings, confluent)) {
+        images |= IMAGE_CONFLUENT;
+    } else if (suggests_bitnami(settings)) {
+        images |= IMAGE_BITNAMI;
+    }
+    return images | (has_any(settings, bitnami) ? IMAGE_BITNAMI : 0U);
+}
+
+static bool differs(const struct settings *settings, const char *name,
+                    const char *standard)
+{
+    return strcasecmp(settings_peek(settings, name, standard), standard) != 0;
+}
+
+/* The images without whose variables the server would have other peers, ports
+ * or users. A variable that somebody left from another image seldom says more
+ * than what holds anyway. */
+static unsigned find_needed(const struct settings *settings)
+{
+    const char *servers = settings_peek(settings, "ZOO_SERVERS", "");
+    bool has_keys = strchr(servers, '=') != NULL;
+    bool official = has_official_id(settings) &&
+                    (has_keys || settings_has(settings, "ZOO_DATA_DIR"));
+    bool bitnami = (*servers != '\0' && !has_keys) ||
+                   differs(settings, "ZOO_ENABLE_AUTH", "no") ||
+                   differs(settings, "ZOO_PORT_NUMBER", "2181");
+    bool confluent = settings_has(settings, "ZOOKEEPER_SERVERS") ||
+                     settings_has(settings, "ZOOKEEPER_SECURE_CLIENT_PORT") ||
+                     (!has_official_id(settings) &&
+                      differs(settings, "ZOOKEEPER_CLIENT_PORT", "2181"));
+
+    return (official ? IMAGE_OFFICIAL : 0U) | (bitnami ? IMAGE_BITNAMI : 0U) |
+           (confluent ? IMAGE_CONFLUENT : 0U);
+}
+
+/* Each image ignores the variables of the others, so files often have some. */
+static enum image choose(const struct settings *settings)
+{
+    unsigned possible = find_possible(settings);
+    const enum image signs[] = {
+        /* the surest first */
+        settings->input->filled_by,
+        image_only(find_needed(settings) & possible),
+        settings->input->mounted_for,
+        has_official_id(settings) ? IMAGE_OFFICIAL : IMAGE_NONE,
+        IMAGE_CONFLUENT,
+        IMAGE_BITNAMI,
+    };
+
+    for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++) {
+        if ((signs[i] & possible) != 0) {
+            return signs[i];
+        }
+    }
+    return IMAGE_OFFICIAL;
+}
+
+void settings_read(struct settings *settings,
+                   const struct settings_input *input)
+{
+    enum image image;
+
+    settings_begin(settings, input);
+    settings_take_java_options(settings, "KAFKA_OPTS");
+    settings_take_java_options(settings, "SERVER_JVMFLAGS");
+    settings_take_java_options(settings, "JVMFLAGS");
+    image = choose(settings);
+    if (image == IMAGE_CONFLUENT) {
+        confluent_take(settings);
+    } else if (image == IMAGE_BITNAMI) {
+        bitnami_take(settings);
+    } else {
+        official_take(settings);
+    }
+    /* ZooKeeper's HTTP port is open to other machines. */
+    if (settings_find(settings, "admin.serverAddress") == NULL) {
+        settings_set_text(settings, "admin.serverAddress", "0.0.0.0");
+    }
+    check_ids(settings);
+    settings_note_unused(settings);
+    settings->input = NULL;
+}

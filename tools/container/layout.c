@@ -1,0 +1,306 @@
+/* Chooses and checks the directories for the data and the transaction log. */
+#include "tools/container/layout.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text_file.h"
+#include "tools/container/settings.h"
+#include "tools/container/volumes.h"
+#include "server/config/config.h"
+
+#define CONFIG_SIZE_MAX ((size_t)1024 * 1024)
+#define DATA_SUBDIRECTORY "corral-data"
+#define LOG_SUBDIRECTORY "corral-log"
+#define ZOOKEEPER_SUBDIRECTORY "version-2"
+
+static bool is_temporary(const char *dir)
+{
+    return volumes_storage_of(dir) == STORAGE_TEMPORARY;
+}
+
+static bool has_file(const char *dir, const char *name)
+{
+    char *path = text_printf("%s/%s", dir, name);
+    bool exists = access(path, F_OK) == 0;
+
+    mem_free(path);
+    return exists;
+}
+
+/* ---- the choice ---- */
+
+/* Returns the directory to use instead of data_dir, or NULL to keep data_dir.
+ * The caller must free the result. */
+static char *choose_data_dir(const char *data_dir, const char *log_dir)
+{
+    const char *const homes[] = {log_dir,
+                                 VOLUMES_OFFICIAL_DATA,
+                                 VOLUMES_BITNAMI_DATA,
+                                 VOLUMES_CONFLUENT_DATA,
+                                 VOLUMES_CONFLUENT_TOP,
+                                 VOLUMES_OFFICIAL_LOG,
+                                 VOLUMES_CONFLUENT_LOG};
+    const char *available = NULL;
+
+    if (volumes_have_state(data_dir) && !is_temporary(data_dir)) {
+        return NULL;
+    }
+    for (size_t i = 0; i < sizeof(homes) / sizeof(homes[0]); i++) {
+        char *dir = text_printf("%s/" DATA_SUBDIRECTORY, homes[i]);
+
+        if (volumes_have_state(dir)) {
+            return dir;
+        }
+        mem_free(dir);
+        if (available == NULL &&
+            volumes_storage_of(homes[i]) == STORAGE_DURABLE) {
+            available = homes[i];
+        }
+    }
+    if (available == NULL || volumes_have_state(data_dir) ||
+        !is_temporary(data_dir)) {
+        return NULL;
+    }
+    return text_printf("%s/" DATA_SUBDIRECTORY, available);
+}
+
+/* Returns the directory to use instead of log_dir, or NULL to keep log_dir. The
+ * caller must free the result. */
+static char *choose_log_dir(const char *data_dir, const char *log_dir)
+{
+    char *dir = text_printf("%s/" LOG_SUBDIRECTORY, data_dir);
+    bool replace = volumes_have_log(dir)
+                       ? is_temporary(log_dir) || !volumes_have_log(log_dir)
+                       : is_temporary(log_dir) && !volumes_have_log(log_dir) &&
+                             !is_temporary(data_dir);
+
+    if (!replace) {
+        mem_free(dir);
+        return NULL;
+    }
+    return dir;
+}
+
+const char *layout_log_dir(const struct settings *settings)
+{
+    const char *dir = settings_find(settings, "dataLogDir");
+
+    return dir != NULL ? dir : settings_find(settings, "dataDir");
+}
+
+void layout_choose(struct settings *settings)
+{
+    char *dir = choose_data_dir(settings_find(settings, "dataDir"),
+                                layout_log_dir(settings));
+
+    if (dir != NULL) {
+        settings_set_text(settings, "dataDir", dir);
+        mem_free(dir);
+    }
+    dir = choose_log_dir(settings_find(settings, "dataDir"),
+                         layout_log_dir(settings));
+    if (dir != NULL) {
+        settings_set_text(settings, "dataLogDir", dir);
+        mem_free(dir);
+    }
+}
+
+void layout_link_zookeeper_data(const char *from, const char *to)
+{
+    char *target = text_printf("%s/" ZOOKEEPER_SUBDIRECTORY, from);
+    char *link = text_printf("%s/" ZOOKEEPER_SUBDIRECTORY, to);
+
+    /* The link may exist already. If the directory is not writable, the caller
+     * reports that. */
+    (void)!symlink(target, link);
+    mem_free(link);
+    mem_free(target);
+}
+
+/* ---- checks ---- */
+
+/* Returns a directory that has Corral's data and is at or below a path of
+ * ZooKeeper's images, or NULL. The data is at a deeper or higher level than
+ * usual if the user has changed the mount point of its volume. A subdirectory
+ * that the user has chosen as data_dir may lie in other data. The caller must
+ * free the result. */
+static char *find_other_state(const char *data_dir)
+{
+    static const char *const tops[] = {
+        VOLUMES_OFFICIAL_DATA,  VOLUMES_OFFICIAL_LOG, "/bitnami",
+        "/bitnami/zookeeper",   VOLUMES_BITNAMI_DATA, VOLUMES_CONFLUENT_TOP,
+        VOLUMES_CONFLUENT_DATA, VOLUMES_CONFLUENT_LOG};
+    static const char *const below[] = {"",
+                                        "/" DATA_SUBDIRECTORY,
+                                        "/data",
+                                        "/data/" DATA_SUBDIRECTORY,
+                                        "/zookeeper/data",
+                                        "/zookeeper/data/" DATA_SUBDIRECTORY};
+    bool chosen_by_user = strstr(data_dir, "/" DATA_SUBDIRECTORY) == NULL &&
+                          strcmp(data_dir, VOLUMES_BITNAMI_DATA) != 0 &&
+                          strcmp(data_dir, VOLUMES_CONFLUENT_DATA) != 0;
+
+    for (size_t i = 0; i < sizeof(tops) / sizeof(tops[0]); i++) {
+        for (size_t j = 0; j < sizeof(below) / sizeof(below[0]); j++) {
+            char *dir = text_printf("%s%s", tops[i], below[j]);
+
+            if (volumes_have_state(dir) &&
+                !(chosen_by_user && volumes_path_is_in(data_dir, dir))) {
+                return dir;
+            }
+            mem_free(dir);
+        }
+    }
+    return NULL;
+}
+
+/* A server leaves a lock file in each directory that it has used. */
+static bool is_used(const char *data_dir)
+{
+    return has_file(data_dir, "lock") || volumes_have_state(data_dir);
+}
+
+/* Returns true, after printing why, if data_dir is new although another
+ * directory has Corral's data. The message calls data_dir by the given name. */
+static bool overlooks_state(const char *data_dir, const char *name)
+{
+    char *state = is_used(data_dir) ? NULL : find_other_state(data_dir);
+
+    if (state == NULL) {
+        return false;
+    }
+    (void)fprintf(stderr,
+                  "corral-container: cannot start: %s has Corral's data, but "
+                  "the configuration selects the data directory %s, which has "
+                  "none (mount the data there, or remove its volume to start "
+                  "with an empty tree)\n",
+                  state, name);
+    mem_free(state);
+    return true;
+}
+
+bool layout_overlooks_data(const struct settings *settings,
+                           const char *named_data, const char *named_log)
+{
+    const char *data_dir = settings_find(settings, "dataDir");
+    char *other;
+
+    if (is_used(data_dir)) {
+        return false;
+    }
+    if (overlooks_state(data_dir, named_data)) {
+        return true;
+    }
+    if (volumes_have_data(named_data) || volumes_have_data(named_log)) {
+        return false;
+    }
+    other = volumes_find_data();
+    if (other == NULL) {
+        return false;
+    }
+    (void)fprintf(stderr,
+                  "corral-container: ZooKeeper's data are in %s, but this "
+                  "server's are to be in %s. Mount them there to take them "
+                  "over, or leave their volume out to begin without them\n",
+                  other, named_data);
+    mem_free(other);
+    return true;
+}
+
+static void warn_if_temporary(const char *key, const char *dir)
+{
+    char *text;
+
+    if (!is_temporary(dir)) {
+        return;
+    }
+    text = text_printf("%s %s is not on a named volume or a bind mount, so its "
+                       "contents will be lost when the container is removed",
+                       key, dir);
+    log_one(LOG_WARN, "container", "text", text);
+    mem_free(text);
+}
+
+/* A server leaves a lock file in its log directory, even without a log. */
+static bool is_log_lost(const struct config *config)
+{
+    return volumes_have_state(config->data_dir) &&
+           !volumes_have_log(config->log_dir) &&
+           !has_file(config->log_dir, "lock") &&
+           strcmp(config->data_dir, config->log_dir) != 0;
+}
+
+/* Returns true if the server can start without its log, which a member of an
+ * ensemble can because it resynchronizes from the others. */
+static bool report_lost_log(const struct config *config)
+{
+    char *text;
+
+    if (volumes_have_log(config->data_dir)) {
+        (void)fprintf(stderr,
+                      "corral-container: cannot start: the transaction log is "
+                      "in %s, but the configuration selects the log directory "
+                      "%s (set dataLogDir to %s, or move the files log.*)\n",
+                      config->data_dir, config->log_dir, config->data_dir);
+        return false;
+    }
+    text = text_printf(
+        "%s has data, but the transaction log is missing from %s. It was "
+        "probably in an anonymous volume of an earlier container ('docker "
+        "volume ls -f dangling=true' lists these)",
+        config->data_dir, config->log_dir);
+    if (config->ensemble) {
+        log_one(LOG_WARN, "container", "text", text);
+    } else {
+        (void)fprintf(stderr,
+                      "corral-container: cannot start: %s. Mount that volume "
+                      "at %s, or empty %s to start without the data\n",
+                      text, config->log_dir, config->data_dir);
+    }
+    mem_free(text);
+    return config->ensemble;
+}
+
+static void ignore_problem(void *arg, bool error, const char *line)
+{
+    (void)arg;
+    (void)error;
+    (void)line;
+}
+
+/* Reads a zoo.cfg without repeating the problems that corrald will report. Only
+ * config_read() sees the members in a dynamic configuration file. */
+static bool read_config(const char *file, struct config *config)
+{
+    struct buf text = {0};
+    const char *why;
+    bool valid = text_file_read(file, CONFIG_SIZE_MAX, &text, &why) == 0 &&
+                 config_parse(config, file, buf_text(&text), text.len,
+                              ignore_problem, NULL) == 0;
+
+    buf_wipe(&text);
+    log_set_level(LOG_ERROR);
+    valid = valid && config_read(config, file, NULL) == 0;
+    log_set_level(LOG_INFO);
+    return valid;
+}
+
+bool layout_check(const char *file)
+{
+    struct config config = {0};
+    bool usable = true;
+
+    if (read_config(file, &config)) {
+        warn_if_temporary("dataDir", config.data_dir);
+        if (strcmp(config.log_dir, config.data_dir) != 0) {
+            warn_if_temporary("dataLogDir", config.log_dir);
+        }
+        usable = !overlooks_state(config.data_dir, config.data_dir) &&
+                 (!is_log_lost(&config) || report_lost_log(&config));
+    }
+    config_finish(&config);
+    return usable;
+}

@@ -1,0 +1,25 @@
+# The pure part is a library of its own, for its tests.
+if SERVER
+noinst_LIBRARIES += tools/container/libcontainer.a
+endif
+tools_container_libcontainer_a_SOURCES = \
+	tools/container/bitnami.c \
+	tools/container/confluent.c \
+	tools/container/images.c tools/container/images.h \
+	tools/container/official.c \
+	tools/container/settings.c tools/container/settings.h
+
+# In the image alone: `make install` leaves it out.
+if SERVER
+noinst_PROGRAMS += corral-container
+endif
+corral_container_SOURCES = \
+	tools/container/health.c tools/container/health.h \
+	tools/container/layout.c tools/container/layout.h \
+	tools/container/main.c \
+	tools/container/prepare.c tools/container/prepare.h \
+	tools/container/program.c tools/container/program.h \
+	tools/container/volumes.c tools/container/volumes.h
+corral_container_LDADD = tools/container/libcontainer.a $(server_libs)
+corral_container_LDFLAGS = $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) $(CORRAL_LTO)
+EXTRA_DIST += tools/container/.clang-tidy tools/container/README tools/container/image.py

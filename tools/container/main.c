@@ -1,0 +1,192 @@
+/* corral-container: what the container's image starts. Under the names of
+ * ZooKeeper's scripts it does what health checks and commands want of them. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "tools/container/health.h"
+#include "tools/container/layout.h"
+#include "tools/container/prepare.h"
+#include "tools/container/program.h"
+
+enum { EXIT_USAGE = 2 };
+
+static const char usage[] =
+    "usage: corral-container [COMMAND [arguments]]\n"
+    "       corral-container --check\n"
+    "\n"
+    "Makes a zoo.cfg of the variables that ZooKeeper's container images have, "
+    "and\n"
+    "runs the command, or the server. --check prints that zoo.cfg, and ends.\n"
+    "\n"
+    "Called zkServer.sh it knows start-foreground, status and version.\n";
+
+/* file replaces the zoo.cfg; NULL: none does. */
+static int serve(const char *file)
+{
+    const char *config = prepare(true);
+
+    if (config == NULL) {
+        return EXIT_FAILURE;
+    }
+    config = file != NULL ? file : config;
+    if (!layout_check(config)) {
+        return EXIT_FAILURE;
+    }
+    return program_exec(
+        (const char *[]){"corrald", "--import-first", config, NULL});
+}
+
+/* Gives the file that these arguments mean; NULL: none. */
+static char *choose_file(const char *dir, const char *name)
+{
+    if (name != NULL && strchr(name, '/') != NULL) {
+        return mem_copy_text(name);
+    }
+    if (dir == NULL && name != NULL) {
+        dir = getenv("ZOOCFGDIR");
+    }
+    if (dir == NULL) {
+        return name != NULL ? mem_copy_text(name) : NULL;
+    }
+    return text_printf("%s/%s", dir, name != NULL ? name : "zoo.cfg");
+}
+
+static int act_as_server_script(const char *const *words)
+{
+    const char *dir = NULL, *what;
+    char *file;
+
+    if (words[0] != NULL && strcmp(words[0], "--config") == 0 &&
+        words[1] != NULL) {
+        dir = words[1];
+        words += 2;
+    }
+    what = words[0] != NULL ? words[0] : "";
+    file = choose_file(dir, *what != '\0' ? words[1] : NULL);
+    if (strcmp(what, "start-foreground") == 0) {
+        return serve(file);
+    }
+    if (strcmp(what, "status") == 0) {
+        return health_check(file);
+    }
+    if (strcmp(what, "version") == 0) {
+        return program_exec((const char *[]){"corrald", "--version", NULL});
+    }
+    (void)fputs(
+        "usage: zkServer.sh [--config DIR] start-foreground|status [zoo.cfg]\n"
+        "       zkServer.sh version\n"
+        "The container's engine starts and stops the server.\n",
+        stderr);
+    mem_free(file);
+    return EXIT_USAGE;
+}
+
+/* With the user of Bitnami's variables, if there is one. */
+static int act_as_client_script(const char *const *words, size_t count)
+{
+    char *user = prepare_variable("ZOO_CLIENT_USER");
+    char *password = prepare_variable("ZOO_CLIENT_PASSWORD");
+    const char **all = MEM_ARRAY(const char *, count + 2);
+
+    if (user != NULL && password != NULL) {
+        char *login = text_printf("DIGEST-MD5:%s", user);
+
+        (void)setenv("CORRAL_SASL", login, 0);
+        (void)setenv("CORRAL_SASL_PASSWORD", password, 0);
+        mem_free(login);
+    }
+    mem_free(user);
+    mem_free(password);
+    all[0] = "corral";
+    memcpy(all + 1, words, count * sizeof(*words));
+    return program_exec(all);
+}
+
+/* Kafka's and Confluent's zkCli.sh: zookeeper-shell HOST:PORT [COMMAND]. */
+static int act_as_shell_script(const char *const *words, size_t count)
+{
+    const char **all = MEM_ARRAY(const char *, count + 1);
+
+    if (count == 0) {
+        (void)fputs("usage: zookeeper-shell HOST:PORT [COMMAND]\n", stderr);
+        mem_free(all);
+        return EXIT_USAGE;
+    }
+    all[0] = "-server";
+    memcpy(all + 1, words, count * sizeof(*words));
+    return act_as_client_script(all, count + 1);
+}
+
+/* Confluent's health check: cub zk-ready HOST:PORT SECONDS. */
+static int act_as_utility_belt(const char *const *words, size_t count)
+{
+    if (count != 3 || strcmp(words[0], "zk-ready") != 0) {
+        (void)fputs("usage: cub zk-ready HOST:PORT SECONDS\n", stderr);
+        return EXIT_USAGE;
+    }
+    return program_exec((const char *[]){"corral", "--servers", words[1],
+                                         "--timeout", words[2], "sync", "/",
+                                         NULL});
+}
+
+static int start(const char *const *words, size_t count)
+{
+    char *config;
+
+    if (count == 0) {
+        return serve(NULL);
+    }
+    if (strcmp(words[0], "--check") == 0) {
+        return prepare_check();
+    }
+    if (words[0][0] == '-') {
+        (void)fputs(usage, strcmp(words[0], "--help") == 0 ? stdout : stderr);
+        return strcmp(words[0], "--help") == 0 ? EXIT_SUCCESS : EXIT_USAGE;
+    }
+    if (strcmp(words[0], "zkServer.sh") == 0) {
+        return act_as_server_script(words + 1);
+    }
+    if (strcmp(words[0], "zkCli.sh") == 0) {
+        return act_as_client_script(words + 1, count - 1);
+    }
+    /* It may be a shell that changes the files, and then starts the server. */
+    config = prepare(false);
+    if (config == NULL) {
+        return EXIT_FAILURE;
+    }
+    mem_free(config);
+    (void)setenv(PREPARED_VARIABLE, "yes", 1);
+    return program_exec(words);
+}
+
+int main(int argc, char **argv)
+{
+    const char *const *words = (const char *const *)(argv + 1);
+    size_t count = (size_t)argc - 1;
+    const char *slash = strrchr(argv[0], '/');
+    const char *name = slash != NULL ? slash + 1 : argv[0];
+
+    if (strcmp(name, "zkServer.sh") == 0) {
+        return act_as_server_script(words);
+    }
+    if (strcmp(name, "zkCli.sh") == 0) {
+        return act_as_client_script(words, count);
+    }
+    if (strcmp(name, "zookeeper-shell") == 0) {
+        return act_as_shell_script(words, count);
+    }
+    if (strcmp(name, "cub") == 0) {
+        return act_as_utility_belt(words, count);
+    }
+    /* What the images of Bitnami and Confluent start. */
+    if (strcmp(name, "run.sh") == 0 || strcmp(name, "run") == 0) {
+        return serve(NULL);
+    }
+    if (strcmp(name, "healthcheck.sh") == 0) { /* Bitnami's */
+        return health_check(NULL);
+    }
+    return start(words, count);
+}

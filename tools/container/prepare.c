@@ -1,0 +1,579 @@
+/* Makes the files and the user of a server in a container. */
+#include "tools/container/prepare.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <grp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "base/text_file.h"
+#include "tools/container/layout.h"
+#include "tools/container/settings.h"
+#include "tools/container/volumes.h"
+#include "server/config/config.h"
+
+#define FILE_MAX ((size_t)1024 * 1024)
+/* The user zookeeper of the official image, whose volumes belong to it. */
+#define USER_ID 1000
+#define GENERATED " Generated from the container's variables at each start.\n"
+
+/* A zoo.cfg that begins so is made again at each start. Another one stays. */
+static const char mark[] =
+    "# Made of the container's variables, at each start.\n";
+
+/* ---- variables ---- */
+
+static char *read_variable_file(void *arg, const char *path, const char **why)
+{
+    struct buf text = {0};
+    char *value;
+
+    (void)arg;
+    if (text_file_read(path, FILE_MAX, &text, why) != 0) {
+        buf_wipe(&text);
+        return NULL;
+    }
+    value = text_copy(text_without_end(buf_bytes(&text)));
+    buf_wipe(&text);
+    return value;
+}
+
+static void report(void *arg, bool error, const char *line)
+{
+    (void)arg;
+    if (error) {
+        (void)fprintf(stderr, "corral-container: %s\n", line);
+    } else {
+        log_one(LOG_WARN, "container", "text", line);
+    }
+}
+
+static void report_nothing(void *arg, bool error, const char *line)
+{
+    (void)arg;
+    (void)error;
+    (void)line;
+}
+
+static void read_variables(struct settings *settings,
+                           void (*reporter)(void *, bool, const char *))
+{
+    const struct settings_input input = {
+        .environment = environ,
+        .read_file = read_variable_file,
+        .report = reporter,
+        .mounted_for = volumes_mounted_for(),
+        .filled_by = volumes_filled_by(),
+        .official_in_use = volumes_have_state(VOLUMES_OFFICIAL_DATA)};
+
+    settings_read(settings, &input);
+}
+
+/* ---- files ---- */
+
+/* NULL: there is no such file, or it cannot be read. */
+static bool read_file(const char *path, struct buf *text)
+{
+    buf_clear(text);
+    return text_file_bytes(path, FILE_MAX, text) == 0;
+}
+
+static bool is_made(const struct buf *text)
+{
+    return text->len >= strlen(mark) &&
+           memcmp(text->data, mark, strlen(mark)) == 0;
+}
+
+/* 0 or an errno. One that is the same stays, as the disk may be full. */
+static int write_file(const char *path, struct slice bytes)
+{
+    struct buf before = {0};
+    int fd, err = 0;
+
+    if (read_file(path, &before) && slice_equal(buf_bytes(&before), bytes)) {
+        buf_wipe(&before);
+        return 0;
+    }
+    buf_wipe(&before);
+    fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return errno;
+    }
+    errno = ENOSPC; /* of a write that is too short */
+    if (write(fd, bytes.ptr, bytes.len) != (ssize_t)bytes.len) {
+        err = errno;
+    }
+    if (close(fd) != 0 && err == 0) {
+        err = errno;
+    }
+    return err;
+}
+
+/* A credentials file that is generated from environment variables. */
+struct secret_file {
+    const char *name;
+    /* The first line of the file: a comment that marks the file as
+     * generated. */
+    const char *mark;
+    const struct buf *bytes;
+};
+
+/* Returns true if writing the file would overwrite a file that the user
+ * created. Release 0.3.0 wrote no marker line, so a file also counts as
+ * generated if the generated zoo.cfg refers to it. */
+static bool is_taken(const char *dir, const struct secret_file *file,
+                     const struct buf *config)
+{
+    char *path = text_printf("%s/%s", dir, file->name);
+    struct buf text = {0};
+    bool taken =
+        file->bytes->len > 0 && read_file(path, &text) && text.len > 0 &&
+        !slice_starts_with(buf_bytes(&text), slice_from_text(file->mark)) &&
+        (config->len == 0 ||
+         memmem(config->data, config->len, path, strlen(path)) == NULL);
+
+    buf_wipe(&text);
+    mem_free(path);
+    return taken;
+}
+
+/* Returns 0 or an errno. */
+static int write_secret(const char *dir, const struct secret_file *file)
+{
+    char *path = text_printf("%s/%s", dir, file->name);
+    struct buf text = {0}, before = {0};
+    int err = 0;
+
+    buf_append_text(&text, file->mark);
+    buf_append(&text, buf_bytes(file->bytes));
+    /* Do not rewrite a file only to add the marker line, because the disk may
+     * be full. */
+    if (file->bytes->len > 0 &&
+        !(read_file(path, &before) &&
+          slice_equal(buf_bytes(&before), buf_bytes(file->bytes)))) {
+        err = write_file(path, buf_bytes(&text));
+    }
+    buf_wipe(&before);
+    buf_wipe(&text);
+    mem_free(path);
+    return err;
+}
+
+/* Writes zoo.cfg and the credentials files. Returns 0 or an errno. EEXIST means
+ * that one of these files already exists in dir and was created by the user. */
+static int write_config(const struct settings *settings, const char *dir)
+{
+    const struct secret_file secrets[] = {
+        {SETTINGS_JAAS_FILE, "//" GENERATED, &settings->jaas},
+        {SETTINGS_SECRET_FILE, "#" GENERATED, &settings->secrets}};
+    char *path = text_printf("%s/zoo.cfg", dir);
+    struct buf before = {0}, text = {0};
+    int err = 0;
+
+    if (!read_file(path, &before)) {
+        buf_clear(&before);
+    }
+    if ((before.len > 0 && !is_made(&before)) ||
+        is_taken(dir, &secrets[0], &before) ||
+        is_taken(dir, &secrets[1], &before)) {
+        err = EEXIST;
+    }
+    if (err == 0) {
+        buf_append_text(&text, mark);
+        settings_print(settings, dir, buf_bytes(&before), &text);
+        err = write_file(path, buf_bytes(&text));
+    }
+    for (size_t i = 0; i < 2 && err == 0; i++) {
+        err = write_secret(dir, &secrets[i]);
+    }
+    buf_wipe(&before);
+    buf_wipe(&text);
+    mem_free(path);
+    return err;
+}
+
+/* A zoo.cfg that somebody mounted or wrote. NULL: there is none. */
+static char *find_mounted_in(const char *dir)
+{
+    char *path = text_printf("%s/zoo.cfg", dir);
+    struct buf text = {0};
+    bool mounted =
+        access(path, F_OK) == 0 && (getenv(PREPARED_VARIABLE) != NULL ||
+                                    !read_file(path, &text) || !is_made(&text));
+
+    buf_wipe(&text);
+    if (!mounted) {
+        mem_free(path);
+        return NULL;
+    }
+    return path;
+}
+
+/* Also where another image has it: the variables may have misled us. */
+static char *find_mounted(const struct settings *settings)
+{
+    const char *dir = settings->config_dir;
+    char *path = find_mounted_in(dir);
+
+    if (path == NULL && strcmp(dir, SETTINGS_CONFIG_DIR) == 0) {
+        return find_mounted_in(SETTINGS_BITNAMI_CONFIG_DIR);
+    }
+    if (path == NULL && strcmp(dir, SETTINGS_BITNAMI_CONFIG_DIR) == 0) {
+        return find_mounted_in(SETTINGS_CONFIG_DIR);
+    }
+    return path;
+}
+
+/* With a read-only root file system the configuration is beside the data. */
+static char *make_config(const struct settings *settings)
+{
+    const char *const dirs[] = {settings->config_dir,
+                                settings_find(settings, "dataDir")};
+    int err = 0;
+
+    for (size_t i = 0; i < 2; i++) {
+        err = write_config(settings, dirs[i]);
+        if (err == 0) {
+            return text_printf("%s/zoo.cfg", dirs[i]);
+        }
+    }
+    (void)fprintf(stderr, "corral-container: %s/zoo.cfg: %s\n", dirs[1],
+                  err == EEXIST
+                      ? "cannot generate the configuration because it would "
+                        "replace your zoo.cfg, " SETTINGS_JAAS_FILE
+                        " or " SETTINGS_SECRET_FILE " (move that file away)"
+                      : errno_text(err));
+    return NULL;
+}
+
+/* A wrong number must not get into the volume, where it would count more than
+ * the corrected variable. */
+static bool can_have_id(const struct settings *settings)
+{
+    char *path = text_printf("%s/myid", settings_find(settings, "dataDir"));
+    bool can = settings->my_id == NULL || access(path, F_OK) == 0 ||
+               !settings_lack_server(settings, settings->my_id);
+
+    if (!can) {
+        (void)fprintf(stderr,
+                      "corral-container: this is server %s, but the variables "
+                      "have no server.%s among the others\n",
+                      settings->my_id, settings->my_id);
+    }
+    mem_free(path);
+    return can;
+}
+
+static bool make_id(const struct settings *settings)
+{
+    char *path = text_printf("%s/myid", settings_find(settings, "dataDir"));
+    struct buf before = {0}, text = {0};
+    const char *why;
+    int err = 0;
+
+    if (settings->my_id == NULL) {
+        mem_free(path);
+        return true;
+    }
+    /* A power cut or a full disk may have left it empty. */
+    if (text_file_read(path, FILE_MAX, &before, &why) != 0 || before.len == 0) {
+        buf_printf(&text, "%s\n", settings->my_id);
+        err = write_file(path, buf_bytes(&text));
+        if (err == 0) {
+            (void)chmod(path, 0644); /* it is no secret */
+        }
+    } else if (!slice_equal_text(slice_trim(buf_bytes(&before)),
+                                 settings->my_id)) {
+        log_event(LOG_WARN, "container",
+                  "text=\"%s has another number than the variables, and "
+                  "counts: if it is wrong, delete it\"",
+                  path);
+    }
+    if (err != 0) {
+        (void)fprintf(stderr, "corral-container: %s: %s\n", path,
+                      errno_text(err));
+    }
+    buf_finish(&before);
+    buf_finish(&text);
+    mem_free(path);
+    return err == 0;
+}
+
+/* ---- directories and their user ---- */
+
+struct user {
+    uid_t id;
+    gid_t group;
+};
+
+/* Root gives way to the owner of the data directory: an image of another maker
+ * has another user, who may want to come back. */
+static struct user choose_user(const char *data_dir)
+{
+    struct stat status;
+
+    if (getuid() != 0) {
+        return (struct user){geteuid(), getegid()};
+    }
+    if (stat(data_dir, &status) == 0 && status.st_uid != 0) {
+        return (struct user){status.st_uid, status.st_gid};
+    }
+    return (struct user){USER_ID, USER_ID};
+}
+
+static void make_directory(const char *path)
+{
+    char *part = mem_copy_text(path);
+
+    for (char *slash = strchr(part + 1, '/'); slash != NULL;
+         slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        (void)mkdir(part, 0777); /* it may be there */
+        *slash = '/';
+    }
+    (void)mkdir(part, 0777); /* what follows says why it is not there */
+    mem_free(part);
+}
+
+static bool belongs_to(const char *path, struct user user)
+{
+    struct stat status;
+
+    return stat(path, &status) == 0 && status.st_uid == user.id;
+}
+
+/* nftw() cannot pass an argument to change_owner(). */
+static struct user new_owner;
+
+static int change_owner(const char *path, const struct stat *status, int type,
+                        struct FTW *position)
+{
+    (void)position;
+    if (type != FTW_NS && status->st_uid != new_owner.id) {
+        (void)!lchown(path, new_owner.id, new_owner.group);
+    }
+    return 0;
+}
+
+/* With all that is in it, and the directory itself last: the container may be
+ * killed meanwhile. Without the right to do so the server will say what it
+ * cannot write. */
+static void give_directory(const char *path, struct user user)
+{
+    enum { DESCRIPTORS = 8 };
+
+    if (getuid() == 0) {
+        new_owner = user;
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
+        (void)nftw(path, change_owner, DESCRIPTORS, FTW_DEPTH | FTW_PHYS);
+    }
+}
+
+/* Until end_user() files are made as this user. Root without the right to
+ * change its user stays root. */
+static void begin_user(struct user user)
+{
+    if (getuid() == 0 && setegid(user.group) == 0 && seteuid(user.id) != 0) {
+        CHECK(setegid(getgid()) == 0);
+    }
+}
+
+static void end_user(void)
+{
+    if (getuid() == 0) {
+        CHECK(seteuid(0) == 0);
+        CHECK(setegid(getgid()) == 0);
+    }
+}
+
+static void become_user(struct user user)
+{
+    if (getuid() == 0 && (setgroups(0, NULL) != 0 || setgid(user.group) != 0 ||
+                          setuid(user.id) != 0)) {
+        log_event(LOG_WARN, "container",
+                  "text=\"the server runs as root, which may not become user "
+                  "%u here\"",
+                  (unsigned)user.id);
+    }
+}
+
+static bool can_write(const char *dir)
+{
+    struct stat status = {0};
+    int err;
+
+    /* eaccess() looks at the mode alone when root acts as another user. */
+    if (faccessat(AT_FDCWD, dir, W_OK | X_OK, AT_EACCESS) == 0) {
+        return true;
+    }
+    err = errno;
+    (void)stat(dir, &status); /* it may be missing */
+    (void)fprintf(stderr,
+                  "corral-container: user %u cannot write into %s, which "
+                  "belongs to user %u: %s. %s\n",
+                  (unsigned)geteuid(), dir, (unsigned)status.st_uid,
+                  errno_text(err),
+                  err == EROFS ? "Mount a volume there"
+                               : "Change its owner, or the container's user");
+    return false;
+}
+
+/* ---- all ---- */
+
+/* False: the reason was printed. */
+static bool write_files(const struct settings *settings, const char *log_dir,
+                        char **config)
+{
+    if (!can_write(settings_find(settings, "dataDir")) || !can_write(log_dir)) {
+        return false;
+    }
+    if (*config == NULL && can_have_id(settings)) {
+        *config = make_config(settings);
+    }
+    return *config != NULL && make_id(settings);
+}
+
+/* Creates a directory for the user. If it replaces another directory that has
+ * ZooKeeper's files, the import must be able to read those too. */
+static void provide_directory(const char *dir, const char *replaced,
+                              struct user user)
+{
+    make_directory(dir);
+    /* Also if it is the user's: a server may have run there as root. */
+    give_directory(dir, user);
+    if (strcmp(dir, replaced) != 0 && volumes_have_data(replaced)) {
+        layout_link_zookeeper_data(replaced, dir);
+        give_directory(replaced, user);
+    }
+}
+
+/* Creates the directories and files. *config is the path of a mounted zoo.cfg,
+ * or NULL to generate one. Returns false after printing the reason. */
+static bool provide(struct settings *settings, bool serves, char **config)
+{
+    char *named_data = mem_copy_text(settings_find(settings, "dataDir"));
+    char *named_log = mem_copy_text(layout_log_dir(settings));
+    const char *data_dir, *log_dir;
+    struct user user;
+    bool done;
+
+    if (*config == NULL) {
+        layout_choose(settings);
+    }
+    data_dir = settings_find(settings, "dataDir");
+    log_dir = layout_log_dir(settings);
+    done = !serves || *config != NULL ||
+           !layout_overlooks_data(settings, named_data, named_log);
+    if (done) {
+        user = choose_user(access(data_dir, F_OK) == 0 ? data_dir : named_data);
+        provide_directory(data_dir, named_data, user);
+        provide_directory(log_dir, named_log, user);
+        /* Files that are mounted into the image's own one keep their owner. */
+        if (!belongs_to(settings->config_dir, user)) {
+            give_directory(settings->config_dir, user);
+        }
+        begin_user(user);
+        done = write_files(settings, log_dir, config);
+        end_user();
+    }
+    if (done && serves) {
+        become_user(user);
+    }
+    mem_free(named_data);
+    mem_free(named_log);
+    return done;
+}
+
+char *prepare(bool serves)
+{
+    struct settings settings;
+    char *config;
+    bool done;
+
+    read_variables(&settings, report_nothing);
+    config = find_mounted(&settings);
+    if (config == NULL) {
+        settings_finish(&settings);
+        read_variables(&settings, report);
+        if (settings.errors > 0) {
+            settings_finish(&settings);
+            return NULL;
+        }
+    } else if (settings.given && getenv(PREPARED_VARIABLE) == NULL) {
+        log_event(LOG_WARN, "container",
+                  "text=\"%s was there before: it counts, and not the "
+                  "variables\"",
+                  config);
+    }
+    done = provide(&settings, serves, &config);
+    settings_finish(&settings);
+    if (!done) {
+        mem_free(config);
+        return NULL;
+    }
+    return config;
+}
+
+char *prepare_find(void)
+{
+    struct settings settings;
+    char *path;
+
+    read_variables(&settings, report_nothing);
+    path = find_mounted(&settings);
+    if (path == NULL) {
+        path = text_printf("%s/zoo.cfg", settings.config_dir);
+    }
+    if (access(path, F_OK) != 0) {
+        mem_free(path);
+        layout_choose(&settings);
+        path = text_printf("%s/zoo.cfg", settings_find(&settings, "dataDir"));
+    }
+    settings_finish(&settings);
+    return path;
+}
+
+char *prepare_variable(const char *name)
+{
+    struct settings settings;
+    char *value;
+
+    read_variables(&settings, report_nothing);
+    value = mem_copy_text(settings_peek(&settings, name, NULL));
+    settings_finish(&settings);
+    return value;
+}
+
+int prepare_check(void)
+{
+    struct settings settings;
+    struct config config = {0};
+    struct buf text = {0};
+    int status = EXIT_FAILURE;
+
+    read_variables(&settings, report);
+    if (settings.errors == 0) {
+        layout_choose(&settings);
+        settings_print(&settings, settings.config_dir, (struct slice){NULL, 0},
+                       &text);
+        (void)fwrite(text.data, 1, text.len, stdout);
+        (void)fflush(stdout); /* before what is said about it */
+        if (config_parse(&config, "zoo.cfg", buf_text(&text), text.len, report,
+                         NULL) == 0) {
+            status = EXIT_SUCCESS;
+        }
+        config_finish(&config);
+    }
+    buf_wipe(&text);
+    settings_finish(&settings);
+    return status;
+}

@@ -1,0 +1,493 @@
+/* From variables to settings: what all images have in common. */
+#include "tools/container/settings.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text_file.h"
+#include "server/config/config.h"
+
+struct variable {
+    char *name, *value;
+    bool used;
+};
+
+struct setting {
+    char *key, *value;
+};
+
+void settings_error(struct settings *settings, char *line)
+{
+    settings->errors++;
+    settings->input->report(settings->input->arg, true, line);
+    mem_free(line);
+}
+
+void settings_note(struct settings *settings, char *line)
+{
+    settings->input->report(settings->input->arg, false, line);
+    mem_free(line);
+}
+
+/* ---- the environment ---- */
+
+static bool begins(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static bool ends(const char *text, const char *suffix)
+{
+    size_t len = strlen(text), end = strlen(suffix);
+
+    return len >= end && strcmp(text + len - end, suffix) == 0;
+}
+
+static struct variable *find(const struct settings *settings, const char *name)
+{
+    for (size_t i = 0; i < settings->variables_count; i++) {
+        if (strcmp(settings->variables[i].name, name) == 0) {
+            return &settings->variables[i];
+        }
+    }
+    return NULL;
+}
+
+/* For a service called "zookeeper-client" Kubernetes sets
+ * ZOOKEEPER_CLIENT_PORT=tcp://10.0.0.1:2181, and others beside it. */
+static bool is_of_kubernetes(const char *name, const char *value)
+{
+    return begins(value, "tcp://") || begins(value, "udp://") ||
+           strstr(name, "_SERVICE_HOST") != NULL ||
+           strstr(name, "_SERVICE_PORT") != NULL ||
+           strstr(name, "_TCP") != NULL || strstr(name, "_UDP") != NULL;
+}
+
+static bool is_for_servers(const char *name)
+{
+    static const char *const prefixes[] = {
+        "ZOO_",     "ZOOKEEPER_",      "ZK_", "ALLOW_ANONYMOUS_LOGIN",
+        "JVMFLAGS", "SERVER_JVMFLAGS", "JMX", "KAFKA_"};
+
+    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
+        if (begins(name, prefixes[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Takes both texts. */
+static void add_variable(struct settings *settings, char *name, char *value)
+{
+    struct variable *before = find(settings, name);
+
+    if (before != NULL) {
+        mem_free(name);
+        mem_free(before->value);
+        before->value = value;
+        return;
+    }
+    settings->variables =
+        mem_grow(settings->variables, &settings->variables_capacity,
+                 settings->variables_count + 1, sizeof(struct variable));
+    settings->variables[settings->variables_count++] =
+        (struct variable){.name = name, .value = value};
+}
+
+/* NAME_FILE names a file with the value of NAME, except where NAME_FILE is a
+ * variable itself. */
+static bool names_file(const char *name)
+{
+    return ends(name, "_FILE") && !ends(name, "STORE_FILE") &&
+           !ends(name, "TRACE_FILE");
+}
+
+static void read_variable(struct settings *settings, struct variable *variable)
+{
+    const char *why = "", *name = variable->name;
+    char *text =
+        settings->input->read_file(settings->input->arg, variable->value, &why);
+
+    variable->used = true;
+    if (text == NULL) {
+        settings_error(settings,
+                       text_printf("%s: %s: %s", name, variable->value, why));
+        return;
+    }
+    add_variable(settings,
+                 text_copy(slice_make(name, strlen(name) - strlen("_FILE"))),
+                 text);
+}
+
+/* Without quotes around the whole: in a list of a compose file, and in an
+ * --env-file, they reach the container. A password may have them. */
+static struct slice unquote(const char *name, struct slice value)
+{
+    uint8_t first = value.len > 1 ? value.ptr[0] : 0;
+
+    if ((first != '"' && first != '\'') || value.ptr[value.len - 1] != first ||
+        strstr(name, "PASSWORD") != NULL) {
+        return value;
+    }
+    return slice_trim(slice_make(value.ptr + 1, value.len - 2));
+}
+
+void settings_begin(struct settings *settings,
+                    const struct settings_input *input)
+{
+    size_t count;
+
+    *settings = (struct settings){.input = input};
+    for (char *const *at = input->environment; *at != NULL; at++) {
+        const char *equals = strchr(*at, '=');
+        char *name, *value;
+
+        if (equals == NULL || !is_for_servers(*at)) {
+            continue;
+        }
+        name = text_copy(slice_make(*at, (size_t)(equals - *at)));
+        value =
+            text_copy(unquote(name, slice_trim(slice_from_text(equals + 1))));
+        if (*value != '\0' && !is_of_kubernetes(name, value)) {
+            add_variable(settings, name, value);
+        } else {
+            mem_free(name);
+            mem_free(value);
+        }
+    }
+    count = settings->variables_count; /* more are added behind */
+    for (size_t i = 0; i < count; i++) {
+        if (names_file(settings->variables[i].name)) {
+            read_variable(settings, &settings->variables[i]);
+        }
+    }
+}
+
+void settings_finish(struct settings *settings)
+{
+    for (size_t i = 0; i < settings->variables_count; i++) {
+        mem_free(settings->variables[i].name);
+        mem_free(settings->variables[i].value);
+    }
+    for (size_t i = 0; i < settings->items_count; i++) {
+        mem_free(settings->items[i].key);
+        mem_free(settings->items[i].value);
+    }
+    mem_free(settings->variables);
+    mem_free(settings->items);
+    mem_free(settings->my_id);
+    buf_wipe(&settings->jaas);
+    buf_wipe(&settings->secrets);
+    *settings = (struct settings){0};
+}
+
+bool settings_has(const struct settings *settings, const char *name)
+{
+    return find(settings, name) != NULL;
+}
+
+const char *settings_peek(const struct settings *settings, const char *name,
+                          const char *standard)
+{
+    const struct variable *variable = find(settings, name);
+
+    return variable != NULL ? variable->value : standard;
+}
+
+const char *settings_get(struct settings *settings, const char *name,
+                         const char *standard)
+{
+    struct variable *variable = find(settings, name);
+
+    if (variable == NULL) {
+        return standard;
+    }
+    variable->used = true;
+    return variable->value;
+}
+
+bool settings_is_yes(struct settings *settings, const char *name)
+{
+    static const char *const words[] = {"no", "yes", "false", "true", "0", "1"};
+    const char *value = settings_get(settings, name, "no");
+
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (strcasecmp(value, words[i]) == 0) {
+            return i % 2 == 1;
+        }
+    }
+    settings_error(settings,
+                   text_printf("%s: %s is neither yes nor no", name, value));
+    return false;
+}
+
+const char *settings_next(const struct settings *settings, const char *prefix,
+                          size_t *at)
+{
+    while (*at < settings->variables_count) {
+        const struct variable *variable = &settings->variables[(*at)++];
+
+        if (!variable->used && begins(variable->name, prefix)) {
+            return variable->name;
+        }
+    }
+    return NULL;
+}
+
+void settings_note_unused(struct settings *settings)
+{
+    struct buf names = {0};
+    const char *name;
+    size_t at = 0;
+
+    while ((name = settings_next(settings, "", &at)) != NULL) {
+        buf_printf(&names, "%s%s", names.len > 0 ? ", " : "", name);
+    }
+    if (names.len > 0) {
+        settings_note(settings, text_printf("these variables have no meaning "
+                                            "here: %s",
+                                            buf_text(&names)));
+    }
+    buf_finish(&names);
+}
+
+/* ---- settings ---- */
+
+static struct setting *find_setting(const struct settings *settings,
+                                    const char *key)
+{
+    for (size_t i = 0; i < settings->items_count; i++) {
+        if (strcmp(settings->items[i].key, key) == 0) {
+            return &settings->items[i];
+        }
+    }
+    return NULL;
+}
+
+const char *settings_find(const struct settings *settings, const char *key)
+{
+    const struct setting *setting = find_setting(settings, key);
+
+    return setting != NULL ? setting->value : NULL;
+}
+
+bool settings_lack_server(const struct settings *settings, const char *number)
+{
+    static const char prefix[] = "server.";
+    bool any = false;
+
+    for (size_t i = 0; i < settings->items_count; i++) {
+        const char *key = settings->items[i].key;
+
+        if (begins(key, prefix)) {
+            any = true;
+            if (strcmp(key + strlen(prefix), number) == 0) {
+                return false;
+            }
+        }
+    }
+    return any;
+}
+
+void settings_set(struct settings *settings, const char *key,
+                  struct slice value)
+{
+    struct setting *before = find_setting(settings, key);
+    char *copy = text_copy(value);
+
+    if (before != NULL) {
+        mem_free(before->value);
+        before->value = copy;
+        return;
+    }
+    settings->items =
+        mem_grow(settings->items, &settings->items_capacity,
+                 settings->items_count + 1, sizeof(struct setting));
+    settings->items[settings->items_count++] =
+        (struct setting){.key = mem_copy_text(key), .value = copy};
+}
+
+void settings_set_text(struct settings *settings, const char *key,
+                       const char *value)
+{
+    settings_set(settings, key, slice_from_text(value));
+}
+
+void settings_set_server(struct settings *settings, const char *name,
+                         const char *key, struct slice value)
+{
+    if (settings_find(settings, key) != NULL) {
+        settings_error(settings,
+                       text_printf("%s: %s is there twice", name, key));
+    }
+    settings->given = true;
+    settings_set(settings, key, value);
+}
+
+void settings_take(struct settings *settings, const char *name, const char *key)
+{
+    const char *value = settings_get(settings, name, "");
+
+    if (strpbrk(value, "\r\n") != NULL) {
+        settings_error(settings,
+                       text_printf("%s has more than one line", name));
+        return;
+    }
+    settings->given = true;
+    settings_set_text(settings, key, value);
+}
+
+void settings_take_rows(struct settings *settings,
+                        const struct settings_row *rows, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const struct settings_row *row = &rows[i];
+
+        if (!settings_has(settings, row->name)) {
+            if (row->standard != NULL) {
+                settings_set_text(settings, row->key, row->standard);
+            }
+            continue;
+        }
+        settings_take(settings, row->name, row->key);
+        if (row->is_switch) {
+            settings_set_text(settings, row->key,
+                              settings_is_yes(settings, row->name) ? "true"
+                                                                   : "false");
+        }
+    }
+}
+
+bool settings_take_word(const char **text, const char *separators,
+                        struct slice *word)
+{
+    *text += strspn(*text, separators);
+    *word = slice_make(*text, strcspn(*text, separators));
+    *text += word->len;
+    return word->len > 0;
+}
+
+/* Applies a Java system property from an environment variable. ZooKeeper reads
+ * security and durability properties only if they have the prefix "zookeeper.",
+ * so unsafe settings without the prefix are ignored. */
+static void take_java_property(struct settings *settings, const char *variable,
+                               const char *key, const char *value,
+                               bool prefixed)
+{
+    if (!prefixed && config_setting_is_unsafe(key, value)) {
+        settings_note(settings,
+                      text_printf("%s: -D%s is ignored, as in ZooKeeper, "
+                                  "because it could weaken security or "
+                                  "durability (use -Dzookeeper.%s to apply it)",
+                                  variable, key, key));
+        return;
+    }
+    settings->given = true;
+    settings_set_text(settings, key, value);
+}
+
+void settings_take_java_options(struct settings *settings, const char *name)
+{
+    const char *rest = settings_get(settings, name, "");
+    struct buf others = {0};
+    struct slice word;
+
+    while (settings_take_word(&rest, SETTINGS_BLANKS, &word)) {
+        const uint8_t *equals = memchr(word.ptr, '=', word.len);
+        size_t len = equals != NULL ? (size_t)(equals - word.ptr) : word.len;
+        char *option = text_copy(slice_make(word.ptr, len));
+        const char *key = option + (begins(option, "-D") ? 2 : 0);
+        bool prefixed = begins(key, "zookeeper.");
+        char *value;
+
+        key += prefixed ? strlen("zookeeper.") : 0;
+        if (key != option && equals != NULL && config_has_key(key)) {
+            value = text_copy(slice_after(word, len + 1));
+            take_java_property(settings, name, key, value, prefixed);
+            mem_free(value);
+        } else { /* its value may be a password */
+            buf_printf(&others, "%s%s", others.len > 0 ? ", " : "", option);
+        }
+        mem_free(option);
+    }
+    if (others.len > 0) {
+        settings_note(settings, text_printf("%s: no meaning without Java: %s",
+                                            name, buf_text(&others)));
+    }
+    buf_finish(&others);
+}
+
+void settings_take_level(struct settings *settings, const char *name)
+{
+    static const struct {
+        const char *theirs, *ours;
+    } levels[] = {{"off", "error"},   {"fatal", "error"}, {"error", "error"},
+                  {"warn", "warn"},   {"info", "info"},   {"debug", "debug"},
+                  {"trace", "debug"}, {"all", "debug"}};
+    const char *value = settings_get(settings, name, "");
+    size_t len = strcspn(value, ", ");
+
+    for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++) {
+        if (strlen(levels[i].theirs) == len &&
+            strncasecmp(value, levels[i].theirs, len) == 0) {
+            settings->given = true;
+            settings_set_text(settings, "logLevel", levels[i].ours);
+            return;
+        }
+    }
+    if (*value != '\0') {
+        settings_error(settings, text_printf("%s: %s is no level of the log",
+                                             name, value));
+    }
+}
+
+/* ---- the file ---- */
+
+static bool is_about_members(const char *key)
+{
+    return begins(key, "server.") || begins(key, "group.") ||
+           begins(key, "weight.") || strcmp(key, "peerType") == 0;
+}
+
+/* Appends the line that begins so. */
+static bool keep_line(struct slice text, const char *start, struct buf *out)
+{
+    struct slice line;
+
+    while (text_take_line(&text, &line)) {
+        if (line.len > strlen(start) &&
+            memcmp(line.ptr, start, strlen(start)) == 0) {
+            buf_append(out, line);
+            buf_append_text(out, "\n");
+            return true;
+        }
+    }
+    return false;
+}
+
+void settings_print(const struct settings *settings, const char *dir,
+                    struct slice before, struct buf *out)
+{
+    static const char all_addresses[] = "quorumListenOnAllIPs";
+    bool kept = keep_line(before, "dynamicConfigFile=", out);
+    /* The change may have added this one, in the place of 0.0.0.0. */
+    bool listens = kept && keep_line(before, all_addresses, out);
+
+    for (size_t i = 0; i < settings->items_count; i++) {
+        const struct setting *setting = &settings->items[i];
+
+        if ((!kept || !is_about_members(setting->key)) &&
+            (!listens || strcmp(setting->key, all_addresses) != 0)) {
+            buf_printf(out, "%s=%s\n", setting->key, setting->value);
+        }
+    }
+    if (settings->jaas.len > 0) {
+        buf_printf(
+            out, "java.security.auth.login.config=%s/" SETTINGS_JAAS_FILE "\n",
+            dir);
+    }
+    if (settings->secrets.len > 0) {
+        buf_printf(out, "quorumSecretFile=%s/" SETTINGS_SECRET_FILE "\n", dir);
+    }
+}

@@ -1,0 +1,228 @@
+/* Reads the mounts of a container. */
+#include "tools/container/volumes.h"
+
+#include <dirent.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+
+static const struct {
+    enum image image;
+    const char *top, *dir; /* a volume is at the top, or below it */
+} places[] = {
+    {IMAGE_OFFICIAL, VOLUMES_OFFICIAL_DATA, VOLUMES_OFFICIAL_DATA},
+    {IMAGE_OFFICIAL, VOLUMES_OFFICIAL_LOG, VOLUMES_OFFICIAL_LOG},
+    {IMAGE_BITNAMI, "/bitnami", VOLUMES_BITNAMI_DATA},
+    {IMAGE_CONFLUENT, VOLUMES_CONFLUENT_TOP, VOLUMES_CONFLUENT_DATA},
+    {IMAGE_CONFLUENT, VOLUMES_CONFLUENT_TOP, VOLUMES_CONFLUENT_LOG},
+};
+#define PLACES_COUNT (sizeof(places) / sizeof(places[0]))
+
+struct mount {
+    char source[PATH_MAX], place[PATH_MAX];
+    bool special; /* read-only or in memory */
+};
+
+static FILE *open_mounts(void)
+{
+    return fopen("/proc/self/mountinfo", "re"); /* see proc(5) */
+}
+
+/* Decodes the octal escapes that mountinfo uses, such as \040 for a space. */
+static void unescape(char *path)
+{
+    const char *from = path;
+
+    while (*from != '\0') {
+        if (*from == '\\' && strspn(from + 1, "01234567") >= 3) {
+            *path++ = (char)((from[1] - '0') * 64 + (from[2] - '0') * 8 +
+                             (from[3] - '0'));
+            from += 4;
+        } else {
+            *path++ = *from++;
+        }
+    }
+    *path = '\0';
+}
+
+/* False: there are no more, and the file is closed. */
+static bool next_mount(FILE *mounts, struct mount *mount)
+{
+    char options[PATH_MAX];
+
+    if (mounts == NULL) {
+        return false;
+    }
+    if (fscanf(mounts, "%*s %*s %*s %4095s %4095s %4095[^\n]%*[^\n]",
+               mount->source, mount->place, options) == 3) {
+        unescape(mount->place);
+        /* A bind mount of a directory in a tmpfs outlives the container. */
+        mount->special = strncmp(options, "ro", 2) == 0 ||
+                         (strstr(options, " - tmpfs ") != NULL &&
+                          strcmp(mount->source, "/") == 0);
+        return true;
+    }
+    (void)fclose(mounts); /* read only */
+    return false;
+}
+
+/* Returns true for the source of an anonymous volume: ID, ID/_data, or a path
+ * below the container's ID/userdata, where ID is 64 hexadecimal digits. An ID
+ * elsewhere in the path means nothing, because the engine or the Kubernetes
+ * node may itself run in a container with an anonymous volume. */
+static bool is_nameless(const char *source)
+{
+    enum { ID_LEN = 64 };
+
+    for (const char *slash = strchr(source, '/'); slash != NULL;
+         slash = strchr(slash + 1, '/')) {
+        size_t digits = strspn(slash + 1, "0123456789abcdef");
+        const char *rest = slash + 1 + digits;
+
+        if (digits == ID_LEN && (*rest == '\0' || strcmp(rest, "/_data") == 0 ||
+                                 volumes_path_is_in(rest, "/userdata"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool volumes_path_is_in(const char *path, const char *dir)
+{
+    size_t len = strlen(dir);
+
+    return strncmp(path, dir, len) == 0 &&
+           (path[len] == '/' || path[len] == '\0');
+}
+
+enum image volumes_mounted_for(void)
+{
+    FILE *mounts = open_mounts();
+    struct mount mount;
+    unsigned images = 0;
+
+    while (next_mount(mounts, &mount)) {
+        for (size_t i = 0; i < PLACES_COUNT; i++) {
+            if (volumes_path_is_in(mount.place, places[i].top) &&
+                !is_nameless(mount.source)) {
+                images |= places[i].image;
+            }
+        }
+    }
+    return image_only(images);
+}
+
+bool volumes_have_data(const char *dir)
+{
+    char *path = text_printf("%s/version-2", dir);
+    bool filled = access(path, F_OK) == 0;
+
+    mem_free(path);
+    return filled;
+}
+
+enum image volumes_filled_by(void)
+{
+    unsigned images = 0;
+
+    for (size_t i = 0; i < PLACES_COUNT; i++) {
+        if (volumes_have_data(places[i].dir)) {
+            images |= places[i].image;
+        }
+    }
+    return image_only(images);
+}
+
+char *volumes_find_data(void)
+{
+    static const char *const below[] = {"", "/data", "/zookeeper/data"};
+    FILE *mounts = open_mounts();
+    struct mount mount;
+    char *found = NULL;
+
+    while (next_mount(mounts, &mount)) {
+        for (size_t i = 0; found == NULL && i < 3; i++) {
+            found = text_printf("%s%s", mount.place, below[i]);
+            if (strcmp(mount.place, "/") == 0 || !volumes_have_data(found)) {
+                mem_free(found);
+                found = NULL;
+            }
+        }
+    }
+    return found;
+}
+
+/* Returns path with the symbolic links of its existing part resolved. The
+ * caller must free the result. */
+static char *resolve(const char *path)
+{
+    char *existing = mem_copy_text(path), *slash, *result;
+    char real[PATH_MAX];
+
+    while (realpath(existing, real) == NULL) {
+        slash = strrchr(existing, '/');
+        if (slash == NULL || slash == existing) {
+            mem_free(existing);
+            return mem_copy_text(path);
+        }
+        *slash = '\0';
+    }
+    result = text_printf("%s%s", real, path + strlen(existing));
+    mem_free(existing);
+    return result;
+}
+
+enum storage volumes_storage_of(const char *dir)
+{
+    FILE *mounts = open_mounts();
+    char *path = resolve(dir);
+    enum storage storage = STORAGE_TEMPORARY;
+    struct mount mount;
+    size_t longest = 0;
+
+    /* The innermost mount applies. The root directory never matches. */
+    while (next_mount(mounts, &mount)) {
+        if (!volumes_path_is_in(path, mount.place) ||
+            strlen(mount.place) < longest) {
+            continue;
+        }
+        longest = strlen(mount.place);
+        storage = is_nameless(mount.source) ? STORAGE_TEMPORARY
+                  : mount.special           ? STORAGE_SPECIAL
+                                            : STORAGE_DURABLE;
+    }
+    mem_free(path);
+    return storage;
+}
+
+static bool has_file_with_prefix(const char *dir, const char *prefix)
+{
+    DIR *listing = opendir(dir);
+    const struct dirent *entry;
+    bool found = false;
+
+    if (listing == NULL) {
+        return false;
+    }
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
+    while (!found && (entry = readdir(listing)) != NULL) {
+        found = strncmp(entry->d_name, prefix, strlen(prefix)) == 0;
+    }
+    (void)closedir(listing);
+    return found;
+}
+
+bool volumes_have_state(const char *dir)
+{
+    return has_file_with_prefix(dir, "state.0") ||
+           has_file_with_prefix(dir, "state.1");
+}
+
+bool volumes_have_log(const char *dir)
+{
+    return has_file_with_prefix(dir, "log.");
+}

@@ -1,0 +1,30 @@
+/* Writes a command's output file.
+ *
+ * A regular file is replaced atomically when the new contents are on disk, so a
+ * failure leaves the old file intact. A symbolic link is followed and kept. A
+ * pipe, a character device or an inherited descriptor such as /dev/stdout
+ * receives the data directly. */
+#ifndef CORRAL_TOOLS_CORRAL_ATOMIC_FILE_H
+#define CORRAL_TOOLS_CORRAL_ATOMIC_FILE_H
+
+#include <stdio.h>
+#include <sys/types.h>
+
+#include "tools/corral/cli.h"
+
+struct whole_file {
+    FILE *file;
+    const char *name; /* borrowed; "-" means stdout */
+    char *target;     /* the name with symbolic links resolved */
+    char *part;       /* the temporary file; NULL when writing to a stream */
+};
+
+/* Opens the output. Returns the exit status. After an error, which has been
+ * reported, the caller must not call whole_file_end(). */
+int whole_file_begin(const struct cli *cli, const char *name, mode_t mode,
+                     struct whole_file *file);
+/* Renames the temporary file to the target if status is CLI_OK, and removes the
+ * temporary file otherwise. Returns the exit status. */
+int whole_file_end(const struct cli *cli, struct whole_file *file, int status);
+
+#endif

@@ -1,0 +1,230 @@
+/* backup: copies the whole tree of a running ensemble into a file; verifies
+ * such a file. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "client-lib/backup.h"
+#include "tools/corral/backup/backup.h"
+#include "tools/corral/backup/backup_file.h"
+#include "tools/corral/output.h"
+#include "tools/corral/atomic_file.h"
+
+enum {
+    OPTION_RATE = CLI_OPTION_LAST,
+    TRIES = 5, /* when a leader changes meanwhile */
+    MEGABYTE = 1000000,
+    RATE_DEFAULT = 20, /* MB/s */
+};
+
+struct backup {
+    struct corral *client;
+    int64_t rate; /* bytes a second; 0: any */
+    FILE *file;
+    uint64_t bytes;
+};
+
+const struct cli_option cli_backup_options[] = {{OPTION_RATE, "rate", "MB"},
+                                                {0}};
+
+static void slow_down(const struct backup *backup, int64_t began_ms)
+{
+    int64_t wait_ms = 0;
+
+    if (backup->rate > 0) {
+        wait_ms = (int64_t)backup->bytes * 1000 / backup->rate -
+                  (clock_monotonic_ms() - began_ms);
+    }
+    if (wait_ms > 0) {
+        (void)usleep((useconds_t)wait_ms * 1000);
+    }
+}
+
+/* Frees part. *code: of the client. */
+static int copy_parts(struct cli *cli, struct backup *backup,
+                      struct corral_result *part, int *code)
+{
+    int64_t began_ms = clock_monotonic_ms();
+    struct cli_progress progress;
+    int32_t number = 1;
+    int status = CLI_OK;
+
+    cli_progress_begin(cli, &progress);
+    while (*code == CORRAL_OK) {
+        bool last = part->number == 1;
+
+        if (fwrite(part->data, 1, part->data_len, backup->file) <
+                part->data_len ||
+            (last && fflush(backup->file) != 0)) {
+            status = cli_error(cli, CLI_FAILED, "backup: cannot write: %s",
+                               strerror(errno));
+            break;
+        }
+        backup->bytes += part->data_len;
+        cli_progress_set(&progress, "MB", backup->bytes / MEGABYTE, 0);
+        if (last) {
+            break;
+        }
+        if (cli_interrupted(cli)) {
+            status = cli_signalled(cli, cli->signal);
+            break;
+        }
+        slow_down(backup, began_ms);
+        corral_result_free(part);
+        part = NULL;
+        *code = client_backup_wait(backup->client, ++number, &part);
+    }
+    corral_result_free(part);
+    cli_progress_end(&progress);
+    if (status == CLI_OK && *code == CORRAL_OK) {
+        cli_notice(cli, "backup: %" PRIu64 " bytes", backup->bytes);
+    }
+    return status;
+}
+
+int cli_backup_failed(struct cli *cli, int code, const char *what)
+{
+    switch (code) {
+        case CORRAL_NO_AUTH:
+            return cli_fail_admin(cli, what);
+        case CORRAL_UNIMPLEMENTED:
+            return cli_error(cli, CLI_FAILED,
+                             "%s: this server cannot do it (Apache ZooKeeper, "
+                             "or an older release)",
+                             what);
+        case CORRAL_THROTTLED:
+            return cli_error(cli, CLI_FAILED,
+                             "%s: others do the same, as many as may at once; "
+                             "try again later",
+                             what);
+        default:
+            return cli_fail(cli, code, what, NULL);
+    }
+}
+
+/* again: the file can be written from its start a second time. */
+static int copy(struct cli *cli, struct backup *backup, bool again)
+{
+    for (int tries = 1;; tries++) {
+        struct corral_result *part = NULL;
+        /* A backup has all that its client has seen, and so what was
+         * acknowledged to anybody before the command. */
+        int code = corral_sync_wait(backup->client, "/");
+        int status = CLI_OK;
+
+        if (code == CORRAL_OK) {
+            code = client_backup_wait(backup->client, 1, &part);
+        }
+        if (code == CORRAL_OK) {
+            status = copy_parts(cli, backup, part, &code);
+        } else {
+            corral_result_free(part);
+        }
+        if (code == CORRAL_OK) {
+            return status;
+        }
+        if ((code != CORRAL_CONNECTION_LOSS &&
+             code != CORRAL_OPERATION_TIMEOUT) ||
+            tries == TRIES || !(again || backup->bytes == 0)) {
+            return cli_backup_failed(cli, code, "backup");
+        }
+        cli_notice(cli, "backup: the server has changed, beginning anew");
+        if (again && (fseek(backup->file, 0, SEEK_SET) != 0 ||
+                      ftruncate(fileno(backup->file), 0) != 0)) {
+            return cli_error(cli, CLI_FAILED, "backup: %s", strerror(errno));
+        }
+        backup->bytes = 0;
+        (void)corral_connect_wait(backup->client, cli->timeout_ms);
+    }
+}
+
+int cli_backup(struct cli *cli, const struct cli_args *args)
+{
+    struct backup backup = {.rate = RATE_DEFAULT};
+    struct whole_file file;
+    int status = cli_int_option(cli, args, OPTION_RATE, 0, &backup.rate);
+
+    backup.rate *= MEGABYTE;
+    if (status == CLI_OK) {
+        backup.client = cli_client(cli, &status);
+    }
+    if (status != CLI_OK) {
+        return status;
+    }
+    /* Its owner's alone: passwords are in it. */
+    status = whole_file_begin(cli, args->words[0], 0600, &file);
+    if (status != CLI_OK) {
+        return status;
+    }
+    if (isatty(fileno(file.file)) == 1) {
+        return whole_file_end(
+            cli, &file, cli_error(cli, CLI_USAGE, "backup: not to a terminal"));
+    }
+    backup.file = file.file;
+    return whole_file_end(cli, &file, copy(cli, &backup, file.part != NULL));
+}
+
+/* ---- verify -------------------------------------------------------------- */
+
+static void show(const struct cli *cli, const struct backup_file *file)
+{
+    const struct backup_contents *contents = &file->contents;
+    bool tree = file->head.kind == BACKUP_TREE;
+    zxid_t zxid = tree ? file->head.zxid : contents->last;
+    char id[2 * sizeof(file->head.cluster_id) + 1];
+    char time[40];
+
+    for (size_t i = 0; i < sizeof(file->head.cluster_id); i++) {
+        (void)snprintf(id + 2 * i, 3, "%02x", file->head.cluster_id[i]);
+    }
+    cli_time_format(file->head.time_ms, time);
+    if (cli->json) {
+        struct json json = cli_json_begin(NULL, NULL);
+
+        json_hex(&json, "zxid", (int64_t)zxid);
+        json_text(&json, "time", time);
+        json_text(&json, "ensemble", id);
+        if (tree) {
+            json_int(&json, "znodes", (int64_t)contents->znodes);
+            json_int(&json, "ephemerals", (int64_t)contents->ephemerals);
+            json_int(&json, "sessions", (int64_t)contents->sessions);
+        } else {
+            json_hex(&json, "after", (int64_t)file->head.zxid);
+            json_int(&json, "transactions", (int64_t)contents->transactions);
+        }
+        cli_put_json(&json);
+        return;
+    }
+    cli_end_data();
+    (void)printf("zxid      0x%" PRIx64 "\ntime      %s\nensemble  %s\n", zxid,
+                 time, id);
+    if (tree) {
+        (void)printf("znodes    %" PRIu64 ", %" PRIu64
+                     " of them ephemeral\nsessions  %" PRIu64 "\n",
+                     contents->znodes, contents->ephemerals,
+                     contents->sessions);
+    } else {
+        (void)printf("after     0x%" PRIx64 "\ntransactions  %" PRIu64 "\n",
+                     file->head.zxid, contents->transactions);
+    }
+}
+
+int cli_backup_verify(struct cli *cli, const struct cli_args *args)
+{
+    struct backup_file file;
+    struct slice records;
+    int status = backup_file_open(cli, args->words[0], &file);
+
+    do {
+        status =
+            status == CLI_OK ? backup_file_next(cli, &file, &records) : status;
+    } while (status == CLI_OK && records.len > 0);
+    if (status == CLI_OK) {
+        show(cli, &file);
+    }
+    backup_file_close(&file);
+    return status;
+}

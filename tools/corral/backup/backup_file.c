@@ -1,0 +1,205 @@
+/* Reads files of backups. */
+#include "tools/corral/backup/backup_file.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "proto/txn.h"
+#include "tools/corral/output.h"
+
+/* A damaged length must not decide how much is allocated. */
+#define PIECE ((size_t)1 << 20)
+
+int backup_file_damaged(const struct cli *cli, const struct backup_file *file,
+                        const char *why)
+{
+    return cli_error(
+        cli, CLI_FAILED,
+        "%.512s: damaged between the bytes %" PRIu64 " and %" PRIu64 ": %s",
+        file->name, file->offset, file->offset + file->block.len, why);
+}
+
+static int read_bytes(const struct cli *cli, struct backup_file *file,
+                      size_t count)
+{
+    while (count > 0) {
+        size_t piece = min_size(count, PIECE);
+        uint8_t *to = buf_extend(&file->block, piece);
+        size_t got = fread(to, 1, piece, file->file);
+
+        if (got < piece) {
+            file->block.len -= piece - got;
+            return ferror(file->file) ? cli_error(cli, CLI_FAILED, "%.512s: %s",
+                                                  file->name, strerror(errno))
+                   : file->offset + file->block.len < BACKUP_HEAD_SIZE
+                       ? cli_error(cli, CLI_FAILED,
+                                   "%.512s: too short for a backup", file->name)
+                       : cli_error(cli, CLI_FAILED,
+                                   "%.512s: ends at byte %" PRIu64
+                                   ", in the middle of the backup",
+                                   file->name, file->offset + file->block.len);
+        }
+        count -= piece;
+    }
+    return CLI_OK;
+}
+
+int backup_file_open(const struct cli *cli, const char *name,
+                     struct backup_file *file)
+{
+    bool is_stdin = strcmp(name, "-") == 0;
+    int status;
+    int err;
+
+    *file = (struct backup_file){.name = name,
+                                 .file = is_stdin ? stdin : fopen(name, "re")};
+    if (file->file == NULL) {
+        return cli_error(cli, CLI_USAGE, "%.512s: %s", name, strerror(errno));
+    }
+    status = read_bytes(cli, file, BACKUP_HEAD_SIZE);
+    if (status != CLI_OK) {
+        return status;
+    }
+    err = backup_get_head(buf_bytes(&file->block), &file->chain, &file->head);
+    if (err == ERR_MALFORMED) {
+        return cli_error(cli, CLI_USAGE,
+                         "%.512s: not a backup (an export is for import)",
+                         name);
+    }
+    if (err == ERR_INVALID) {
+        return cli_error(cli, CLI_USAGE, "%.512s: of a later release", name);
+    }
+    return err != 0 ? backup_file_damaged(cli, file, "its head") : CLI_OK;
+}
+
+static int count_tree_record(const struct record_entry *entry,
+                             struct arena *arena,
+                             struct backup_contents *contents)
+{
+    struct session_record session;
+    struct znode_record znode;
+    struct slice value;
+    int err;
+
+    if (entry->key.len == 0 || slice_is_absent(entry->value) ||
+        record_open(entry->key,
+                    slice_make(entry->value.ptr, entry->value.len + 4),
+                    &value) != 0) {
+        return ERR_CORRUPT;
+    }
+    switch (entry->key.ptr[0]) {
+        case 'm':
+            return record_get_marker(entry, &contents->marker);
+        case 'n':
+            err = record_get_znode(entry, arena, &znode);
+            contents->znodes++;
+            contents->ephemerals +=
+                err == 0 &&
+                zk_owner_kind(znode.ephemeral_owner) == ZK_NODE_EPHEMERAL;
+            return err;
+        case 's':
+            contents->sessions++;
+            return record_get_session(entry, &session);
+        default: /* of a later release */
+            return 0;
+    }
+}
+
+static int count_log_record(struct slice records, struct arena *arena,
+                            struct backup_contents *contents)
+{
+    struct slice payload;
+    struct txn txn;
+    zxid_t zxid;
+    int err;
+
+    while ((err = record_next_log(&records, &zxid, &payload)) == 0) {
+        arena_reset(arena);
+        if (txn_decode(payload, arena, &txn) != 0) {
+            return ERR_CORRUPT;
+        }
+        contents->transactions++;
+        contents->last = zxid;
+    }
+    return err == ERR_NOT_FOUND ? 0 : err;
+}
+
+static int count_records(const struct cli *cli, struct backup_file *file,
+                         struct slice records)
+{
+    struct arena *arena = arena_create(4096);
+    struct record_entry entry;
+    int err = 0;
+
+    if (file->head.kind == BACKUP_LOG) {
+        err = count_log_record(records, arena, &file->contents);
+    } else {
+        while (err == 0 && (err = record_next(&records, &entry)) == 0) {
+            arena_reset(arena);
+            err = count_tree_record(&entry, arena, &file->contents);
+        }
+        err = err == ERR_NOT_FOUND ? 0 : err;
+    }
+    arena_destroy(arena);
+    return err == 0 ? CLI_OK : backup_file_damaged(cli, file, "not a record");
+}
+
+/* Of all records. */
+static bool is_whole(const struct backup_file *file)
+{
+    const struct backup_contents *contents = &file->contents;
+
+    return file->head.kind == BACKUP_LOG ||
+           (contents->marker.zxid == file->head.zxid &&
+            contents->marker.znode_count == contents->znodes &&
+            contents->marker.session_count == contents->sessions);
+}
+
+int backup_file_next(const struct cli *cli, struct backup_file *file,
+                     struct slice *records)
+{
+    struct slice block;
+    int64_t len;
+    int status;
+
+    file->offset += file->block.len;
+    buf_clear(&file->block);
+    status = read_bytes(cli, file, BACKUP_BLOCK_HEAD_SIZE);
+    if (status != CLI_OK) {
+        return status;
+    }
+    len = backup_get_length(buf_bytes(&file->block));
+    if (len < 0) {
+        return backup_file_damaged(cli, file, "a length");
+    }
+    status = read_bytes(cli, file, (size_t)len);
+    if (status != CLI_OK) {
+        return status;
+    }
+    block = buf_bytes(&file->block);
+    *records = slice_after(block, BACKUP_BLOCK_HEAD_SIZE);
+    block.len = BACKUP_BLOCK_HEAD_SIZE;
+    if (backup_check_block(&file->chain, block, *records) != 0) {
+        return backup_file_damaged(cli, file, "a checksum is wrong");
+    }
+    if (len > 0) {
+        return count_records(cli, file, *records);
+    }
+    if (fgetc(file->file) != EOF) {
+        return backup_file_damaged(cli, file, "something follows its end");
+    }
+    return is_whole(file)
+               ? CLI_OK
+               : backup_file_damaged(cli, file, "records are missing");
+}
+
+void backup_file_close(struct backup_file *file)
+{
+    if (file->file != NULL && file->file != stdin) {
+        (void)fclose(file->file); /* it was only read */
+    }
+    buf_finish(&file->block);
+    file->file = NULL;
+}

@@ -1,0 +1,408 @@
+/* export, backup export: write a subtree as lines of JSON.
+ *
+ * The first line has the format, then comes one line per node, parents first.
+ * The last line has the number of nodes, so that an incomplete file is
+ * noticed. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "client-lib/acl_text.h"
+#include "proto/record.h"
+#include "tools/corral/backup/backup.h"
+#include "tools/corral/backup/backup_file.h"
+#include "tools/corral/backup/export_format.h"
+#include "tools/corral/ensemble/fence.h"
+#include "tools/corral/output.h"
+#include "tools/corral/backup/parents.h"
+#include "tools/corral/history/read_at.h"
+#include "tools/corral/pipeline.h"
+#include "tools/corral/text.h"
+#include "tools/corral/atomic_file.h"
+
+struct export
+{
+    FILE *file;
+    bool no_acl;
+    uint64_t nodes;
+    char *masked; /* the first node whose ACL is incomplete, or NULL */
+};
+
+static const struct cli_option export_options[] = {
+    {CLI_OPTION_NO_ACL, "no-acl", NULL}, CLI_AT_OPTION, {0}};
+static const struct cli_option backup_export_options[] = {
+    {CLI_OPTION_NO_ACL, "no-acl", NULL}, {0}};
+
+/* A line of the file. */
+struct line {
+    const char *path;
+    struct slice data;
+    const struct corral_acl *acl;
+    size_t acl_count;
+    int64_t sequence; /* the next number of a sequential child */
+    bool ephemeral;
+};
+
+static void write_line(struct export *export, const struct line *line)
+{
+    struct json json = cli_json_begin("path", line->path);
+
+    json_bytes(&json, "data", line->data);
+    if (!export->no_acl && !acl_is_open(line->acl, line->acl_count)) {
+        json_acl(&json, "acl", line->acl, line->acl_count, true);
+        /* An import makes no ephemeral nodes. */
+        if (export->masked == NULL && !line->ephemeral &&
+            acl_is_masked(line->acl, line->acl_count)) {
+            export->masked = mem_copy_text(line->path);
+        }
+    }
+    if (line->sequence > 0) {
+        json_int(&json, "sequence", line->sequence);
+    }
+    if (line->ephemeral) {
+        json_text(&json, "kind", "ephemeral");
+    }
+    cli_write_json(export->file, &json);
+    export->nodes++;
+}
+
+static void write_node(void *arg, const struct cli_walk_node *node)
+{
+    const struct corral_result *content = node->content;
+    const struct line line = {
+        .path = node->path,
+        .data = slice_make(content->data, content->data_len),
+        .acl = node->acl->acl,
+        .acl_count = node->acl->acl_count,
+        .sequence = next_sequence(content->stat),
+        .ephemeral = content->stat->ephemeral_owner != 0,
+    };
+
+    write_line(arg, &line);
+}
+
+static void write_head(FILE *file, const char *path)
+{
+    struct json json = cli_json_begin(NULL, NULL);
+
+    json_int(&json, COPY_MARK, COPY_VERSION);
+    json_bytes(&json, "root", slice_from_text(path));
+    cli_write_json(file, &json);
+}
+
+static int write_end(const struct cli *cli, const struct export *export)
+{
+    struct json json = cli_json_begin(NULL, NULL);
+
+    json_int(&json, COPY_END, (int64_t) export->nodes);
+    cli_write_json(export->file, &json);
+    if (fflush(export->file) != 0 || ferror(export->file)) {
+        return cli_error(cli, CLI_FAILED, "export: cannot write: %s",
+                         strerror(errno));
+    }
+    cli_notice(cli, "nodes exported: %" PRIu64, export->nodes);
+    return CLI_OK;
+}
+
+static void note_fence(const struct cli *cli, struct slice path)
+{
+    cli_notice(cli,
+               "the fence at %.*s is not exported: elsewhere these nodes have "
+               "only their own ACLs",
+               (int)min_size(path.len, 512), (const char *)path.ptr);
+}
+
+/* Only the superuser learns of them. */
+static void note_fences(struct cli *cli, const char *path)
+{
+    struct fence_list list = {0};
+
+    if (cli_fences_read(cli, path, &list) == CORRAL_OK) {
+        for (size_t i = 0; i < list.count; i++) {
+            if (list.items[i].kind == FENCE_ENFORCED) {
+                note_fence(cli, slice_from_text(list.items[i].path));
+            }
+        }
+    }
+    fence_list_finish(&list);
+}
+
+/* ---- from the history ---------------------------------------------------- */
+
+struct past_export {
+    const struct cli *cli;
+    struct export *export;
+    bool without_system;
+    char *left_out; /* the last such node, with all below it; or NULL */
+    int status;
+};
+
+static void write_past_node(void *arg, const struct corral_entry *node)
+{
+    struct past_export *job = arg;
+    const struct line line = {
+        .path = node->path,
+        .data = slice_make(node->data, node->data_len),
+        .acl = node->acl.items,
+        .acl_count = node->acl.count,
+        .sequence = next_sequence(&node->stat),
+        .ephemeral = node->node_kind == CORRAL_EPHEMERAL,
+    };
+
+    if ((job->without_system && cli_path_is_below(node->path, "/zookeeper")) ||
+        (job->left_out != NULL &&
+         cli_path_is_below(node->path, job->left_out))) {
+        return;
+    }
+    if ((node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
+        job->status = cli_fail(job->cli, CORRAL_NO_AUTH, "export", node->path);
+    } else if (cli_value_missing(node) != NULL) {
+        /* Nobody can get the value, and the other nodes are still needed. */
+        (void)cli_error(job->cli, CLI_OK,
+                        "export: %.512s and all below it are left out: %s",
+                        node->path, cli_value_missing(node));
+        mem_free(job->left_out);
+        job->left_out = mem_copy_text(node->path);
+    } else {
+        write_line(job->export, &line);
+    }
+}
+
+static int export_past(struct cli *cli, const struct cli_args *args,
+                       struct export *export)
+{
+    const char *path = args->words[0];
+    struct past_export job = {.cli = cli,
+                              .export = export,
+                              .without_system = strcmp(path, "/") == 0 &&
+                                                cli_chroot(cli)[0] == '\0'};
+    const struct cli_past_walk walk = {
+        CORRAL_ALL_DEPTHS, CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS,
+        write_past_node, &job};
+    struct cli_past past;
+    int status = cli_past_open(cli, args, path, &past);
+
+    if (status == CLI_OK) {
+        write_head(export->file, path);
+        status = cli_past_walk(cli, &past, &walk);
+    }
+    cli_past_finish(&past);
+    mem_free(job.left_out);
+    return status != CLI_OK       ? status
+           : job.status != CLI_OK ? job.status
+           : export->nodes == 0   ? CLI_UNKNOWN
+                                  : CLI_OK;
+}
+
+/* ---- export -------------------------------------------------------------- */
+
+static int export_to(struct cli *cli, struct corral *client,
+                     const struct cli_args *args, FILE *file)
+{
+    const char *path = args->words[0];
+    struct export export = {.file = file,
+                            .no_acl = cli_has(args, CLI_OPTION_NO_ACL)};
+    const struct cli_walk walk = {
+        .path = path,
+        .what = "export",
+        .with_content = true,
+        .without_system = true,
+        .visit = write_node,
+        .arg = &export,
+    };
+    int status;
+
+    if (cli_has(args, CLI_OPTION_AT)) {
+        status = export_past(cli, args, &export);
+    } else {
+        write_head(file, path);
+        status = cli_walk(cli, client, &walk);
+    }
+    if (status == CLI_OK && export.masked != NULL) {
+        status = cli_error_about(
+            cli, CLI_NO_AUTH,
+            "export: passwords in an ACL are hidden from you (give credentials "
+            "that administer it, or --no-acl)",
+            export.masked);
+    }
+    mem_free(export.masked);
+    if (status == CLI_OK && !cli->quiet) {
+        note_fences(cli, path);
+    }
+    return status == CLI_OK ? write_end(cli, &export) : status;
+}
+
+static int run_export(struct cli *cli, const struct cli_args *args)
+{
+    struct whole_file file;
+    int status = whole_file_begin(cli, args->count > 1 ? args->words[1] : "-",
+                                  0666, &file);
+
+    return status != CLI_OK
+               ? status
+               : whole_file_end(cli, &file,
+                                export_to(cli, cli->client, args, file.file));
+}
+
+/* ---- from a backup --------------------------------------------------------
+ */
+
+static char *text_in(struct arena *arena, struct slice bytes)
+{
+    char *text = ARENA_NEW(arena, char, bytes.len + 1);
+
+    memcpy(text, bytes.ptr, bytes.len);
+    text[bytes.len] = '\0';
+    return text;
+}
+
+static void write_record(struct export *export,
+                         const struct znode_record *record, const char *path,
+                         struct arena *arena)
+{
+    struct corral_acl *acl =
+        ARENA_NEW(arena, struct corral_acl, record->acl_count);
+    const struct line line = {
+        .path = path,
+        .data = record->data,
+        .acl = acl,
+        .acl_count = record->acl_count,
+        .sequence = (int64_t)record->sequence,
+        .ephemeral = record->ephemeral_owner != 0,
+    };
+
+    for (size_t i = 0; i < record->acl_count; i++) {
+        acl[i].perms = record->acl[i].perms;
+        acl[i].scheme = text_in(arena, record->acl[i].id.scheme);
+        acl[i].id = text_in(arena, record->acl[i].id.id);
+    }
+    write_line(export, &line);
+}
+
+/* Of one block. */
+static int write_records(const struct cli *cli, struct export *export,
+                         const char *root, struct slice records,
+                         struct arena *arena)
+{
+    struct znode_record record;
+    struct record_entry entry;
+    int err;
+
+    while ((err = record_next(&records, &entry)) == 0) {
+        struct slice fenced;
+        const char *path;
+
+        arena_reset(arena);
+        if (entry.key.ptr[0] != 'n') {
+            continue;
+        }
+        err = record_get_znode(&entry, arena, &record);
+        if (err != 0) {
+            return err;
+        }
+        if (cli_fence_of_node(record.path, arena, &fenced) &&
+            fence_concerns(fenced, slice_from_text(root))) {
+            note_fence(cli, fenced);
+        }
+        path = text_in(arena, record.path);
+        if (cli_path_is_below(path, root) &&
+            (strcmp(root, "/") != 0 ||
+             !cli_path_is_below(path, "/zookeeper"))) {
+            write_record(export, &record, path, arena);
+        }
+    }
+    return err == ERR_NOT_FOUND ? 0 : err;
+}
+
+/* A backup has parents before their children. */
+static int export_backup(struct cli *cli, struct backup_file *backup,
+                         const struct cli_args *args, FILE *file)
+{
+    struct export export = {.file = file,
+                            .no_acl = cli_has(args, CLI_OPTION_NO_ACL)};
+    struct arena *arena = arena_create(4096);
+    const char *root = args->words[1];
+    struct slice records;
+    int status;
+
+    write_head(file, root);
+    do {
+        status = backup_file_next(cli, backup, &records);
+        if (status == CLI_OK &&
+            write_records(cli, &export, root, records, arena) != 0) {
+            status = backup_file_damaged(cli, backup, "not a record");
+        }
+    } while (status == CLI_OK && records.len > 0);
+    arena_destroy(arena);
+    mem_free(export.masked); /* a backup hides no password */
+    if (status == CLI_OK && export.nodes == 0) {
+        status =
+            cli_error_about(cli, CLI_NO_NODE,
+                            "backup export: the backup has no such node", root);
+    }
+    return status == CLI_OK ? write_end(cli, &export) : status;
+}
+
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat first, second;
+
+    return stat(a, &first) == 0 && stat(b, &second) == 0 &&
+           first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}
+
+static int run_backup_export(struct cli *cli, const struct cli_args *args)
+{
+    struct backup_file backup;
+    struct whole_file file;
+    int status = backup_file_open(cli, args->words[0], &backup);
+
+    if (status == CLI_OK && backup.head.kind != BACKUP_TREE) {
+        status = cli_error(cli, CLI_USAGE, "%.512s: only a part of the log",
+                           backup.name);
+    }
+    if (status == CLI_OK && args->count > 2 &&
+        is_same_file(args->words[0], args->words[2])) {
+        status = cli_error(cli, CLI_USAGE,
+                           "cannot write to %.512s: it is the backup that is "
+                           "being read (specify another file)",
+                           args->words[2]);
+    }
+    if (status == CLI_OK) {
+        status = whole_file_begin(cli, args->count > 2 ? args->words[2] : "-",
+                                  0666, &file);
+    }
+    if (status == CLI_OK) {
+        status = whole_file_end(cli, &file,
+                                export_backup(cli, &backup, args, file.file));
+    }
+    backup_file_close(&backup);
+    return status;
+}
+
+const struct cli_command cli_copy_commands[] = {
+    {"export", "[--no-acl] [--at TIME|ZXID] PATH [FILE]",
+     "Writes a node and all below it as lines of JSON.", export_options, 1, 2,
+     run_export, CLI_CLIENT},
+    {"import",
+     "[--to PATH] [--skip-existing | --overwrite] [--no-acl]\n"
+     "       [--keep-numbers | --renumber] [FILE]",
+     "Makes the nodes of an export; --to: elsewhere.", cli_import_options, 0, 1,
+     cli_import, 0},
+    {"backup verify", "FILE", "Checks a backup, and prints what it has.", NULL,
+     1, 1, cli_backup_verify, 0},
+    {"backup export", "[--no-acl] BACKUP PATH [FILE]",
+     "Writes a node of a backup and all below it as lines of JSON, for import.",
+     backup_export_options, 2, 3, run_backup_export, 0},
+    {"backup", "[--rate MB] FILE",
+     "Copies all znodes as they are at one moment; --rate: MB a second (20; 0: "
+     "any).",
+     cli_backup_options, 1, 1, cli_backup, 0},
+    {"restore", "[--yes] [--at TIME|ZXID --archive DIR] FILE",
+     "Puts a backup in the place of all znodes, and ends all sessions.",
+     cli_restore_options, 1, 1, cli_restore, 0},
+    {0}};

@@ -1,0 +1,98 @@
+/* Lines of an export. Pure. */
+#include "tools/corral/backup/export_format.h"
+
+#include <string.h>
+
+#include "base/err.h"
+#include "http/gateway/input.h"
+#include "proto/path.h"
+
+static bool has(const cJSON *json, const char *key)
+{
+    return cJSON_GetObjectItemCaseSensitive(json, key) != NULL;
+}
+
+static const char *parse_first(struct copy_node *node)
+{
+    if (input_number(node->json, COPY_MARK, 0) != COPY_VERSION) {
+        return "an export of a newer corral? " COPY_MARK " is not 1";
+    }
+    node->root = input_text(node->json, "root");
+    return path_is_valid(slice_from_text(node->root))
+               ? NULL
+               : "\"root\" is no path of a node";
+}
+
+static const char *parse_node(struct copy_node *node, struct buf *why)
+{
+    const char *kind = input_text(node->json, "kind");
+    struct slice data = input_bytes(node->json, "data");
+    cJSON *acl = cJSON_GetObjectItemCaseSensitive(node->json, "acl");
+
+    node->path = input_text(node->json, "path");
+    node->ephemeral = kind != NULL;
+    node->sequence = input_number(node->json, "sequence", -1);
+    node->data = data.ptr;
+    node->len = data.len;
+    if (!path_is_valid(slice_from_text(node->path))) {
+        return "\"path\" is no path of a node";
+    }
+    if (kind != NULL && strcmp(kind, "ephemeral") != 0) {
+        return "the \"kind\" is not known";
+    }
+    if (node->sequence < 0 && has(node->json, "sequence")) {
+        return "\"sequence\" is no number of a node";
+    }
+    if (acl != NULL) {
+        (void)input_acl(acl, &node->acl, why);
+    }
+    return NULL;
+}
+
+static void parse(struct copy_node *node, struct buf *why)
+{
+    cJSON *json = node->json;
+    const char *reason = NULL;
+
+    if (has(json, "error")) { /* of GET /v1/export */
+        reason = "the export had ended with this error";
+    } else if (has(json, COPY_MARK)) {
+        reason = input_check(json, COPY_MARK " root", "", why)
+                     ? parse_first(node)
+                     : NULL;
+    } else if (has(json, COPY_END) && !has(json, "path")) {
+        if (input_check(json, COPY_END, "", why)) {
+            node->nodes = input_number(json, COPY_END, 0);
+        }
+    } else if (input_check(json, "path data", "acl kind sequence stat", why)) {
+        reason = parse_node(node, why);
+    }
+    buf_append_text(why, reason == NULL ? "" : reason);
+}
+
+void copy_finish(struct copy_node *node)
+{
+    input_acl_free(cJSON_GetObjectItemCaseSensitive(node->json, "acl"),
+                   &node->acl);
+    cJSON_Delete(node->json);
+    *node = (struct copy_node){.nodes = -1, .sequence = -1};
+}
+
+int copy_parse(const char *line, size_t len, struct copy_node *node,
+               struct buf *why)
+{
+    const char *reason = NULL;
+
+    *node = (struct copy_node){.nodes = -1, .sequence = -1};
+    node->json = input_read(slice_make(line, len), &reason);
+    if (node->json != NULL) {
+        parse(node, why);
+    } else {
+        buf_append_text(why, reason);
+    }
+    if (why->len > 0) {
+        copy_finish(node);
+        return ERR_MALFORMED;
+    }
+    return 0;
+}

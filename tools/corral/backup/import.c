@@ -1,0 +1,329 @@
+/* import: creates nodes from an export or from handwritten lines. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "tools/corral/backup/import.h"
+#include "tools/corral/text_file.h"
+#include "tools/corral/text.h"
+
+const struct cli_option cli_import_options[] = {
+    {CLI_OPTION_TO, "to", "PATH"},
+    {CLI_OPTION_SKIP, "skip-existing", NULL},
+    {CLI_OPTION_OVERWRITE, "overwrite", NULL},
+    {CLI_OPTION_NO_ACL, "no-acl", NULL},
+    {CLI_OPTION_KEEP_NUMBERS, "keep-numbers", NULL},
+    {CLI_OPTION_RENUMBER, "renumber", NULL},
+    {0}};
+
+typedef int line_fn(struct import *import, struct copy_node *line);
+
+static void put_summary(const struct import *import)
+{
+    const struct cli *cli = import->cli;
+
+    if (cli->json) {
+        struct json json = cli_json_begin(NULL, NULL);
+
+        json_int(&json, "created", (int64_t)import->created);
+        json_int(&json, "skipped", (int64_t)import->skipped);
+        json_int(&json, "overwritten", (int64_t)import->overwritten);
+        json_int(&json, "ephemerals_left_out", (int64_t)import->ephemerals);
+        cli_put_json(&json);
+        return;
+    }
+    cli_notice(cli,
+               "nodes created: %" PRIu64 ", skipped: %" PRIu64
+               ", overwritten: %" PRIu64,
+               import->created, import->skipped, import->overwritten);
+    if (import->ephemerals > 0) {
+        cli_notice(cli, "ephemeral nodes left out: %" PRIu64,
+                   import->ephemerals);
+    }
+}
+
+static int only_check(struct import *import, struct copy_node *line)
+{
+    (void)import;
+    copy_finish(line);
+    return CLI_OK;
+}
+
+static int bad_line(const struct import *import, const char *reason)
+{
+    return cli_error(import->cli, CLI_USAGE, "import: line %" PRIu64 ": %s",
+                     import->line, reason);
+}
+
+/* The last line has the number of nodes, so an incomplete file is noticed. */
+static int check_count(struct import *import, int64_t nodes)
+{
+    import->ended = true;
+    if ((uint64_t)nodes == import->nodes) {
+        return CLI_OK;
+    }
+    return cli_error(import->cli, CLI_USAGE,
+                     "import: line %" PRIu64 ": %" PRId64
+                     " nodes are wanted here, and %" PRIu64
+                     " are there (if it was edited, correct the number)",
+                     import->line, nodes, import->nodes);
+}
+
+/* Checks that apply to every line. *take: a node to create. */
+static int check_line(struct import *import, const struct copy_node *line,
+                      bool *take)
+{
+    bool is_top;
+
+    *take = false;
+    if (import->ended) {
+        return bad_line(import, "behind the last line of an export");
+    }
+    if (import->root == NULL && line->root != NULL) {
+        import->root = mem_copy_text(line->root);
+        return CLI_OK;
+    }
+    if (line->root != NULL) {
+        return bad_line(import, "a second first line");
+    }
+    if (line->path == NULL) {
+        return check_count(import, line->nodes);
+    }
+    if (import->root == NULL) {
+        /* A part of an export, or written by hand. */
+        import->headless = true;
+        import->root = mem_copy_text(import->to == NULL ? "/" : line->path);
+    }
+    import->nodes++;
+    if (!cli_path_is_below(line->path, import->root)) {
+        return bad_line(import, import->headless
+                                    ? "a path that is not below the first one, "
+                                      "which --to moves"
+                                    : "a path that is not below the root");
+    }
+    /* A moved subtree has another parent than in the file. */
+    is_top = import->to != NULL && strcmp(line->path, import->root) == 0;
+    copy_parents_see(&import->parents, line->path, line->sequence,
+                     !line->ephemeral && !is_top);
+    *take = true;
+    return CLI_OK;
+}
+
+static int check_end(const struct import *import)
+{
+    if (import->nodes == 0 && !import->ended) {
+        return cli_error(import->cli, CLI_USAGE, "import: no nodes are there");
+    }
+    if (import->ended || import->headless) {
+        return CLI_OK;
+    }
+    return cli_error(import->cli, CLI_USAGE,
+                     "import: line %" PRIu64
+                     ": the file is cut off: its last line is missing (if no "
+                     "other is, add {\"nodes\":%" PRIu64 "})",
+                     import->line, import->nodes);
+}
+
+static int each_line(struct import *import, FILE *file, line_fn *fn)
+{
+    struct cli_lines lines;
+    const char *text;
+    size_t len;
+    int status = CLI_OK;
+
+    cli_lines_init(&lines, file);
+    while (status == CLI_OK && (text = cli_lines_next(&lines, &len)) != NULL) {
+        struct copy_node line;
+        struct buf why = {0};
+        bool take;
+
+        import->line = lines.number;
+        if (text[strspn(text, " \t")] == '\0') {
+            continue;
+        }
+        if (lines.odd > 0) {
+            status = bad_line(import, "not UTF-8 (an older code page?)");
+            break;
+        }
+        if (copy_parse(text, len, &line, &why) != 0) {
+            status = bad_line(import, buf_text(&why));
+            buf_finish(&why);
+            break;
+        }
+        status = check_line(import, &line, &take);
+        if (status == CLI_OK && take) {
+            status = fn(import, &line); /* takes it */
+        } else {
+            copy_finish(&line);
+        }
+    }
+    if (status != CLI_OK) {
+        cli_lines_finish(&lines);
+        return status;
+    }
+    status = cli_lines_end(import->cli, "import", &lines);
+    if (status != CLI_OK) {
+        cli_notice(import->cli, "import takes the lines of an export; a backup "
+                                "is for restore, and data of ZooKeeper's for "
+                                "corrald --import");
+    }
+    return status == CLI_OK ? check_end(import) : status;
+}
+
+/* All of the file is checked before anything changes. */
+static int check_file(struct import *import, FILE *file)
+{
+    int status = each_line(import, file, only_check);
+
+    copy_parents_unwrap(&import->parents);
+    import->pipe.total = import->nodes;
+    if (status == CLI_OK && fseek(file, 0, SEEK_SET) != 0) {
+        status = cli_error(import->cli, CLI_USAGE,
+                           "import: cannot read the file again: %s",
+                           strerror(errno));
+    }
+    return status;
+}
+
+static int import_line(struct import *import, struct copy_node *line)
+{
+    if (line->ephemeral) {
+        import->ephemerals++;
+        copy_finish(line);
+        return CLI_OK;
+    }
+    return import_node_make(import, line);
+}
+
+static int import_file(struct import *import, FILE *file)
+{
+    uint64_t total = import->pipe.total;
+    int status, failed;
+
+    import->client = cli_client(import->cli, &status);
+    if (status == CLI_OK) {
+        status = import_check_parents(import);
+    }
+    if (status != CLI_OK) {
+        return status;
+    }
+    mem_free(import->root);
+    import->root = NULL;
+    import->nodes = 0;
+    import->ended = false;
+    copy_parents_again(&import->parents);
+    cli_pipe_init(&import->pipe, import->cli, "import");
+    import->pipe.total = total;
+    status = each_line(import, file, import_line);
+    failed = cli_pipe_finish(&import->pipe);
+    status = import_finish_parents(import, failed != CLI_OK ? failed : status);
+    put_summary(import);
+    return status;
+}
+
+static bool is_at_begin(FILE *file)
+{
+    struct stat stat;
+
+    return fstat(fileno(file), &stat) == 0 && S_ISREG(stat.st_mode) &&
+           ftell(file) == 0;
+}
+
+/* A file without a name, which ends with the process. */
+static FILE *open_temporary(void)
+{
+    const char *place = getenv("TMPDIR");
+    char *name = text_printf("%s/corral-import.XXXXXX",
+                             place == NULL || *place == '\0' ? "/tmp" : place);
+    int fd = mkostemp(name, O_CLOEXEC);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "w+");
+
+    if (fd >= 0) {
+        (void)unlink(name);
+    }
+    if (fd >= 0 && file == NULL) {
+        (void)close(fd);
+    }
+    mem_free(name);
+    return file;
+}
+
+/* The file, or a copy of what comes through a pipe, which can be read only
+ * once. NULL: reported. */
+static FILE *open_twice(const struct cli *cli, const char *name)
+{
+    FILE *from = cli_open(cli, name), *copy;
+    char bytes[65536];
+    size_t len;
+
+    if (from == NULL || is_at_begin(from)) {
+        return from;
+    }
+    copy = open_temporary();
+    while (copy != NULL && (len = fread(bytes, 1, sizeof(bytes), from)) > 0 &&
+           fwrite(bytes, 1, len, copy) == len) {
+    }
+    if (copy == NULL || ferror(from) || !feof(from) || fflush(copy) != 0 ||
+        fseek(copy, 0, SEEK_SET) != 0) {
+        (void)cli_error(cli, CLI_USAGE,
+                        "import: cannot keep what comes through the pipe: %s "
+                        "(set TMPDIR, or give a file)",
+                        strerror(errno));
+        cli_close(copy);
+        copy = NULL;
+    }
+    cli_close(from);
+    return copy;
+}
+
+int cli_import(struct cli *cli, const struct cli_args *args)
+{
+    const char *name = args->count > 0 ? args->words[0] : "-";
+    struct import import = {
+        .cli = cli,
+        .to = cli_value(args, CLI_OPTION_TO),
+        .skip = cli_has(args, CLI_OPTION_SKIP),
+        .overwrite = cli_has(args, CLI_OPTION_OVERWRITE),
+        .no_acl = cli_has(args, CLI_OPTION_NO_ACL),
+        .renumber = cli_has(args, CLI_OPTION_RENUMBER),
+        .keep_numbers = cli_has(args, CLI_OPTION_KEEP_NUMBERS),
+    };
+    FILE *file;
+    int status;
+
+    if (import.skip && import.overwrite) {
+        return cli_error(cli, CLI_USAGE,
+                         "import: --skip-existing or --overwrite");
+    }
+    if (import.renumber && import.keep_numbers) {
+        return cli_error(cli, CLI_USAGE,
+                         "import: --keep-numbers or --renumber");
+    }
+    if (import.to != NULL && import.to[0] != '/') {
+        return cli_error_about(cli, CLI_USAGE, "not a path", import.to);
+    }
+    if (cli->shell && strcmp(name, "-") == 0) {
+        return cli_error(cli, CLI_USAGE, "import: a file is wanted");
+    }
+    file = open_twice(cli, name);
+    if (file == NULL) {
+        return CLI_USAGE;
+    }
+    copy_parents_init(&import.parents);
+    import.parents.keep_numbers = import.renumber;
+    status = check_file(&import, file);
+    if (status == CLI_OK) {
+        status = import_file(&import, file);
+    }
+    copy_parents_finish(&import.parents);
+    mem_free(import.root);
+    mem_free(import.made);
+    cli_close(file);
+    return status;
+}

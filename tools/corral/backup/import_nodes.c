@@ -1,0 +1,176 @@
+/* Creates the nodes of an import, many requests at once. Servers execute them
+ * in order, so parents exist before their children. */
+#include <string.h>
+
+#include "base/mem.h"
+#include "tools/corral/backup/import.h"
+#include "tools/corral/text.h"
+
+/* For the file's first node, and others whose parents have no line in the
+ * file. */
+static int make_parent(struct import *import, const char *path)
+{
+    if (import->made != NULL && cli_path_is_below(path, import->made)) {
+        return CLI_OK;
+    }
+    mem_free(import->made);
+    import->made = mem_copy_text(path);
+    return cli_make_parents(import->cli, import->client, path, "import");
+}
+
+void import_node_free(struct import_node *node)
+{
+    copy_finish(&node->line);
+    mem_free(node->path);
+    mem_free(node);
+}
+
+char *import_path(const struct import *import, const char *path)
+{
+    char *renamed = copy_parents_rename(&import->parents, path);
+    char *moved;
+
+    if (import->to == NULL) {
+        return renamed;
+    }
+    moved = cli_path_move(renamed, import->root, import->to);
+    mem_free(renamed);
+    return moved;
+}
+
+static void finish_node(struct import_node *node, int code)
+{
+    struct cli_pipe *pipe = &node->import->pipe;
+
+    if (code == CORRAL_NO_NODE || code == CORRAL_BAD_ARGUMENTS) {
+        /* Its children would fail as well. */
+        (void)pthread_mutex_lock(&pipe->mutex);
+        pipe->stop = true;
+        (void)pthread_mutex_unlock(&pipe->mutex);
+    }
+    if (node->acl_last && code == CORRAL_OK) {
+        (void)pthread_mutex_lock(&pipe->mutex);
+        node->next = node->import->late;
+        node->import->late = node;
+        (void)pthread_mutex_unlock(&pipe->mutex);
+        cli_pipe_answered(pipe, code, node->path, node->bytes);
+        return;
+    }
+    cli_pipe_answered(pipe, code, node->path, node->bytes);
+    import_node_free(node);
+}
+
+static void take_written(struct import_node *node, int code)
+{
+    if (code == CORRAL_OK) {
+        node->import->overwritten++;
+    } else if (code == CORRAL_BAD_VERSION) {
+        node->import->skipped++;
+        node->acl_last = false;
+        code = CORRAL_OK;
+    }
+    finish_node(node, code);
+}
+
+static void take_acl_set(void *arg, const struct corral_result *result)
+{
+    take_written(arg, result->code);
+}
+
+static void take_data_set(void *arg, const struct corral_result *result)
+{
+    struct import_node *node = arg;
+    int code = result->code;
+
+    if (code == CORRAL_OK && !node->import->no_acl) {
+        code = corral_set_acl(node->import->client, node->path, node->acl,
+                              node->version, take_acl_set, node);
+        if (code == CORRAL_OK) {
+            return;
+        }
+    }
+    take_written(node, code);
+}
+
+/* Handles a refused create, which may be no failure. */
+static void take_refusal(struct import_node *node, int code)
+{
+    struct import *import = node->import;
+    bool is_root =
+        strcmp(node->path, "/") == 0 && cli_chroot(import->cli)[0] == '\0';
+    bool write = import->overwrite;
+
+    if (is_root && !import->overwrite && !import->skip) {
+        /* This node always exists. It may be written if nobody else has. */
+        write = node->line.len > 0 || node->line.acl.count > 0;
+        node->version = 0;
+    }
+    if (code == CORRAL_NODE_EXISTS && write) {
+        code = corral_set(import->client, node->path, node->line.data,
+                          node->line.len, node->version, take_data_set, node);
+        if (code == CORRAL_OK) {
+            return;
+        }
+    } else if (code == CORRAL_NODE_EXISTS && (import->skip || is_root)) {
+        import->skipped++;
+        node->acl_last = false;
+        code = CORRAL_OK;
+    }
+    finish_node(node, code);
+}
+
+/* Without the create permission the error does not say whether the node exists:
+ * look. */
+static void take_looked(void *arg, const struct corral_result *result)
+{
+    struct import_node *node = arg;
+
+    take_refusal(node, result->code == CORRAL_OK ? CORRAL_NODE_EXISTS
+                                                 : CORRAL_NO_AUTH);
+}
+
+static void take_created(void *arg, const struct corral_result *result)
+{
+    struct import_node *node = arg;
+    struct import *import = node->import;
+
+    if (result->code == CORRAL_OK) {
+        import->created++;
+    } else if (result->code == CORRAL_NO_AUTH &&
+               (import->skip || import->overwrite) &&
+               corral_exists(import->client, node->path, NULL, take_looked,
+                             node) == CORRAL_OK) {
+        return;
+    }
+    take_refusal(node, result->code);
+}
+
+int import_node_make(struct import *import, struct copy_node *line)
+{
+    struct import_node *node = MEM_NEW(struct import_node);
+    struct corral_create_options options = {0};
+    int status, code;
+
+    *node = (struct import_node){
+        .import = import,
+        .line = *line,
+        .path = import_path(import, line->path),
+        .version = -1,
+    };
+    node->bytes = line->len + strlen(node->path) + 256;
+    status = make_parent(import, node->path);
+    if (status == CLI_OK) {
+        node->acl = import_acl(import, node, &status);
+    }
+    if (status != CLI_OK || !cli_pipe_send(&import->pipe, node->bytes)) {
+        import_node_free(node);
+        return CLI_FAILED;
+    }
+    options.acl = node->acl;
+    code = corral_create(import->client, node->path, node->line.data,
+                         node->line.len, &options, take_created, node);
+    if (code != CORRAL_OK) {
+        finish_node(node, code);
+    }
+    return CLI_OK;
+}

@@ -1,0 +1,375 @@
+/* Completes the parents of an import when their children exist.
+ *
+ * They get the old counter for sequential children, and an ACL that would have
+ * kept us from creating them. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "tools/corral/backup/import.h"
+#include "tools/corral/text.h"
+
+#define TRIED_NAME "corral-import" /* of temporary nodes */
+#define REQUEST_SIZE 32768         /* any server takes it */
+#define REQUEST_COST (1U << 20)    /* of the pipe's window: a few run at once */
+#define OPS_SIZE 100 /* of a create and a delete, but for their paths */
+
+/* ---- ACLs ---------------------------------------------------------------- */
+
+/* An ACL of the file, and whether it allows us to create children. */
+struct known_acl {
+    struct map_link link;
+    bool lets_us;
+    uint8_t text[];
+};
+
+struct import_acls {
+    struct map known; /* by text */
+    struct corral_acl_list ours;
+    struct corral_acl item;
+    struct corral_result *whoami; /* that item points into */
+};
+
+/* path with another last part. Gives. */
+static char *beside(const char *path, const char *name)
+{
+    return text_printf("%.*s%s", (int)(strrchr(path, '/') - path), path, name);
+}
+
+/* Tries the ACL in a multi that always fails: its last operation expects a
+ * version that no new node has. */
+static bool permits_create(const struct import *import, const char *path,
+                           const struct corral_acl_list *acl)
+{
+    char *node = beside(path, "/" TRIED_NAME);
+    char *child = beside(path, "/" TRIED_NAME "/" TRIED_NAME);
+    struct corral_result *result = NULL;
+    const struct corral_op ops[] = {
+        {.type = CORRAL_OP_CREATE, .path = node, .create.acl = acl},
+        {.type = CORRAL_OP_CREATE, .path = child},
+        {.type = CORRAL_OP_DELETE, .path = child, .version = -1},
+        {.type = CORRAL_OP_CHECK, .path = node, .version = -1}, /* reads */
+        {.type = CORRAL_OP_DELETE, .path = node, .version = 7},
+    };
+    bool let = true;
+
+    (void)corral_multi_wait(import->client, ops, 5, &result);
+    for (size_t i = 1; result != NULL && i < 4 && i < result->parts_count;
+         i++) {
+        let = let && result->parts[i].code != CORRAL_NO_AUTH;
+    }
+    corral_result_free(result);
+    mem_free(node);
+    mem_free(child);
+    return let;
+}
+
+static struct known_acl *know_acl(struct import *import, const char *path,
+                                  const struct corral_acl_list *acl)
+{
+    struct map_link *link;
+    struct known_acl *known;
+    struct buf text;
+
+    buf_init(&text);
+    for (size_t i = 0; i < acl->count; i++) {
+        buf_printf(&text, "%d:%s:%s\n", acl->items[i].perms,
+                   acl->items[i].scheme, acl->items[i].id);
+    }
+    link = map_find_bytes(&import->acls->known, buf_bytes(&text));
+    if (link == NULL) {
+        known = mem_zalloc(sizeof(*known) + text.len);
+        memcpy(known->text, text.data, text.len);
+        known->lets_us = permits_create(import, path, acl);
+        link = &known->link;
+        map_add_bytes(&import->acls->known, link,
+                      slice_make(known->text, text.len));
+    }
+    buf_finish(&text);
+    return MAP_ENTRY(link, struct known_acl, link);
+}
+
+/* Finds an ACL for us, by our credentials or the address that the server sees.
+ * False: there is none. */
+static bool find_ours(struct import *import)
+{
+    struct import_acls *acls = import->acls;
+
+    if (acls->ours.count > 0) {
+        return true;
+    }
+    if (import->cli->auths_count > 0) {
+        acls->ours = corral_acl_creator;
+        return true;
+    }
+    if (acls->whoami == NULL) {
+        (void)corral_whoami_wait(import->client, &acls->whoami);
+    }
+    for (size_t i = 0; acls->whoami != NULL && i < acls->whoami->acl_count;
+         i++) {
+        if (strcmp(acls->whoami->acl[i].scheme, "ip") == 0) {
+            acls->item = acls->whoami->acl[i];
+            acls->item.perms = CORRAL_PERM_ALL;
+            acls->ours = (struct corral_acl_list){&acls->item, 1};
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct corral_acl_list *import_acl(struct import *import,
+                                         struct import_node *node, int *status)
+{
+    const struct corral_acl_list *acl = &node->line.acl;
+
+    if (acl->count == 0 || import->no_acl) {
+        return &corral_acl_open;
+    }
+    if (copy_parents_find(&import->parents, node->line.path) == NULL) {
+        return acl; /* without children */
+    }
+    if (import->acls == NULL) {
+        import->acls = MEM_NEW(struct import_acls);
+        map_init(&import->acls->known, 0);
+    }
+    if (know_acl(import, node->path, acl)->lets_us) {
+        return acl;
+    }
+    if (!find_ours(import)) {
+        *status = cli_error_about(import->cli, CLI_NO_AUTH,
+                                  "import: its ACL forbids you to make its "
+                                  "children (give credentials, or --no-acl)",
+                                  node->path);
+        return NULL;
+    }
+    node->acl_last = true;
+    return &import->acls->ours;
+}
+
+/* One after the other, because they are few. They are set even after a
+ * failure. */
+static int set_late_acls(struct import *import, int status)
+{
+    struct import_node *node;
+
+    while ((node = import->late) != NULL) {
+        int tries = 0;
+        int code;
+
+        do {
+            code = corral_set_acl_wait(import->client, node->path,
+                                       &node->line.acl, -1, NULL);
+        } while (code == CORRAL_CONNECTION_LOSS && ++tries < 5 &&
+                 corral_connect_wait(import->client, import->cli->timeout_ms) ==
+                     CORRAL_OK);
+        if (code != CORRAL_OK) {
+            int failed = cli_fail(import->cli, code,
+                                  "import: only you may use it: set its ACL",
+                                  node->path);
+
+            status = status == CLI_OK ? failed : status;
+        }
+        import->late = node->next;
+        import_node_free(node);
+    }
+    return status;
+}
+
+static void forget_acls(struct import *import)
+{
+    struct map_link *link;
+
+    if (import->acls == NULL) {
+        return;
+    }
+    while ((link = map_first(&import->acls->known)) != NULL) {
+        map_remove(&import->acls->known, link);
+        mem_free(MAP_ENTRY(link, struct known_acl, link));
+    }
+    map_finish(&import->acls->known);
+    corral_result_free(import->acls->whoami);
+    mem_free(import->acls);
+    import->acls = NULL;
+}
+
+/* ---- counts -------------------------------------------------------------- */
+
+/* A parent whose counter is requested. */
+struct look {
+    struct cli_pipe *pipe;
+    struct copy_parent *parent;
+    char *path;
+};
+
+static void take_stat(void *arg, const struct corral_result *result)
+{
+    struct look *look = arg;
+    int code = result->code;
+
+    if (code == CORRAL_OK) {
+        look->parent->present = next_sequence(result->stat);
+    } else if (code == CORRAL_NO_NODE) { /* not created */
+        look->parent->present = 0;
+        code = CORRAL_OK;
+    } else if (code == CORRAL_NO_AUTH) { /* somebody else's node: leave it */
+        look->parent->present = INT64_MAX;
+        code = CORRAL_OK;
+    }
+    cli_pipe_answered(look->pipe, code, look->path, 0);
+    mem_free(look->path);
+    mem_free(look);
+}
+
+/* Requests the counters of all parents that need more creates than the file's
+ * nodes. */
+static int read_parents(struct import *import)
+{
+    struct copy_parent *parent = NULL;
+    struct cli_pipe pipe;
+
+    cli_pipe_init(&pipe, import->cli, "import: sequence numbers");
+    while ((parent = copy_parents_next(&import->parents, parent)) != NULL) {
+        struct look *look;
+        int code;
+
+        if (copy_parent_goal(parent) <= parent->children) {
+            continue;
+        }
+        if (!cli_pipe_send(&pipe, 0)) {
+            break;
+        }
+        look = MEM_NEW(struct look);
+        *look = (struct look){&pipe, parent, import_path(import, parent->path)};
+        code = corral_exists(import->client, look->path, NULL, take_stat, look);
+        if (code != CORRAL_OK) {
+            take_stat(look, &(struct corral_result){.code = code});
+        }
+    }
+    return cli_pipe_finish(&pipe);
+}
+
+static bool is_too_far(const struct import *import,
+                       const struct copy_parent *parent)
+{
+    return !import->keep_numbers && copy_parent_is_far(parent);
+}
+
+int import_check_parents(struct import *import)
+{
+    struct copy_parent *parent = NULL;
+    int status = read_parents(import);
+    bool checked = import->parents_checked;
+
+    import->parents_checked = true;
+    while (status == CLI_OK && !checked &&
+           (parent = copy_parents_next(&import->parents, parent)) != NULL) {
+        if (copy_parent_may_have_wrapped(parent)) {
+            cli_notice(import->cli,
+                       "warning: new sequential znodes below %.512s will sort "
+                       "before a child whose name ends in %" PRId64,
+                       parent->path, parent->highest_seen);
+        }
+        if (is_too_far(import, parent) && import->renumber) {
+            copy_parent_renumber(parent);
+        }
+        if (!is_too_far(import, parent)) {
+            continue;
+        }
+        if (parent->next >= 0) {
+            status = cli_error(
+                import->cli, CLI_USAGE,
+                "import: the next sequential node is to have the number "
+                "%" PRId64 ", which takes long (--keep-numbers) or new numbers "
+                "(--renumber): %.512s",
+                parent->next, parent->path);
+        } else {
+            cli_notice(import->cli,
+                       "sequential nodes will have smaller numbers than those "
+                       "that are there (see --keep-numbers): %.512s",
+                       parent->path);
+        }
+    }
+    return status;
+}
+
+struct lift {
+    struct cli_pipe *pipe;
+    const char *path;
+};
+
+static void take_lifted(void *arg, const struct corral_result *result)
+{
+    const struct lift *lift = arg;
+
+    cli_pipe_answered(lift->pipe, result->code, lift->path, REQUEST_COST);
+}
+
+/* Creates and deletes one node as often as needed, many times in each
+ * request. */
+static int lift_count(struct import *import, struct copy_parent *parent)
+{
+    int64_t missing = copy_parent_goal(parent) - parent->present;
+    char *path = import_path(import, parent->path);
+    struct buf name = {0};
+    struct cli_pipe pipe;
+    struct lift lift = {&pipe, path};
+    size_t most;
+    struct corral_op *ops;
+    int status;
+
+    buf_printf(&name, "%s/" TRIED_NAME, strcmp(path, "/") == 0 ? "" : path);
+    most = REQUEST_SIZE / (OPS_SIZE + 2 * name.len) + 1;
+    CHECK(most > 0);
+    ops = MEM_ARRAY(struct corral_op, 2 * most);
+    for (size_t i = 0; i < most; i++) {
+        ops[2 * i] = (struct corral_op){.type = CORRAL_OP_CREATE,
+                                        .path = buf_text(&name)};
+        ops[2 * i + 1] = (struct corral_op){
+            .type = CORRAL_OP_DELETE, .path = buf_text(&name), .version = -1};
+    }
+    cli_pipe_init(&pipe, import->cli, "import: sequence numbers");
+    pipe.total = ((uint64_t)missing + most - 1) / most;
+    while (missing > 0 && cli_pipe_send(&pipe, REQUEST_COST)) {
+        size_t count = (uint64_t)missing < most ? (size_t)missing : most;
+        int code =
+            corral_multi(import->client, ops, 2 * count, take_lifted, &lift);
+
+        if (code != CORRAL_OK) {
+            take_lifted(&lift, &(struct corral_result){.code = code});
+        }
+        missing -= (int64_t)count;
+    }
+    status = cli_pipe_finish(&pipe);
+    mem_free(ops);
+    buf_finish(&name);
+    mem_free(path);
+    return status;
+}
+
+static int lift_counts(struct import *import)
+{
+    struct copy_parent *parent = NULL;
+    int status = import_check_parents(import);
+
+    while (status == CLI_OK &&
+           (parent = copy_parents_next(&import->parents, parent)) != NULL) {
+        if (copy_parent_goal(parent) > parent->children &&
+            copy_parent_goal(parent) > parent->present &&
+            !is_too_far(import, parent)) {
+            status = lift_count(import, parent);
+        }
+    }
+    return status;
+}
+
+int import_finish_parents(struct import *import, int status)
+{
+    if (status == CLI_OK) {
+        status = lift_counts(import);
+    }
+    status = set_late_acls(import, status);
+    forget_acls(import);
+    return status;
+}

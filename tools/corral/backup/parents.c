@@ -1,0 +1,305 @@
+/* The parents in an import's file, and their children's numbers. */
+#include "tools/corral/backup/parents.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+
+#define DIGITS 10
+/* The most children in an export that were created after it had read their
+ * parent. */
+#define LATE_CREATES 1000000
+/* The maximum length of a sequence number. No counter grows this large, so
+ * longer numbers are timestamps or other IDs. */
+#define DIGITS_MAX 12
+#define TEN_DIGITS_END INT64_C(10000000000)
+/* An export computes the counter from the 32-bit cversion, so it records the
+ * counter modulo this number. */
+#define COUNTER_MODULUS (INT64_C(1) << 31)
+/* A child's number is attributed to a wrapped counter only if the unwrapped
+ * counter would be within this distance of the number. Timestamps and other IDs
+ * are rarely that close. */
+#define WRAPPED_LEAD_MAX 10000000
+/* Replaces WRAPPED_LEAD_MAX if nothing else suggests that the counter has
+ * wrapped. */
+#define UNLIKELY_LEAD_MAX 1000
+
+/* Returns the number of digits at the end of name. */
+static size_t count_digits(struct slice name)
+{
+    size_t count = 0;
+
+    while (count < name.len && name.ptr[name.len - 1 - count] >= '0' &&
+           name.ptr[name.len - 1 - count] <= '9') {
+        count++;
+    }
+    return count;
+}
+
+static int64_t number_of(struct slice name)
+{
+    size_t digits = count_digits(name);
+    int64_t number = 0;
+
+    if (digits < DIGITS || digits > DIGITS_MAX ||
+        (digits > DIGITS && name.ptr[name.len - digits] == '0')) {
+        return -1;
+    }
+    for (size_t i = name.len - digits; i < name.len; i++) {
+        number = number * 10 + (name.ptr[i] - '0');
+    }
+    return number;
+}
+
+int64_t copy_number_of(const char *name)
+{
+    return number_of(slice_from_text(name));
+}
+
+void copy_parents_init(struct copy_parents *parents)
+{
+    parents->keep_numbers = false;
+    map_init(&parents->map, 0);
+}
+
+struct copy_parent *copy_parents_next(const struct copy_parents *parents,
+                                      const struct copy_parent *parent)
+{
+    struct map_link *link = parent == NULL
+                                ? map_first(&parents->map)
+                                : map_next(&parents->map, &parent->link);
+
+    return link == NULL ? NULL : MAP_ENTRY(link, struct copy_parent, link);
+}
+
+void copy_parents_finish(struct copy_parents *parents)
+{
+    struct copy_parent *parent;
+
+    while ((parent = copy_parents_next(parents, NULL)) != NULL) {
+        map_remove(&parents->map, &parent->link);
+        mem_free(parent->numbers);
+        mem_free(parent);
+    }
+    map_finish(&parents->map);
+}
+
+static struct copy_parent *find(const struct copy_parents *parents,
+                                struct slice path)
+{
+    struct map_link *link = map_find_bytes(&parents->map, path);
+
+    return link == NULL ? NULL : MAP_ENTRY(link, struct copy_parent, link);
+}
+
+static struct copy_parent *find_or_add(struct copy_parents *parents,
+                                       struct slice path)
+{
+    struct copy_parent *parent = find(parents, path);
+
+    if (parent == NULL) {
+        parent = mem_zalloc(sizeof(*parent) + path.len + 1);
+        memcpy(parent->path, path.ptr, path.len);
+        parent->next = parent->highest = parent->highest_seen = -1;
+        map_add_bytes(&parents->map, &parent->link,
+                      slice_from_text(parent->path));
+    }
+    return parent;
+}
+
+/* "/" of "/a". */
+static struct slice parent_of(const char *path, const char *slash)
+{
+    return slice_make(path, slash == path ? 1 : (size_t)(slash - path));
+}
+
+/* Returns true if the parent's counter can have generated the number. */
+static bool is_generated(const struct copy_parent *parent, int64_t number)
+{
+    return number <
+           (parent->next >= 0 ? parent->next + LATE_CREATES : COUNTER_MODULUS);
+}
+
+/* Returns true if the number actually consists of digits from the name prefix
+ * followed by a ten-digit sequence number of this parent, as in "job7" followed
+ * by "0000000012". */
+static bool has_numeric_prefix(const struct copy_parent *parent, int64_t number)
+{
+    int64_t lead = parent->next - number % TEN_DIGITS_END;
+
+    return number >= TEN_DIGITS_END && parent->next < TEN_DIGITS_END &&
+           lead > 0 && lead <= WRAPPED_LEAD_MAX;
+}
+
+void copy_parents_see(struct copy_parents *parents, const char *path,
+                      int64_t next, bool is_child)
+{
+    const char *slash = strrchr(path, '/');
+    struct copy_parent *parent;
+    int64_t number;
+
+    if (next > 0) {
+        parent = find_or_add(parents, slice_from_text(path));
+        /* Do not overwrite an unwrapped counter during the second pass. */
+        parent->next = next > parent->next ? next : parent->next;
+    }
+    if (!is_child || slash == NULL || slash[1] == '\0') {
+        return;
+    }
+    parent = find_or_add(parents, parent_of(path, slash));
+    parent->children++;
+    number = copy_number_of(slash + 1);
+    if (number < 0 || has_numeric_prefix(parent, number)) {
+        return;
+    }
+    if (number > parent->highest_seen) {
+        parent->highest_seen = number;
+    }
+    if (number > parent->highest && is_generated(parent, number)) {
+        parent->highest = number;
+    }
+    if (parents->keep_numbers) {
+        parent->numbers =
+            mem_grow(parent->numbers, &parent->numbers_capacity,
+                     parent->numbers_count + 1, sizeof(*parent->numbers));
+        parent->numbers[parent->numbers_count++] = number;
+    }
+}
+
+/* Returns true if the counter is recorded and differs from the current number
+ * of children. Otherwise, the counter is unlikely to have wrapped. */
+static bool has_counted_others(const struct copy_parent *parent)
+{
+    return parent->next >= 0 && parent->next != parent->children;
+}
+
+/* Restores the high bits of the counter if the children's names reveal them. */
+static void unwrap_counter(struct copy_parent *parent)
+{
+    int64_t recorded = parent->next < 0 ? 0 : parent->next;
+    int64_t distance = parent->highest_seen - LATE_CREATES - recorded;
+    int64_t counter;
+
+    if (recorded >= COUNTER_MODULUS || distance < 0) {
+        return;
+    }
+    counter = recorded + (distance / COUNTER_MODULUS + 1) * COUNTER_MODULUS;
+    if (imaxabs(counter - parent->highest_seen) <=
+        (has_counted_others(parent) ? WRAPPED_LEAD_MAX : UNLIKELY_LEAD_MAX)) {
+        parent->next = counter;
+        parent->highest = parent->highest_seen;
+    }
+}
+
+void copy_parents_unwrap(struct copy_parents *parents)
+{
+    struct copy_parent *parent = NULL;
+
+    while ((parent = copy_parents_next(parents, parent)) != NULL) {
+        unwrap_counter(parent);
+    }
+}
+
+bool copy_parent_may_have_wrapped(const struct copy_parent *parent)
+{
+    return parent->highest_seen > parent->highest && has_counted_others(parent);
+}
+
+void copy_parents_again(struct copy_parents *parents)
+{
+    struct copy_parent *parent = NULL;
+
+    parents->keep_numbers = false;
+    while ((parent = copy_parents_next(parents, parent)) != NULL) {
+        parent->children = 0;
+    }
+}
+
+struct copy_parent *copy_parents_find(const struct copy_parents *parents,
+                                      const char *path)
+{
+    return find(parents, slice_from_text(path));
+}
+
+int64_t copy_parent_goal(const struct copy_parent *parent)
+{
+    int64_t next = parent->highest + 1;
+
+    if (parent->renumbered) {
+        return (int64_t)parent->numbers_count;
+    }
+    return parent->next > next ? parent->next : next;
+}
+
+bool copy_parent_is_far(const struct copy_parent *parent)
+{
+    int64_t reached =
+        parent->children > parent->present ? parent->children : parent->present;
+
+    return copy_parent_goal(parent) - reached > PARENT_CREATES_MAX;
+}
+
+static int compare_numbers(const void *a, const void *b)
+{
+    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+void copy_parent_renumber(struct copy_parent *parent)
+{
+    size_t kept = 0;
+
+    if (parent->numbers_count > 0) {
+        qsort(parent->numbers, parent->numbers_count, sizeof(int64_t),
+              compare_numbers);
+        for (size_t i = 1; i < parent->numbers_count; i++) {
+            if (parent->numbers[i] != parent->numbers[kept]) {
+                parent->numbers[++kept] = parent->numbers[i];
+            }
+        }
+        parent->numbers_count = kept + 1;
+    }
+    /* Do not renumber children whose numbers were chosen by a user. */
+    while (parent->numbers_count > 0 &&
+           !is_generated(parent, parent->numbers[parent->numbers_count - 1])) {
+        parent->numbers_count--;
+    }
+    parent->renumbered = true;
+}
+
+/* Appends the name of a child of parent, with its new number if it has one. */
+static void put_name(const struct copy_parent *parent, struct slice name,
+                     struct buf *out)
+{
+    int64_t number = number_of(name);
+    const int64_t *place = NULL;
+
+    if (parent != NULL && parent->renumbered && parent->numbers_count > 0) {
+        place = bsearch(&number, parent->numbers, parent->numbers_count,
+                        sizeof(int64_t), compare_numbers);
+    }
+    if (place == NULL) {
+        buf_append(out, name);
+        return;
+    }
+    buf_append(out, slice_make(name.ptr, name.len - count_digits(name)));
+    buf_printf(out, "%0*" PRId64, DIGITS, (int64_t)(place - parent->numbers));
+}
+
+char *copy_parents_rename(const struct copy_parents *parents, const char *path)
+{
+    struct buf renamed = {0};
+
+    for (const char *slash = path; *slash != '\0';) {
+        struct slice name = slice_make(slash + 1, strcspn(slash + 1, "/"));
+
+        buf_append_text(&renamed, "/");
+        put_name(find(parents, parent_of(path, slash)), name, &renamed);
+        slash += 1 + name.len;
+    }
+    return buf_text(&renamed);
+}

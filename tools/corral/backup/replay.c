@@ -1,0 +1,273 @@
+/* restore --at: builds the tree of a backup, and does again what the archive
+ * has behind it. */
+#include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "client-lib/history/moment_text.h"
+#include "proto/record.h"
+#include "proto/txn.h"
+#include "tools/corral/backup/backup.h"
+#include "tools/corral/backup/backup_file.h"
+#include "tools/corral/output.h"
+#include "znode/tree.h"
+
+/* A file of the archive: log.FIRST-LAST. */
+struct piece {
+    zxid_t first, last;
+};
+
+struct replay {
+    struct cli *cli;
+    const struct backup_file *backup;
+    const char *archive;
+    const struct replay_end *end;
+    struct tree *tree;
+    struct arena *arena;
+    zxid_t zxid;     /* of the tree */
+    int64_t time_ms; /* of its last transaction; 0: the backup's */
+    char *foreign;   /* the first file of another ensemble since the last own */
+    bool reached;
+};
+
+bool replay_end_parse(const char *text, struct replay_end *end)
+{
+    struct moment moment;
+
+    if (moment_parse(text, clock_wall_ms(), &moment) != NULL) {
+        return false;
+    }
+    *end = moment.kind == CORRAL_AT_ZXID
+               ? (struct replay_end){.zxid = (uint64_t)moment.at}
+               : (struct replay_end){.time_ms = moment.at};
+    return moment.kind == CORRAL_AT_TIME || end->zxid != 0;
+}
+
+static int load(struct replay *replay, struct backup_file *file)
+{
+    struct znode_record znode;
+    struct record_entry entry;
+    struct slice records;
+    int status;
+
+    tree_load_begin(replay->tree);
+    do {
+        status = backup_file_next(replay->cli, file, &records);
+        if (status != CLI_OK) {
+            return status;
+        }
+        for (struct slice list = records; record_next(&list, &entry) == 0;) {
+            arena_reset(replay->arena);
+            if (entry.key.ptr[0] == 'n' &&
+                (record_get_znode(&entry, replay->arena, &znode) != 0 ||
+                 tree_load(replay->tree, &znode) != 0)) {
+                return backup_file_damaged(replay->cli, file, "not a tree");
+            }
+        }
+    } while (records.len > 0);
+    tree_load_end(replay->tree);
+    return CLI_OK;
+}
+
+/* The longest one of those that begin at the same place comes first. */
+static int by_first(const void *a, const void *b)
+{
+    const struct piece *left = a;
+    const struct piece *right = b;
+
+    if (left->first != right->first) {
+        return left->first < right->first ? -1 : 1;
+    }
+    return (left->last < right->last) - (left->last > right->last);
+}
+
+static int find_pieces(const struct replay *replay, struct piece **pieces,
+                       size_t *count)
+{
+    DIR *dir = opendir(replay->archive);
+    const struct dirent *entry;
+    size_t capacity = 0;
+
+    if (dir == NULL) {
+        return cli_error(replay->cli, CLI_USAGE, "%.512s: %s", replay->archive,
+                         strerror(errno));
+    }
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the directory is ours alone */
+    while ((entry = readdir(dir)) != NULL) {
+        struct piece piece;
+
+        if (sscanf(entry->d_name, // NOLINT(cert-err34-c)
+                   "log.%16" SCNx64 "-%16" SCNx64, &piece.first,
+                   &piece.last) == 2) {
+            *pieces =
+                mem_grow(*pieces, &capacity, *count + 1, sizeof(**pieces));
+            (*pieces)[(*count)++] = piece;
+        }
+    }
+    (void)closedir(dir);
+    if (*count > 0) {
+        qsort(*pieces, *count, sizeof(**pieces), by_first);
+    }
+    return CLI_OK;
+}
+
+static int take_records(struct replay *replay, const struct backup_file *file,
+                        struct slice records)
+{
+    const struct replay_end *end = replay->end;
+    struct slice payload;
+    struct txn txn;
+    zxid_t zxid;
+    int err;
+
+    while ((err = record_next_log(&records, &zxid, &payload)) == 0) {
+        if (zxid <= replay->zxid) {
+            continue;
+        }
+        arena_reset(replay->arena);
+        if (txn_decode(payload, replay->arena, &txn) != 0) {
+            return backup_file_damaged(replay->cli, file, "no transaction");
+        }
+        if (end->zxid != 0 ? zxid > end->zxid : txn.time_ms > end->time_ms) {
+            replay->reached = true;
+            return CLI_OK;
+        }
+        tree_replay(replay->tree, zxid, &txn, replay->arena);
+        replay->zxid = zxid;
+        replay->time_ms = txn.time_ms;
+        if (zxid == end->zxid) {
+            replay->reached = true;
+            return CLI_OK;
+        }
+    }
+    return err == ERR_NOT_FOUND
+               ? CLI_OK
+               : backup_file_damaged(replay->cli, file, "not a record");
+}
+
+/* After corrald --new-ensemble an archive has files of two ensembles for the
+ * same zxids. Takes the name. */
+static void pass_over(struct replay *replay, char *name)
+{
+    if (replay->foreign == NULL) {
+        replay->foreign = name;
+    } else {
+        mem_free(name);
+    }
+}
+
+static int only_foreign(const struct replay *replay)
+{
+    return cli_error(replay->cli, CLI_USAGE,
+                     "restore: %.512s is of another ensemble; the backup's own "
+                     "has nothing there behind zxid 0x%" PRIx64,
+                     replay->foreign, replay->zxid);
+}
+
+static int take_piece(struct replay *replay, const struct piece *piece)
+{
+    struct cli *cli = replay->cli;
+    size_t size = strlen(replay->archive) + 64;
+    char *name = mem_alloc(size);
+    struct slice records = {0};
+    struct backup_file file;
+    int status;
+
+    (void)snprintf(name, size, "%s/log.%016" PRIx64 "-%016" PRIx64,
+                   replay->archive, piece->first, piece->last);
+    status = backup_file_open(cli, name, &file);
+    if (status == CLI_OK &&
+        memcmp(file.head.cluster_id, replay->backup->head.cluster_id,
+               sizeof(file.head.cluster_id)) != 0) {
+        backup_file_close(&file);
+        pass_over(replay, name);
+        return CLI_OK;
+    }
+    if (status == CLI_OK && file.head.zxid > replay->zxid) {
+        status = replay->foreign != NULL
+                     ? only_foreign(replay)
+                     : cli_error(cli, CLI_FAILED,
+                                 "restore: the archive lacks what is between "
+                                 "the zxids 0x%" PRIx64 " and 0x%" PRIx64
+                                 ": take a backup from behind it",
+                                 replay->zxid, file.head.zxid);
+    }
+    mem_free(replay->foreign);
+    replay->foreign = NULL;
+    while (status == CLI_OK && !replay->reached) {
+        status = backup_file_next(cli, &file, &records);
+        if (status != CLI_OK || records.len == 0) {
+            break;
+        }
+        status = take_records(replay, &file, records);
+    }
+    backup_file_close(&file);
+    mem_free(name);
+    return status;
+}
+
+static int not_reached(const struct replay *replay)
+{
+    int64_t time_ms =
+        replay->time_ms != 0 ? replay->time_ms : replay->backup->head.time_ms;
+    char time[40];
+
+    cli_time_format(time_ms, time);
+    return cli_error(replay->cli, CLI_FAILED,
+                     "restore: the archive ends with zxid 0x%" PRIx64
+                     " of %s: later transactions are not there yet",
+                     replay->zxid, time);
+}
+
+int replay(struct cli *cli, struct backup_file *file, const char *archive,
+           const struct replay_end *end, struct tree **tree)
+{
+    struct replay replay = {.cli = cli,
+                            .backup = file,
+                            .archive = archive,
+                            .end = end,
+                            .zxid = file->head.zxid};
+    struct piece *pieces = NULL;
+    size_t count = 0;
+    int status;
+
+    *tree = NULL;
+    if (end->zxid != 0 ? end->zxid < file->head.zxid
+                       : end->time_ms < file->head.time_ms) {
+        return cli_error(cli, CLI_USAGE,
+                         "restore: %.300s is later than that: take an older "
+                         "backup",
+                         file->name);
+    }
+    status = find_pieces(&replay, &pieces, &count);
+    if (status == CLI_OK) {
+        replay.tree = tree_create(0);
+        replay.arena = arena_create((size_t)64 * 1024);
+        status = load(&replay, file);
+    }
+    replay.reached = end->zxid == replay.zxid;
+    for (size_t i = 0; i < count && status == CLI_OK && !replay.reached; i++) {
+        if (pieces[i].last > replay.zxid) {
+            status = take_piece(&replay, &pieces[i]);
+        }
+    }
+    if (status == CLI_OK && !replay.reached) {
+        status = replay.foreign != NULL ? only_foreign(&replay)
+                                        : not_reached(&replay);
+    }
+    mem_free(replay.foreign);
+    mem_free(pieces);
+    arena_destroy(replay.arena);
+    if (status == CLI_OK) {
+        *tree = replay.tree;
+    } else {
+        tree_destroy(replay.tree);
+    }
+    return status;
+}

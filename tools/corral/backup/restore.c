@@ -1,0 +1,531 @@
+/* restore: puts the tree of a backup in the place of the ensemble's. The leader
+ * takes all of it first, and then replaces the old tree in one step. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "client-lib/backup.h"
+#include "client-lib/admin/fence_change.h"
+#include "client-lib/admin/members.h"
+#include "proto/record.h"
+#include "proto/recovery.h"
+#include "proto/txn.h"
+#include "tools/corral/backup/backup.h"
+#include "tools/corral/backup/backup_file.h"
+#include "tools/corral/output.h"
+#include "znode/tree.h"
+
+#define CONFIG_PATH "/zookeeper/config"
+
+enum {
+    PIECE = 128 * 1024,  /* of records, in one request */
+    LOOK_EVERY_MS = 200, /* for the ensemble with its new tree */
+    BACK_WITHIN_MS = 600000,
+    MEGABYTE = 1000000,
+};
+
+struct restore {
+    const char *hosts;     /* as they were given */
+    struct corral *client; /* of the leader */
+    bool leads;            /* it does, by its last answer */
+    bool again;            /* looks for the leader after the end: silently */
+    int64_t zxid;          /* of the new tree; 0: not known */
+    int64_t before;        /* the same of the old one */
+    char *given;           /* servers; cli->hosts is one of them */
+    struct buf members;    /* likewise */
+    struct buf piece;
+    uint64_t bytes;
+    uint64_t znodes, ephemerals; /* these are among those, and are left out */
+    struct fence_list fences;    /* of the old tree */
+    bool brings_fences;
+    struct cli_progress progress;
+};
+
+enum { OPTION_ARCHIVE = CLI_OPTION_LAST, OPTION_MIN_ZXID };
+
+const struct cli_option cli_restore_options[] = {
+    {'y', "yes", NULL},
+    CLI_AT_OPTION,
+    {OPTION_ARCHIVE, "archive", "DIR"},
+    {OPTION_MIN_ZXID, "min-zxid", "ZXID"},
+    {0}};
+
+/* Appends a record that tells the leader the last zxid that the old ensemble is
+ * known to have issued, which may be later than the zxids of all znodes. The
+ * zxid is sent as the mzxid of the config znode. The leader does not restore
+ * that znode, but issues only higher zxids afterward. */
+static int put_last_zxid(struct cli *cli, const struct cli_args *args,
+                         const struct backup_file *file, struct buf *records)
+{
+    const char *text = cli_value(args, OPTION_MIN_ZXID);
+    struct znode_record record = {.path = SLICE_LITERAL(CONFIG_PATH)};
+
+    if (text != NULL && !recovery_parse_zxid(text, &record.mzxid)) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "restore: --min-zxid expects a decimal or "
+                               "0x-prefixed number below 2^62",
+                               text);
+    }
+    if (record.mzxid < file->head.zxid) {
+        record.mzxid = file->head.zxid;
+    }
+    record_put_znode(records, &record);
+    return CLI_OK;
+}
+
+/* Without --at the tree stays NULL: the file's records will do. */
+static int replay_to(struct cli *cli, const struct cli_args *args,
+                     struct backup_file *file, struct tree **tree)
+{
+    const char *at = cli_value(args, CLI_OPTION_AT);
+    const char *archive = cli_value(args, OPTION_ARCHIVE);
+    struct replay_end end;
+
+    if (at == NULL && archive == NULL) {
+        return CLI_OK;
+    }
+    if (at == NULL || archive == NULL) {
+        return cli_error(cli, CLI_USAGE,
+                         "restore: --at and --archive go together");
+    }
+    if (!replay_end_parse(at, &end)) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "restore: neither a zxid (0x...) nor a time "
+                               "(2026-01-31T12:00:00Z)",
+                               at);
+    }
+    return replay(cli, file, archive, &end, tree);
+}
+
+/* Gives the code. With fences only the superuser restores, and sees them. */
+static int read_fences(struct cli *cli, struct fence_list *fences)
+{
+    int status;
+    struct corral *client = cli_root_client(cli, &status);
+
+    return client == NULL ? CORRAL_CONNECTION_LOSS
+                          : fence_list_read_wait(client, "/", fences);
+}
+
+static int confirm(struct cli *cli, const char *name,
+                   const struct backup_file *file)
+{
+    struct fence_list fences = {0};
+    char time[40], text[1024];
+    int status;
+    struct corral *client = cli_root_client(cli, &status);
+
+    if (client != NULL) {
+        status = cli_fail(cli, corral_count_wait(client, "/", cli_answer(cli)),
+                          "restore", NULL);
+    }
+    if (status != CLI_OK) {
+        return status;
+    }
+    cli_time_format(file->head.time_ms, time);
+    (void)snprintf(text, sizeof(text),
+                   "This replaces all %" PRId64 " znodes of %.300s by those of "
+                   "%.300s, as of %s, and ends all sessions.",
+                   (int64_t)cli->answer->number + 1, cli->hosts, name, time);
+    cli_warn(cli, text);
+    if (read_fences(cli, &fences) == CORRAL_OK && fences.count > 0) {
+        cli_warn(cli, "The fences are replaced, too: those that the backup "
+                      "does not have are gone.");
+    }
+    fence_list_finish(&fences);
+    return strcmp(name, "-") == 0
+               ? cli_error(cli, CLI_USAGE,
+                           "restore: --yes says that you want it")
+               : cli_confirm(cli, "restore");
+}
+
+static int leader_is_gone(const struct cli *cli)
+{
+    return cli_error(cli, CLI_UNREACHABLE,
+                     "restore: the leader is gone, nothing was replaced: begin "
+                     "anew");
+}
+
+static int ask(struct cli *cli, struct restore *restore,
+               enum zk_restore_step step, struct slice records)
+{
+    int code =
+        client_restore_wait(restore->client, step, records, cli_answer(cli));
+
+    if (code == CORRAL_OK) {
+        restore->leads = cli->answer->number == -1;
+        restore->zxid = cli->answer->zxid;
+    }
+    if (restore->again) {
+        return code == CORRAL_OK ? CLI_OK : CLI_FAILED;
+    }
+    switch (code) {
+        case CORRAL_OK:
+            return restore->leads || step == ZK_RESTORE_BEGIN
+                       ? CLI_OK
+                       : cli_error(cli, CLI_FAILED,
+                                   "restore: the leader has changed, nothing "
+                                   "was replaced: begin anew");
+        case CORRAL_CONNECTION_LOSS:
+            return step == ZK_RESTORE_END /* it may be done: see_result() */
+                       ? CLI_OK
+                       : leader_is_gone(cli);
+        case CORRAL_QUOTA_EXCEEDED:
+            return cli_error(cli, CLI_FAILED,
+                             "restore: the leader's disk, or most of the "
+                             "others', have no room");
+        case CORRAL_BAD_ARGUMENTS:
+            return cli_error(
+                cli, CLI_FAILED,
+                "restore: the leader refuses these znodes; nothing "
+                "was replaced");
+        default:
+            return cli_backup_failed(cli, code, "restore");
+    }
+}
+
+/* Asks each server alone to begin. cli->hosts points into hosts from here on.
+ */
+static int try_hosts(struct cli *cli, struct restore *restore, char *hosts,
+                     bool *found)
+{
+    char *rest = hosts;
+    char *host;
+    int status;
+
+    hosts[strcspn(hosts, "/")] = '\0';
+    while (!*found && (host = strsep(&rest, ",")) != NULL) {
+        if (host[0] == '\0') {
+            continue;
+        }
+        cli_client_end(cli);
+        cli->hosts = host;
+        restore->client = cli_client(cli, &status);
+        if (restore->client == NULL && cli->signal != 0) {
+            return status;
+        }
+        if (restore->client != NULL) { /* else another one may do */
+            status = ask(cli, restore, ZK_RESTORE_BEGIN, (struct slice){0});
+            if (status != CLI_OK) {
+                return status;
+            }
+            *found = restore->leads;
+        }
+    }
+    return CLI_OK;
+}
+
+/* Among the servers given, else among those that /zookeeper/config names. */
+static int find_leader(struct cli *cli, struct restore *restore)
+{
+    const char *given = restore->hosts;
+    struct buf text = {0};
+    bool found = false;
+    int status;
+    struct corral *client = cli_root_client(cli, &status);
+
+    if (client == NULL) {
+        return status;
+    }
+    if (corral_get_wait(client, CONFIG_PATH, NULL, cli_answer(cli)) ==
+        CORRAL_OK) {
+        buf_append(&text, slice_make(cli->answer->data, cli->answer->data_len));
+    }
+    buf_clear(&restore->members);
+    (void)members_clients(buf_text(&text), given,
+                          access_options(&cli->access).tls != CORRAL_TLS_OFF,
+                          &restore->members);
+    buf_append(&restore->members, slice_make("", 1));
+    buf_finish(&text);
+    mem_free(restore->given);
+    restore->given = mem_copy_text(given);
+    status = try_hosts(cli, restore, restore->given, &found);
+    if (status == CLI_OK && !found) {
+        status = try_hosts(cli, restore, (char *)restore->members.data, &found);
+    }
+    if (status == CLI_OK && !found && restore->again) {
+        status = CLI_UNREACHABLE;
+    } else if (status == CLI_OK && !found) {
+        status =
+            cli_error(cli, CLI_UNREACHABLE,
+                      "restore: the leader is not among the servers of "
+                      "%.300s (list all servers of the ensemble in --servers)",
+                      given);
+    }
+    return status;
+}
+
+/* Sessions end, and their ephemerals with them. */
+static int take(struct restore *restore, struct slice records,
+                struct arena *arena)
+{
+    struct record_entry entry;
+    struct znode_record znode;
+    int err;
+
+    while ((err = record_next(&records, &entry)) == 0) {
+        struct slice sealed = {entry.value.ptr, entry.value.len + 4};
+
+        if (slice_is_absent(entry.value)) {
+            return -1;
+        }
+        if (entry.key.ptr[0] != 'n') {
+            continue;
+        }
+        arena_reset(arena);
+        err = record_get_znode(&entry, arena, &znode);
+        if (err != 0) {
+            return err;
+        }
+        restore->znodes++;
+        restore->brings_fences |= slice_equal_text(znode.path, FENCES_PATH);
+        if (zk_owner_kind(znode.ephemeral_owner) == ZK_NODE_EPHEMERAL) {
+            restore->ephemerals++;
+        } else {
+            record_put_raw(&restore->piece, entry.key, sealed);
+        }
+    }
+    return err == ERR_NOT_FOUND ? 0 : err;
+}
+
+static int send_piece(struct cli *cli, struct restore *restore)
+{
+    struct buf *piece = &restore->piece;
+    size_t len = min_size(piece->len, PIECE);
+    int status =
+        ask(cli, restore, ZK_RESTORE_RECORDS, slice_make(piece->data, len));
+
+    piece->len -= len;
+    memmove(piece->data, piece->data + len, piece->len);
+    restore->bytes += len;
+    cli_progress_set(&restore->progress, "MB", restore->bytes / MEGABYTE, 0);
+    return status;
+}
+
+static int send_all(struct cli *cli, struct restore *restore,
+                    struct backup_file *file)
+{
+    struct arena *arena = arena_create(4096);
+    struct slice records = {0};
+    int status;
+
+    do {
+        status = backup_file_next(cli, file, &records);
+        if (status == CLI_OK && take(restore, records, arena) != 0) {
+            status = backup_file_damaged(cli, file, "not a record");
+        }
+        while (status == CLI_OK &&
+               restore->piece.len > (records.len > 0 ? (size_t)PIECE : 0)) {
+            status = send_piece(cli, restore);
+        }
+        if (status == CLI_OK && cli_interrupted(cli)) {
+            status = cli_signalled(cli, cli->signal);
+        }
+    } while (status == CLI_OK && records.len > 0);
+    arena_destroy(arena);
+    return status;
+}
+
+static void take_node(struct restore *restore, const struct tree *tree,
+                      const struct znode *node, struct arena *arena)
+{
+    struct znode_record record = {.path = znode_path(node, arena),
+                                  .data = znode_data(node),
+                                  .mzxid = znode_mzxid(node),
+                                  .pzxid = znode_pzxid(node),
+                                  .version = znode_version(node),
+                                  .aversion = znode_aversion(node),
+                                  .sequence = znode_sequence(node),
+                                  .ephemeral_owner = znode_owner(node)};
+    struct zk_stat stat;
+
+    restore->znodes++;
+    restore->brings_fences |= slice_equal_text(record.path, FENCES_PATH);
+    if (zk_owner_kind(record.ephemeral_owner) == ZK_NODE_EPHEMERAL) {
+        restore->ephemerals++;
+        return;
+    }
+    znode_stat(node, &stat);
+    record.czxid = stat.czxid;
+    record.ctime_ms = stat.ctime;
+    record.mtime_ms = stat.mtime;
+    record.acl = tree_acl(tree, znode_acl_id(node), &record.acl_count);
+    record_put_znode(&restore->piece, &record);
+}
+
+static int send_tree(struct cli *cli, struct restore *restore,
+                     const struct tree *tree)
+{
+    const struct znode *root = tree_find(tree, SLICE_LITERAL("/"));
+    struct arena *arena = arena_create(4096);
+    int status = CLI_OK;
+
+    for (const struct znode *node = root; node != NULL && status == CLI_OK;
+         node = znode_walk_next(root, node)) {
+        arena_reset(arena);
+        take_node(restore, tree, node, arena);
+        while (status == CLI_OK && restore->piece.len > (size_t)PIECE) {
+            status = send_piece(cli, restore);
+        }
+    }
+    while (status == CLI_OK && restore->piece.len > 0) {
+        status = send_piece(cli, restore);
+    }
+    arena_destroy(arena);
+    return status;
+}
+
+static int64_t find_czxid(struct cli *cli, struct corral *client, int *code)
+{
+    *code = corral_sync_wait(client, "/");
+    if (*code == CORRAL_OK) {
+        *code = corral_exists_wait(client, CONFIG_PATH, NULL, cli_answer(cli));
+    }
+    return *code == CORRAL_OK ? cli->answer->stat->czxid : 0;
+}
+
+static bool is_dropped(struct cli *cli, struct restore *restore)
+{
+    cli_client_end(cli);
+    cli->hosts = restore->hosts;
+    restore->again = true;
+    return find_leader(cli, restore) == CLI_OK;
+}
+
+/* The numbers are those of 'backup verify'. */
+static void print_restored(const struct cli *cli, const struct restore *restore,
+                           int64_t zxid)
+{
+    char without[64] = "";
+
+    if (restore->ephemerals > 0) {
+        (void)snprintf(without, sizeof(without),
+                       ", %" PRIu64 " of them ephemeral and so left out",
+                       restore->ephemerals);
+    }
+    cli_notice(cli, "restored: %" PRIu64 " znodes%s; by zxid 0x%" PRIx64,
+               restore->znodes, without, (uint64_t)zxid);
+}
+
+/* The fences are the backup's now. */
+static void warn_of_fences(struct cli *cli, const struct restore *restore)
+{
+    const struct fence_list *before = &restore->fences;
+    struct fence_list now = {0};
+    int code = restore->brings_fences ? read_fences(cli, &now) : CORRAL_OK;
+
+    if (code == CORRAL_UNIMPLEMENTED) {
+        cli_notice(cli, "%s", fence_list_problem(code));
+    }
+    for (size_t i = 0; i < before->count && code == CORRAL_OK; i++) {
+        const struct listed_fence *fence = &before->items[i];
+
+        if (fence->kind == FENCE_ENFORCED &&
+            fence_list_find(&now, fence->path, FENCE_ENFORCED) == NULL) {
+            cli_notice(cli,
+                       "the backup has no fence at %.512s: that subtree is "
+                       "open until 'corral fence set'",
+                       fence->path);
+        }
+    }
+    fence_list_finish(&now);
+}
+
+/* /zookeeper/config is made with each tree that is restored. If another server
+ * leads by now, it may have kept the old one. */
+static int see_result(struct cli *cli, struct restore *restore)
+{
+    int64_t end_ms = clock_monotonic_ms() + BACK_WITHIN_MS;
+
+    for (;;) {
+        int status;
+        /* The last request may still be on its way, when its answer was lost:
+         * a leader that begins a restore for us has dropped it. */
+        bool sure = restore->zxid != 0 || is_dropped(cli, restore);
+        struct corral *client = cli_root_client(cli, &status);
+        int code = CORRAL_CONNECTION_LOSS;
+        int64_t czxid = client == NULL ? 0 : find_czxid(cli, client, &code);
+
+        if (code == CORRAL_OK && czxid != restore->before &&
+            (restore->zxid == 0 || czxid == restore->zxid)) {
+            print_restored(cli, restore, czxid);
+            warn_of_fences(cli, restore);
+            return CLI_OK;
+        }
+        if (code == CORRAL_OK && sure) {
+            return cli_error(cli, CLI_FAILED,
+                             "restore: nothing was replaced: the leader was "
+                             "lost before the end, and the old tree is still "
+                             "there");
+        }
+        if (cli->signal != 0 || clock_monotonic_ms() >= end_ms) {
+            return cli_error(
+                cli, CLI_UNREACHABLE,
+                "restore: not known whether the tree was replaced: it was if "
+                "the czxid of " CONFIG_PATH " is not 0x%" PRIx64 " any more",
+                (uint64_t)restore->before);
+        }
+        (void)usleep(LOOK_EVERY_MS * 1000);
+    }
+}
+
+int cli_restore(struct cli *cli, const struct cli_args *args)
+{
+    struct restore restore = {.hosts = cli->hosts};
+    struct backup_file file;
+    struct tree *tree = NULL;
+    int status = backup_file_open(cli, args->words[0], &file);
+    int code;
+
+    if (status == CLI_OK && file.head.kind != BACKUP_TREE) {
+        status = cli_error(cli, CLI_USAGE, "%.512s: only a part of the log",
+                           file.name);
+    }
+    if (status == CLI_OK) {
+        status = put_last_zxid(cli, args, &file, &restore.piece);
+    }
+    if (status == CLI_OK) {
+        status = replay_to(cli, args, &file, &tree);
+    }
+    if (status == CLI_OK && !cli_has(args, 'y')) {
+        status = confirm(cli, args->words[0], &file);
+    }
+    if (status == CLI_OK) {
+        status = find_leader(cli, &restore);
+    }
+    if (status == CLI_OK) {
+        (void)read_fences(cli, &restore.fences); /* for a warning only */
+        cli_progress_begin(cli, &restore.progress);
+        status = tree == NULL ? send_all(cli, &restore, &file)
+                              : send_tree(cli, &restore, tree);
+        cli_progress_end(&restore.progress);
+    }
+    if (status == CLI_OK) {
+        restore.before = find_czxid(cli, restore.client, &code);
+        restore.zxid = 0;
+        status = code == CORRAL_OK
+                     ? ask(cli, &restore, ZK_RESTORE_END, (struct slice){0})
+                     : leader_is_gone(cli);
+    }
+    cli_client_end(cli); /* its session ends with the old tree */
+    cli->hosts = restore.hosts;
+    if (status == CLI_OK) {
+        status = see_result(cli, &restore);
+    }
+    if (restore.again) {
+        cli_client_end(cli);
+        cli->hosts = restore.hosts;
+    }
+    fence_list_finish(&restore.fences);
+    buf_finish(&restore.piece);
+    buf_finish(&restore.members);
+    mem_free(restore.given);
+    tree_destroy(tree);
+    backup_file_close(&file);
+    return status;
+}

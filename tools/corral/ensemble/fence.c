@@ -1,0 +1,329 @@
+/* The fence commands: set, try, list and remove. */
+#include "tools/corral/ensemble/fence.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/acl_text.h"
+#include "client-lib/admin/fence_change.h"
+#include "proto/path.h"
+#include "tools/corral/output.h"
+#include "tools/corral/ensemble/reports.h"
+#include "tools/corral/text.h"
+
+enum { OPTION_TRIAL = CLI_OPTION_LAST };
+
+static const struct cli_option remove_options[] = {
+    {OPTION_TRIAL, "trial", NULL}, {0}};
+
+/* The path as the servers know it. Gives. */
+static char *with_chroot(const struct cli *cli, const char *path)
+{
+    const char *chroot = cli_chroot(cli);
+
+    return cli_path_move(path, "/", chroot[0] == '\0' ? "/" : chroot);
+}
+
+int cli_fences_read(struct cli *cli, const char *path, struct fence_list *list)
+{
+    int status, code;
+    struct corral *client = cli_root_client(cli, &status);
+    char *whole;
+
+    if (client == NULL) {
+        return CORRAL_CONNECTION_LOSS;
+    }
+    whole = with_chroot(cli, path);
+    code = fence_list_read_wait(client, whole, list);
+    mem_free(whole);
+    return code;
+}
+
+bool cli_fence_of_node(struct slice node, struct arena *arena,
+                       struct slice *fenced)
+{
+    struct slice parent = SLICE_LITERAL(FENCES_PATH "/");
+    enum fence_kind kind;
+
+    return slice_starts_with(node, parent) &&
+           fence_name_parse(slice_after(node, parent.len), arena, fenced,
+                            &kind) &&
+           kind == FENCE_ENFORCED;
+}
+
+static int fail(const struct cli *cli, const struct cli_args *args, int code,
+                const char *why)
+{
+    char *text;
+    int status;
+
+    if (code == CORRAL_NO_AUTH) {
+        return cli_fail_superuser(cli, args->name);
+    }
+    if (why == NULL) {
+        return cli_fail(cli, code, args->name, NULL);
+    }
+    text = text_printf("%s: %s", args->name, why);
+    status = cli_fail_as(cli, code, text, NULL);
+    mem_free(text);
+    return status;
+}
+
+/* ---- set, try, remove ---------------------------------------------------- */
+
+/* Each word behind the path has one entry or more. CLI_USAGE: reported. */
+static int read_acl(const struct cli *cli, const struct cli_args *args,
+                    struct cli_acl *acl)
+{
+    struct buf all = {0};
+    int status = CLI_OK;
+
+    *acl = (struct cli_acl){0};
+    for (int i = 1; i < args->count && status == CLI_OK; i++) {
+        /* Alone first: a wrong word would become a part of the next one. */
+        status = cli_read_fence_acl(cli, args->words[i], acl);
+        for (size_t k = 0; k < acl->list.count; k++) {
+            const struct corral_acl *entry = &acl->list.items[k];
+            char perms[6];
+
+            acl_perms_format(entry->perms, perms);
+            buf_printf(&all, "%s%s:%s:%s", all.len > 0 ? "," : "",
+                       entry->scheme, entry->id, perms);
+        }
+        cli_acl_finish(acl);
+    }
+    if (status == CLI_OK && all.len > 0) {
+        status = cli_read_fence_acl(cli, buf_text(&all), acl);
+    }
+    buf_finish(&all);
+    return status;
+}
+
+static const char *describe(const struct fence_change *change)
+{
+    switch (change->action) {
+        case FENCE_SET:
+            return change->had[FENCE_ENFORCED] ? "the fence is replaced"
+                                               : "the fence is in force";
+        case FENCE_ENFORCE:
+            return "the trial is the fence now";
+        case FENCE_TRY:
+            return "the trial has begun: 'corral fence list' shows whom it "
+                   "would refuse, 'corral fence set' without an ACL makes it "
+                   "the fence";
+        case FENCE_REMOVE:
+        case FENCE_REMOVE_TRIAL:
+            break;
+    }
+    if (!change->had[FENCE_ENFORCED]) {
+        return "the trial is removed";
+    }
+    return change->action == FENCE_REMOVE_TRIAL
+               ? "the trial is removed, and the fence stays"
+           : change->had[FENCE_TRIAL] ? "the fence and the trial are removed"
+                                      : "the fence is removed";
+}
+
+static void put_change(struct cli *cli, struct corral *client, const char *path,
+                       const struct fence_change *change)
+{
+    if (cli->json) {
+        struct json json = cli_json_begin("path", path);
+
+        json_bool(&json, "had_fence", change->had[FENCE_ENFORCED]);
+        json_bool(&json, "had_trial", change->had[FENCE_TRIAL]);
+        cli_put_json(&json);
+        return;
+    }
+    cli_notice(cli, "%.512s: %s", path, describe(change));
+    /* A misspelt path would leave the right one open. */
+    if ((change->acl.count > 0 || change->action == FENCE_ENFORCE) &&
+        corral_exists_wait(client, change->path, NULL, NULL) ==
+            CORRAL_NO_NODE) {
+        cli_notice(cli, "%.512s: there is no such node yet", path);
+    }
+}
+
+static int run_change(struct cli *cli, const struct cli_args *args,
+                      enum fence_action action)
+{
+    const char *path = args->words[0];
+    char *whole = path[0] == '/' ? with_chroot(cli, path) : mem_copy_text(path);
+    const char *problem = fence_path_problem(whole);
+    struct corral *client = NULL;
+    struct cli_acl acl = {0};
+    int status = problem != NULL
+                     ? cli_error_about(cli, CLI_USAGE, problem, path)
+                     : read_acl(cli, args, &acl);
+
+    if (status == CLI_OK) {
+        client = cli_root_client(cli, &status);
+    }
+    if (client != NULL) {
+        struct fence_change change = {
+            .action = action, .path = whole, .acl = acl.list};
+        int code = fence_change_wait(client, &change);
+
+        if (code == CORRAL_OK) {
+            put_change(cli, client, path, &change);
+        } else {
+            status = fail(cli, args, code, change.why);
+        }
+    }
+    cli_acl_finish(&acl);
+    mem_free(whole);
+    return status;
+}
+
+static int run_set(struct cli *cli, const struct cli_args *args)
+{
+    return run_change(cli, args, args->count > 1 ? FENCE_SET : FENCE_ENFORCE);
+}
+
+static int run_try(struct cli *cli, const struct cli_args *args)
+{
+    return run_change(cli, args, FENCE_TRY);
+}
+
+static int run_remove(struct cli *cli, const struct cli_args *args)
+{
+    return run_change(cli, args,
+                      cli_has(args, OPTION_TRIAL) ? FENCE_REMOVE_TRIAL
+                                                  : FENCE_REMOVE);
+}
+
+/* ---- list ---------------------------------------------------------------- */
+
+static void put_refused(const struct cli *cli, const struct listed_fence *fence)
+{
+    const char *verb =
+        fence->kind == FENCE_TRIAL ? "would have refused" : "has refused";
+    int64_t others = fence->refused;
+
+    if (fence->refused == 0) {
+        (void)printf("    %s nobody\n", verb);
+        return;
+    }
+    (void)printf("    %s %" PRId64 " request%s:\n", verb, fence->refused,
+                 fence->refused == 1 ? "" : "s");
+    for (size_t i = 0; i < fence->clients_count; i++) {
+        (void)printf("    %8" PRId64 "  ", fence->clients[i].requests);
+        cli_line(cli, CLI_PLAIN, fence->clients[i].name);
+        others -= fence->clients[i].requests;
+    }
+    if (others > 0) {
+        (void)printf("    %8" PRId64 "  others\n", others);
+    }
+}
+
+/* The ACL is printed as the words of 'corral fence set'. */
+static void put_fence(const struct cli *cli, const char *path,
+                      const struct listed_fence *fence)
+{
+    struct buf words = {0};
+
+    for (size_t i = 0; i < fence->node->acl_count; i++) {
+        const struct corral_acl *entry = &fence->node->acl[i];
+        char perms[6], *word;
+
+        acl_perms_format(entry->perms, perms);
+        word = text_printf("%s:%s:%s", entry->scheme, entry->id, perms);
+        buf_append_text(&words, " ");
+        cli_word_quote(&words, word);
+        mem_free(word);
+    }
+    cli_put(cli, CLI_BLUE, path);
+    (void)fputs(fence->kind == FENCE_TRIAL ? "  trial " : "  fence ", stdout);
+    cli_line(cli, CLI_PLAIN, buf_text(&words));
+    if (listed_fence_is_closed(fence)) {
+        cli_line(cli, CLI_RED,
+                 "    closed to all but the superuser, as a newer release has "
+                 "made it: set it again");
+    }
+    put_refused(cli, fence);
+    buf_finish(&words);
+}
+
+static void put_fences(const struct cli *cli, const struct fence_list *list)
+{
+    char *root = with_chroot(cli, "/");
+
+    for (size_t i = 0; i < list->count; i++) {
+        const struct listed_fence *fence = &list->items[i];
+        char *path;
+
+        if (!cli_path_is_below(fence->path, root)) {
+            (void)fflush(stdout);
+            cli_notice(cli, "above the chroot, %.512s has a %s", fence->path,
+                       fence->kind == FENCE_TRIAL ? "trial" : "fence");
+            continue;
+        }
+        path = cli_path_move(fence->path, root, "/");
+        if (cli->json) {
+            struct json json = cli_json_begin("path", path);
+
+            listed_fence_json(fence, true, &json);
+            cli_put_json(&json);
+        } else {
+            put_fence(cli, path, fence);
+        }
+        mem_free(path);
+    }
+    mem_free(root);
+}
+
+static int count_and_put(struct cli *cli, struct fence_list *list)
+{
+    struct reports reports;
+    int status = cli_reports_ask(cli, ZK_OP_LOAD, FENCES_QUERY, &reports);
+
+    if (status == CLI_OK) {
+        fence_list_count(list, &reports);
+        put_fences(cli, list);
+        status = cli_reports_status(cli, "fence list: not counted", &reports);
+        reports_finish(&reports);
+    }
+    return status;
+}
+
+static int run_list(struct cli *cli, const struct cli_args *args)
+{
+    const char *path = args->count > 0 ? args->words[0] : "/";
+    struct fence_list list = {0};
+    int status = CLI_OK, code;
+
+    if (!path_is_valid(slice_from_text(path))) {
+        return cli_error_about(cli, CLI_USAGE, "not a path", path);
+    }
+    if (cli_root_client(cli, &status) == NULL) {
+        return status;
+    }
+    code = cli_fences_read(cli, path, &list);
+    if (code != CORRAL_OK) {
+        status = fail(cli, args, code, fence_list_problem(code));
+    } else if (list.count > 0) {
+        status = count_and_put(cli, &list);
+    } else if (strcmp(path, "/") != 0) {
+        status = cli_fail_as(cli, CORRAL_NO_NODE,
+                             "there is no fence above, at or below", path);
+    } else if (!cli->json) {
+        cli_notice(cli, "there are no fences");
+    }
+    fence_list_finish(&list);
+    return status;
+}
+
+const struct cli_command cli_fence_commands[] = {
+    {"fence set", "PATH [ACL...]",
+     "Closes a subtree to all whom the ACL does not name.", NULL, 1, -1,
+     run_set, 0},
+    {"fence try", "PATH ACL...",
+     "Counts whom such a fence would refuse, and refuses nobody.", NULL, 2, -1,
+     run_try, 0},
+    {"fence list", "[PATH]", "Lists fences and trials, and whom they refuse.",
+     NULL, 0, 1, run_list, 0},
+    {"fence remove", "[--trial] PATH", "Takes a path's fence and trial away.",
+     remove_options, 1, 1, run_remove, 0},
+    {0}};

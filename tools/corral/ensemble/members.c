@@ -1,0 +1,727 @@
+/* Changes the members of an ensemble, one step after the other: a new server
+ * takes its copy as an observer, and gets its vote when it is up to date. Each
+ * command may be given again after it was ended: it goes on where things
+ * stand. */
+#include "tools/corral/ensemble/members.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client-lib/auth/secure.h"
+#include "client-lib/admin/servers.h"
+#include "proto/members_text.h"
+#include "proto/server_id.h"
+#include "tools/corral/output.h"
+#include "tools/corral/recipes/recipes.h"
+#include "tools/corral/text.h"
+
+#define CONFIG_PATH "/zookeeper/config"
+#define AGAIN_MS 300
+#define NOTE_EVERY_MS 10000
+
+struct change {
+    struct cli *cli;
+    const char *what; /* the command, for messages */
+    struct arena *arena;
+    struct member_list list; /* as /zookeeper/config has it */
+    bool records;            /* the members have changed, or may */
+    bool absent;             /* the server to remove is no member */
+    bool again;              /* an earlier try may have done it */
+    int64_t until_ms;        /* of --wait */
+    int64_t note_ms;         /* the next notice */
+};
+
+/* ---- what is there ---- */
+
+static const struct member *find_member(const struct member_list *list,
+                                        uint64_t id)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (list->items[i].id == id) {
+            return &list->items[i];
+        }
+    }
+    return NULL;
+}
+
+static void begin(struct cli *cli, const struct cli_args *args,
+                  struct change *change)
+{
+    int64_t now_ms = clock_monotonic_ms();
+
+    *change = (struct change){
+        .cli = cli,
+        .what = args->name,
+        .arena = arena_create(4096),
+        .until_ms = args->wait_ms < 0 ? INT64_MAX : now_ms + args->wait_ms,
+        .note_ms = now_ms + 1000};
+    cli_signals_take(cli);
+}
+
+static int end(struct change *change, int status)
+{
+    arena_destroy(change->arena);
+    cli_signals_end(change->cli);
+    return status;
+}
+
+static int read_members(struct change *change)
+{
+    struct cli *cli = change->cli;
+    int status;
+    struct corral *client = cli_root_client(cli, &status);
+    const struct corral_result *answer;
+    const char *wrong;
+
+    if (client == NULL) {
+        return status;
+    }
+    /* This server may be behind: a read-only one shows only what it has. */
+    (void)corral_sync_wait(client, "/");
+    status = cli_fail(
+        cli, corral_get_wait(client, CONFIG_PATH, NULL, cli_answer(cli)),
+        change->what, CONFIG_PATH);
+    if (status != CLI_OK) {
+        return status;
+    }
+    answer = cli->answer;
+    /* ZooKeeper and Corral set -1 when members are changed while servers run.
+     */
+    change->records = answer->stat != NULL && answer->stat->version == -1;
+    wrong = members_text_read(slice_make(answer->data, answer->data_len),
+                              change->arena, &change->list);
+    return wrong == NULL ? CLI_OK
+                         : cli_error(cli, CLI_FAILED, "%s: %s has %s",
+                                     change->what, CONFIG_PATH, wrong);
+}
+
+/* ---- why a reconfig was refused ---- */
+
+/* Takes what stands before the next comma or line's end. */
+static struct slice take_part(const char **rest)
+{
+    size_t len = strcspn(*rest, ",\n");
+    struct slice part = slice_make(*rest, len);
+
+    *rest += len + ((*rest)[len] != '\0' ? 1 : 0);
+    return slice_trim(part);
+}
+
+static bool is_number(struct slice text)
+{
+    unsigned number = 0;
+
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.ptr[i] < '0' || text.ptr[i] > '9') {
+            return false;
+        }
+        number = number * 10 + text.ptr[i] - '0';
+        if (number > SERVER_NUMBER_MAX) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void put_wrong(struct slice part, const char *wrong, struct buf *why)
+{
+    buf_printf(why, "%.*s: %s", (int)part.len, (const char *)part.ptr, wrong);
+}
+
+/* The first server that does not parse. joins: it must have a client port. */
+static void explain_servers(const char *servers, bool joins,
+                            struct arena *arena, struct buf *why)
+{
+    while (servers != NULL && *servers != '\0' && why->len == 0) {
+        struct slice part = take_part(&servers);
+        struct member member;
+        const char *wrong = NULL;
+
+        if (part.len > 0 &&
+            (joins || slice_starts_with(part, SLICE_LITERAL("server.")))) {
+            wrong = members_text_server(part, arena, &member);
+            if (wrong == NULL && joins &&
+                memchr(part.ptr, ';', part.len) == NULL) {
+                wrong = "the client port is missing (;2181)";
+            }
+        }
+        if (wrong != NULL) {
+            put_wrong(part, wrong, why);
+        }
+    }
+}
+
+static void explain_list(const char *members, struct arena *arena,
+                         struct buf *why)
+{
+    struct member_list list;
+    const char *wrong =
+        members_text_read(slice_from_text(members), arena, &list);
+
+    if (wrong != NULL) {
+        buf_append_text(why, wrong);
+    }
+    if (wrong == NULL ? list.count > MEMBERS_RECORD_MAX
+                      : strcmp(wrong, "too many servers") == 0) {
+        buf_printf(why, "%san ensemble has %d at most",
+                   wrong == NULL ? "" : ": ", MEMBERS_RECORD_MAX);
+    }
+}
+
+/* The servers would take the last one of a number: of a line that was copied,
+ * and whose number stayed, one is lost. */
+bool cli_reconfig_doubled(const char *joining)
+{
+    bool seen[SERVER_NUMBER_MAX + 1] = {false};
+
+    while (joining != NULL && *joining != '\0') {
+        struct slice part = take_part(&joining);
+        const uint8_t *equals = memchr(part.ptr, '=', part.len);
+        struct slice number = part;
+        char *end;
+        unsigned long id;
+
+        if (slice_starts_with(part, SLICE_LITERAL("server."))) {
+            number = slice_after(part, 7);
+        }
+        id = strtoul((const char *)number.ptr, &end, 10);
+        if (equals == NULL || end == (const char *)number.ptr ||
+            id > SERVER_NUMBER_MAX) {
+            continue; /* the servers refuse it */
+        }
+        if (seen[id]) {
+            return true;
+        }
+        seen[id] = true;
+    }
+    return false;
+}
+
+void cli_reconfig_explain(const struct corral_reconfig *change, int code,
+                          struct buf *why)
+{
+    const char *leaving = change->leaving;
+    struct arena *arena;
+
+    if (code != CORRAL_BAD_ARGUMENTS && code != CORRAL_MARSHALLING_ERROR) {
+        return;
+    }
+    arena = arena_create(4096);
+    while (leaving != NULL && *leaving != '\0' && why->len == 0) {
+        struct slice part = take_part(&leaving);
+
+        if (!is_number(part)) {
+            put_wrong(part, "not a server's number, 0 to 255", why);
+        }
+    }
+    explain_servers(change->joining, true, arena, why);
+    explain_servers(change->members, false, arena, why);
+    if (why->len == 0 && change->members != NULL) {
+        explain_list(change->members, arena, why);
+    }
+    if (why->len == 0 && code == CORRAL_BAD_ARGUMENTS) {
+        buf_printf(why,
+                   "the servers refuse these members: two would have one "
+                   "address, fewer than two would vote (standaloneEnabled), "
+                   "there would be over %d old and new ones, or there are "
+                   "groups, which want a whole list",
+                   MEMBERS_RECORD_MAX);
+    }
+    arena_destroy(arena);
+}
+
+/* ---- one step ---- */
+
+static int explain(const struct change *change,
+                   enum corral_members_action action, int code)
+{
+    switch (code) {
+        case CORRAL_NO_AUTH:
+            return cli_fail_admin(change->cli, change->what);
+        case CORRAL_RECONFIG_DISABLED:
+            return cli_error(
+                change->cli, CLI_FAILED,
+                "%s: the first change needs all members that stay: one is down "
+                "(remove or replace it first), of release 0.1.0, or may go "
+                "back to it (see corral upgrade status)",
+                change->what);
+        case CORRAL_UNIMPLEMENTED:
+            return cli_error(change->cli, CLI_FAILED,
+                             "%s: these servers cannot do that (Apache's: "
+                             "corral reconfig)",
+                             change->what);
+        case CORRAL_BAD_ARGUMENTS:
+            return cli_error(
+                change->cli, CLI_FAILED,
+                action == CORRAL_MEMBERS_ADD && change->list.count == 0
+                    ? "%s: the server does not know its own address: name it, "
+                      "too, as 1=HOST:2888:3888"
+                    : "%s: the servers refuse it: nobody would vote, there "
+                      "would be over 62, a voter would be in no group, or "
+                      "others would get an address that only its own machine "
+                      "can use, as 0.0.0.0 (give that one another, too)",
+                change->what);
+        default:
+            return cli_fail(change->cli, code, change->what, NULL);
+    }
+}
+
+/* CLI_OK: try again. */
+static int pause_for(struct change *change, uint64_t number, const char *why)
+{
+    int64_t now_ms = clock_monotonic_ms();
+
+    if (now_ms >= change->until_ms) {
+        return cli_error(change->cli, CLI_TIMED_OUT,
+                         "%s: not within --wait: %s (server %" PRIu64 ")",
+                         change->what, why, number);
+    }
+    if (now_ms >= change->note_ms) {
+        change->note_ms = now_ms + NOTE_EVERY_MS;
+        cli_notice(change->cli, "server %" PRIu64 ": %s", number, why);
+    }
+    if ((cli_wait(change->cli, -1, AGAIN_MS) & CLI_WAKE_SIGNAL) != 0) {
+        return cli_signalled(change->cli, change->cli->signal);
+    }
+    return CLI_OK;
+}
+
+/* Another leader, another change: what can be asked again. */
+static bool passes(int code)
+{
+    return code == CORRAL_CONNECTION_LOSS || code == CORRAL_OPERATION_TIMEOUT ||
+           code == CORRAL_RECONFIG_IN_PROGRESS || code == CORRAL_SESSION_MOVED;
+}
+
+/* Asks until the servers have an answer that lasts. done: what the code of a
+ * step that is done already means (a removed server: NO_NODE). */
+static int ask(struct change *change, enum corral_members_action action,
+               const char *servers, uint64_t number)
+{
+    for (bool again = false;; again = true) {
+        int status, code;
+        struct corral *client = cli_root_client(change->cli, &status);
+
+        if (client == NULL) {
+            if (again && action == CORRAL_MEMBERS_REMOVE) {
+                cli_notice(change->cli, "it may be removed itself: see corral "
+                                        "member list at another server");
+            }
+            return status;
+        }
+        code = corral_change_members_wait(client, action, servers, NULL);
+        change->absent =
+            code == CORRAL_NO_NODE && action == CORRAL_MEMBERS_REMOVE;
+        change->again = change->again || again;
+        if (code == CORRAL_OK || change->absent) {
+            return CLI_OK;
+        }
+        if (code == CORRAL_NEW_CONFIG_NO_QUORUM) {
+            status =
+                pause_for(change, number,
+                          action == CORRAL_MEMBERS_REMOVE
+                              ? "the others are no quorum without it"
+                              : "it is not up to date yet: 'corral status' "
+                                "says how it is");
+        } else if (passes(code)) {
+            status = pause_for(change, number, "waiting for the leader");
+        } else {
+            return explain(change, action, code);
+        }
+        if (status != CLI_OK) {
+            return status;
+        }
+    }
+}
+
+/* ---- servers ---- */
+
+static int parse_number(const struct cli *cli, const char *text, uint64_t *id)
+{
+    int64_t number;
+
+    if (!cli_parse_int(text, 0, SERVER_NUMBER_MAX, &number)) {
+        return cli_error_about(cli, CLI_USAGE, "not a server's number", text);
+    }
+    *id = server_id_of((uint64_t)number);
+    return CLI_OK;
+}
+
+/* Gives "server.N=..." with this role. */
+static char *line_of(const struct change *change, struct member member,
+                     bool observer)
+{
+    members_text_set_role(&member, observer, change->arena);
+    return text_printf("server.%" PRIu64 "=%.*s", server_number(member.id),
+                       (int)member.address.len,
+                       (const char *)member.address.ptr);
+}
+
+static int set_role(struct change *change, const struct member *member,
+                    bool observer)
+{
+    char *line = line_of(change, *member, observer);
+    int status =
+        ask(change, CORRAL_MEMBERS_ADD, line, server_number(member->id));
+
+    mem_free(line);
+    return status;
+}
+
+static void print_done(const struct change *change, uint64_t id,
+                       const char *state)
+{
+    char text[80];
+
+    (void)snprintf(text, sizeof(text), "server %" PRIu64 " %s",
+                   server_number(id), state);
+    if (change->cli->json) {
+        struct json json = cli_json_begin(NULL, NULL);
+
+        json_int(&json, "server", (int64_t)server_number(id));
+        json_text(&json, "message", text);
+        cli_put_json(&json);
+    } else if (!change->cli->quiet) {
+        cli_line(change->cli, CLI_GREEN, text);
+    }
+}
+
+/* fresh: its machine has no copy yet, whatever stood there before. */
+static int add_member(struct change *change, const struct member *member,
+                      bool fresh)
+{
+    const struct member *before = find_member(&change->list, member->id);
+    bool observer = member->weight == 0;
+    int status = CLI_OK;
+
+    if (before != NULL && !fresh && before->weight == member->weight &&
+        slice_equal(before->address, member->address)) {
+        print_done(change, member->id, "is a member already");
+        return CLI_OK;
+    }
+    if (before == NULL || before->weight == 0 || fresh) {
+        status = set_role(change, member, true);
+    }
+    if (status == CLI_OK && !observer) {
+        status = set_role(change, member, false);
+    }
+    if (status == CLI_OK) {
+        print_done(change, member->id, observer ? "observes" : "votes");
+    }
+    return status;
+}
+
+/* A server that runs alone gets its own address first. */
+static int add_own(struct change *change, const struct member *members,
+                   size_t count)
+{
+    struct buf all = {0};
+    int status;
+
+    for (size_t i = 0; i < count; i++) {
+        char *line = line_of(change, members[i], true);
+
+        buf_printf(&all, "%s%s", i > 0 ? "," : "", line);
+        mem_free(line);
+    }
+    status = ask(change, CORRAL_MEMBERS_ADD, buf_text(&all), 1);
+    buf_finish(&all);
+    return status == CLI_OK ? read_members(change) : status;
+}
+
+static int parse_member(const struct change *change, const char *word,
+                        struct member *member)
+{
+    const char *wrong =
+        members_text_server(slice_from_text(word), change->arena, member);
+
+    return wrong == NULL ? CLI_OK
+                         : cli_error(change->cli, CLI_USAGE,
+                                     "%s: %.300s: %s; it is "
+                                     "N=HOST:2888:3888[:observer][;PORT]",
+                                     change->what, word, wrong);
+}
+
+static int run_add(struct cli *cli, const struct cli_args *args)
+{
+    struct change change;
+    struct member *members;
+    int status = CLI_OK;
+
+    begin(cli, args, &change);
+    members = ARENA_NEW(change.arena, struct member, (size_t)args->count);
+    for (int i = 0; i < args->count && status == CLI_OK; i++) {
+        status = parse_member(&change, args->words[i], &members[i]);
+    }
+    if (status == CLI_OK) {
+        status = read_members(&change);
+    }
+    if (status == CLI_OK && change.list.count == 0 && args->count > 1) {
+        status = add_own(&change, members, (size_t)args->count);
+    }
+    for (int i = 0; i < args->count && status == CLI_OK; i++) {
+        status = add_member(&change, &members[i], false);
+    }
+    return end(&change, status);
+}
+
+/* First in one change: several may be dead, and none of them may be needed for
+ * it. That does nothing if one is gone already; the others are left to do. */
+static int run_remove(struct cli *cli, const struct cli_args *args)
+{
+    struct change change;
+    struct buf all = {0};
+    uint64_t *ids;
+    int status = CLI_OK;
+    bool done; /* all of them; we may be connected to one */
+
+    begin(cli, args, &change);
+    ids = ARENA_NEW(change.arena, uint64_t, (size_t)args->count);
+    for (int i = 0; i < args->count && status == CLI_OK; i++) {
+        status = parse_number(cli, args->words[i], &ids[i]);
+        buf_printf(&all, "%s%s", i > 0 ? "," : "", args->words[i]);
+    }
+    if (status == CLI_OK) {
+        status = ask(&change, CORRAL_MEMBERS_REMOVE, buf_text(&all),
+                     server_number(ids[0]));
+    }
+    done = !change.absent;
+    for (int i = 0; i < args->count && status == CLI_OK; i++) {
+        if (!done && args->count > 1) {
+            status = ask(&change, CORRAL_MEMBERS_REMOVE, args->words[i],
+                         server_number(ids[i]));
+        }
+        if (status == CLI_OK) {
+            print_done(&change, ids[i],
+                       done || !change.absent ? "is removed: switch it off"
+                       : change.again /* the answer to that may be lost */
+                           ? "is no member any more: switch it off"
+                           : "is no member");
+        }
+    }
+    buf_finish(&all);
+    return end(&change, status);
+}
+
+/* Finds the server with this number among the members. */
+static int find(struct change *change, const char *word,
+                const struct member **member)
+{
+    uint64_t id = 0;
+    int status = parse_number(change->cli, word, &id);
+
+    if (status == CLI_OK) {
+        status = read_members(change);
+    }
+    if (status == CLI_OK) {
+        *member = find_member(&change->list, id);
+        if (*member == NULL) {
+            status = cli_error_about(change->cli, CLI_FAILED,
+                                     "there is no such member", word);
+        }
+    }
+    return status;
+}
+
+/* "member promote" or "member demote". */
+static int run_role(struct cli *cli, const struct cli_args *args)
+{
+    bool observer = strcmp(args->name, "member demote") == 0;
+    struct change change;
+    const struct member *member;
+    int status;
+
+    begin(cli, args, &change);
+    status = find(&change, args->words[0], &member);
+    if (status == CLI_OK) {
+        status = set_role(&change, member, observer);
+    }
+    if (status == CLI_OK) {
+        print_done(&change, member->id, observer ? "observes" : "votes");
+    }
+    return end(&change, status);
+}
+
+/* Its vote goes over with its weight and group, once it has its copy. It may
+ * not know the leader: so the others get its address first. */
+static int replace_voter(struct change *change, const struct member *member)
+{
+    const struct member *before = find_member(&change->list, member->id);
+    uint64_t number = server_number(member->id);
+    char *line = line_of(change, *member, false);
+    int status = CLI_OK;
+
+    if (!slice_equal(before->address, member->address)) {
+        status = ask(change, CORRAL_MEMBERS_ADD, line, number);
+    }
+    if (status == CLI_OK) {
+        status = ask(change, CORRAL_MEMBERS_REPLACE, line, number);
+    }
+    mem_free(line);
+    if (status == CLI_OK) {
+        print_done(change, member->id, "votes");
+    }
+    return status;
+}
+
+/* N, or N=... with another address. */
+static int run_replace(struct cli *cli, const struct cli_args *args)
+{
+    struct change change;
+    char *word = mem_copy_text(args->words[0]);
+    size_t number_len = strcspn(word, "=");
+    bool moves = word[number_len] == '=';
+    const struct member *before;
+    struct member member = {0};
+    int status;
+
+    begin(cli, args, &change);
+    word[number_len] = '\0';
+    status = find(&change, word, &before);
+    if (status == CLI_OK) {
+        member = *before;
+    }
+    if (status == CLI_OK && moves) {
+        status = parse_member(&change, args->words[0], &member);
+    }
+    if (status == CLI_OK) {
+        status = before->weight > 0 && member.weight > 0
+                     ? replace_voter(&change, &member)
+                     : add_member(&change, &member, true);
+    }
+    mem_free(word);
+    return end(&change, status);
+}
+
+/* ---- lists ---- */
+
+static void put_member(const struct cli *cli, const struct member *member)
+{
+    char number[24];
+
+    if (cli->json) {
+        struct json json = cli_json_begin(NULL, NULL);
+
+        json_int(&json, "server", (int64_t)server_number(member->id));
+        json_bytes(&json, "address", member->address);
+        json_bool(&json, "votes", member->weight > 0);
+        cli_put_json(&json);
+        return;
+    }
+    (void)snprintf(number, sizeof(number), "%" PRIu64 "=",
+                   server_number(member->id));
+    cli_put(cli, CLI_BLUE, number);
+    cli_put_bytes(member->address);
+    (void)putchar('\n');
+}
+
+int cli_members_list(struct cli *cli, const struct cli_args *args)
+{
+    struct change change;
+    int status;
+
+    begin(cli, args, &change);
+    status = read_members(&change);
+    if (status == CLI_OK && change.list.count == 0) {
+        status = cli_error(cli, CLI_FAILED, "a server without others");
+    }
+    for (size_t i = 0; status == CLI_OK && i < change.list.count; i++) {
+        put_member(cli, &change.list.items[i]);
+    }
+    return end(&change, status);
+}
+
+/* ---- leadership, releases ---- */
+
+static int run_lead(struct cli *cli, const struct cli_args *args)
+{
+    struct change change;
+    const struct member *member;
+    int status;
+
+    begin(cli, args, &change);
+    status = find(&change, args->words[0], &member);
+    if (status == CLI_OK && member->weight == 0) {
+        status = cli_error_about(cli, CLI_FAILED, "this server has no vote",
+                                 args->words[0]);
+    }
+    if (status == CLI_OK) {
+        status = ask(&change, CORRAL_MEMBERS_LEAD, args->words[0],
+                     server_number(member->id));
+    }
+    if (status == CLI_OK) {
+        print_done(&change, member->id, "is to take over: see corral status");
+    }
+    return end(&change, status);
+}
+
+static int run_upgrade_status(struct cli *cli, const struct cli_args *args)
+{
+    struct change change;
+    int status;
+
+    begin(cli, args, &change);
+    status = read_members(&change);
+    if (status == CLI_OK && cli->json) {
+        struct json json = cli_json_begin(NULL, NULL);
+
+        json_bool(&json, "finished", change.records);
+        cli_put_json(&json);
+    } else if (status == CLI_OK) {
+        cli_line(cli, change.records ? CLI_GREEN : CLI_YELLOW,
+                 change.records
+                     ? "finished: servers of release 0.1.0 cannot come back"
+                     : "open: servers of release 0.1.0 may still come back. "
+                       "When all have been upgraded for good: corral upgrade "
+                       "finish");
+    }
+    return end(&change, status);
+}
+
+static int run_upgrade_finish(struct cli *cli, const struct cli_args *args)
+{
+    struct change change;
+    int status;
+
+    begin(cli, args, &change);
+    status = read_members(&change);
+    if (status == CLI_OK && !change.records) {
+        status = ask(&change, CORRAL_MEMBERS_UPGRADE, "", 0);
+    }
+    if (status == CLI_OK && cli->json) {
+        struct json json = cli_json_begin(NULL, NULL);
+
+        json_bool(&json, "finished", true);
+        cli_put_json(&json);
+    } else if (status == CLI_OK) {
+        cli_line(cli, CLI_GREEN, "finished");
+    }
+    return end(&change, status);
+}
+
+const struct cli_command cli_member_commands[] = {
+    {"member add", "[--wait TIME] N=HOST:2888:3888[:observer][;PORT]...",
+     "Adds servers to the ensemble: each gets its copy, then its vote.",
+     cli_wait_options, 1, -1, run_add, 0},
+    {"member remove", "[--wait TIME] N...",
+     "Takes servers out of the ensemble.", cli_wait_options, 1, -1, run_remove,
+     0},
+    {"member promote", "[--wait TIME] N", "Gives an observer a vote.",
+     cli_wait_options, 1, 1, run_role, 0},
+    {"member demote", "[--wait TIME] N", "Makes a voter an observer.",
+     cli_wait_options, 1, 1, run_role, 0},
+    {"member replace", "[--wait TIME] N[=HOST:2888:3888[;PORT]]",
+     "A new machine takes the place of server N.", cli_wait_options, 1, 1,
+     run_replace, 0},
+    {"leader move", "[--wait TIME] N", "Hands leadership over to server N.",
+     cli_wait_options, 1, 1, run_lead, 0},
+    {"upgrade status", "", "Prints whether release 0.1.0 may come back.", NULL,
+     0, 0, run_upgrade_status, 0},
+    {"upgrade finish", "[--wait TIME]",
+     "Closes the way back to release 0.1.0: members may change.",
+     cli_wait_options, 0, 0, run_upgrade_finish, 0},
+    {0}};

@@ -1,0 +1,428 @@
+/* The quota commands: set, list and delete. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/admin/fence_list.h"
+#include "tools/corral/pipeline.h"
+#include "tools/corral/ensemble/quota.h"
+#include "tools/corral/text.h"
+
+const struct cli_option cli_quota_options[] = {{'n', "count", "COUNT"},
+                                               {'b', "bytes", "BYTES"},
+                                               {'N', "hard-count", "COUNT"},
+                                               {'B', "hard-bytes", "BYTES"},
+                                               {0}};
+
+/* The same in the same order: which limits to delete. */
+const struct cli_option cli_quota_delete_options[] = {{'n', "count", NULL},
+                                                      {'b', "bytes", NULL},
+                                                      {'N', "hard-count", NULL},
+                                                      {'B', "hard-bytes", NULL},
+                                                      {0}};
+
+/* The node with path's quota, including the chroot. Gives; NULL: the error was
+ * reported. */
+static char *quota_node(struct cli *cli, const char *path)
+{
+    char *node;
+
+    if (path[0] != '/') {
+        (void)cli_error_about(cli, CLI_USAGE, "not a path", path);
+        return NULL;
+    }
+    node = text_printf(QUOTA_ROOT "%s%s", cli_chroot(cli),
+                       strcmp(path, "/") == 0 ? "" : path);
+    if (strcmp(node, QUOTA_ROOT) == 0) {
+        (void)cli_error(cli, CLI_USAGE, "quota: not of /");
+        mem_free(node);
+        return NULL;
+    }
+    return node;
+}
+
+static bool is_limits(const char *path)
+{
+    return slice_ends_with(slice_from_text(path), SLICE_LITERAL(QUOTA_LIMITS));
+}
+
+/* Reads the limits of node, or what is used: the child says which. */
+static int read_quota(struct cli *cli, struct corral *client, const char *node,
+                      const char *child, struct quota *quota)
+{
+    char *path = text_printf("%s%s", node, child);
+    int code = corral_get_wait(client, path, NULL, cli_answer(cli));
+
+    if (code == CORRAL_OK) {
+        quota_parse(slice_make(cli->answer->data, cli->answer->data_len),
+                    quota);
+    }
+    mem_free(path);
+    return code;
+}
+
+/* Reports the failure of a change. */
+static int fail_change(const struct cli *cli, const struct cli_args *args,
+                       int code)
+{
+    int status;
+
+    if (code != CORRAL_NO_AUTH) {
+        return cli_fail(cli, code, "quota", args->words[0]);
+    }
+    status = cli_fail_admin(cli, args->name);
+    if (!cli->json) {
+        cli_notice(cli, QUOTA_CLOSED);
+    }
+    return status;
+}
+
+/* ---- set ----------------------------------------------------------------- */
+
+struct limits_below {
+    const char *own; /* the node's own limits are fine */
+    char *found;
+};
+
+static void find_limits(void *arg, const struct cli_walk_node *node)
+{
+    struct limits_below *below = arg;
+
+    if (below->found == NULL && is_limits(node->path) &&
+        strcmp(node->path, below->own) != 0) {
+        below->found = mem_copy_text(node->path);
+    }
+}
+
+static bool has_fences(struct cli *cli, struct corral *client)
+{
+    int code = client_report_wait(client, ZK_OP_LOAD, FENCES_QUERY, NULL,
+                                  cli_answer(cli));
+
+    return code == CORRAL_OK || code == CORRAL_NO_AUTH;
+}
+
+/* Servers without fences check only the nearest node with a quota. There,
+ * quotas above or below one another would not both hold. */
+static int check_line(struct cli *cli, struct corral *client, const char *node)
+{
+    char *own = text_printf("%s" QUOTA_LIMITS, node);
+    struct limits_below below = {.own = own};
+    const struct cli_walk walk = {
+        .path = node, .what = "quota", .visit = find_limits, .arg = &below};
+    char *above = mem_copy_text(node);
+    int code = CORRAL_NO_NODE;
+    int status = CLI_OK;
+    char *slash;
+
+    while (below.found == NULL && (slash = strrchr(above, '/')) != NULL &&
+           (size_t)(slash - above) > strlen(QUOTA_ROOT)) {
+        char *limits;
+
+        *slash = '\0';
+        limits = text_printf("%s" QUOTA_LIMITS, above);
+        code = corral_exists_wait(client, limits, NULL, NULL);
+        if (code == CORRAL_OK) {
+            below.found = limits;
+        } else {
+            mem_free(limits);
+        }
+    }
+    code = corral_exists_wait(client, node, NULL, NULL);
+    if (below.found == NULL && code == CORRAL_OK) {
+        status = cli_walk(cli, client, &walk);
+    }
+    if (below.found != NULL && !has_fences(cli, client)) {
+        below.found[strlen(below.found) - strlen(QUOTA_LIMITS)] = '\0';
+        status = cli_error_about(cli, CLI_FAILED, QUOTA_NESTED,
+                                 below.found + strlen(QUOTA_ROOT));
+    }
+    mem_free(below.found);
+    mem_free(above);
+    mem_free(own);
+    return status;
+}
+
+static int read_options(struct cli *cli, const struct cli_args *args,
+                        struct quota *quota)
+{
+    struct {
+        int id;
+        bool is_size;
+        int64_t *value;
+    } fields[] = {{'n', false, &quota->count},
+                  {'b', true, &quota->bytes},
+                  {'N', false, &quota->hard_count},
+                  {'B', true, &quota->hard_bytes}};
+    bool any = false;
+
+    for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+        const char *text = cli_value(args, fields[i].id);
+
+        any = any || text != NULL;
+        if (text != NULL &&
+            !cli_parse_int(text, -1, INT64_MAX, fields[i].value) &&
+            !(fields[i].is_size && cli_parse_size(text, fields[i].value))) {
+            return cli_error_about(cli, CLI_USAGE, "not a limit", text);
+        }
+    }
+    return any ? CLI_OK
+               : cli_error(cli, CLI_USAGE,
+                           "quota set: one of -n, -b, -N and -B (-1: none)");
+}
+
+/* Creates the limits and the usage node in one multi: servers count as soon as
+ * the limits exist. */
+static int create_limits(struct corral *client, const char *node,
+                         struct slice limits)
+{
+    static const char nothing_yet[] = "count=0,bytes=0";
+    char *limits_path = text_printf("%s" QUOTA_LIMITS, node);
+    char *stats_path = text_printf("%s" QUOTA_STATS, node);
+    const struct corral_op ops[] = {
+        {.type = CORRAL_OP_CREATE,
+         .path = limits_path,
+         .data = limits.ptr,
+         .len = limits.len},
+        {.type = CORRAL_OP_CREATE,
+         .path = stats_path,
+         .data = nothing_yet,
+         .len = sizeof(nothing_yet) - 1},
+    };
+    int code = corral_make_path_wait(client, node);
+
+    if (code == CORRAL_OK) {
+        code = corral_multi_wait(client, ops, 2, NULL);
+    }
+    mem_free(limits_path);
+    mem_free(stats_path);
+    return code;
+}
+
+static int set_limits(struct cli *cli, struct corral *client, const char *node,
+                      const struct cli_args *args)
+{
+    struct quota quota = {-1, -1, -1, -1};
+    int code = read_quota(cli, client, node, QUOTA_LIMITS, &quota);
+    int32_t version = code == CORRAL_OK ? cli->answer->stat->version : -1;
+    int status = read_options(cli, args, &quota);
+    char *path = text_printf("%s" QUOTA_LIMITS, node);
+    struct buf text = {0};
+
+    if (status == CLI_OK) {
+        quota_format(&quota, &text);
+        if (code == CORRAL_OK) {
+            code = corral_set_wait(client, path, text.data, text.len, version,
+                                   NULL);
+        } else if (code == CORRAL_NO_NODE) {
+            code = create_limits(client, node, buf_bytes(&text));
+        }
+        status = fail_change(cli, args, code);
+    }
+    buf_finish(&text);
+    mem_free(path);
+    return status;
+}
+
+int cli_quota_set(struct cli *cli, const struct cli_args *args)
+{
+    char *node = quota_node(cli, args->words[0]);
+    struct quota wanted;
+    struct corral *client = NULL;
+    int status = node == NULL ? CLI_USAGE : read_options(cli, args, &wanted);
+
+    if (status == CLI_OK) {
+        client = cli_root_client(cli, &status);
+    }
+    if (client != NULL) {
+        status = fail_change(
+            cli, args,
+            corral_exists_wait(client, node + strlen(QUOTA_ROOT), NULL, NULL));
+    }
+    if (status == CLI_OK) {
+        status = check_line(cli, client, node);
+    }
+    if (status == CLI_OK) {
+        status = set_limits(cli, client, node, args);
+    }
+    mem_free(node);
+    return status;
+}
+
+/* ---- list ---------------------------------------------------------------- */
+
+static void put_number(const char *name, int64_t value, int64_t used)
+{
+    if (value >= 0) {
+        (void)printf("  %s=%" PRId64 "/%" PRId64, name, used, value);
+    }
+}
+
+static bool has_limit(const struct quota *quota)
+{
+    return quota->count >= 0 || quota->bytes >= 0 || quota->hard_count >= 0 ||
+           quota->hard_bytes >= 0;
+}
+
+static int fail(const struct cli *cli, int code, const char *path)
+{
+    return code == CORRAL_NO_NODE
+               ? cli_fail_as(cli, code, "there is no quota", path)
+               : cli_fail(cli, code, "quota", path);
+}
+
+static int put_quota(struct cli *cli, struct corral *client, const char *node)
+{
+    struct quota limit, used;
+    const char *path = node + strlen(QUOTA_ROOT) + strlen(cli_chroot(cli));
+    int code = read_quota(cli, client, node, QUOTA_LIMITS, &limit);
+
+    path = path[0] == '\0' ? "/" : path;
+    if (code == CORRAL_OK) {
+        code = read_quota(cli, client, node, QUOTA_STATS, &used);
+    }
+    if (code != CORRAL_OK) {
+        return fail(cli, code, path);
+    }
+    if (cli->json) {
+        struct json json = cli_json_begin("path", path);
+
+        json_int(&json, "used_count", used.count);
+        json_int(&json, "used_bytes", used.bytes);
+        json_quota(&json, &limit);
+        cli_put_json(&json);
+    } else {
+        cli_put(cli, CLI_BLUE, path);
+        put_number("nodes", limit.count, used.count);
+        put_number("bytes", limit.bytes, used.bytes);
+        put_number("hard-nodes", limit.hard_count, used.count);
+        put_number("hard-bytes", limit.hard_bytes, used.bytes);
+        (void)fputs(has_limit(&limit) ? "" : "  no limits", stdout);
+        (void)putchar('\n');
+    }
+    return CLI_OK;
+}
+
+/* A write may be refused by any of them. */
+static void name_those_above(struct cli *cli, struct corral *client, char *node)
+{
+    size_t top = strlen(QUOTA_ROOT) + strlen(cli_chroot(cli));
+    struct quota limit;
+    char *slash;
+
+    (void)fflush(stdout);
+    while ((slash = strrchr(node, '/')) >= node + top &&
+           slash > node + strlen(QUOTA_ROOT)) {
+        *slash = '\0';
+        if (read_quota(cli, client, node, QUOTA_LIMITS, &limit) == CORRAL_OK &&
+            has_limit(&limit)) {
+            cli_notice(cli, "there is a quota above it, at %.512s",
+                       node[top] == '\0' ? "/" : node + top);
+        }
+    }
+}
+
+/* Those behind fences that do not let us pass are reported and left out. */
+static int put_all(struct cli *cli, struct corral *client)
+{
+    char *top = text_printf(QUOTA_ROOT "%s", cli_chroot(cli));
+    struct cli_paths paths = {0};
+    int status = cli_paths_below(cli, client, top, &paths);
+    bool go_on = status == CLI_OK || status == CLI_NO_AUTH;
+
+    for (size_t i = 0; i < paths.count && go_on; i++) {
+        if (is_limits(paths.items[i])) {
+            int put;
+
+            *strrchr(paths.items[i], '/') = '\0';
+            put = put_quota(cli, client, paths.items[i]);
+            go_on = put == CLI_OK;
+            status = go_on ? status : put;
+        }
+    }
+    cli_paths_finish(&paths);
+    mem_free(top);
+    return status;
+}
+
+int cli_quota_list(struct cli *cli, const struct cli_args *args)
+{
+    /* Only a chroot can have a quota at "/". */
+    bool all = args->count == 0 ||
+               (strcmp(args->words[0], "/") == 0 && cli_chroot(cli)[0] == '\0');
+    char *node = all ? NULL : quota_node(cli, args->words[0]);
+    int status = CLI_USAGE;
+    struct corral *client =
+        all || node != NULL ? cli_root_client(cli, &status) : NULL;
+
+    if (client != NULL && all) {
+        status = put_all(cli, client);
+    } else if (client != NULL) {
+        status = put_quota(cli, client, node);
+        if (!cli->json) {
+            name_those_above(cli, client, node);
+        }
+    }
+    mem_free(node);
+    return status;
+}
+
+/* ---- delete -------------------------------------------------------------- */
+
+/* Removes some of the limits. */
+static int delete_some(struct cli *cli, const struct cli_args *args)
+{
+    struct cli_args set = *args;
+
+    set.options = cli_quota_options;
+    for (size_t i = 0; cli_quota_options[i].id != 0; i++) {
+        set.values[i] = args->values[i] == NULL ? NULL : "-1";
+    }
+    return cli_quota_set(cli, &set);
+}
+
+static int delete_all(struct cli *cli, const struct cli_args *args)
+{
+    char *node = quota_node(cli, args->words[0]);
+    char *limits, *stats;
+    int status;
+    int code;
+    struct corral *client;
+
+    if (node == NULL) {
+        return CLI_USAGE;
+    }
+    client = cli_root_client(cli, &status);
+    if (client != NULL) {
+        limits = text_printf("%s" QUOTA_LIMITS, node);
+        stats = text_printf("%s" QUOTA_STATS, node);
+        const struct corral_op ops[] = {
+            {.type = CORRAL_OP_DELETE, .path = stats, .version = -1},
+            {.type = CORRAL_OP_DELETE, .path = limits, .version = -1},
+        };
+
+        code = corral_multi_wait(client, ops, 2, NULL);
+        status = code == CORRAL_NO_NODE ? fail(cli, code, args->words[0])
+                                        : fail_change(cli, args, code);
+        mem_free(limits);
+        mem_free(stats);
+        /* Deletes empty parents, too, up to the first one in use. */
+        while (code == CORRAL_OK && strcmp(node, QUOTA_ROOT) != 0) {
+            code = corral_delete_wait(client, node, -1);
+            *strrchr(node, '/') = '\0';
+        }
+    }
+    mem_free(node);
+    return status;
+}
+
+int cli_quota_delete(struct cli *cli, const struct cli_args *args)
+{
+    for (size_t i = 0; cli_quota_delete_options[i].id != 0; i++) {
+        if (args->values[i] != NULL) {
+            return delete_some(cli, args);
+        }
+    }
+    return delete_all(cli, args);
+}

@@ -1,0 +1,123 @@
+/* Reports of all servers. */
+#include "tools/corral/ensemble/reports.h"
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "tools/corral/output.h"
+
+#define ANSWER_MS_MAX 3000 /* a server that needs longer is not well */
+
+static struct server_login *make_logins(const struct cli *cli)
+{
+    struct server_login *logins =
+        MEM_ARRAY(struct server_login, cli->auths_count + 1);
+
+    for (size_t i = 0; i < cli->auths_count; i++) {
+        logins[i] =
+            (struct server_login){cli->auths[i].scheme, cli->auths[i].cert};
+    }
+    return logins;
+}
+
+static struct server_access make_access(struct cli *cli,
+                                        const struct server_login *logins)
+{
+    struct server_access access = {.logins = logins,
+                                   .logins_count = cli->auths_count,
+                                   .timeout_ms = cli->timeout_ms};
+
+    if (access.timeout_ms > ANSWER_MS_MAX) {
+        access.timeout_ms = ANSWER_MS_MAX;
+    }
+    access_ask(&cli->access);
+    access.client = access_options(&cli->access);
+    access.client.hosts = cli->hosts;
+    return access;
+}
+
+/* err and why: of servers_ask(). */
+static int fail_to_ask(const struct cli *cli, int err, const char *why)
+{
+    return err == 0        ? CLI_OK
+           : err == ERR_IO ? cli_error(cli, CLI_USAGE, "%s", corral_reason())
+                           : cli_error_about(cli, CLI_USAGE, why, cli->hosts);
+}
+
+int cli_servers_ask(struct cli *cli, struct servers *servers)
+{
+    struct server_login *logins = make_logins(cli);
+    struct server_access access = make_access(cli, logins);
+    const char *why;
+    int err = servers_ask(&access, NULL, servers, &why);
+
+    mem_free(logins);
+    return fail_to_ask(cli, err, why);
+}
+
+int cli_reports_ask(struct cli *cli, enum zk_op op, const char *query,
+                    struct reports *reports)
+{
+    struct server_login *logins = make_logins(cli);
+    struct server_access access = make_access(cli, logins);
+    const char *why;
+    int err = reports_ask(&access, op, query, reports, &why);
+
+    mem_free(logins);
+    return fail_to_ask(cli, err, why);
+}
+
+int cli_forget_everywhere(struct cli *cli, const struct forget_request *request,
+                          struct reports *reports)
+{
+    struct server_login *logins = make_logins(cli);
+    struct server_access access = make_access(cli, logins);
+    const char *why;
+    int err = forget_everywhere(&access, request, reports, &why);
+
+    mem_free(logins);
+    return fail_to_ask(cli, err, why);
+}
+
+bool cli_server_open(struct cli *cli, const char *hosts,
+                     struct server_client *opened)
+{
+    struct server_login *logins = make_logins(cli);
+    struct server_access access = make_access(cli, logins);
+
+    access.client.request_size_max = CLI_REQUEST_SIZE_MAX;
+    server_client_open(&access, hosts, opened);
+    mem_free(logins);
+    return opened->code == CORRAL_OK;
+}
+
+int cli_reports_status(const struct cli *cli, const char *what,
+                       const struct reports *reports)
+{
+    size_t answers = 0, refused = 0;
+    int status = CLI_OK;
+
+    (void)fflush(stdout);
+    for (size_t i = 0; i < reports->count; i++) {
+        answers += reports->items[i].code == CORRAL_OK;
+        refused += reports->items[i].code == CORRAL_NO_AUTH;
+    }
+    if (refused > 0 && answers == 0) {
+        return cli_fail_admin(cli, what);
+    }
+    for (size_t i = 0; i < reports->count; i++) {
+        const struct report *report = &reports->items[i];
+
+        if (report->code != CORRAL_OK) {
+            status = cli_error(cli, answers > 0 ? CLI_FAILED : CLI_UNREACHABLE,
+                               "%s: %s: %s", what, report->server, report->why);
+        }
+    }
+    if (reports->missing > 0) {
+        status = cli_error(cli, answers > 0 ? CLI_FAILED : CLI_UNREACHABLE,
+                           "%s: %zu more servers were not asked: name all in "
+                           "--servers, as /zookeeper/config does not say where "
+                           "clients connect",
+                           what, reports->missing);
+    }
+    return status;
+}

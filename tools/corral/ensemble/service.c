@@ -1,0 +1,394 @@
+/* Commands about the service: whoami, config, reconfig, four-letter words. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "base/text_file.h"
+#include "client-lib/auth/secure.h"
+#include "client-lib/four_letter.h"
+#include "client-lib/admin/members.h"
+#include "tools/corral/ensemble/members.h"
+#include "tools/corral/output.h"
+#include "tools/corral/ensemble/quota.h"
+#include "tools/corral/ensemble/status.h"
+#include "tools/corral/text.h"
+#include "tools/corral/ensemble/web.h"
+
+#define CONFIG_PATH "/zookeeper/config"
+
+static int run_whoami(struct cli *cli, const struct cli_args *args)
+{
+    int status = cli_fail(cli, corral_whoami_wait(cli->client, cli_answer(cli)),
+                          "whoami", NULL);
+    const struct corral_result *answer = cli->answer;
+    bool digest = false;
+
+    (void)args;
+    if (status != CLI_OK) {
+        return status;
+    }
+    if (cli->json) {
+        struct json json = cli_json_begin(NULL, NULL);
+
+        json_acl(&json, "ids", answer->acl, answer->acl_count, false);
+        json_hex(&json, "session", corral_session(cli->client).id);
+        cli_put_json(&json);
+        return CLI_OK;
+    }
+    for (size_t i = 0; i < answer->acl_count; i++) {
+        cli_put(cli, CLI_PLAIN, answer->acl[i].scheme);
+        (void)putchar(':');
+        cli_line(cli, CLI_PLAIN, answer->acl[i].id);
+        digest = digest || strcmp(answer->acl[i].scheme, "digest") == 0;
+    }
+    if (digest) {
+        (void)fflush(stdout);
+        cli_notice(cli, "nobody has checked the password of a digest yet: an "
+                        "ACL does that, when it names the user");
+    }
+    return CLI_OK;
+}
+
+static int run_version(struct cli *cli, const struct cli_args *args)
+{
+    (void)args;
+    cli_put_version(cli);
+    return CLI_OK;
+}
+
+/* ---- config, reconfig ---------------------------------------------------- */
+
+static const struct cli_option config_options[] = {
+    {'c', NULL, NULL}, {'s', "stat", NULL}, {'w', "watch", NULL}, {0}};
+static const struct cli_option reconfig_options[] = {
+    {CLI_OPTION_ADD, "add", "SERVERS"},
+    {CLI_OPTION_REMOVE, "remove", "IDS"},
+    {CLI_OPTION_MEMBERS, "members", "SERVERS"},
+    {'f', "file", "FILE"},
+    {'v', "version", "CONFIG-VERSION"},
+    {0}};
+
+/* Prints the lines "server.1=..." and "version=...". */
+static void put_config(const struct cli *cli,
+                       const struct corral_result *result, bool with_stat)
+{
+    struct slice text = slice_make(result->data, result->data_len);
+    struct json json = cli_json_begin(NULL, NULL);
+    struct slice line, version = {0};
+
+    json_open(&json, "servers", '[');
+    while (text_take_line(&text, &line)) {
+        if (line.len == 0) {
+            continue;
+        }
+        if (!cli->json) {
+            cli_put_bytes(line);
+            (void)putchar('\n');
+        } else if (slice_starts_with(line, SLICE_LITERAL("version="))) {
+            version = slice_after(line, 8);
+        } else {
+            json_slice(&json, NULL, line);
+        }
+    }
+    json_close(&json, ']');
+    if (!cli->json) {
+        cli_json_drop(&json);
+        if (with_stat && result->stat != NULL) {
+            cli_put_stat(cli, result->stat);
+        }
+        return;
+    }
+    if (!slice_is_absent(version)) {
+        json_bytes(&json, "version", version);
+    }
+    if (result->stat != NULL) {
+        json_stat(&json, result->stat);
+    }
+    cli_put_json(&json);
+}
+
+static int put_clients(const struct cli *cli,
+                       const struct corral_result *config)
+{
+    struct buf text = {0}, clients = {0};
+    int status = CLI_OK;
+    size_t members;
+
+    buf_append(&text, slice_make(config->data, config->data_len));
+    members = members_clients(
+        buf_text(&text), cli->hosts,
+        access_options(&cli->access).tls != CORRAL_TLS_OFF, &clients);
+    if (members == 0) {
+        status = cli_error(cli, CLI_FAILED, "config: a server without others");
+    } else if (cli->json) {
+        struct json json = cli_json_begin("clients", buf_text(&clients));
+
+        cli_put_json(&json);
+    } else {
+        cli_line(cli, CLI_PLAIN, buf_text(&clients));
+    }
+    buf_finish(&text);
+    buf_finish(&clients);
+    return status;
+}
+
+static int run_config(struct cli *cli, const struct cli_args *args)
+{
+    struct corral_watch watch = cli_watch(cli);
+    bool watches = cli_has(args, 'w');
+    int status;
+    struct corral *client = cli_root_client(cli, &status);
+
+    if (client != NULL) {
+        status =
+            cli_fail(cli,
+                     corral_get_wait(client, CONFIG_PATH,
+                                     watches ? &watch : NULL, cli_answer(cli)),
+                     "config", CONFIG_PATH);
+    }
+    if (status == CLI_OK && cli_has(args, 'c')) {
+        status = put_clients(cli, cli->answer);
+    } else if (status == CLI_OK) {
+        put_config(cli, cli->answer, cli_has(args, 's'));
+    }
+    return status == CLI_OK && watches ? cli_watch_wait(cli) : status;
+}
+
+static int reconfigure(struct cli *cli, const struct corral_reconfig *change)
+{
+    struct buf why = {0};
+    char *text;
+    int status, code;
+    struct corral *client = cli_root_client(cli, &status);
+
+    if (client == NULL) {
+        return status;
+    }
+    code = corral_reconfig_wait(client, change, cli_answer(cli));
+    if (code == CORRAL_OK) {
+        put_config(cli, cli->answer, false);
+        return CLI_OK;
+    }
+    cli_reconfig_explain(change, code, &why);
+    text = text_printf("reconfig: %s", buf_text(&why));
+    status = why.len == 0 ? cli_fail(cli, code, "reconfig", NULL)
+                          : cli_fail_as(cli, code, text, NULL);
+    mem_free(text);
+    buf_finish(&why);
+    return status;
+}
+
+/* "$NEW" of a script may be empty. */
+static bool names_nobody(const char *servers)
+{
+    return servers == NULL || servers[strspn(servers, ", \t\r\n")] == '\0';
+}
+
+static int run_reconfig(struct cli *cli, const struct cli_args *args)
+{
+    const char *file = cli_value(args, 'f');
+    const char *version = cli_value(args, 'v');
+    struct corral_reconfig change = {
+        .joining = cli_value(args, CLI_OPTION_ADD),
+        .leaving = cli_value(args, CLI_OPTION_REMOVE),
+        .members = cli_value(args, CLI_OPTION_MEMBERS),
+        .from_config = -1,
+    };
+    bool all = file != NULL || change.members != NULL;
+    bool some = change.joining != NULL || change.leaving != NULL;
+    char *text = NULL;
+    const char *wrong;
+    int status;
+
+    if (all == some || (file != NULL && change.members != NULL)) {
+        return cli_error(cli, CLI_USAGE,
+                         "reconfig: --add and --remove, or --members, or -f");
+    }
+    if (version != NULL &&
+        !cli_parse_int(version, -1, INT64_MAX, &change.from_config)) {
+        return cli_error_about(cli, CLI_USAGE, "not a version", version);
+    }
+    if (file != NULL) {
+        status = cli_read_text(cli, file, &text);
+        if (status != CLI_OK) {
+            return status;
+        }
+        wrong = members_join(text);
+        if (wrong != NULL) {
+            status = cli_error_about(
+                cli, CLI_USAGE,
+                "reconfig: neither server.N=, group.N= nor weight.N=", wrong);
+            mem_free(text);
+            return status;
+        }
+        change.members = text;
+    }
+    if (cli_reconfig_doubled(change.joining)) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "reconfig: two servers have one number",
+                               change.joining);
+    }
+    status = names_nobody(change.joining) && names_nobody(change.leaving) &&
+                     names_nobody(change.members)
+                 ? cli_error(cli, CLI_USAGE, "reconfig: no server is named")
+                 : reconfigure(cli, &change);
+    mem_free(text);
+    return status;
+}
+
+/* ---- four-letter words --------------------------------------------------- */
+
+static void put_answer(const struct cli *cli, const char *server,
+                       const char *word, struct slice answer)
+{
+    if (cli->json) {
+        struct json json = cli_json_begin("server", server);
+
+        json_text(&json, "word", word);
+        json_bytes(&json, "answer", answer);
+        cli_put_json(&json);
+        return;
+    }
+    cli_put_data(cli, answer);
+    cli_end_data();
+}
+
+/* NULL, or why the answer is a refusal, recognised by ZooKeeper's texts. */
+static const char *find_refusal(struct slice answer)
+{
+    static const struct {
+        const char *text, *reason;
+    } refusals[] = {
+        {"is not executed because it is not in the whitelist",
+         "refused (the server's 4lw.commands.whitelist)"},
+        {"This ZooKeeper instance is not currently serving requests",
+         "the server does not serve (has it a quorum?)"},
+    };
+
+    if (slice_equal_text(answer, "null")) { /* the answer to isro */
+        return refusals[1].reason;
+    }
+    for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
+        if (answer.len < 200 && memmem(answer.ptr, answer.len, refusals[i].text,
+                                       strlen(refusals[i].text)) != NULL) {
+            return refusals[i].reason;
+        }
+    }
+    return NULL;
+}
+
+static int ask_all(struct cli *cli, const struct hosts *hosts,
+                   const struct secure *secure, const char *word)
+{
+    size_t count;
+    const struct host_name *names = hosts_names(hosts, &count);
+    int status = CLI_OK;
+
+    for (size_t i = 0; i < count; i++) {
+        struct buf answer;
+        char server[300];
+        const char *failure;
+
+        buf_init(&answer);
+        (void)snprintf(server, sizeof(server), "%s:%u", names[i].name,
+                       (unsigned)names[i].port);
+        (void)word_ask_host(&names[i], secure, word, cli->timeout_ms, &answer,
+                            &failure);
+        if (count > 1 && !cli->json) {
+            cli_line(cli, CLI_BLUE, server);
+        }
+        if (failure != NULL) {
+            status = cli_error(cli, CLI_UNREACHABLE, "%s: %s: %s", word, server,
+                               failure);
+        } else if (answer.len == 0) {
+            /* Servers close the connection on an unknown word. */
+            status =
+                cli_error(cli, CLI_FAILED, "%s: %s: no answer", word, server);
+        } else {
+            put_answer(cli, server, word, buf_bytes(&answer));
+            failure = find_refusal(buf_bytes(&answer));
+            if (failure != NULL) {
+                status = cli_error(cli, CLI_FAILED, "%s: %s: %s", word, server,
+                                   failure);
+            }
+        }
+        buf_finish(&answer);
+    }
+    return status;
+}
+
+static int run_word(struct cli *cli, const struct cli_args *args)
+{
+    struct corral_options options = access_options(&cli->access);
+    const char *word = args->words[0];
+    struct secure *secure;
+    struct hosts *hosts;
+    const char *reason;
+    int status;
+
+    if (strlen(word) != 4 || strspn(word, "abcdefghijklmnopqrstuvwxyz") != 4) {
+        return cli_error_about(cli, CLI_USAGE, "not a four-letter word", word);
+    }
+    if (hosts_create(cli->hosts, true, 0, &hosts, &reason) != 0) {
+        return cli_error_about(cli, CLI_USAGE, reason, cli->hosts);
+    }
+    if (secure_create(&options, &secure) == CORRAL_OK) {
+        status = ask_all(cli, hosts, secure, word);
+        secure_release(secure);
+    } else {
+        status = cli_error(cli, CLI_USAGE, "%s", corral_reason());
+    }
+    hosts_destroy(hosts);
+    return status;
+}
+
+static int run_status(struct cli *cli, const struct cli_args *args)
+{
+    (void)args;
+    return status_show(cli);
+}
+
+static const struct cli_option web_options[] = {
+    {'l', "listen", "ADDRESS:PORT"}, {'N', "names", "NAMES"}, {0}};
+
+static int run_web(struct cli *cli, const struct cli_args *args)
+{
+    return cli_web(cli, cli_value(args, 'l'), cli_value(args, 'N'), args->words,
+                   args->count);
+}
+
+const struct cli_command cli_admin_commands[] = {
+    {"quota set", "PATH [-n COUNT] [-b BYTES] [-N COUNT] [-B BYTES]",
+     "Limits a subtree: -n nodes and -b bytes warn, -N and -B refuse.",
+     cli_quota_options, 1, 1, cli_quota_set, 0},
+    {"quota list", "[PATH]", "Lists limits and what is used.", NULL, 0, 1,
+     cli_quota_list, 0},
+    {"quota delete", "PATH [-n] [-b] [-N] [-B]",
+     "Takes a subtree's limits away, all or some.", cli_quota_delete_options, 1,
+     1, cli_quota_delete, 0},
+    {"status", "",
+     "Prints how the servers of the ensemble are: roles, lag, disks, health.",
+     NULL, 0, 0, run_status, 0},
+    {"whoami", "", "Prints who this connection is.", NULL, 0, 0, run_whoami,
+     CLI_CLIENT},
+    {"config", "[-c] [-s] [-w]",
+     "Prints the ensemble's members; -c what clients connect to.",
+     config_options, 0, 0, run_config, 0},
+    {"version", "", "Prints the version of corral.", NULL, 0, 0, run_version,
+     0},
+    {"reconfig",
+     "[--add SERVERS] [--remove IDS] | --members SERVERS | -f FILE\n"
+     "       [-v CONFIG-VERSION]; SERVERS: "
+     "server.5=host:2888:3888:participant;2181,...",
+     "Changes the ensemble's members.", reconfig_options, 0, 0, run_reconfig,
+     0},
+    {"word", "WORD",
+     "Asks each server a four-letter word (srvr, mntr, ruok, ...).", NULL, 1, 1,
+     run_word, 0},
+    {"web", "[--listen ADDRESS:PORT] [--names NAMES] [NAME=HOSTS]...",
+     "Serves the console and the HTTP API, for --servers or the named. "
+     "Browsers may reach it by --names, too: a.example,b.example.",
+     web_options, 0, -1, run_web, 0},
+    {0}};

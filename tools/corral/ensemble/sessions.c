@@ -1,0 +1,511 @@
+/* sessions, session end: the clients of the whole ensemble. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/admin/session_list.h"
+#include "tools/corral/output.h"
+#include "tools/corral/ensemble/reports.h"
+#include "tools/corral/text.h"
+
+enum {
+    SHOWN = 20, /* without -n */
+    OPTION_ADDRESS = CLI_OPTION_LAST,
+    OPTION_WHO,
+    OPTION_EPHEMERALS,
+    OPTION_SORT,
+    OPTION_BY
+};
+
+/* What --sort and --by accept. */
+enum column { EPHEMERALS, WATCHES, AGE, IDLE };
+static const char *const columns[] = {"ephemerals", "watches", "age", "idle",
+                                      NULL};
+enum group_by { BY_ADDRESS, BY_SERVER, BY_WHO };
+static const char *const groups_by[] = {"address", "server", "who", NULL};
+
+/* ---- which, and in what order -------------------------------------------- */
+
+struct choice {
+    const char *address, *who; /* parts of them; NULL: any */
+    int64_t ephemerals;        /* at least */
+    int64_t *ids;
+    int ids_count; /* 0: any */
+};
+
+static bool is_chosen(const struct choice *choice,
+                      const struct listed_session *session)
+{
+    bool named = choice->ids_count == 0;
+
+    for (int i = 0; i < choice->ids_count; i++) {
+        named |= choice->ids[i] == session->id;
+    }
+    return named && session->ephemerals >= choice->ephemerals &&
+           (choice->address == NULL ||
+            (session->address != NULL &&
+             strncmp(session->address, choice->address,
+                     strlen(choice->address)) == 0)) &&
+           (choice->who == NULL || strstr(session->who, choice->who) != NULL);
+}
+
+static int64_t value_of(const struct listed_session *session,
+                        enum column column)
+{
+    switch (column) {
+        case EPHEMERALS:
+            return session->ephemerals;
+        case WATCHES:
+            return session->watches;
+        case AGE:
+            return session->connected_ms;
+        case IDLE:
+            return session->heard_ms;
+    }
+    return 0;
+}
+
+/* The largest value first. arg: an enum column. */
+static int compare(const void *a, const void *b, void *arg)
+{
+    enum column column = *(const enum column *)arg;
+    int64_t x = value_of(a, column), y = value_of(b, column);
+
+    return x > y ? -1 : x < y ? 1 : 0;
+}
+
+/* ---- output -------------------------------------------------------------- */
+
+static void number_text(int64_t value, char text[24])
+{
+    (void)snprintf(text, 24, "%" PRId64, value);
+    if (value == SESSION_UNKNOWN) {
+        (void)snprintf(text, 24, "-");
+    }
+}
+
+/* "10.0.0.7:40312", "[2001:db8::7]:40312", "-" */
+static void address_text(const struct listed_session *session, char text[80])
+{
+    const char *address = session->address;
+
+    if (address == NULL || session->port <= 0) {
+        (void)snprintf(text, 80, "%s", address == NULL ? "-" : address);
+    } else {
+        (void)snprintf(text, 80,
+                       strchr(address, ':') != NULL ? "[%.60s]:%" PRId64
+                                                    : "%.60s:%" PRId64,
+                       address, session->port);
+    }
+}
+
+/* Where it is: the server, or why there is none. */
+static void place_text(const struct listed_session *session, char text[320])
+{
+    char left[24];
+
+    if (session->server != NULL) {
+        (void)snprintf(text, 320, "%s", session->server);
+    } else if (session->maybe_connected) {
+        (void)snprintf(text, 320, "at a server without answer");
+    } else {
+        cli_age_format(session->ends_ms, left);
+        (void)snprintf(text, 320, "not connected, ends in %s", left);
+    }
+}
+
+static void put_row(const struct cli *cli, const struct listed_session *session)
+{
+    char ephemerals[24], watches[24], age[24], silent[24], place[320];
+    char address[80];
+    char line[1024];
+
+    number_text(session->ephemerals, ephemerals);
+    number_text(session->watches, watches);
+    cli_age_format(session->connected_ms, age);
+    cli_age_format(session->heard_ms, silent);
+    address_text(session, address);
+    place_text(session, place);
+    (void)snprintf(line, sizeof(line),
+                   "0x%-16" PRIx64 " %10s %7s %7s %7s  %-21s %s%s%s%s",
+                   (uint64_t)session->id, ephemerals, watches, age, silent,
+                   address, place, session->local ? " (local)" : "",
+                   session->who[0] == '\0' ? "" : "  ", session->who);
+    cli_line(cli, session->server == NULL ? CLI_YELLOW : CLI_PLAIN, line);
+}
+
+static void put_json(const struct listed_session *session)
+{
+    struct buf text = {0};
+    struct json json = {.out = &text};
+
+    session_list_json(session, &json);
+    cli_put_object(buf_bytes(&text));
+    buf_finish(&text);
+}
+
+static void put_rows(const struct cli *cli, const struct listed_session *items,
+                     size_t count, size_t shown)
+{
+    if (!cli->json && count > 0) {
+        cli_line(cli, CLI_DIM,
+                 "SESSION            EPHEMERALS WATCHES     AGE  SILENT  "
+                 "ADDRESS               SERVER, IDENTITIES");
+    }
+    for (size_t i = 0; i < count && i < shown; i++) {
+        if (cli->json) {
+            put_json(&items[i]);
+        } else {
+            put_row(cli, &items[i]);
+        }
+    }
+}
+
+/* ---- groups -------------------------------------------------------------- */
+
+struct group {
+    const char *name;
+    int64_t sessions, ephemerals, watches;
+};
+
+static const char *group_of(const struct listed_session *session,
+                            enum group_by by)
+{
+    const char *name = by == BY_ADDRESS  ? session->address
+                       : by == BY_SERVER ? session->server
+                                         : session->who;
+
+    return name == NULL || name[0] == '\0' ? "-" : name;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(((const struct group *)a)->name,
+                  ((const struct group *)b)->name);
+}
+
+static int compare_sizes(const void *a, const void *b)
+{
+    const struct group *x = a, *y = b;
+
+    return x->sessions > y->sessions   ? -1
+           : x->sessions < y->sessions ? 1
+                                       : strcmp(x->name, y->name);
+}
+
+/* Gives the number of groups; items has one for each session at first. */
+static size_t join_groups(struct group *items, size_t count)
+{
+    size_t kept = 0;
+
+    qsort(items, count, sizeof(*items), compare_names);
+    for (size_t i = 0; i < count; i++) {
+        if (kept > 0 && strcmp(items[kept - 1].name, items[i].name) == 0) {
+            items[kept - 1].sessions++;
+            items[kept - 1].ephemerals += items[i].ephemerals;
+            items[kept - 1].watches += items[i].watches;
+        } else {
+            items[kept++] = items[i];
+        }
+    }
+    qsort(items, kept, sizeof(*items), compare_sizes);
+    return kept;
+}
+
+static void put_group(const struct cli *cli, const struct group *group,
+                      enum group_by by)
+{
+    char line[1024];
+
+    if (cli->json) {
+        struct json json = cli_json_begin(groups_by[by], group->name);
+
+        json_int(&json, "sessions", group->sessions);
+        json_int(&json, "ephemerals", group->ephemerals);
+        json_int(&json, "watches", group->watches);
+        cli_put_json(&json);
+        return;
+    }
+    (void)snprintf(
+        line, sizeof(line), "%8" PRId64 " %10" PRId64 " %7" PRId64 "  %s",
+        group->sessions, group->ephemerals, group->watches, group->name);
+    cli_line(cli, CLI_PLAIN, line);
+}
+
+/* Gives the number of groups. */
+static size_t put_groups(const struct cli *cli,
+                         const struct listed_session *sessions, size_t count,
+                         size_t shown, enum group_by by)
+{
+    struct group *groups = MEM_ARRAY(struct group, count + 1);
+    size_t groups_count;
+
+    for (size_t i = 0; i < count; i++) {
+        groups[i] = (struct group){
+            group_of(&sessions[i], by), 1, sessions[i].ephemerals,
+            sessions[i].watches < 0 ? 0 : sessions[i].watches};
+    }
+    groups_count = join_groups(groups, count);
+    if (!cli->json && count > 0) {
+        cli_line(cli, CLI_DIM,
+                 by == BY_ADDRESS  ? "SESSIONS EPHEMERALS WATCHES  ADDRESS"
+                 : by == BY_SERVER ? "SESSIONS EPHEMERALS WATCHES  SERVER"
+                                   : "SESSIONS EPHEMERALS WATCHES  IDENTITIES");
+    }
+    for (size_t i = 0; i < groups_count && i < shown; i++) {
+        put_group(cli, &groups[i], by);
+    }
+    mem_free(groups);
+    return groups_count;
+}
+
+/* ---- the command --------------------------------------------------------- */
+
+static size_t choose(struct session_list *list, const struct choice *choice)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        if (is_chosen(choice, &list->items[i])) {
+            struct listed_session session = list->items[kept];
+
+            list->items[kept++] = list->items[i];
+            list->items[i] = session;
+        }
+    }
+    return kept;
+}
+
+static void put_end(const struct cli *cli, const struct session_list *list,
+                    size_t chosen, size_t lines, size_t shown, bool asked)
+{
+    size_t away = 0;
+
+    for (size_t i = 0; i < chosen; i++) {
+        away += list->items[i].server == NULL;
+    }
+    (void)fflush(stdout);
+    if (asked && chosen == 1 && list->items[0].port > 0) {
+        cli_notice(cli,
+                   "to see its program: on %s, sudo ss -tnp sport = :%" PRId64,
+                   list->items[0].address, list->items[0].port);
+    }
+    cli_notice(cli, "%zu session%s, %zu not connected%s", chosen,
+               chosen == 1 ? "" : "s", away,
+               lines > shown
+                   ? "; -n 0 shows all, --by address counts them, --address, "
+                     "--who and --ephemerals choose some"
+               : chosen > 0 ? "; 'session end ID' ends one"
+                            : "");
+}
+
+/* Gives the index of the option's value in words; without the option *index
+ * stays. */
+static int word_option(const struct cli *cli, const struct cli_args *args,
+                       int id, const char *const *words, int *index)
+{
+    const char *word = cli_value(args, id);
+
+    for (int i = 0; word != NULL && words[i] != NULL; i++) {
+        if (strcmp(word, words[i]) == 0) {
+            *index = i;
+            return CLI_OK;
+        }
+    }
+    return word == NULL ? CLI_OK
+                        : cli_error_about(cli, CLI_USAGE,
+                                          "sessions: not a column", word);
+}
+
+/* Gives them in *ids, which the caller frees. CLI_USAGE: one of them is none.
+ */
+static int read_ids(struct cli *cli, const struct cli_args *args, int64_t **ids)
+{
+    *ids = MEM_ARRAY(int64_t, (size_t)args->count + 1);
+    for (int i = 0; i < args->count; i++) {
+        if (!session_id_parse(args->words[i], &(*ids)[i])) {
+            mem_free(*ids);
+            return cli_error_about(cli, CLI_USAGE, "not a session's id (0x...)",
+                                   args->words[i]);
+        }
+    }
+    return CLI_OK;
+}
+
+static int read_choice(struct cli *cli, const struct cli_args *args,
+                       struct choice *choice)
+{
+    int status =
+        cli_int_option(cli, args, OPTION_EPHEMERALS, 0, &choice->ephemerals);
+
+    if (status == CLI_OK) {
+        status = cli_text_option(cli, args, OPTION_ADDRESS, &choice->address);
+    }
+    if (status == CLI_OK) {
+        status = cli_text_option(cli, args, OPTION_WHO, &choice->who);
+    }
+    if (status == CLI_OK) {
+        choice->ids_count = args->count;
+        status = read_ids(cli, args, &choice->ids);
+    }
+    return status;
+}
+
+static int run_sessions(struct cli *cli, const struct cli_args *args)
+{
+    int sort = EPHEMERALS, by = -1; /* -1: does not count groups */
+    struct choice choice = {0};
+    int64_t most = cli->json ? 0 : SHOWN;
+    struct session_list list;
+    struct reports reports;
+    size_t count, shown, lines;
+    int status = cli_int_option(cli, args, 'n', 0, &most);
+
+    if (status == CLI_OK) {
+        status = word_option(cli, args, OPTION_SORT, columns, &sort);
+    }
+    if (status == CLI_OK) {
+        status = word_option(cli, args, OPTION_BY, groups_by, &by);
+    }
+    if (status == CLI_OK) {
+        status = read_choice(cli, args, &choice);
+    }
+    if (status != CLI_OK) {
+        return status;
+    }
+    status = cli_reports_ask(cli, ZK_OP_SESSIONS, NULL, &reports);
+    if (status != CLI_OK) {
+        mem_free(choice.ids);
+        return status;
+    }
+    session_list_make(&reports, &list);
+    count = choose(&list, &choice);
+    mem_free(choice.ids);
+    shown = most == 0 ? SIZE_MAX : (size_t)most;
+    if (by >= 0) {
+        lines = put_groups(cli, list.items, count, shown, (enum group_by)by);
+    } else {
+        enum column column = (enum column)sort;
+
+        qsort_r(list.items, count, sizeof(*list.items), compare, &column);
+        lines = count;
+        put_rows(cli, list.items, count, shown);
+    }
+    status = cli_reports_status(cli, "sessions", &list.reports);
+    if (status == CLI_OK || status == CLI_FAILED) {
+        put_end(cli, &list, count, lines, shown, choice.ids_count > 0);
+    }
+    session_list_finish(&list);
+    return status;
+}
+
+/* The server that alone knows the session; NULL: there is none. Gives. */
+static char *find_local(struct cli *cli, int64_t id)
+{
+    struct session_list list;
+    struct reports reports;
+    char *server = NULL;
+
+    if (cli_reports_ask(cli, ZK_OP_SESSIONS, NULL, &reports) != CLI_OK) {
+        return NULL;
+    }
+    session_list_make(&reports, &list);
+    for (size_t i = 0; i < list.count; i++) {
+        const struct listed_session *session = &list.items[i];
+
+        if (session->id == id && session->local && session->server != NULL) {
+            server = mem_copy_text(session->server);
+        }
+    }
+    session_list_finish(&list);
+    return server;
+}
+
+static int end_local(struct cli *cli, int64_t id)
+{
+    const char *hosts = cli->hosts;
+    char *server = find_local(cli, id);
+    struct corral *client;
+    int status, code = CORRAL_NO_NODE;
+
+    if (server != NULL) {
+        cli_client_end(cli);
+        cli->hosts = server;
+        client = cli_client(cli, &status);
+        code = client == NULL ? CORRAL_CONNECTION_LOSS
+                              : client_end_session_wait(client, id);
+        cli_client_end(cli);
+        cli->hosts = hosts;
+        mem_free(server);
+    }
+    return code;
+}
+
+static int end_session(struct cli *cli, const char *id, int64_t number)
+{
+    struct corral *client;
+    int status, code;
+
+    client = cli_client(cli, &status);
+    if (client == NULL) {
+        return status;
+    }
+    code = client_end_session_wait(client, number);
+    if (code == CORRAL_NO_NODE) {
+        code = end_local(cli, number);
+    }
+    switch (code) {
+        case CORRAL_OK:
+            cli_notice(cli, "session 0x%" PRIx64 " has ended",
+                       (uint64_t)number);
+            return CLI_OK;
+        case CORRAL_NO_AUTH:
+            return cli_fail_admin(cli, "session end");
+        case CORRAL_NO_NODE:
+            return cli_error_about(cli, CLI_NO_NODE,
+                                   "session end: there is no such session", id);
+        case CORRAL_UNIMPLEMENTED:
+            return cli_error(cli, CLI_FAILED,
+                             "session end: the servers cannot do it: they are "
+                             "Apache's, or some are of an older release");
+        default:
+            return cli_fail(cli, code, "session end", NULL);
+    }
+}
+
+static int run_end(struct cli *cli, const struct cli_args *args)
+{
+    int64_t *ids;
+    int status = read_ids(cli, args, &ids);
+
+    if (status != CLI_OK) {
+        return status;
+    }
+    for (int i = 0; i < args->count && status == CLI_OK; i++) {
+        status = end_session(cli, args->words[i], ids[i]);
+    }
+    mem_free(ids);
+    return status;
+}
+
+static const struct cli_option sessions_options[] = {
+    {'n', "lines", "COUNT"},
+    {OPTION_ADDRESS, "address", "ADDRESS"},
+    {OPTION_WHO, "who", "NAME"},
+    {OPTION_EPHEMERALS, "ephemerals", "COUNT"},
+    {OPTION_SORT, "sort", "COLUMN"},
+    {OPTION_BY, "by", "WHAT"},
+    {0}};
+
+const struct cli_command cli_session_commands[] = {
+    {"sessions",
+     "[-n COUNT] [--address ADDRESS] [--who NAME] [--ephemerals COUNT]\n"
+     "       [--sort ephemerals|watches|age|idle] [--by address|who|server] "
+     "[ID]...",
+     "Lists the clients of all servers: those with most ephemerals first.",
+     sessions_options, 0, -1, run_sessions, 0},
+    {"session end", "ID...", "Ends sessions, and deletes their ephemerals.",
+     NULL, 1, -1, run_end, 0},
+    {0}};

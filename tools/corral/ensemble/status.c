@@ -1,0 +1,334 @@
+/* status: the whole ensemble in one table. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "tools/corral/output.h"
+#include "tools/corral/ensemble/reports.h"
+#include "tools/corral/ensemble/status.h"
+#include "tools/corral/text.h"
+
+#define COLUMNS 120 /* of a wide terminal */
+#define ROW_FORMAT "%-*s  %-10s %-11s %6s %7s %8s  %-7s "
+
+static void number_text(int64_t value, char text[32])
+{
+    if (value == STATE_UNKNOWN) {
+        (void)snprintf(text, 32, "-");
+    } else {
+        (void)snprintf(text, 32, "%" PRId64, value);
+    }
+}
+
+static void disk_text(const struct server_state *state, char text[32])
+{
+    double megabytes = (double)state->disk_free_bytes / 1e6;
+
+    if (state->disk_free_bytes == STATE_UNKNOWN) {
+        (void)snprintf(text, 32, "-");
+    } else if (megabytes < 1000) {
+        (void)snprintf(text, 32, "%.0f MB", megabytes);
+    } else {
+        (void)snprintf(text, 32, "%.*f GB", megabytes < 10000 ? 1 : 0,
+                       megabytes / 1000);
+    }
+}
+
+/* "3.10.0-corral-0.2.0": people know ours by its own number. */
+static const char *version_text(const struct server_state *state)
+{
+    const char *own = strstr(state->version, "corral-");
+
+    return own != NULL                 ? own + strlen("corral-")
+           : state->version[0] != '\0' ? state->version
+                                       : "-";
+}
+
+/* "2 zk2.example:2181" */
+static int name_text(const struct server *server, char *text, size_t size)
+{
+    if (server->state.number == 0) {
+        return snprintf(text, size, "%s", server->address);
+    }
+    return snprintf(text, size, "%" PRIu64 " %s", server->state.number,
+                    server->address);
+}
+
+/* Ends a line that has this number of columns already. What does not fit stands
+ * below. */
+static void put_text(const struct cli *cli, enum cli_color color,
+                     const char *text, size_t column)
+{
+    size_t indent = column > COLUMNS - 40 ? 4 : column;
+
+    while (column + strlen(text) > COLUMNS) {
+        size_t room = column < COLUMNS ? COLUMNS - column : 0;
+        const char *blank = memrchr(text, ' ', room + 1);
+        char *part;
+
+        if (blank == NULL && column == indent) {
+            break; /* a word that is too long */
+        }
+        part =
+            text_printf("%.*s", blank == NULL ? 0 : (int)(blank - text), text);
+        cli_line(cli, color, part);
+        mem_free(part);
+        text = blank == NULL ? text : blank + 1;
+        (void)printf("%*s", (int)indent, "");
+        column = indent;
+    }
+    cli_line(cli, color, text);
+}
+
+static void put_health(const struct cli *cli, const struct server_state *state,
+                       size_t column)
+{
+    if (state->problem[0] != '\0') {
+        put_text(cli, CLI_RED, state->problem, column);
+    } else if (state->warning[0] != '\0') {
+        put_text(cli, CLI_YELLOW, state->warning, column);
+    } else {
+        cli_line(cli, CLI_GREEN, "ok");
+    }
+}
+
+static void put_table(const struct cli *cli, const struct servers *servers)
+{
+    int width = 6; /* of "SERVER" */
+    char line[1024], name[400];
+
+    for (size_t i = 0; i < servers->count; i++) {
+        int len = name_text(&servers->items[i], name, sizeof(name));
+
+        width = len > width ? len : width;
+    }
+    (void)snprintf(line, sizeof(line), ROW_FORMAT, width, "SERVER", "ROLE",
+                   "ZXID", "LAG", "CLIENTS", "DISKFREE", "VERSION");
+    cli_put(cli, CLI_DIM, line);
+    cli_line(cli, CLI_DIM, "HEALTH");
+    for (size_t i = 0; i < servers->count; i++) {
+        const struct server_state *state = &servers->items[i].state;
+        char zxid[32] = "-", lag[32], clients[32], disk[32];
+
+        (void)name_text(&servers->items[i], name, sizeof(name));
+        if (state->role[0] != '\0') {
+            (void)snprintf(zxid, sizeof(zxid), "0x%" PRIx64, state->zxid);
+        }
+        number_text(state->lag, lag);
+        number_text(state->connections, clients);
+        disk_text(state, disk);
+        (void)snprintf(line, sizeof(line), ROW_FORMAT, width, name,
+                       state->role[0] != '\0' ? state->role : "-", zxid, lag,
+                       clients, disk, version_text(state));
+        cli_put(cli, CLI_PLAIN, line);
+        put_health(cli, state, strlen(line));
+    }
+}
+
+static size_t count_answers(const struct servers *servers)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < servers->count; i++) {
+        count += servers->items[i].state.answered;
+    }
+    return count;
+}
+
+/* What the loss of one more voter would mean. */
+static void put_quorum(const struct cli *cli, const struct servers *servers)
+{
+    size_t quorum = servers->voters / 2 + 1, up = servers->voters_up;
+    size_t answers = count_answers(servers);
+    char line[200];
+
+    if (servers->refuses_writes) {
+        cli_line(cli, CLI_RED,
+                 "Writes that add data are refused: disks are full.");
+    }
+    if (servers->voters == 1 && servers->count > 1 && servers->serves) {
+        cli_line(cli, CLI_YELLOW,
+                 "Only one server votes: without it the ensemble stops. "
+                 "'corral member promote N' gives another one a vote.");
+        return;
+    }
+    if (servers->voters < 2 || servers->missing > 0) {
+        if (!servers->serves) {
+            cli_line(cli, CLI_RED,
+                     answers > 0
+                         ? "Nobody serves clients."
+                         : "No server has answered. If there are others, name "
+                           "one: -s HOST:PORT");
+        }
+        return;
+    }
+    if (!servers->serves && answers == servers->count) {
+        (void)snprintf(line, sizeof(line),
+                       "Nobody serves clients: each server says what it waits "
+                       "for.");
+    } else if (!servers->serves) {
+        (void)snprintf(line, sizeof(line),
+                       "Nobody serves clients: %zu of the %zu voters have to "
+                       "be up and to reach one another.",
+                       quorum, servers->voters);
+    } else if (up <= quorum) {
+        (void)snprintf(line, sizeof(line),
+                       "The ensemble serves with %zu of %zu voters: the next "
+                       "failure stops it.",
+                       up, servers->voters);
+    } else {
+        (void)snprintf(line, sizeof(line),
+                       "The ensemble serves with %zu of %zu voters: %zu more "
+                       "may fail.",
+                       up, servers->voters, up - quorum);
+    }
+    cli_line(cli,
+             !servers->serves       ? CLI_RED
+             : up < servers->voters ? CLI_YELLOW
+                                    : CLI_PLAIN,
+             line);
+}
+
+/* Once for all servers that need the same. */
+static void put_advice(const struct cli *cli, const struct servers *servers)
+{
+    for (size_t i = 0; i < servers->count; i++) {
+        const char *advice = servers->items[i].state.advice;
+        struct buf line = {0};
+        bool repeated = false;
+
+        for (size_t k = 0; k < servers->count && advice != NULL; k++) {
+            const struct server *other = &servers->items[k];
+            char name[400];
+
+            if (other->state.advice == NULL ||
+                strcmp(other->state.advice, advice) != 0) {
+                continue;
+            }
+            repeated = repeated || k < i;
+            (void)name_text(other, name, sizeof(name));
+            buf_printf(&line, "%s%s", line.len > 0 ? ", " : "", name);
+        }
+        if (advice != NULL && !repeated) {
+            buf_printf(&line, ": %s", advice);
+            cli_line(cli, CLI_PLAIN, buf_text(&line));
+        }
+        buf_finish(&line);
+    }
+}
+
+static void describe_history(const struct server_history *history,
+                             struct buf *line)
+{
+    char age[24], bytes[16], bytes_max[16];
+    int64_t now_ms = clock_wall_ms();
+
+    if (strcmp(history->state, "on") != 0) {
+        buf_printf(line, "%s: %s%s", history->state, history->reason,
+                   history->since != STATE_UNKNOWN ? "; " : "");
+    }
+    if (history->since == STATE_UNKNOWN) {
+        return;
+    }
+    cli_age_format(now_ms > history->since ? now_ms - history->since : 0, age);
+    cli_size_format(history->bytes, bytes);
+    cli_size_format(history->bytes_max, bytes_max);
+    buf_printf(line, "%s back, %s of %s", age, bytes, bytes_max);
+    for (size_t i = 0; i < history->gaps_count; i++) {
+        const struct server_gap *gap = &history->gaps[i];
+
+        cli_age_format(now_ms > gap->ended ? now_ms - gap->ended : 0, age);
+        buf_printf(line,
+                   "; a gap until %s ago (0x%" PRIx64 " to 0x%" PRIx64 ")", age,
+                   gap->from, gap->to);
+    }
+}
+
+/* A history that is paused or has gaps is no problem of the server's. */
+static void put_histories(const struct cli *cli, const struct servers *servers)
+{
+    for (size_t i = 0; i < servers->count; i++) {
+        const struct server *server = &servers->items[i];
+        const struct server_history *history = &server->state.history;
+        struct buf line = {0};
+
+        if (history->state[0] == '\0') {
+            continue;
+        }
+        buf_append_text(&line, "History");
+        if (server->state.number != 0) {
+            buf_printf(&line, " of %" PRIu64, server->state.number);
+        } else if (servers->count > 1) {
+            buf_printf(&line, " of %s", server->address);
+        }
+        buf_append_text(&line, ": ");
+        describe_history(history, &line);
+        put_text(cli,
+                 strcmp(history->state, "paused") == 0 ? CLI_YELLOW : CLI_DIM,
+                 buf_text(&line), 0);
+        buf_finish(&line);
+    }
+}
+
+static void print_missing(const struct cli *cli, const struct servers *servers)
+{
+    (void)fflush(stdout);
+    if (servers->serves && servers->missing > 0) {
+        cli_notice(cli,
+                   "there are more (%zu at least), and how they are is not "
+                   "known: name all servers in --servers, as /zookeeper/config "
+                   "does not say where clients connect",
+                   servers->missing);
+    }
+    for (size_t i = 0; i < servers->count; i++) {
+        if (servers->items[i].mntr_refused) {
+            cli_notice(cli,
+                       "free disk space and synced followers are shown when "
+                       "4lw.commands.whitelist has mntr (%s: not)",
+                       servers->items[i].address);
+            return;
+        }
+    }
+}
+
+static int show(struct cli *cli, const struct servers *servers)
+{
+    if (cli->json) {
+        struct buf text = {0};
+        struct json json = {.out = &text};
+
+        servers_json(servers, &json);
+        cli_put_object(buf_bytes(&text));
+        buf_finish(&text);
+    } else {
+        put_table(cli, servers);
+        put_histories(cli, servers);
+        put_quorum(cli, servers);
+        put_advice(cli, servers);
+        if (servers->limits_open) {
+            put_text(cli, CLI_PLAIN,
+                     "Any client may change or delete the quotas. To prevent "
+                     "that, set 'administrators' in each zoo.cfg.",
+                     0);
+        }
+        print_missing(cli, servers);
+    }
+    if (!servers->serves) {
+        return CLI_UNREACHABLE;
+    }
+    return servers->healthy ? CLI_OK : CLI_FAILED;
+}
+
+int status_show(struct cli *cli)
+{
+    struct servers servers;
+    int status = cli_servers_ask(cli, &servers);
+
+    if (status == CLI_OK) {
+        status = show(cli, &servers);
+        servers_finish(&servers);
+    }
+    return status;
+}

@@ -1,0 +1,88 @@
+/* top: asks all servers again and again. */
+#include "tools/corral/ensemble/top.h"
+
+#include <stdio.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/clock.h"
+#include "client-lib/admin/load_merge.h"
+#include "tools/corral/output.h"
+#include "tools/corral/ensemble/reports.h"
+
+/* Each round opens a session at every server. */
+#define EVERY_MS 5000
+enum { OPTION_ONCE = CLI_OPTION_LAST };
+
+static const struct cli_option top_options[] = {{OPTION_ONCE, "once", NULL},
+                                                {0}};
+
+/* Replaces the page on the terminal. Its size may have changed. */
+static void draw(const struct cli *cli, const struct buf *load)
+{
+    struct winsize window = {0};
+
+    (void)ioctl(STDOUT_FILENO, TIOCGWINSZ, &window);
+    /* Long lines are cut, and nothing of the last page stays. */
+    (void)fputs("\033[H\033[2J\033[?7l", stdout);
+    top_print(cli, buf_bytes(load),
+              window.ws_row > 1 ? (size_t)window.ws_row - 1 : 0, window.ws_col);
+    (void)fputs("\033[?7h", stdout);
+    (void)fflush(stdout);
+}
+
+/* Until the next round is due. */
+static void wait_and_draw(struct cli *cli, const struct buf *load)
+{
+    int64_t until_ms = clock_monotonic_ms() + EVERY_MS;
+    int64_t left_ms;
+
+    draw(cli, load);
+    while (!cli_interrupted(cli) &&
+           (left_ms = until_ms - clock_monotonic_ms()) > 0) {
+        if ((cli_wait(cli, -1, (int)left_ms) & CLI_WAKE_WINDOW) != 0) {
+            draw(cli, load);
+        }
+    }
+}
+
+static int run_top(struct cli *cli, const struct cli_args *args)
+{
+    bool once = cli->json || !cli->terminal || cli_has(args, OPTION_ONCE);
+    struct buf load = {0};
+    int status;
+
+    do {
+        struct json json = {.out = &load};
+        struct reports reports;
+
+        status = cli_reports_ask(cli, ZK_OP_LOAD, NULL, &reports);
+        if (status != CLI_OK) {
+            break;
+        }
+        buf_clear(&load);
+        load_merge(&reports, true, &json);
+        if (cli->json) {
+            cli_put_object(buf_bytes(&load));
+        } else if (once) {
+            top_print(cli, buf_bytes(&load), 0, 80);
+        } else {
+            cli_signals_take(cli);
+            wait_and_draw(cli, &load);
+        }
+        if (once) {
+            status = cli_reports_status(cli, "top", &reports);
+        }
+        reports_finish(&reports);
+    } while (!once && !cli_interrupted(cli));
+    cli->signal = cli->shell ? 0 : cli->signal;
+    buf_finish(&load);
+    return status;
+}
+
+const struct cli_command cli_top_commands[] = {
+    {"top", "[--once]",
+     "Shows what the servers did in the last minute, and who asked most.",
+     top_options, 0, 0, run_top, 0},
+    {0}};

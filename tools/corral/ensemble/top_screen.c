@@ -1,0 +1,312 @@
+/* Prints the load of an ensemble as tables. Names stand last in their lines,
+ * because a narrow terminal cuts these. */
+#include "tools/corral/ensemble/top.h"
+
+#include <cJSON.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "client-lib/admin/json.h"
+#include "tools/corral/output.h"
+
+#define WIDTH 80
+
+/* How much is shown. */
+struct room {
+    int loudest; /* of each kind */
+    int slowest;
+};
+
+static const char *text(const cJSON *object, const char *key)
+{
+    const char *value = json_get_text(object, key);
+
+    return value == NULL ? "" : value;
+}
+
+static void put_line(const struct cli *cli, enum cli_color color,
+                     struct buf *line)
+{
+    cli_line(cli, color, buf_text(line));
+    buf_clear(line);
+}
+
+/* Under a millisecond, servers do not measure. */
+static void put_ms(struct buf *line, int width, double ms)
+{
+    if (ms < 0) {
+        buf_printf(line, " %*s", width, "-");
+    } else if (ms <= 1) {
+        buf_printf(line, " %*s", width, "<1");
+    } else {
+        buf_printf(line, " %*.0f", width, ms);
+    }
+}
+
+static void put_rate(struct buf *line, int width, double rate)
+{
+    buf_printf(line, "%*.*f", width, rate > 0 && rate < 9.95 ? 1 : 0, rate);
+}
+
+/* "getData 812, setData 30.1": those that have room. */
+static void put_operations(const struct cli *cli, const cJSON *load,
+                           struct buf *line)
+{
+    const char *between = ": ";
+    const cJSON *item;
+
+    put_rate(line, 0, json_get_number(load, "requests_per_second", 0));
+    buf_append_text(line, " requests a second");
+    cJSON_ArrayForEach(item, json_get(load, "operations_per_second"))
+    {
+        size_t before = line->len;
+
+        if (!cJSON_IsNumber(item) || item->valuedouble <= 0) {
+            continue;
+        }
+        buf_printf(line, "%s%s ", between, item->string);
+        put_rate(line, 0, item->valuedouble);
+        if (line->len > WIDTH) {
+            line->len = before;
+            break;
+        }
+        between = ", ";
+    }
+    put_line(cli, CLI_PLAIN, line);
+}
+
+static void put_server(const struct cli *cli, const cJSON *server,
+                       struct buf *line)
+{
+    const cJSON *reads = json_get(server, "reads");
+    const cJSON *writes = json_get(server, "writes");
+    double seconds = json_get_number(server, "period_ms", 0) / 1000;
+
+    if (text(server, "problem")[0] != '\0') {
+        buf_printf(line, "%8s %31s %9s  %s: %s", "-", "", "",
+                   text(server, "server"), text(server, "problem"));
+        put_line(cli, CLI_RED, line);
+        return;
+    }
+    put_rate(line, 8,
+             json_get_number(server, "requests", 0) /
+                 (seconds < 1 ? 1 : seconds));
+    put_ms(line, 8, json_get_number(reads, "p50_ms", -1));
+    put_ms(line, 6, json_get_number(reads, "p99_ms", -1));
+    put_ms(line, 9, json_get_number(writes, "p50_ms", -1));
+    put_ms(line, 6, json_get_number(writes, "p99_ms", -1));
+    buf_printf(line, " %8.0f  %s", json_get_number(server, "connections", 0),
+               text(server, "server"));
+    put_line(cli, CLI_PLAIN, line);
+}
+
+static void put_servers(const struct cli *cli, const cJSON *load,
+                        struct buf *line)
+{
+    const cJSON *server;
+
+    buf_printf(line, "%8s %8s %6s %9s %6s %8s  %s", "REQ/S", "READ p50", "p99",
+               "WRITE p50", "p99", "CLIENTS", "SERVER (times in ms)");
+    put_line(cli, CLI_DIM, line);
+    cJSON_ArrayForEach(server, json_get(load, "servers"))
+    {
+        put_server(cli, server, line);
+    }
+}
+
+static void put_loudest(const struct cli *cli, const cJSON *load, int most,
+                        struct buf *line)
+{
+    static const struct {
+        const char *list, *key, *kind, *none;
+    } kinds[] = {{"addresses", "address", "address", "(none)"},
+                 {"identities", "identity", "identity", "(not logged in)"},
+                 {"subtrees", "path", "path", "(no path)"}};
+
+    buf_printf(line, "%8s %8s %8s  %s", "REQ/S", "SHARE", "KB/S",
+               "LOUDEST CLIENTS AND SUBTREES");
+    put_line(cli, CLI_DIM, line);
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
+        const cJSON *item;
+        int count = 0;
+
+        cJSON_ArrayForEach(item,
+                           json_get(json_get(load, "loudest"), kinds[i].list))
+        {
+            const char *name = text(item, kinds[i].key);
+
+            if (count++ == most) {
+                break;
+            }
+            put_rate(line, 8, json_get_number(item, "requests_per_second", 0));
+            buf_printf(line, " %6.0f %%",
+                       json_get_number(item, "share", 0) * 100);
+            put_rate(line, 9,
+                     json_get_number(item, "bytes_per_second", 0) / 1024);
+            buf_printf(line, "  %-8s %s", kinds[i].kind,
+                       name[0] == '\0' ? kinds[i].none : name);
+            put_line(cli, CLI_PLAIN, line);
+        }
+    }
+}
+
+static void put_age(struct buf *line, double ms)
+{
+    int64_t seconds = ms < 0 ? 0 : (int64_t)ms / 1000;
+
+    if (seconds < 120) {
+        buf_printf(line, " %5llds", (long long)seconds);
+    } else {
+        buf_printf(line, " %5lldm", (long long)seconds / 60);
+    }
+}
+
+/* The step that took longest: "disk 130". */
+static void put_step(struct buf *line, const cJSON *request)
+{
+    static const char *const keys[] = {"queue_ms", "disk_ms", "quorum_ms",
+                                       "apply_ms"};
+    const char *longest = "";
+    double longest_ms = 0;
+    char step[32] = "";
+
+    for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
+        if (json_get_number(request, keys[i], 0) > longest_ms) {
+            longest_ms = json_get_number(request, keys[i], 0);
+            longest = keys[i];
+        }
+    }
+    if (longest_ms > 0) {
+        (void)snprintf(step, sizeof(step), "%.*s %.0f",
+                       (int)strcspn(longest, "_"), longest, longest_ms);
+    }
+    buf_printf(line, " %-12s", step);
+}
+
+/* When the server with this name has answered, by its own clock. */
+static double time_of(const cJSON *load, const char *name)
+{
+    const cJSON *server;
+
+    cJSON_ArrayForEach(server, json_get(load, "servers"))
+    {
+        if (strcmp(text(server, "server"), name) == 0) {
+            return json_get_number(server, "time", 0);
+        }
+    }
+    return 0;
+}
+
+static void put_slowest(const struct cli *cli, const cJSON *load, int most,
+                        struct buf *line)
+{
+    static const char *const whose[] = {"address", "identity", "path"};
+    const cJSON *request;
+    int count = 0;
+
+    buf_printf(line, "%8s %6s  %-13s %-12s%s", "MS", "AGO", "SLOWEST",
+               "MOST FOR", " CLIENT, PATH");
+    put_line(cli, CLI_DIM, line);
+    cJSON_ArrayForEach(request, json_get(load, "slowest"))
+    {
+        if (count++ == most) {
+            break;
+        }
+        buf_printf(line, "%8.0f", json_get_number(request, "ms", 0));
+        put_age(line, time_of(load, text(request, "server")) -
+                          json_get_number(request, "time", 0));
+        buf_printf(line, "  %-13s", text(request, "operation"));
+        put_step(line, request);
+        for (size_t i = 0; i < sizeof(whose) / sizeof(*whose); i++) {
+            const char *name = text(request, whose[i]);
+
+            buf_printf(line, "%s%s", name[0] == '\0' ? "" : " ", name);
+        }
+        put_line(cli, CLI_PLAIN, line);
+    }
+}
+
+/* In lines that end between words. Gives their number; does not print them
+ * without a cli. */
+static size_t put_summary(const struct cli *cli, const char *summary,
+                          size_t width)
+{
+    size_t lines = 0;
+
+    while (summary[0] != '\0') {
+        size_t len = strlen(summary);
+        struct buf line = {0};
+
+        if (width > 0 && len > width) {
+            for (len = width; len > 0 && summary[len] != ' '; len--) {
+            }
+            len = len == 0 ? width : len; /* a long name */
+        }
+        buf_append(&line, slice_make(summary, len));
+        if (cli != NULL) {
+            put_line(cli, CLI_YELLOW, &line);
+        }
+        buf_finish(&line);
+        summary += len;
+        summary += strspn(summary, " ");
+        lines++;
+    }
+    return lines;
+}
+
+static size_t count_items(const cJSON *array, int most)
+{
+    int count = cJSON_GetArraySize(array);
+
+    return (size_t)(count < most ? count : most);
+}
+
+static size_t count_lines(const cJSON *load, const struct room *room)
+{
+    const cJSON *loudest = json_get(load, "loudest"), *list;
+    size_t lines = 2 + count_items(json_get(load, "servers"), 1000);
+
+    if (room->loudest > 0 && cJSON_IsObject(loudest)) {
+        lines += 2;
+        cJSON_ArrayForEach(list, loudest)
+        {
+            lines += count_items(list, room->loudest);
+        }
+    }
+    if (room->slowest > 0 && count_items(json_get(load, "slowest"), 1) > 0) {
+        lines += 2 + count_items(json_get(load, "slowest"), room->slowest);
+    }
+    return lines;
+}
+
+void top_print(const struct cli *cli, struct slice json, size_t height,
+               size_t width)
+{
+    static const struct room rooms[] = {{5, 10}, {3, 5}, {2, 4}, {2, 3},
+                                        {1, 2},  {1, 0}, {0, 0}};
+    const struct room *room = &rooms[0];
+    cJSON *load = cJSON_ParseWithLength((const char *)json.ptr, json.len);
+    const char *summary = text(load, "summary");
+    size_t last = 1 + put_summary(NULL, summary, width);
+    struct buf line = {0};
+
+    while (height > 0 && room->loudest > 0 &&
+           count_lines(load, room) + last > height) {
+        room++;
+    }
+    put_operations(cli, load, &line);
+    put_servers(cli, load, &line);
+    if (room->loudest > 0 && cJSON_IsObject(json_get(load, "loudest"))) {
+        (void)putchar('\n');
+        put_loudest(cli, load, room->loudest, &line);
+    }
+    if (room->slowest > 0 && count_items(json_get(load, "slowest"), 1) > 0) {
+        (void)putchar('\n');
+        put_slowest(cli, load, room->slowest, &line);
+    }
+    (void)putchar('\n');
+    (void)put_summary(cli, summary, width);
+    buf_finish(&line);
+    cJSON_Delete(load);
+}

@@ -1,0 +1,450 @@
+/* usage: what each subtree and each identity uses and does. The nodes come from
+ * a search, the identities from the servers' lists of sessions, and requests,
+ * watches and fences from each server's report. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "tools/corral/output.h"
+#include "tools/corral/ensemble/reports.h"
+#include "tools/corral/nodes/search.h"
+#include "tools/corral/text.h"
+#include "tools/corral/ensemble/usage_sums.h"
+
+enum {
+    SHOWN = 20, /* without -n */
+    OPTION_SORT = CLI_OPTION_LAST
+};
+
+static const struct {
+    const char *word; /* for --sort */
+    const char *key;  /* in JSON */
+} columns[USAGE_COLUMNS] = {
+    [USAGE_NODES] = {"nodes", "nodes"},
+    [USAGE_DATA] = {"data", "data_bytes"},
+    [USAGE_READS] = {"reads", "reads_per_second"},
+    [USAGE_WRITES] = {"writes", "writes_per_second"},
+    [USAGE_CONNECTIONS] = {"connections", "connections"},
+    [USAGE_WATCHES] = {"watches", "watches"},
+};
+
+struct usage {
+    struct cli *cli;
+    const char *path;
+    char *full_path; /* with the chroot */
+    enum usage_column sort;
+    size_t shown; /* rows of each table */
+    struct usage_sums sums;
+};
+
+/* A subtree's limits, and what counts for them. */
+struct limits {
+    bool exist;
+    struct quota limit, used;
+};
+
+/* ---- asking -------------------------------------------------------------- */
+
+/* The child of root that path is in; "" for root itself. */
+static struct slice child_name(const char *root, const char *path)
+{
+    path += strcmp(root, "/") == 0 ? 0 : strlen(root);
+    path += path[0] == '/';
+    return slice_make(path, strcspn(path, "/"));
+}
+
+static void take_subtree(struct cli_search *search,
+                         const struct cli_found *found)
+{
+    struct usage_row *row =
+        usage_add_nodes(search->arg, child_name(search->path, found->path),
+                        found->size.nodes, found->size.bytes);
+
+    row->unreadable = found->stat == NULL;
+}
+
+static void take_ephemeral(struct cli_search *search,
+                           const struct cli_found *found)
+{
+    if (found->stat != NULL) {
+        usage_add_ephemeral(search->arg, child_name(search->path, found->path),
+                            found->stat);
+    }
+}
+
+/* *subtrees: the search for the sums, for its notice. */
+static int add_nodes(struct usage *usage, struct cli_search *subtrees)
+{
+    struct cli_search ephemerals = {.cli = usage->cli,
+                                    .what = "usage",
+                                    .path = usage->path,
+                                    .take = take_ephemeral,
+                                    .arg = &usage->sums,
+                                    .limit = -1};
+    int status;
+
+    find_request_init(&ephemerals.request, (struct slice){0});
+    *subtrees = ephemerals;
+    subtrees->take = take_subtree;
+    subtrees->request.depth = 1;
+    ephemerals.request.kinds = ZK_FIND_EPHEMERAL;
+    if (cli_client(usage->cli, &status) == NULL) {
+        return status;
+    }
+    status = cli_search_run(subtrees);
+    return status == CLI_OK ? cli_search_run(&ephemerals) : status;
+}
+
+static bool has_answer(const struct reports *reports)
+{
+    for (size_t i = 0; i < reports->count; i++) {
+        if (reports->items[i].code == CORRAL_OK) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int add_reports(struct usage *usage, struct reports *reports)
+{
+    char *query = text_printf("usage %s", usage->full_path);
+    int status = cli_reports_ask(usage->cli, ZK_OP_LOAD, query, reports);
+
+    for (size_t i = 0; status == CLI_OK && i < reports->count; i++) {
+        struct report *report = &reports->items[i];
+
+        if (report->code == CORRAL_OK) {
+            usage_add_report(&usage->sums, report);
+        } else if (report->code == CORRAL_BAD_ARGUMENTS) {
+            (void)snprintf(report->why, sizeof(report->why),
+                           "it is of an older release, or the path is too "
+                           "long");
+        }
+    }
+    mem_free(query);
+    return status;
+}
+
+/* Gives path with name below it; path itself for "". */
+static char *path_below(const char *path, const char *name)
+{
+    bool slash = name[0] != '\0' && strcmp(path, "/") != 0;
+
+    return text_printf("%s%s%s", path, slash ? "/" : "", name);
+}
+
+static int get_quota(struct cli *cli, const char *path, const char *node,
+                     struct quota *quota)
+{
+    char *full = text_printf(QUOTA_ROOT "%s%s", path, node);
+    int status, code = CORRAL_CONNECTION_LOSS;
+    struct corral *client = cli_root_client(cli, &status);
+
+    if (client != NULL) {
+        code = corral_get_wait(client, full, NULL, cli_answer(cli));
+    }
+    if (code == CORRAL_OK) {
+        quota_parse(slice_make(cli->answer->data, cli->answer->data_len),
+                    quota);
+    }
+    mem_free(full);
+    return code;
+}
+
+/* Limits that the caller may not read count as none. */
+static int read_limits(const struct usage *usage, const struct usage_row *row,
+                       struct limits *limits)
+{
+    char *path = path_below(usage->full_path, row->name);
+    int code = strcmp(path, "/") == 0
+                   ? CORRAL_NO_NODE
+                   : get_quota(usage->cli, path, QUOTA_LIMITS, &limits->limit);
+
+    limits->exist = code == CORRAL_OK;
+    limits->used = (struct quota){.count = (int64_t)row->values[USAGE_NODES],
+                                  .bytes = (int64_t)row->values[USAGE_DATA]};
+    if (code == CORRAL_OK) {
+        code = get_quota(usage->cli, path, QUOTA_STATS, &limits->used);
+    }
+    mem_free(path);
+    return code == CORRAL_NO_NODE || code == CORRAL_NO_AUTH
+               ? CLI_OK
+               : cli_fail(usage->cli, code, "usage", NULL);
+}
+
+/* ---- output -------------------------------------------------------------- */
+
+static bool is_known(const struct usage_row *row, size_t column)
+{
+    return !row->closed && !(row->unreadable && column <= USAGE_DATA);
+}
+
+static bool is_rate(size_t column)
+{
+    return column == USAGE_READS || column == USAGE_WRITES;
+}
+
+static void json_values(struct json *json, const struct usage_row *row)
+{
+    for (size_t i = 0; i < USAGE_COLUMNS; i++) {
+        if (!is_known(row, i)) {
+            json_null(json, columns[i].key);
+        } else if (is_rate(i)) {
+            json_double(json, columns[i].key,
+                        (double)(int64_t)(row->values[i] * 100 + 0.5) / 100);
+        } else {
+            json_int(json, columns[i].key, (int64_t)row->values[i]);
+        }
+    }
+}
+
+static void put_values(const struct usage_row *row)
+{
+    cli_end_data();
+    for (size_t i = 0; i < USAGE_COLUMNS; i++) {
+        double value = row->values[i];
+        char text[32] = "-";
+
+        if (is_known(row, i) && i == USAGE_DATA) {
+            cli_size_format((int64_t)value, text);
+        } else if (is_known(row, i)) {
+            (void)snprintf(text, sizeof(text), "%.*f",
+                           is_rate(i) && value > 0 && value < 10, value);
+        }
+        (void)printf("%8s ", text);
+    }
+}
+
+/* How much of the limit is used, in percent; -1: there is no limit. */
+static double percent_of(int64_t used, int64_t limit)
+{
+    if (limit <= 0) {
+        return limit < 0 ? -1 : 100;
+    }
+    return 100 * (double)used / (double)limit;
+}
+
+static double fullest(const struct quota *used, int64_t count, int64_t bytes)
+{
+    double of_count = percent_of(used->count, count);
+    double of_bytes = percent_of(used->bytes, bytes);
+
+    return of_count > of_bytes ? of_count : of_bytes;
+}
+
+/* "93%" of the nearest hard limit; without one "93% soft", or "-". */
+static void limits_text(const struct limits *limits, char text[32])
+{
+    const struct quota *limit = &limits->limit;
+    double hard, soft;
+
+    (void)snprintf(text, 32, "-");
+    if (!limits->exist) {
+        return;
+    }
+    hard = fullest(&limits->used, limit->hard_count, limit->hard_bytes);
+    soft = fullest(&limits->used, limit->count, limit->bytes);
+    if (hard >= 0 || soft >= 0) {
+        (void)snprintf(text, 32, "%lld%%%s",
+                       (long long)(hard >= 0 ? hard : soft),
+                       hard >= 0 ? "" : " soft");
+    }
+}
+
+static void put_subtree_json(const char *path, const struct usage_row *row,
+                             const struct limits *limits)
+{
+    struct json json = cli_json_begin("path", path);
+
+    json_values(&json, row);
+    json_bool(&json, "fenced", row->fenced);
+    json_bool(&json, "trial", row->trial);
+    if (limits->exist) {
+        json_open(&json, "quota", '{');
+        json_int(&json, "used_count", limits->used.count);
+        json_int(&json, "used_bytes", limits->used.bytes);
+        json_quota(&json, &limits->limit);
+        json_close(&json, '}');
+    } else {
+        json_null(&json, "quota");
+    }
+    cli_put_json(&json);
+}
+
+static int put_subtree(const struct usage *usage, const struct usage_row *row)
+{
+    struct limits limits;
+    int status = read_limits(usage, row, &limits);
+    char *path = path_below(usage->path, row->name), quota[32];
+
+    if (status == CLI_OK && usage->cli->json) {
+        put_subtree_json(path, row, &limits);
+    } else if (status == CLI_OK) {
+        put_values(row);
+        limits_text(&limits, quota);
+        (void)printf("%9s %-5s  ", quota,
+                     row->fenced  ? "yes"
+                     : row->trial ? "trial"
+                                  : "-");
+        cli_put_name(usage->cli, path);
+        (void)putchar('\n');
+    }
+    mem_free(path);
+    return status;
+}
+
+static void put_identity(const struct cli *cli, const struct usage_row *row)
+{
+    bool known = row->name[0] != '\0';
+
+    if (cli->json) {
+        struct json json = cli_json_begin(NULL, NULL);
+
+        json_text(&json, "identity", known ? row->name : NULL);
+        json_values(&json, row);
+        cli_put_json(&json);
+    } else {
+        put_values(row);
+        cli_put_name(cli, known ? row->name : "(not connected)");
+        (void)putchar('\n');
+    }
+}
+
+static void put_heading(const struct cli *cli, const char *text)
+{
+    if (!cli->json) {
+        cli_line(cli, CLI_DIM, text);
+    }
+}
+
+static int put_tables(const struct usage *usage)
+{
+    const struct cli *cli = usage->cli;
+    const struct usage_rows *children = &usage->sums.children;
+    const struct usage_rows *identities = &usage->sums.identities;
+    int status;
+
+    put_heading(cli, "   NODES     DATA  READS/S WRITES/S    CONNS  WATCHES"
+                     "     QUOTA FENCE  PATH");
+    status = put_subtree(usage, usage->sums.whole);
+    for (size_t i = 0;
+         status == CLI_OK && i < min_size(children->count, usage->shown); i++) {
+        status = put_subtree(usage, children->items[i]);
+    }
+    if (status != CLI_OK) {
+        return status;
+    }
+    put_heading(cli, "");
+    put_heading(cli, "EPHEMERAL    DATA  READS/S WRITES/S    CONNS  WATCHES "
+                     "IDENTITY");
+    for (size_t i = 0; i < min_size(identities->count, usage->shown); i++) {
+        put_identity(cli, identities->items[i]);
+    }
+    (void)fflush(stdout);
+    if (!cli->json) {
+        cli_notice(cli, "usage: reads and writes are estimated from samples of "
+                        "the last minute");
+    }
+    if (max_size(children->count, identities->count) > usage->shown) {
+        cli_notice(cli,
+                   "usage: there are %zu subtrees and %zu identities (-n 0: "
+                   "all)",
+                   children->count, identities->count);
+    }
+    return CLI_OK;
+}
+
+/* ---- the command --------------------------------------------------------- */
+
+static int ask_and_put(struct usage *usage)
+{
+    struct reports reports = {0};
+    struct cli_search subtrees;
+    int status = add_nodes(usage, &subtrees);
+
+    if (status == CLI_OK) {
+        status = add_reports(usage, &reports);
+    }
+    if (status == CLI_OK && has_answer(&reports)) {
+        if (strcmp(usage->full_path, "/") == 0) {
+            usage_add_all_connections(&usage->sums);
+        }
+        usage_sums_end(&usage->sums, usage->sort);
+        status = put_tables(usage);
+        cli_search_note_unreadable(&subtrees);
+    }
+    if (status == CLI_OK) {
+        status = cli_reports_status(usage->cli, "usage", &reports);
+    }
+    if (status == CLI_OK) { /* a server may have come back meanwhile */
+        status = cli_reports_status(usage->cli, "usage",
+                                    &usage->sums.sessions->reports);
+    }
+    reports_finish(&reports);
+    return status;
+}
+
+static int read_options(struct cli *cli, const struct cli_args *args,
+                        struct usage *usage)
+{
+    const char *word = cli_value(args, OPTION_SORT);
+    int64_t most = cli->json ? 0 : SHOWN;
+    int status = cli_int_option(cli, args, 'n', 0, &most);
+
+    usage->shown = most == 0 ? SIZE_MAX : (size_t)most;
+    if (status != CLI_OK || word == NULL) {
+        return status;
+    }
+    for (size_t i = 0; i < USAGE_COLUMNS; i++) {
+        if (strcmp(word, columns[i].word) == 0) {
+            usage->sort = (enum usage_column)i;
+            return CLI_OK;
+        }
+    }
+    return cli_error_about(cli, CLI_USAGE,
+                           "usage: not a column (nodes, data, reads, writes, "
+                           "connections, watches)",
+                           word);
+}
+
+static int run_usage(struct cli *cli, const struct cli_args *args)
+{
+    struct usage usage = {.cli = cli,
+                          .path = args->count > 0 ? args->words[0] : "/"};
+    const char *chroot = cli_chroot(cli);
+    struct session_list sessions;
+    struct reports reports;
+    int status = read_options(cli, args, &usage);
+
+    if (status == CLI_OK) {
+        status = cli_reports_ask(cli, ZK_OP_SESSIONS, NULL, &reports);
+    }
+    if (status != CLI_OK) {
+        return status;
+    }
+    session_list_make(&reports, &sessions);
+    if (has_answer(&sessions.reports)) {
+        usage.full_path = text_printf(
+            "%s%s", chroot,
+            chroot[0] != '\0' && strcmp(usage.path, "/") == 0 ? ""
+                                                              : usage.path);
+        usage_sums_init(&usage.sums, &sessions);
+        status = ask_and_put(&usage);
+        usage_sums_finish(&usage.sums);
+        mem_free(usage.full_path);
+    } else {
+        status = cli_reports_status(cli, "usage", &sessions.reports);
+    }
+    session_list_finish(&sessions);
+    return status;
+}
+
+static const struct cli_option usage_options[] = {
+    {'n', "lines", "COUNT"}, {OPTION_SORT, "sort", "COLUMN"}, {0}};
+
+const struct cli_command cli_usage_commands[] = {
+    {"usage",
+     "[-n COUNT] [--sort nodes|data|reads|writes|connections|watches] [PATH]",
+     "Shows what each subtree and each identity uses and does.", usage_options,
+     0, 1, run_usage, 0},
+    {0}};

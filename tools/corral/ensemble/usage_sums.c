@@ -1,0 +1,307 @@
+/* Adds up the figures of corral usage. */
+#include "tools/corral/ensemble/usage_sums.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cJSON.h>
+
+#include "base/heavy_hitters.h"
+#include "base/mem.h"
+#include "client-lib/admin/json.h"
+
+/* Servers cut the identities of samples to this length. */
+#define IDENTITY_SIZE (HEAVY_HITTER_KEY_MAX + 1)
+
+struct usage_visit {
+    struct usage_row *row;
+    const struct listed_session *session;
+};
+
+/* What a session does at a child. */
+struct use {
+    struct slice name;
+    int64_t session_id;
+    const char *identity; /* NULL: as in the list of sessions */
+    double values[USAGE_COLUMNS];
+};
+
+static struct usage_row *row_create(struct slice name)
+{
+    struct usage_row *row = mem_zalloc(sizeof(*row) + name.len + 1);
+
+    memcpy(row->name, name.ptr, name.len);
+    return row;
+}
+
+static struct usage_row *row_find(const struct usage_rows *rows,
+                                  struct slice name)
+{
+    struct map_link *link = map_find_bytes(&rows->by_name, name);
+
+    return link == NULL ? NULL : MAP_ENTRY(link, struct usage_row, link);
+}
+
+static struct usage_row *row_get(struct usage_rows *rows, struct slice name)
+{
+    struct usage_row *row = row_find(rows, name);
+
+    if (row == NULL) {
+        row = row_create(name);
+        map_add_bytes(&rows->by_name, &row->link,
+                      slice_make(row->name, name.len));
+        rows->items = mem_grow(rows->items, &rows->capacity, rows->count + 1,
+                               sizeof(struct usage_row *));
+        rows->items[rows->count++] = row;
+    }
+    return row;
+}
+
+static void rows_finish(struct usage_rows *rows)
+{
+    for (size_t i = 0; i < rows->count; i++) {
+        mem_free(rows->items[i]);
+    }
+    mem_free(rows->items);
+    map_finish(&rows->by_name);
+}
+
+static int compare_id(const void *key, const void *item)
+{
+    uint64_t x = (uint64_t) * (const int64_t *)key;
+    uint64_t y = (uint64_t)((const struct listed_session *)item)->id;
+
+    return x < y ? -1 : x > y;
+}
+
+/* NULL: the session has no connection. */
+static const struct listed_session *
+find_connected(const struct session_list *list, int64_t id)
+{
+    const struct listed_session *session =
+        bsearch(&id, list->items, list->count, sizeof(*session), compare_id);
+
+    return session != NULL && session->server != NULL ? session : NULL;
+}
+
+static void join(char identity[IDENTITY_SIZE], const char *scheme,
+                 const char *id)
+{
+    id = id == NULL ? "" : id;
+    (void)snprintf(identity, IDENTITY_SIZE, "%s%s%s",
+                   scheme == NULL ? "" : scheme, id[0] == '\0' ? "" : ":", id);
+}
+
+/* Its first id, or else its address. */
+static void identity_of(const struct listed_session *session,
+                        char identity[IDENTITY_SIZE])
+{
+    const cJSON *id = cJSON_GetArrayItem(session->ids, 0);
+
+    if (id == NULL) {
+        join(identity, "ip", session->address);
+    } else {
+        join(identity, json_get_text(id, "scheme"), json_get_text(id, "id"));
+    }
+}
+
+static void add_values(struct usage_row *row, const struct use *use)
+{
+    for (size_t i = 0; i < USAGE_COLUMNS; i++) {
+        row->values[i] += use->values[i];
+    }
+}
+
+static void add_visit(struct usage_sums *sums, struct usage_row *row,
+                      const struct listed_session *session)
+{
+    if (session != NULL) {
+        sums->visits = mem_grow(sums->visits, &sums->visits_capacity,
+                                sums->visits_count + 1, sizeof(*sums->visits));
+        sums->visits[sums->visits_count++] = (struct usage_visit){row, session};
+    }
+}
+
+static void add_use(struct usage_sums *sums, struct use use)
+{
+    const struct listed_session *session =
+        find_connected(sums->sessions, use.session_id);
+    struct usage_row *child = row_find(&sums->children, use.name), *user;
+    char identity[IDENTITY_SIZE] = "";
+
+    if (session != NULL) {
+        identity_of(session, identity);
+    }
+    if (session != NULL || use.identity == NULL) {
+        use.identity = identity;
+    }
+    user = row_get(&sums->identities, slice_from_text(use.identity));
+    add_values(user, &use);
+    add_visit(sums, user, session);
+    /* The subtrees have all of their nodes already. */
+    use.values[USAGE_NODES] = use.values[USAGE_DATA] = 0;
+    add_values(sums->whole, &use);
+    add_visit(sums, sums->whole, session);
+    if (child != NULL) {
+        add_values(child, &use);
+        add_visit(sums, child, session);
+    }
+}
+
+static void add_fence(struct usage_sums *sums, struct slice name,
+                      const cJSON *line)
+{
+    struct usage_row *row =
+        name.len == 0 ? sums->whole : row_find(&sums->children, name);
+
+    if (row != NULL) {
+        row->fenced |= cJSON_IsTrue(json_get(line, "fenced"));
+        row->trial |= cJSON_IsTrue(json_get(line, "trial"));
+        row->closed |= cJSON_IsFalse(json_get(line, "passes"));
+    }
+}
+
+/* seconds: the time that the server's samples are of. */
+static void add_line(struct usage_sums *sums, const cJSON *line, double seconds)
+{
+    const char *name = json_get_text(line, "name");
+    const char *session = json_get_text(line, "session");
+    struct use use = {
+        .name = slice_from_text(name == NULL ? "" : name),
+        .identity = json_get_text(line, "identity"),
+        .values = {[USAGE_READS] = json_get_number(line, "reads", 0) / seconds,
+                   [USAGE_WRITES] =
+                       json_get_number(line, "writes", 0) / seconds,
+                   [USAGE_WATCHES] = json_get_number(line, "watches", 0)}};
+    char address[IDENTITY_SIZE];
+
+    if (use.identity != NULL && use.identity[0] == '\0') {
+        join(address, "ip", json_get_text(line, "address"));
+        use.identity = address;
+    }
+    if (json_get(line, "fenced") != NULL) {
+        add_fence(sums, use.name, line);
+    } else if (session != NULL && session_id_parse(session, &use.session_id)) {
+        add_use(sums, use);
+    }
+}
+
+static int compare_visits(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct usage_visit));
+}
+
+/* By the column that arg points to, then by all in their order. */
+static int compare_rows(const void *a, const void *b, void *arg)
+{
+    const struct usage_row *x = *(const struct usage_row *const *)a;
+    const struct usage_row *y = *(const struct usage_row *const *)b;
+
+    for (size_t i = 0; i <= USAGE_COLUMNS; i++) {
+        size_t column = i == 0 ? *(const enum usage_column *)arg : i - 1;
+
+        if (x->values[column] != y->values[column]) {
+            return x->values[column] < y->values[column] ? 1 : -1;
+        }
+    }
+    return strcmp(x->name, y->name);
+}
+
+static void sort_rows(struct usage_rows *rows, enum usage_column column)
+{
+    if (rows->count > 0) {
+        qsort_r(rows->items, rows->count, sizeof(struct usage_row *),
+                compare_rows, &column);
+    }
+}
+
+void usage_sums_init(struct usage_sums *sums,
+                     const struct session_list *sessions)
+{
+    *sums = (struct usage_sums){.sessions = sessions,
+                                .whole = row_create(SLICE_LITERAL(""))};
+    map_init(&sums->children.by_name, 0);
+    map_init(&sums->identities.by_name, 0);
+}
+
+void usage_sums_finish(struct usage_sums *sums)
+{
+    rows_finish(&sums->children);
+    rows_finish(&sums->identities);
+    mem_free(sums->whole);
+    mem_free(sums->visits);
+}
+
+struct usage_row *usage_add_nodes(struct usage_sums *sums, struct slice name,
+                                  int64_t nodes, int64_t bytes)
+{
+    const struct use use = {
+        .values = {
+            [USAGE_NODES] = (double)nodes, [USAGE_DATA] = (double)bytes}};
+    struct usage_row *row = sums->whole;
+
+    add_values(row, &use);
+    if (name.len > 0) {
+        row = row_get(&sums->children, name);
+        add_values(row, &use);
+    }
+    return row;
+}
+
+void usage_add_ephemeral(struct usage_sums *sums, struct slice name,
+                         const struct corral_stat *stat)
+{
+    add_use(
+        sums,
+        (struct use){
+            .name = name,
+            .session_id = stat->ephemeral_owner,
+            .values = {[USAGE_NODES] = 1, [USAGE_DATA] = stat->data_length}});
+}
+
+void usage_add_report(struct usage_sums *sums, struct report *report)
+{
+    char *rest = buf_text(&report->lines), *text;
+    double seconds = 1; /* at least, for a server that has just started */
+
+    while ((text = strsep(&rest, "\n")) != NULL) {
+        cJSON *line = cJSON_Parse(text);
+        double period_ms = json_get_number(line, "period_ms", 0);
+
+        seconds = period_ms > 1000 ? period_ms / 1000 : seconds;
+        add_line(sums, line, seconds);
+        cJSON_Delete(line);
+    }
+}
+
+void usage_add_all_connections(struct usage_sums *sums)
+{
+    for (size_t i = 0; i < sums->sessions->count; i++) {
+        const struct listed_session *session = &sums->sessions->items[i];
+
+        if (session->server != NULL) {
+            add_use(sums, (struct use){.session_id = session->id});
+        }
+    }
+}
+
+void usage_sums_end(struct usage_sums *sums, enum usage_column column)
+{
+    struct usage_visit *visits = sums->visits;
+
+    if (sums->visits_count > 0) {
+        qsort(visits, sums->visits_count, sizeof(*visits), compare_visits);
+    }
+    for (size_t i = 0; i < sums->visits_count; i++) {
+        if (i == 0 || compare_visits(&visits[i - 1], &visits[i]) != 0) {
+            visits[i].row->values[USAGE_CONNECTIONS]++;
+        }
+    }
+    for (size_t i = 0; i < sums->children.count; i++) {
+        sums->children.items[i]->fenced |= sums->whole->fenced;
+        sums->children.items[i]->trial |= sums->whole->trial;
+    }
+    sort_rows(&sums->children, column);
+    sort_rows(&sums->identities, column);
+}

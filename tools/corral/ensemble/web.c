@@ -1,0 +1,174 @@
+/* web: the console and the HTTP API for any ensemble. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/hosts.h"
+#include "http/console.h"
+#include "http/gateway/gateway.h"
+#include "tools/corral/output.h"
+#include "tools/corral/text.h"
+#include "tools/corral/ensemble/web.h"
+
+#define DEFAULT_LISTEN "127.0.0.1:8080"
+#define SESSIONS_MAX 2000
+/* Servers may take longer writes than the usual 1 MB. */
+#define BODY_MAX ((size_t)32 * 1024 * 1024)
+
+/* "127.0.0.1:8080", "[::1]:8080", ":8080" (all addresses) or "8080". The
+ * address is put into text. */
+static bool parse_listen(const char *listen, char text[64],
+                         struct http_settings *settings)
+{
+    const char *colon = strrchr(listen, ':');
+    size_t len = colon == NULL ? 0 : (size_t)(colon - listen);
+    int64_t port;
+
+    if (len >= 64 ||
+        !cli_parse_int(colon == NULL ? listen : colon + 1, 0, 65535, &port)) {
+        return false;
+    }
+    if (len > 1 && listen[0] == '[' && listen[len - 1] == ']') {
+        listen++;
+        len -= 2;
+    }
+    memcpy(text, listen, len);
+    text[len] = '\0';
+    settings->address = colon == NULL ? "127.0.0.1" : len == 0 ? NULL : text;
+    settings->port = (uint16_t)port;
+    return true;
+}
+
+/* What the command line names: "HOSTS", or "NAME=HOSTS" for each ensemble. */
+struct ensembles {
+    struct gateway_ensemble *items;
+    struct corral_options *options;
+    char **names; /* copies, cut at "=" */
+    size_t count;
+};
+
+static void log_nothing(void *arg, enum corral_log_level level,
+                        const char *line)
+{
+    (void)arg;
+    (void)level;
+    (void)line; /* each answer says what is wrong with the servers */
+}
+
+/* CLI_USAGE: reported. */
+static int add_ensemble(struct cli *cli, struct ensembles *ensembles,
+                        const char *word)
+{
+    size_t i = ensembles->count++;
+    char *name = mem_copy_text(word), *equals = strchr(name, '=');
+    const char *hosts = equals == NULL ? name : equals + 1;
+    const char *reason;
+    struct hosts *parsed;
+
+    ensembles->names[i] = name;
+    ensembles->options[i] = access_options(&cli->access);
+    ensembles->options[i].hosts = hosts;
+    ensembles->options[i].log = log_nothing;
+    ensembles->items[i] = (struct gateway_ensemble){
+        .name = name, .options = &ensembles->options[i]};
+    if (hosts_create(hosts, true, 0, &parsed, &reason) != 0) {
+        return cli_error_about(cli, CLI_USAGE, reason, hosts);
+    }
+    hosts_destroy(parsed);
+    if (equals != NULL) {
+        *equals = '\0';
+    }
+    for (size_t other = 0; other < i; other++) {
+        if (strcmp(ensembles->names[other], name) == 0) {
+            return cli_error_about(cli, CLI_USAGE,
+                                   "web: two ensembles have this name", name);
+        }
+    }
+    return *name != '\0' ? CLI_OK
+                         : cli_error_about(cli, CLI_USAGE,
+                                           "web: NAME=HOSTS has no name", word);
+}
+
+static void ensembles_finish(struct ensembles *ensembles)
+{
+    for (size_t i = 0; i < ensembles->count; i++) {
+        mem_free(ensembles->names[i]);
+    }
+    mem_free(ensembles->names);
+    mem_free(ensembles->options);
+    mem_free(ensembles->items);
+}
+
+static int serve(struct cli *cli, const struct http_settings *settings,
+                 const struct ensembles *ensembles)
+{
+    struct buf why = {0};
+    struct gateway *gateway;
+    struct http *http;
+    char url[128];
+
+    if (http_open(settings, &http, &why) != 0) {
+        int status =
+            cli_error(cli, CLI_FAILED, "web: cannot listen on port %u: %.*s",
+                      settings->port, (int)why.len, (char *)why.data);
+
+        buf_finish(&why);
+        return status;
+    }
+    console_route(http);
+    gateway =
+        gateway_create(http, ensembles->items, ensembles->count, SESSIONS_MAX);
+    cli_signals_take(cli);
+    http_start(http);
+    (void)snprintf(url, sizeof(url),
+                   settings->address != NULL &&
+                           strchr(settings->address, ':') != NULL
+                       ? "http://[%s]:%u/"
+                       : "http://%s:%u/",
+                   settings->address == NULL ? "localhost" : settings->address,
+                   http_port(http));
+    if (cli->json) {
+        struct json json = cli_json_begin("url", url);
+
+        cli_put_json(&json);
+    } else {
+        cli_line(cli, CLI_PLAIN, url);
+    }
+    (void)fflush(stdout);
+    while (!cli_interrupted(cli)) {
+        (void)cli_wait(cli, -1, -1);
+    }
+    gateway_stop(gateway);
+    http_stop(http);
+    gateway_destroy(gateway);
+    cli->signal = cli->shell ? 0 : cli->signal;
+    return CLI_OK;
+}
+
+int cli_web(struct cli *cli, const char *listen, const char *names,
+            char *const *words, int given)
+{
+    size_t count = given == 0 ? 1 : (size_t)given;
+    struct ensembles ensembles = {
+        .items = MEM_ARRAY(struct gateway_ensemble, count),
+        .options = MEM_ARRAY(struct corral_options, count),
+        .names = MEM_ARRAY(char *, count),
+    };
+    struct http_settings settings = {.body_max = BODY_MAX, .names = names};
+    char address[64];
+    int status = CLI_OK;
+
+    for (size_t i = 0; i < count && status == CLI_OK; i++) {
+        status =
+            add_ensemble(cli, &ensembles, given == 0 ? cli->hosts : words[i]);
+    }
+    listen = listen == NULL ? DEFAULT_LISTEN : listen;
+    if (status == CLI_OK && !parse_listen(listen, address, &settings)) {
+        status = cli_error_about(cli, CLI_USAGE, "not ADDRESS:PORT", listen);
+    }
+    if (status == CLI_OK) {
+        status = serve(cli, &settings, &ensembles);
+    }
+    ensembles_finish(&ensembles);
+    return status;
+}

@@ -1,0 +1,264 @@
+/* corral follow: prints the feed, through new sessions, too. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client-lib/history/feed.h"
+#include "client-lib/admin/history_json.h"
+#include "tools/corral/output.h"
+
+enum { OPTION_FROM = CLI_OPTION_LAST, OPTION_STATE, OPTION_ONCE };
+enum { SIGNALS_EVERY_MS = 200, CONNECT_MS = 3000 };
+
+static const struct cli_option follow_options[] = {
+    {OPTION_FROM, "from", "PLACE"},
+    {OPTION_STATE, "state", NULL},
+    {OPTION_ONCE, "once", NULL},
+    {'n', "count", "CHANGES"},
+    {0}};
+
+struct following {
+    struct cli *cli;
+    const char *path;
+    struct corral_follower *follower;
+    const char *untried; /* the rest of the hosts */
+    bool once, was_stale;
+    int64_t left;                 /* changes until it ends */
+    char id[CORRAL_FEED_ID_SIZE]; /* the last one printed; "": none */
+    bool at_id;                   /* nothing was printed after it */
+};
+
+/* ---- output -------------------------------------------------------------- */
+
+static void put_entry(const struct cli *cli, const struct corral_entry *entry)
+{
+    bool removes = entry->kind == CORRAL_ENTRY_DELETED ||
+                   entry->kind == CORRAL_ENTRY_EXPIRED ||
+                   entry->kind == CORRAL_ENTRY_GONE;
+    bool adds = entry->kind == CORRAL_ENTRY_CREATED ||
+                entry->kind == CORRAL_ENTRY_APPEARED;
+
+    (void)printf("0x%" PRIx64 " ", (uint64_t)entry->zxid);
+    cli_put(cli,
+            removes ? CLI_RED
+            : adds  ? CLI_GREEN
+                    : CLI_YELLOW,
+            corral_entry_text(entry->kind));
+    (void)putchar(' ');
+    cli_put_name(cli, entry->path);
+    if (removes) {
+        /* Its last value would look like a new one. */
+    } else if ((entry->flags & CORRAL_ENTRY_FORGOTTEN) != 0) {
+        cli_put(cli, CLI_DIM, " (forgotten)");
+    } else if ((entry->flags & CORRAL_ENTRY_NOT_RECORDED) != 0) {
+        cli_put(cli, CLI_DIM, " (not recorded)");
+    } else if ((entry->flags & CORRAL_ENTRY_DATA_LOST) != 0) {
+        cli_put(cli, CLI_DIM, " (damaged)");
+    } else if (entry->data_len > 0) {
+        (void)putchar(' ');
+        cli_put_bytes(slice_make(entry->data, entry->data_len));
+    }
+    (void)putchar('\n');
+}
+
+static void put_event(struct following *following,
+                      const struct corral_feed_event *event)
+{
+    const struct cli *cli = following->cli;
+
+    if (cli->json) {
+        struct json json = cli_json_begin("event", feed_event_name(event));
+
+        json_feed_event(&json, event);
+        cli_put_json(&json);
+    } else if (event->entry != NULL) {
+        put_entry(cli, event->entry);
+    } else if (event->type == CORRAL_FEED_STALE) {
+        following->was_stale = true;
+        cli_notice(cli, "no connection: the changes come later");
+    } else if (event->type == CORRAL_FEED_CURRENT && !following->once) {
+        (void)fflush(stdout);
+        cli_notice(cli,
+                   following->was_stale ? "caught up" : "waits for changes");
+    }
+    if (event->id != NULL) {
+        (void)snprintf(following->id, sizeof(following->id), "%s", event->id);
+    }
+    if (event->id != NULL || event->entry != NULL) {
+        following->at_id = event->id != NULL;
+    }
+}
+
+/* ---- following ----------------------------------------------------------- */
+
+/* Continues on a new client, which the caller has opened. */
+static int go_on(struct following *following, struct corral *client)
+{
+    struct corral_follower *ended = following->follower;
+    int code;
+
+    if (client == NULL) {
+        return CLI_USAGE;
+    }
+    code = corral_follow_continue(client, ended, &following->follower);
+    corral_follow_stop(ended);
+    return cli_fail(following->cli, code, "follow", following->path);
+}
+
+/* A gap is one server's own, so each server is asked before a place counts as
+ * too old. Connects cli->client to the next one. False: none is left. */
+static bool try_next_server(struct following *following)
+{
+    struct cli *cli = following->cli;
+    const char *all = cli->hosts;
+    bool connected = false;
+
+    /* The shell's session must stay. */
+    if (cli->shell || strchr(all, ',') == NULL) {
+        return false;
+    }
+    while (!connected && *following->untried != '\0' && !cli_interrupted(cli)) {
+        const char *host = following->untried;
+        size_t len = strcspn(host, ",");
+        const char *chroot =
+            memchr(host, '/', len) != NULL ? "" : cli_chroot(cli);
+        char *one = text_printf("%.*s%s", (int)len, host, chroot);
+
+        following->untried += len + (host[len] == ',');
+        cli_client_end(cli);
+        cli->hosts = one;
+        connected = cli_client_opened(cli) != NULL &&
+                    corral_connect_wait(cli->client, CONNECT_MS) == CORRAL_OK &&
+                    corral_set_hosts(cli->client, all) == CORRAL_OK;
+        cli->hosts = all;
+        mem_free(one);
+    }
+    return connected;
+}
+
+static int fail(struct following *following,
+                const struct corral_feed_event *end)
+{
+    const char *why =
+        end->reason[0] != '\0' ? end->reason : corral_code_text(end->code);
+    char text[REASON_SIZE * 2];
+
+    if (following->cli->json) {
+        put_event(following, end);
+    }
+    (void)fflush(stdout);
+    following->id[0] = '\0';
+    (void)snprintf(text, sizeof(text), "follow: %s%.*s%s",
+                   end->code == CORRAL_HISTORY_UNKNOWN ? "too old or unknown: "
+                                                       : "",
+                   REASON_SIZE, why,
+                   end->code == CORRAL_HISTORY_UNKNOWN
+                       ? "; read everything again, with --state and no --from"
+                       : "");
+    return cli_fail_as(following->cli, end->code, text, following->path);
+}
+
+/* Ends only behind a transaction, so that it can go on there. */
+static bool is_done(struct following *following,
+                    const struct corral_feed_event *event)
+{
+    if (event->entry != NULL && event->entry->kind != CORRAL_ENTRY_NODE) {
+        following->left--;
+    }
+    return (following->left <= 0 && event->id != NULL) ||
+           (following->once && event->type == CORRAL_FEED_CURRENT);
+}
+
+static int print_events(struct following *following)
+{
+    struct cli *cli = following->cli;
+    const struct corral_feed_event *event;
+    int status = CLI_OK;
+
+    while (status == CLI_OK && !cli_interrupted(cli)) {
+        if (corral_follow_next(following->follower, 0, &event) != CORRAL_OK) {
+            if (fflush(stdout) != 0) {
+                return CLI_FAILED;
+            }
+            cli_forget_mail(cli);
+            (void)corral_follow_next(following->follower, SIGNALS_EVERY_MS,
+                                     &event);
+        }
+        if (event == NULL) {
+            continue;
+        }
+        if (event->code == CORRAL_SESSION_EXPIRED) {
+            cli_client_end(cli);
+            status = go_on(following, cli_client_opened(cli));
+        } else if (event->code == CORRAL_HISTORY_UNKNOWN &&
+                   try_next_server(following)) {
+            status = go_on(following, cli->client);
+        } else if (event->type == CORRAL_FEED_END) {
+            status = fail(following, event);
+        } else {
+            if (event->entry != NULL || event->type == CORRAL_FEED_CURRENT) {
+                following->untried = cli->hosts;
+            }
+            put_event(following, event);
+            if (is_done(following, event)) {
+                break;
+            }
+        }
+    }
+    return status;
+}
+
+static int run_follow(struct cli *cli, const struct cli_args *args)
+{
+    struct following following = {.cli = cli,
+                                  .path =
+                                      args->count > 0 ? args->words[0] : "/",
+                                  .once = cli_has(args, OPTION_ONCE),
+                                  .untried = cli->hosts,
+                                  .left = INT64_MAX};
+    const char *from = cli_value(args, OPTION_FROM);
+    struct corral_follow_options options;
+    struct corral *client = NULL;
+    int status = cli_int_option(cli, args, 'n', 1, &following.left);
+
+    if (status == CLI_OK && feed_parse_beginning(from == NULL ? "now" : from,
+                                                 clock_wall_ms(), &options)) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "--from is the id of an event, a zxid (0x...), "
+                               "a time, now or start",
+                               from);
+    }
+    if (status == CLI_OK) {
+        client = cli_client(cli, &status);
+    }
+    if (client == NULL) {
+        return status;
+    }
+    options.with_state = cli_has(args, OPTION_STATE);
+    status = cli_fail(
+        cli,
+        corral_follow(client, following.path, &options, &following.follower),
+        "follow", following.path);
+    if (status != CLI_OK) {
+        return status;
+    }
+    cli_signals_take(cli);
+    cli_end_data();
+    status = print_events(&following);
+    corral_follow_stop(following.follower);
+    if (fflush(stdout) == 0 && !cli->json && following.id[0] != '\0') {
+        cli_notice(cli, "to go on%s: --from %s",
+                   following.at_id ? "" : " from before the last transaction",
+                   following.id);
+    }
+    cli->signal = cli->shell ? 0 : cli->signal;
+    return status;
+}
+
+const struct cli_command cli_follow_commands[] = {
+    {"follow", "[--from PLACE] [--state] [--once] [-n CHANGES] [PATH]",
+     "Prints each change of a subtree with its value, and misses none.",
+     follow_options, 0, 1, run_follow, 0},
+    {0}};

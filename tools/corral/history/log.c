@@ -1,0 +1,491 @@
+/* log, log --forget, diff: what has changed, and who did it. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/history/entries.h"
+#include "client-lib/admin/forget.h"
+#include "client-lib/admin/history_json.h"
+#include "client-lib/admin/plan_json.h"
+#include "proto/path.h"
+#include "tools/corral/history/changes.h"
+#include "tools/corral/output.h"
+#include "tools/corral/history/read_at.h"
+#include "tools/corral/ensemble/reports.h"
+#include "tools/corral/text.h"
+
+#define LINES_AT_TERMINAL 50
+#define LOOK_MS 5000 /* for a question that only leads to a warning */
+
+enum {
+    OPTION_SINCE = CLI_OPTION_LAST,
+    OPTION_USER,
+    OPTION_DELETED,
+    OPTION_FORGET
+};
+
+static const struct cli_option log_options[] = {
+    {'R', "recursive", NULL},
+    {OPTION_FORGET, "forget", NULL},
+    /* Not with --forget: */
+    {'p', "patch", NULL},
+    {'n', "lines", "N"},
+    {OPTION_SINCE, "since", "TIME|ZXID"},
+    CLI_AT_OPTION,
+    {OPTION_USER, "user", "NAME"},
+    {OPTION_DELETED, "deleted", NULL},
+    {0}};
+
+/* ---- log --forget -------------------------------------------------------- */
+
+static void put_forgotten(const struct cli *cli, const struct reports *reports)
+{
+    int notes = 0;
+
+    for (size_t i = 0; i < reports->count; i++) {
+        const struct report *report = &reports->items[i];
+
+        cli_put(cli, CLI_PLAIN, report->server);
+        (void)printf(": %s%s%s\n",
+                     report->code == CORRAL_OK ? "forgotten" : "NOT forgotten",
+                     (report->notes & CORRAL_PAGE_STILL_ON_DISK) != 0
+                         ? "; its own log or checkpoint has them until it is "
+                           "replaced"
+                         : "",
+                     (report->notes & CORRAL_PAGE_HAS_ARCHIVE) != 0
+                         ? "; its archiveDir keeps the values"
+                         : "");
+        notes |= report->notes;
+    }
+    (void)puts(FORGET_BACKUPS);
+    if (!forget_is_replicated(reports)) {
+        cli_line(cli, CLI_YELLOW,
+                 "warning: the redaction was not replicated, so servers that "
+                 "are added later may show the values. See "
+                 "history_forget_not_replicated in the servers' logs, and run "
+                 "the command again");
+    }
+    if ((notes & FORGET_STILL_IN_TREE) != 0) {
+        cli_line(
+            cli, CLI_YELLOW,
+            "warning: the tree still has a value there. If it must go, too, "
+            "set or delete the node, and forget again");
+    }
+}
+
+/* Servers forget any path, so a misspelt one would leave the secret. */
+static void warn_if_unknown(struct cli *cli, const char *path, bool recursive)
+{
+    struct corral_history_options options = {
+        .question = CORRAL_HISTORY_LOG,
+        .depth = recursive ? CORRAL_ALL_DEPTHS : 0,
+        .limit = 1,
+        .wait_ms = LOOK_MS};
+    struct corral_page *kept = NULL, page;
+    bool changed;
+    int status;
+    struct corral *client = cli_client(cli, &status);
+
+    if (client == NULL ||
+        corral_exists_wait(client, path, NULL, NULL) != CORRAL_NO_NODE) {
+        return;
+    }
+    do {
+        page = cli_page_ask(client, path, &options, &kept);
+        changed =
+            page.entries_count > 0 && page.entries[0].kind != CORRAL_ENTRY_GAP;
+        options.next = page.next;
+    } while (!changed && page.next != NULL);
+    if (!changed && page.code == CORRAL_OK) {
+        (void)fflush(stdout);
+        cli_notice(cli, "warning: there is no such node, and no change of it "
+                        "that you may read: is the path misspelt?");
+    }
+    corral_page_free(kept);
+}
+
+static int run_forget(struct cli *cli, const struct cli_args *args)
+{
+    struct forget_request request = {.recursive = cli_has(args, 'R')};
+    const char *path = args->count > 0 ? args->words[0] : "";
+    const char *chroot = cli_chroot(cli);
+    struct reports reports;
+    bool any = false;
+    char *whole;
+    int status;
+
+    for (const struct cli_option *option = &log_options[2]; option->id != 0;
+         option++) {
+        if (cli_has(args, option->id)) {
+            return cli_error(cli, CLI_USAGE, "log: --%s not with --forget",
+                             option->name);
+        }
+    }
+    if (!path_is_valid(slice_from_text(path))) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "log: --forget needs a path that is absolute "
+                               "and valid, such as /app/password",
+                               path);
+    }
+    whole = text_printf("%s%s", chroot,
+                        chroot[0] != '\0' && path[1] == '\0' ? "" : path);
+    request.path = whole;
+    status = cli_forget_everywhere(cli, &request, &reports);
+    mem_free(whole);
+    if (status != CLI_OK) {
+        return status;
+    }
+    for (size_t i = 0; i < reports.count; i++) {
+        any |= reports.items[i].code == CORRAL_OK;
+    }
+    if (any && cli->json) {
+        struct json json = cli_json_begin("path", path);
+
+        forget_json(&reports, &json);
+        cli_put_json(&json);
+    } else if (any) {
+        put_forgotten(cli, &reports);
+    }
+    if (any) {
+        warn_if_unknown(cli, path, request.recursive);
+    }
+    status = cli_reports_status(cli, "log --forget", &reports);
+    reports_finish(&reports);
+    return status;
+}
+
+/* ---- log ----------------------------------------------------------------- */
+
+struct listing {
+    struct cli *cli;
+    struct cli_history history;
+    struct corral_history_options options;
+    struct corral_page *page;
+    int64_t lines_max; /* 0: all */
+    int64_t lines;
+    bool cut, gap, hides_who;
+};
+
+static int read_log_options(struct cli *cli, const struct cli_args *args,
+                            struct listing *log)
+{
+    struct corral_history_options *options = &log->options;
+    struct moment since, at;
+    int status = cli_moment_option(cli, args, OPTION_SINCE, &since);
+
+    if (status != CLI_OK ||
+        (status = cli_moment_option(cli, args, CLI_OPTION_AT, &at)) != CLI_OK ||
+        (status = cli_text_option(cli, args, OPTION_USER, &options->user)) !=
+            CLI_OK ||
+        (status = cli_int_option(cli, args, 'n', 0, &log->lines_max)) !=
+            CLI_OK) {
+        return status;
+    }
+    if ((cli_has(args, OPTION_SINCE) && since.kind == CORRAL_AT_NOW) ||
+        at.kind == CORRAL_AT_START) {
+        return cli_error(cli, CLI_USAGE,
+                         "log: no change lies since now, or before the start");
+    }
+    options->question = CORRAL_HISTORY_LOG;
+    options->moment = at.kind;
+    options->at = at.at;
+    options->since_zxid = since.kind == CORRAL_AT_ZXID ? since.at : 0;
+    options->since_time = since.kind == CORRAL_AT_TIME ? since.at : 0;
+    options->depth =
+        cli_has(args, 'R') || args->count == 0 ? CORRAL_ALL_DEPTHS : 0;
+    options->flags =
+        (cli_has(args, 'p') ? CORRAL_HISTORY_VALUES : 0) |
+        (cli_has(args, OPTION_DELETED) ? CORRAL_HISTORY_ONLY_DELETED : 0);
+    /* One more shows whether there are more. */
+    options->limit = log->lines_max > 0 && log->lines_max < INT32_MAX
+                         ? (int)log->lines_max + 1
+                         : 0;
+    return CLI_OK;
+}
+
+static struct corral_page read_page(struct corral *client, void *arg)
+{
+    struct listing *log = arg;
+    struct corral_page page =
+        cli_page_ask(client, log->history.path, &log->options, &log->page);
+
+    if (page.code == CORRAL_NO_AUTH && log->options.user != NULL) {
+        page.reason =
+            "not authorised (--user is for administrators: " CLI_AS_OPERATOR
+            ")";
+    }
+    return page;
+}
+
+static void put_entry_json(const struct corral_entry *entry, bool with_data,
+                           const struct corral_entry *before)
+{
+    struct json json = cli_json_begin(NULL, NULL);
+
+    json_entry(&json, entry, with_data);
+    if (before != NULL) {
+        json_open(&json, "before", '{');
+        json_entry_node(&json, before, true);
+        json_close(&json, '}');
+    }
+    cli_put_json(&json);
+}
+
+static void put_entry_patch(const struct cli *cli,
+                            const struct corral_entry *entry,
+                            const struct corral_entry *before)
+{
+    int aspect =
+        entry->kind == CORRAL_ENTRY_SET ? ENTRIES_ANY_DATA : ENTRIES_ANY_ACL;
+
+    if (entry->kind == CORRAL_ENTRY_DELETED ||
+        entry->kind == CORRAL_ENTRY_EXPIRED) {
+        cli_put_patch(cli, entry, NULL, CORRAL_DIFFERS_DELETED);
+    } else if (before != NULL) {
+        cli_put_patch(cli, before, entry,
+                      entries_differ(before, entry) & aspect);
+    } else if (entry->kind != CORRAL_ENTRY_GAP) {
+        if (entry->kind != CORRAL_ENTRY_CREATED) {
+            (void)puts("    (what it was before is not known)");
+        }
+        cli_put_patch(cli, NULL, entry,
+                      entry->kind == CORRAL_ENTRY_CREATED
+                          ? CORRAL_DIFFERS_CREATED
+                          : aspect);
+    }
+}
+
+static void put_entry(struct listing *log, const struct corral_entry *entry)
+{
+    bool patch = (log->options.flags & CORRAL_HISTORY_VALUES) != 0;
+    const struct corral_entry *before = NULL;
+    struct corral_page *state = NULL;
+
+    if (patch && (entry->kind == CORRAL_ENTRY_SET ||
+                  entry->kind == CORRAL_ENTRY_ACL_SET)) {
+        const struct corral_history_options options = {
+            .question = CORRAL_HISTORY_STATE,
+            .moment = CORRAL_AT_ZXID,
+            .at = entry->zxid - 1,
+            .flags = CORRAL_HISTORY_VALUES};
+        struct corral_page page =
+            cli_page_ask(log->history.client, entry->path, &options, &state);
+
+        before = page.entries_count > 0 ? page.entries : NULL;
+    }
+    if (log->cli->json) {
+        put_entry_json(entry, patch, before);
+    } else {
+        cli_put_change(log->cli, entry);
+        if (patch) {
+            put_entry_patch(log->cli, entry, before);
+        }
+    }
+    corral_page_free(state);
+}
+
+/* Servers write /zookeeper/config without a session. */
+static bool hides_who(const struct corral_entry *entry)
+{
+    return entry->kind != CORRAL_ENTRY_GAP && entry->session == 0 &&
+           (entry->flags & CORRAL_ENTRY_BY_SERVER) == 0 &&
+           strcmp(entry->path, "/zookeeper/config") != 0;
+}
+
+/* log->page is the first one. */
+static int put_pages(struct listing *log)
+{
+    struct corral_page page = *log->page;
+
+    while (page.code == CORRAL_OK) {
+        for (size_t i = 0; i < page.entries_count; i++) {
+            const struct corral_entry *entry = &page.entries[i];
+
+            log->cut = log->lines_max > 0 && log->lines == log->lines_max;
+            if (log->cut) {
+                return CLI_OK;
+            }
+            put_entry(log, entry);
+            log->gap |= entry->kind == CORRAL_ENTRY_GAP;
+            log->lines += entry->kind != CORRAL_ENTRY_GAP;
+            log->hides_who |= hides_who(entry);
+        }
+        if (page.next == NULL || ferror(stdout)) {
+            return CLI_OK;
+        }
+        if (cli_interrupted(log->cli)) {
+            return cli_signalled(log->cli, log->cli->signal);
+        }
+        log->options.next = page.next;
+        page = read_page(log->history.client, log);
+    }
+    return cli_history_fail(log->cli, &log->history, &page);
+}
+
+static void put_log_notices(const struct listing *log,
+                            const struct cli_args *args)
+{
+    const struct cli *cli = log->cli;
+
+    (void)fflush(stdout);
+    if (log->lines == 0) {
+        cli_notice(cli, "no such changes in the history%s",
+                   log->options.depth == 0 ? " (-R looks below the node, too)"
+                                           : "");
+    } else if (log->cut && !cli_has(args, 'n')) {
+        cli_notice(cli, "there are older changes: -n 0 shows all");
+    }
+    if (log->gap) {
+        cli_notice(cli, "another server may have what lies in a gap: name it "
+                        "alone in --servers");
+    }
+    if (log->hides_who) {
+        cli_notice(cli,
+                   "administrators see who made the changes: " CLI_AS_OPERATOR);
+    }
+    if (log->lines > 0 && cli_has(args, OPTION_DELETED)) {
+        cli_notice(cli, "'corral revert --deleted PATH' brings back a node and "
+                        "what was deleted with it");
+    }
+}
+
+static int run_log(struct cli *cli, const struct cli_args *args)
+{
+    struct listing log = {
+        .cli = cli,
+        .history = {.what = "log",
+                    .path = args->count > 0 ? args->words[0] : "/",
+                    .attempt = read_page,
+                    .arg = &log},
+        .lines_max = cli->terminal && !cli->json ? LINES_AT_TERMINAL : 0};
+    int status;
+
+    if (cli_has(args, OPTION_FORGET)) {
+        return run_forget(cli, args);
+    }
+    status = read_log_options(cli, args, &log);
+    if (status == CLI_OK) {
+        status = cli_history_ask(cli, &log.history);
+    }
+    if (status == CLI_OK) {
+        cli_moment_notice(cli,
+                          &(struct moment){log.options.moment, log.options.at},
+                          log.page->zxid, log.page->notes);
+        status = put_pages(&log);
+    }
+    if (status == CLI_OK && !cli->json) {
+        put_log_notices(&log, args);
+    }
+    corral_page_free(log.page);
+    cli_history_finish(&log.history);
+    return status;
+}
+
+/* ---- diff ---------------------------------------------------------------- */
+
+static const struct cli_option diff_options[] = {
+    CLI_AT_OPTION, {CLI_OPTION_TO, "to", "TIME|ZXID"}, {0}};
+
+struct comparing {
+    const char *path;
+    struct moment from, to;
+    struct corral_diff *diff;
+};
+
+static struct corral_page compare(struct corral *client, void *arg)
+{
+    struct comparing *job = arg;
+    /* Hashes are compared, and not printed. */
+    const struct corral_diff_options options = {.from_moment = job->from.kind,
+                                                .from_at = job->from.at,
+                                                .to_moment = job->to.kind,
+                                                .to_at = job->to.at,
+                                                .depth = CORRAL_ALL_DEPTHS,
+                                                .flags =
+                                                    CORRAL_HISTORY_EXACT_ACLS};
+    int code;
+
+    corral_diff_free(job->diff);
+    code = corral_compare_wait(client, job->path, &options, &job->diff);
+    return job->diff != NULL ? diff_as_page(job->diff)
+                             : (struct corral_page){.code = code, .reason = ""};
+}
+
+static void put_difference(const struct cli *cli,
+                           const struct corral_difference *item)
+{
+    int differs = item->differs;
+
+    cli_put(cli, CLI_YELLOW,
+            (differs & CORRAL_DIFFERS_CREATED) != 0      ? "created   "
+            : (differs & CORRAL_DIFFERS_DELETED) != 0    ? "deleted   "
+            : (differs & CORRAL_DIFFERS_REPLACED) != 0   ? "replaced  "
+            : (differs & CORRAL_DIFFERS_UNREADABLE) != 0 ? "unknown   "
+                                                         : "changed   ");
+    cli_put_name(cli, item->path);
+    (void)puts((differs & CORRAL_DIFFERS_UNREADABLE) != 0
+                   ? "  (you may not read it)"
+                   : "");
+    cli_put_patch(cli, item->from, item->to, differs);
+}
+
+static void put_diff(const struct cli *cli, const struct comparing *job)
+{
+    const struct corral_diff *diff = job->diff;
+
+    cli_moment_notice(cli, &job->from, diff->from_zxid, diff->notes);
+    cli_moment_notice(cli, &job->to, diff->to_zxid, diff->notes);
+    if (diff->from_zxid > diff->to_zxid) {
+        cli_notice(cli, "--to is before --at: the changes are shown backwards");
+    }
+    if (cli->json) {
+        struct json json = cli_json_begin("path", job->path);
+
+        json_diff(&json, diff, true);
+        cli_put_json(&json);
+        return;
+    }
+    for (size_t i = 0; i < diff->count; i++) {
+        put_difference(cli, &diff->items[i]);
+    }
+    if (diff->count == 0) {
+        cli_notice(cli, "no differences");
+    }
+}
+
+static int run_diff(struct cli *cli, const struct cli_args *args)
+{
+    struct comparing job = {.path = args->words[0]};
+    struct cli_history history = {
+        .what = "diff", .path = job.path, .attempt = compare, .arg = &job};
+    int status =
+        cli_has(args, CLI_OPTION_AT)
+            ? cli_moment_option(cli, args, CLI_OPTION_AT, &job.from)
+            : cli_error(cli, CLI_USAGE,
+                        "diff: --at names the earlier moment (" MOMENT_EXAMPLES
+                        ")");
+
+    if (status == CLI_OK) {
+        status = cli_moment_option(cli, args, CLI_OPTION_TO, &job.to);
+    }
+    if (status == CLI_OK) {
+        status = cli_history_ask(cli, &history);
+    }
+    if (status == CLI_OK) {
+        put_diff(cli, &job);
+    }
+    corral_diff_free(job.diff);
+    cli_history_finish(&history);
+    return status;
+}
+
+const struct cli_command cli_log_commands[] = {
+    {"log",
+     "[-R] [-p] [-n N] [--since TIME] [--at TIME] [--user NAME] [--deleted]\n"
+     "       [PATH] | --forget [-R] PATH",
+     "Lists changes and who made them, newest first; -p with the differences.",
+     log_options, 0, 1, run_log, 0},
+    {"diff", "--at TIME|ZXID [--to TIME|ZXID] PATH",
+     "Shows how a node and all below it differ from an earlier moment.",
+     diff_options, 1, 1, run_diff, 0},
+    {0}};

@@ -1,0 +1,347 @@
+/* Finds a server whose history has a moment, and reads nodes as they were. */
+#include "tools/corral/history/read_at.h"
+
+#include <corral/revert.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client-lib/history/entries.h"
+#include "client-lib/admin/history_json.h"
+#include "tools/corral/output.h"
+#include "tools/corral/ensemble/reports.h"
+#include "tools/corral/text.h"
+
+/* ---- moments ------------------------------------------------------------- */
+
+int cli_moment_option(struct cli *cli, const struct cli_args *args, int id,
+                      struct moment *moment)
+{
+    const char *text = cli_value(args, id);
+    const char *wrong =
+        moment_parse(text == NULL ? "now" : text, clock_wall_ms(), moment);
+
+    return wrong == NULL ? CLI_OK
+                         : cli_error_about(cli, CLI_USAGE, wrong, text);
+}
+
+void cli_moment_notice(const struct cli *cli, const struct moment *moment,
+                       int64_t zxid, int notes)
+{
+    char time[40];
+
+    if (moment->kind == CORRAL_AT_START) {
+        cli_notice(cli, "the start of the history is 0x%" PRIx64,
+                   (uint64_t)zxid);
+    } else if (moment->kind == CORRAL_AT_ZXID && zxid < moment->at) {
+        cli_notice(cli,
+                   "the last transaction up to 0x%" PRIx64 " is 0x%" PRIx64,
+                   (uint64_t)moment->at, (uint64_t)zxid);
+    } else if (moment->kind == CORRAL_AT_TIME) {
+        cli_time_format(moment->at, time);
+        cli_notice(cli, "%s is 0x%" PRIx64 "%s", time, (uint64_t)zxid,
+                   (notes & CORRAL_PAGE_CLOCK_WENT_BACK) != 0
+                       ? "; the leader's clock went back and passed this time "
+                         "more than once: this is the first time"
+                   : moment->at > clock_wall_ms()
+                       ? ", the present: this time is in the future"
+                       : "");
+    }
+}
+
+/* ---- servers ------------------------------------------------------------- */
+
+struct corral_page cli_page_ask(struct corral *client, const char *path,
+                                const struct corral_history_options *options,
+                                struct corral_page **page)
+{
+    struct corral_page *last = *page; /* options may point into it */
+    int code = corral_history_wait(client, path, options, page);
+
+    corral_page_free(last);
+    return *page != NULL ? **page
+                         : (struct corral_page){.code = code, .reason = ""};
+}
+
+static bool others_may_know(int code)
+{
+    return code == CORRAL_HISTORY_UNKNOWN || code == CORRAL_HISTORY_OFF ||
+           code == CORRAL_UNIMPLEMENTED;
+}
+
+/* Names the stretches without a gap. */
+static void put_chapters(struct buf *text, const struct corral_page *page)
+{
+    const struct corral_chapter *chapters = page->chapters;
+    char time[40];
+
+    buf_append_text(text, page->chapters_count == 0 ? "has none yet" : "has");
+    for (size_t i = 0, last; i < page->chapters_count; i = last + 1) {
+        last = i;
+        while (last + 1 < page->chapters_count &&
+               chapters[last + 1].first == chapters[last].last) {
+            last++;
+        }
+        cli_time_format(chapters[i].began, time);
+        buf_printf(text, "%s 0x%" PRIx64 " (%s) to 0x%" PRIx64,
+                   i == 0 ? "" : ", a gap, and", (uint64_t)chapters[i].first,
+                   time, (uint64_t)chapters[last].last);
+    }
+}
+
+/* Adds what a server's history has in place of the answer. */
+static void put_reach(struct buf *text, const struct cli_history *history,
+                      const struct corral_page *refusal)
+{
+    static const struct corral_history_options chapters = {
+        .question = CORRAL_HISTORY_CHAPTERS};
+    struct corral_page *asked = NULL, page = *refusal;
+    char server[300];
+
+    corral_server(history->client, server, sizeof(server));
+    buf_printf(text, "%s%s ", text->len == 0 ? "" : "; ", server);
+    if (page.code == CORRAL_HISTORY_UNKNOWN && page.chapters_count == 0) {
+        page = cli_page_ask(history->client, history->path, &chapters, &asked);
+    }
+    if (page.code == CORRAL_OK || page.code == CORRAL_HISTORY_UNKNOWN) {
+        put_chapters(text, &page);
+    } else {
+        buf_printf(text, "says: %s",
+                   page.reason[0] != '\0' ? page.reason
+                                          : corral_code_text(page.code));
+    }
+    corral_page_free(asked);
+}
+
+/* An error of the sync comes again with the question, if it matters. */
+static struct corral_page attempt_at(struct cli_history *history,
+                                     struct corral *client)
+{
+    history->client = client;
+    (void)corral_sync_wait(client, "/");
+    return history->attempt(client, history->arg);
+}
+
+/* Returns the first answer that another server would give as well, or else the
+ * code that describes all refusals best. Adds those to reach. */
+static struct corral_page ask_others(struct cli *cli,
+                                     struct cli_history *history, int code,
+                                     struct buf *reach)
+{
+    struct corral_page page = {.code = code, .reason = ""};
+    struct servers servers = {0};
+    char first[300];
+
+    corral_server(history->client, first, sizeof(first));
+    (void)cli_servers_ask(cli,
+                          &servers); /* we have connected with its options */
+    for (size_t i = 0; i < servers.count - servers.newcomers; i++) {
+        const struct server *server = &servers.items[i];
+        char *hosts;
+        bool reached;
+
+        if (strcmp(server->address, first) == 0 || servers.count == 1) {
+            continue;
+        }
+        server_client_close(&history->other);
+        hosts = text_printf("%s%s", server->address, cli_chroot(cli));
+        reached = server->state.answered &&
+                  cli_server_open(cli, hosts, &history->other);
+        mem_free(hosts);
+        if (!reached) {
+            buf_printf(reach, "; %s was not reached", server->address);
+            continue;
+        }
+        page = attempt_at(history, history->other.client);
+        if (!others_may_know(page.code)) {
+            cli_notice(cli, "%s lacks this in its history: %s answers", first,
+                       server->address);
+            break;
+        }
+        put_reach(reach, history, &page);
+        code = code == CORRAL_HISTORY_UNKNOWN ? code : page.code;
+        page = (struct corral_page){.code = code, .reason = ""};
+    }
+    if (servers.missing > 0) {
+        buf_printf(reach, "; %zu more were not asked: name them in --servers",
+                   servers.missing);
+    }
+    servers_finish(&servers);
+    return page;
+}
+
+int cli_history_fail(const struct cli *cli, const struct cli_history *history,
+                     const struct corral_page *page)
+{
+    const char *reason = page->reason;
+    char *text;
+    int status;
+
+    if (page->code == CORRAL_NO_AUTH && reason[0] == '\0') {
+        reason =
+            "not authorised (the ACLs and fences of then and of now count, "
+            "and only the superuser sees a node that went in a "
+            "gap: " CLI_AS_OPERATOR ")";
+    }
+    if (page->code == CORRAL_OK || reason[0] == '\0') {
+        return cli_fail(cli, page->code, history->what, history->path);
+    }
+    text = text_printf("%s: %s", history->what, reason);
+    status = cli_fail_as(cli, page->code, text, history->path);
+    mem_free(text);
+    return status;
+}
+
+int cli_history_ask(struct cli *cli, struct cli_history *history)
+{
+    struct buf reach = {0};
+    struct corral_page page;
+    char *text;
+    int status;
+    struct corral *client = cli_client(cli, &status);
+
+    if (client == NULL) {
+        return status;
+    }
+    page = attempt_at(history, client);
+    if (others_may_know(page.code)) {
+        put_reach(&reach, history, &page);
+        page = ask_others(cli, history, page.code, &reach);
+    }
+    if (others_may_know(page.code)) {
+        text = text_printf("%s: %s: %s", history->what,
+                           page.code == CORRAL_HISTORY_UNKNOWN
+                               ? "unknown, as no history reaches there"
+                               : "there is no history",
+                           buf_text(&reach));
+        status = cli_fail_as(cli, page.code, text, NULL);
+        mem_free(text);
+    } else {
+        status = cli_history_fail(cli, history, &page);
+    }
+    buf_finish(&reach);
+    return status;
+}
+
+void cli_history_finish(struct cli_history *history)
+{
+    server_client_close(&history->other);
+}
+
+/* ---- --at ---------------------------------------------------------------- */
+
+static struct corral_history_options state_of(const struct cli_past *past)
+{
+    return (struct corral_history_options){.question = CORRAL_HISTORY_STATE,
+                                           .moment = CORRAL_AT_ZXID,
+                                           .at = past->zxid,
+                                           .flags = CORRAL_HISTORY_VALUES};
+}
+
+/* A missing node is an answer, which comes after the notice of the moment. */
+static struct corral_page read_node(struct corral *client, void *arg)
+{
+    struct cli_past *past = arg;
+    struct corral_history_options options =
+        entries_ask_moment(past->moment.kind, past->moment.at);
+    struct corral_page page =
+        cli_page_ask(client, past->history.path, &options, &past->page);
+
+    if (page.code == CORRAL_OK) {
+        past->zxid = entries_zxid_meant(past->moment.kind, &page);
+        past->notes = page.notes;
+        options = state_of(past);
+        do {
+            page =
+                cli_page_ask(client, past->history.path, &options, &past->page);
+            options.next = page.next;
+        } while (page.entries_count == 0 && page.next != NULL);
+        past->node = page.entries_count > 0 ? page.entries : NULL;
+        page.code = page.code == CORRAL_NO_NODE ? CORRAL_OK : page.code;
+    }
+    return page;
+}
+
+int cli_past_open(struct cli *cli, const struct cli_args *args,
+                  const char *path, struct cli_past *past)
+{
+    char text[80];
+    int status;
+
+    *past = (struct cli_past){.history = {.what = args->name,
+                                          .path = path,
+                                          .attempt = read_node,
+                                          .arg = past}};
+    if (cli_has(args, 'w')) {
+        return cli_error(cli, CLI_USAGE, "%s: -w not with --at", args->name);
+    }
+    status = cli_moment_option(cli, args, CLI_OPTION_AT, &past->moment);
+    if (status == CLI_OK) {
+        status = cli_history_ask(cli, &past->history);
+    }
+    if (status != CLI_OK) {
+        return status;
+    }
+    cli_moment_notice(cli, &past->moment, past->zxid, past->notes);
+    if (past->node != NULL) {
+        return CLI_OK;
+    }
+    (void)snprintf(text, sizeof(text), "%s: no node at 0x%" PRIx64, args->name,
+                   (uint64_t)past->zxid);
+    return cli_fail_as(cli, CORRAL_NO_NODE, text, path);
+}
+
+int cli_past_walk(struct cli *cli, const struct cli_past *past,
+                  const struct cli_past_walk *walk)
+{
+    struct corral_history_options options = state_of(past);
+    struct corral_page *kept = NULL, page;
+    int status;
+
+    options.depth = walk->depth;
+    options.flags = walk->flags;
+    options.cluster = past->page->cluster;
+    do {
+        page = cli_page_ask(past->history.client, past->history.path, &options,
+                            &kept);
+        for (size_t i = 0; i < page.entries_count; i++) {
+            if (!cli_path_is_below(page.entries[i].path, past->history.path)) {
+                page = (struct corral_page){
+                    .code = CORRAL_DATA_INCONSISTENCY,
+                    .reason = "the server names a node of another subtree"};
+                break;
+            }
+            walk->visit(walk->arg, &page.entries[i]);
+        }
+        options.next = page.next;
+    } while (page.next != NULL && !cli_interrupted(cli));
+    status = page.next != NULL ? cli_signalled(cli, cli->signal)
+                               : cli_history_fail(cli, &past->history, &page);
+    corral_page_free(kept);
+    return status;
+}
+
+void cli_past_json(const struct cli_past *past, struct json *json)
+{
+    if (past != NULL) {
+        json_moment(json, past->zxid, past->notes);
+    }
+}
+
+void cli_past_finish(struct cli_past *past)
+{
+    corral_page_free(past->page);
+    cli_history_finish(&past->history);
+}
+
+const char *cli_value_missing(const struct corral_entry *entry)
+{
+    enum corral_why why = entry_why_no_value(entry);
+
+    if ((entry->flags & CORRAL_ENTRY_NOT_RECORDED) != 0) {
+        return "the history does not record quota usage; read the current "
+               "value instead";
+    }
+    return why == CORRAL_WHY_NONE ? NULL : corral_why_text(why);
+}

@@ -1,0 +1,450 @@
+/* undo, revert: show a plan, ask, and apply it. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client-lib/history/entries.h"
+#include "client-lib/admin/plan_json.h"
+#include "proto/path.h"
+#include "tools/corral/history/changes.h"
+#include "tools/corral/output.h"
+#include "tools/corral/history/read_at.h"
+#include "tools/corral/text.h"
+
+enum { OPTION_DRY_RUN = CLI_OPTION_LAST, OPTION_DELETED };
+enum { STEPS_ON_A_SCREEN = 20 };
+
+#define PLAN_OPTIONS                                       \
+    {'y', "yes", NULL}, {OPTION_DRY_RUN, "dry-run", NULL}, \
+    {                                                      \
+        'p', "patch", NULL                                 \
+    }
+
+static const struct cli_option undo_options[] = {PLAN_OPTIONS, {0}};
+static const struct cli_option revert_options[] = {
+    CLI_AT_OPTION,
+    {'R', "recursive", NULL},
+    {OPTION_DELETED, "deleted", NULL},
+    PLAN_OPTIONS,
+    {0}};
+
+struct planning {
+    struct cli *cli;
+    const struct cli_args *args;
+    struct cli_history history;
+    struct corral_plan_options options;
+    struct corral_plan *plan;
+};
+
+/* A refused plan is an answer: it is shown before the reason. */
+static struct corral_page make_plan(struct corral *client, void *arg)
+{
+    struct planning *job = arg;
+    struct corral_page page;
+    int code;
+
+    corral_plan_free(job->plan);
+    code = corral_plan_make_wait(client, job->history.path, &job->options,
+                                 &job->plan);
+    if (job->plan == NULL || job->plan->steps_count > 0) {
+        return (struct corral_page){
+            .code = job->plan == NULL ? code : CORRAL_OK, .reason = ""};
+    }
+    page = plan_as_page(job->plan);
+    if (page.code == CORRAL_NO_AUTH && job->options.kind == CORRAL_PLAN_UNDO) {
+        page.reason =
+            "not authorised (behind the zxid, name a path that you may read)";
+    }
+    return page;
+}
+
+/* ---- the plan as text ---------------------------------------------------- */
+
+static void put_what_comes(const struct corral_entry *then)
+{
+    if (then->data == NULL) {
+        (void)fputs("  no data", stdout);
+    } else {
+        (void)printf("  %zu byte%s", then->data_len,
+                     then->data_len == 1 ? "" : "s");
+    }
+    if (then->node_kind == CORRAL_CONTAINER) {
+        (void)fputs(", container", stdout);
+    } else if (then->node_kind == CORRAL_TTL) {
+        (void)printf(", time to live %" PRId64 " ms", then->ttl_ms);
+    }
+}
+
+static void put_step(const struct planning *job, const struct corral_step *step)
+{
+    static const enum cli_color colors[] = {CLI_GREEN, CLI_YELLOW, CLI_RED,
+                                            CLI_YELLOW, CLI_BLUE};
+    const struct cli *cli = job->cli;
+    char action[16];
+
+    (void)snprintf(action, sizeof(action), "%-9s",
+                   corral_action_text(step->action));
+    cli_put(cli, colors[step->action], action);
+    cli_put_name(cli, step->path);
+    if (step->action == CORRAL_STEP_CREATE || step->action == CORRAL_STEP_SET) {
+        put_what_comes(step->then);
+    }
+    if (step->why != CORRAL_WHY_NONE) {
+        (void)printf("  (%s)", corral_why_text(step->why));
+    }
+    (void)putchar('\n');
+    if (step->action == CORRAL_STEP_SET_ACL) {
+        cli_put_patch(cli, step->now, step->then,
+                      entries_differ(step->now, step->then) & ENTRIES_ANY_ACL);
+    } else if (step->action != CORRAL_STEP_STAYS && cli_has(job->args, 'p')) {
+        cli_put_patch(cli, step->now, step->then,
+                      entries_differ(step->now, step->then) & ~ENTRIES_ANY_ACL);
+    }
+}
+
+static size_t count_steps(const struct corral_plan *plan,
+                          enum corral_action action)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < plan->steps_count; i++) {
+        count += plan->steps[i].action == action;
+    }
+    return count;
+}
+
+static size_t count_staying(const struct corral_plan *plan, enum corral_why why)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < plan->steps_count; i++) {
+        count += plan->steps[i].action == CORRAL_STEP_STAYS &&
+                 plan->steps[i].why == why;
+    }
+    return count;
+}
+
+/* For a plan whose first lines have left the screen. */
+static void put_staying(const struct corral_plan *plan)
+{
+    static const enum corral_why whys[] = {
+#define X(name, word, text) name,
+        CORRAL_WHY_MAP(X)
+#undef X
+    };
+
+    for (size_t i = 0; i < sizeof(whys) / sizeof(*whys); i++) {
+        size_t count = count_staying(plan, whys[i]);
+
+        if (count > 0) {
+            (void)printf("%zu to leave: %s\n", count, corral_why_text(whys[i]));
+        }
+    }
+}
+
+static void put_plan(const struct planning *job)
+{
+    const struct corral_plan *plan = job->plan;
+    size_t acls = count_steps(plan, CORRAL_STEP_SET_ACL);
+
+    if (job->cli->json) {
+        struct json json = cli_json_begin("path", job->history.path);
+
+        json_plan(&json, plan, cli_has(job->args, 'p'));
+        cli_put_json(&json);
+        return;
+    }
+    for (size_t i = 0; i < plan->steps_count; i++) {
+        put_step(job, &plan->steps[i]);
+    }
+    if (plan->cause != NULL && plan->changes > 0) {
+        (void)puts(job->options.kind == CORRAL_PLAN_UNDO
+                       ? "This takes back the transaction of:"
+                       : "The deletion began with:");
+        cli_put_change(job->cli, plan->cause);
+    }
+    if (plan->changes > 0) {
+        (void)printf("Back to 0x%" PRIx64 " in one transaction: %zu to create, "
+                     "%zu to set, %zu to delete; %zu to leave.\n",
+                     (uint64_t)plan->zxid,
+                     count_steps(plan, CORRAL_STEP_CREATE),
+                     count_steps(plan, CORRAL_STEP_SET),
+                     count_steps(plan, CORRAL_STEP_DELETE),
+                     count_steps(plan, CORRAL_STEP_STAYS));
+    }
+    if (plan->steps_count > STEPS_ON_A_SCREEN) {
+        put_staying(plan);
+    }
+    if (acls > 0) {
+        (void)printf(
+            "A transaction cannot set ACLs: %zu to set after it, one by one.\n",
+            acls);
+    }
+    (void)fflush(stdout);
+}
+
+/* ---- other ways ---------------------------------------------------------- */
+
+/* The deepest path that all old nodes and values are at or below. Gives. */
+static char *top_of(const struct corral_plan *plan)
+{
+    struct slice top = {0};
+
+    for (size_t i = 0; i < plan->steps_count; i++) {
+        struct slice path = slice_from_text(plan->steps[i].path);
+
+        if (plan->steps[i].action == CORRAL_STEP_STAYS ||
+            plan->steps[i].action == CORRAL_STEP_DELETE ||
+            plan->steps[i].why == CORRAL_WHY_PARENT) {
+            continue;
+        }
+        top = slice_is_absent(top) ? path : top;
+        while (top.len > 1 && !path_is_within(path, top)) {
+            top = path_parent(top);
+        }
+    }
+    return text_copy(top);
+}
+
+static void suggest_copy(const struct planning *job)
+{
+    const struct corral_plan *plan = job->plan;
+    bool sets = count_steps(plan, CORRAL_STEP_SET) > 0;
+    char *top = top_of(plan);
+    struct buf quoted = {0};
+
+    cli_word_quote(&quoted, top);
+    cli_notice(job->cli,
+               "a copy goes node by node, continues counters, deletes nothing, "
+               "%sand makes new nodes persistent: corral export --at 0x%" PRIx64
+               " %s | corral import %s",
+               sets ? "overwrites all later changes, " : "",
+               (uint64_t)plan->zxid, buf_text(&quoted),
+               sets ? "--overwrite" : "--skip-existing");
+    buf_finish(&quoted);
+    mem_free(top);
+}
+
+/* The last transaction of a deleteall has only the emptied top. */
+static void suggest_deleted(const struct planning *job)
+{
+    const struct corral_plan *plan = job->plan;
+    const struct corral_entry *cause = plan->cause;
+    struct buf quoted = {0};
+
+    if (job->options.kind == CORRAL_PLAN_UNDO &&
+        cause->kind == CORRAL_ENTRY_DELETED && cause->stat.cversion > 0 &&
+        cause->stat.pzxid != cause->zxid) {
+        cli_word_quote(&quoted, cause->path);
+        cli_notice(
+            job->cli,
+            "its children were deleted by other transactions; this brings "
+            "them back, too: corral revert --deleted %s",
+            buf_text(&quoted));
+        buf_finish(&quoted);
+    }
+}
+
+static void suggest(const struct planning *job)
+{
+    const struct corral_plan *plan = job->plan;
+
+    suggest_deleted(job);
+    /* The search for a deletion passes over nodes that are hidden. */
+    if ((job->options.kind == CORRAL_PLAN_UNDELETE && plan->cause != NULL &&
+         plan->cause->session == 0 &&
+         (plan->cause->flags & CORRAL_ENTRY_BY_SERVER) == 0) ||
+        count_staying(plan, CORRAL_WHY_UNREADABLE) > 0 ||
+        count_staying(plan, CORRAL_WHY_ACL_MASKED) > 0) {
+        cli_notice(job->cli, "what is hidden from you does not come back; the "
+                             "superuser sees all: " CLI_AS_OPERATOR);
+    }
+    for (size_t i = 0; i < plan->steps_count && plan->code == CORRAL_OK; i++) {
+        if (plan->steps[i].why == CORRAL_WHY_COUNTER) {
+            suggest_copy(job);
+            return;
+        }
+    }
+}
+
+/* ---- applying it --------------------------------------------------------- */
+
+static int fail_plan(const struct planning *job)
+{
+    const struct corral_plan *plan = job->plan;
+    const char *what = job->history.what;
+    int status = cli_exit_status(plan->code);
+    char *text;
+
+    if (plan->reason[0] == '\0' || plan->code == CORRAL_QUOTA_EXCEEDED) {
+        return cli_fail(job->cli, plan->code, what, job->history.path);
+    }
+    text = text_printf("%s: %s%s", what,
+                       plan->applied == 0 && status != CLI_UNREACHABLE
+                           ? "nothing was changed: "
+                           : "",
+                       plan->reason);
+    (void)cli_fail_as(job->cli, plan->code, text, NULL);
+    mem_free(text);
+    for (size_t i = 0; i < plan->steps_count && plan->applied != 0; i++) {
+        if (plan->steps[i].code != CORRAL_OK) {
+            (void)cli_fail(job->cli, plan->steps[i].code, "set-acl",
+                           plan->steps[i].path);
+        }
+    }
+    /* The library cannot quote a path for a shell. */
+    if (strstr(plan->reason, "PATH | corral import") != NULL &&
+        !job->cli->json) {
+        suggest_copy(job);
+    }
+    return status;
+}
+
+static int end_without_changes(const struct planning *job)
+{
+    const struct corral_plan *plan = job->plan;
+    int code = CORRAL_INVALID_STATE;
+
+    if (plan->steps_count == 0 && job->options.moment == CORRAL_AT_TIME &&
+        job->options.at > clock_wall_ms()) {
+        return cli_error(job->cli, CLI_USAGE,
+                         "revert: nothing was changed: --at is in the future "
+                         "(a time without a zone is local)");
+    }
+    if (plan->steps_count == 0) {
+        cli_notice(
+            job->cli, "nothing to do: it is as it was at 0x%" PRIx64 "%s",
+            (uint64_t)plan->zxid,
+            job->options.kind == CORRAL_PLAN_REVERT && job->options.depth == 0
+                ? " (-R looks below the node, too)"
+                : "");
+        return CLI_OK;
+    }
+    for (size_t i = 0; i < plan->steps_count; i++) {
+        code = plan->steps[i].why == CORRAL_WHY_CHANGED ? CORRAL_BAD_VERSION
+                                                        : code;
+    }
+    return cli_error(job->cli, cli_exit_status(code),
+                     "%s: nothing was changed: all that differs stays",
+                     job->history.what);
+}
+
+static int apply(struct planning *job)
+{
+    struct cli *cli = job->cli;
+    int code = corral_plan_apply_wait(job->history.client, job->plan);
+
+    if (job->plan->code != code) { /* it was not sent */
+        return cli_fail(cli, code, job->history.what, job->history.path);
+    }
+    if (cli->json) {
+        put_plan(job);
+    } else if (job->plan->applied != 0) {
+        (void)printf("Done in 0x%" PRIx64 ".\n", (uint64_t)job->plan->applied);
+    }
+    return code == CORRAL_OK ? CLI_OK : fail_plan(job);
+}
+
+static int show_and_apply(struct planning *job)
+{
+    const struct corral_plan *plan = job->plan;
+    struct cli *cli = job->cli;
+    bool dry = cli_has(job->args, OPTION_DRY_RUN);
+    bool at_once = cli_has(job->args, 'y') && !dry && plan->code == CORRAL_OK &&
+                   plan->changes > 0;
+    int status;
+
+    if (job->options.kind != CORRAL_PLAN_UNDO) {
+        cli_moment_notice(
+            cli, &(struct moment){job->options.moment, job->options.at},
+            plan->zxid, plan->notes);
+    }
+    if (!cli->json || !at_once) { /* JSON has the plan with its outcome */
+        put_plan(job);
+    }
+    if (!cli->json) {
+        suggest(job);
+    }
+    if (plan->code != CORRAL_OK) {
+        return fail_plan(job);
+    }
+    if (plan->changes == 0) {
+        return end_without_changes(job);
+    }
+    status = at_once || dry ? CLI_OK : cli_confirm(cli, job->history.what);
+    return status != CLI_OK || dry ? status : apply(job);
+}
+
+static int run_plan(struct cli *cli, const struct cli_args *args,
+                    const char *path, const struct corral_plan_options *options)
+{
+    struct planning job = {.cli = cli,
+                           .args = args,
+                           .history = {.what = args->name,
+                                       .path = path,
+                                       .attempt = make_plan,
+                                       .arg = &job},
+                           .options = *options};
+    int status = cli_history_ask(cli, &job.history);
+
+    if (status == CLI_OK) {
+        status = show_and_apply(&job);
+    } else if (status == CLI_UNKNOWN && options->moment == CORRAL_AT_NOW &&
+               !cli->json) {
+        cli_notice(cli, "if the node went in a gap, as by a restore, add --at "
+                        "ZXID with the last zxid before the gap");
+    }
+    corral_plan_free(job.plan);
+    cli_history_finish(&job.history);
+    return status;
+}
+
+static int run_undo(struct cli *cli, const struct cli_args *args)
+{
+    struct moment moment;
+
+    if (moment_parse(args->words[0], 0, &moment) != NULL ||
+        moment.kind != CORRAL_AT_ZXID) {
+        return cli_error_about(
+            cli, CLI_USAGE, "undo: not a zxid (0x..., as corral log shows it)",
+            args->words[0]);
+    }
+    return run_plan(cli, args, args->count > 1 ? args->words[1] : "/",
+                    &(struct corral_plan_options){.kind = CORRAL_PLAN_UNDO,
+                                                  .moment = moment.kind,
+                                                  .at = moment.at});
+}
+
+static int run_revert(struct cli *cli, const struct cli_args *args)
+{
+    bool deleted = cli_has(args, OPTION_DELETED);
+    struct moment moment;
+    int status = cli_moment_option(cli, args, CLI_OPTION_AT, &moment);
+
+    if (status != CLI_OK) {
+        return status;
+    }
+    if (moment.kind == CORRAL_AT_NOW &&
+        (!deleted || cli_has(args, CLI_OPTION_AT))) {
+        return cli_error(cli, CLI_USAGE,
+                         "revert: --at names an earlier moment, or --deleted "
+                         "finds the one before the last deletion");
+    }
+    return run_plan(
+        cli, args, args->words[0],
+        &(struct corral_plan_options){
+            .kind = deleted ? CORRAL_PLAN_UNDELETE : CORRAL_PLAN_REVERT,
+            .moment = moment.kind,
+            .at = moment.at,
+            .depth = deleted || cli_has(args, 'R') ? CORRAL_ALL_DEPTHS : 0});
+}
+
+const struct cli_command cli_revert_commands[] = {
+    {"undo", "[--yes | --dry-run] [-p] ZXID [PATH]",
+     "Takes back one transaction; what has changed since stays.", undo_options,
+     1, 2, run_undo, 0},
+    {"revert", "[--yes | --dry-run] [-p] [-R] --at TIME|ZXID | --deleted PATH",
+     "Makes a node as it was; --deleted brings back a deleted subtree.",
+     revert_options, 1, 1, run_revert, 0},
+    {0}};

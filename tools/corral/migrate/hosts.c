@@ -1,0 +1,351 @@
+/* What is done on the machines of ZooKeeper's servers: by a shell there, which
+ * --run gives, or by hand. Scripts go to the shell's stdin, so that nothing
+ * needs quotes on the way. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "tools/corral/migrate/migrate.h"
+
+#define CONNECT_MS 1000
+#define DOWN_TRIES 100 /* the machine closes a server's ports at once */
+#define ADDRESSES_MAX 8
+
+/* ---- a shell there ---- */
+
+/* Appends text with {host} and {id} replaced. */
+static void fill_in(const char *text, const struct move_host *host,
+                    struct buf *out)
+{
+    while (*text != '\0') {
+        if (strncmp(text, "{host}", 6) == 0) {
+            buf_append_text(out, host->name);
+            text += 6;
+        } else if (strncmp(text, "{id}", 4) == 0) {
+            buf_printf(out, "%" PRId64, host->id);
+            text += 4;
+        } else {
+            buf_append(out, slice_make(text++, 1));
+        }
+    }
+}
+
+/* In single quotes, for a shell. */
+static void quote(struct slice text, struct buf *out)
+{
+    buf_append_text(out, "'");
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.ptr[i] == '\'') {
+            buf_append_text(out, "'\\''");
+        } else {
+            buf_append(out, slice_make(text.ptr + i, 1));
+        }
+    }
+    buf_append_text(out, "'");
+}
+
+/* Runs a command with these pipes as stdin and stdout. */
+static int spawn(char *command, int in, int out, pid_t *pid)
+{
+    char shell[] = "sh", option[] = "-c";
+    char *const argv[] = {shell, option, command, NULL};
+    posix_spawn_file_actions_t actions;
+    posix_spawnattr_t attributes;
+    sigset_t signals, none;
+    int err;
+
+    CHECK(sigemptyset(&signals) == 0);
+    CHECK(sigaddset(&signals, SIGPIPE) == 0);
+    CHECK(posix_spawnattr_init(&attributes) == 0);
+    CHECK(posix_spawnattr_setsigdefault(&attributes, &signals) == 0);
+    /* The threads of thread_each() block signals. */
+    CHECK(sigemptyset(&none) == 0);
+    CHECK(posix_spawnattr_setsigmask(&attributes, &none) == 0);
+    CHECK(posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF |
+                                                    POSIX_SPAWN_SETSIGMASK) ==
+          0);
+    CHECK(posix_spawn_file_actions_init(&actions) == 0);
+    CHECK(posix_spawn_file_actions_adddup2(&actions, in, STDIN_FILENO) == 0);
+    CHECK(posix_spawn_file_actions_adddup2(&actions, out, STDOUT_FILENO) == 0);
+    err = posix_spawn(pid, "/bin/sh", &actions, &attributes, argv, environ);
+    CHECK(posix_spawnattr_destroy(&attributes) == 0);
+    CHECK(posix_spawn_file_actions_destroy(&actions) == 0);
+    return err;
+}
+
+static void read_all(int fd, struct buf *output)
+{
+    ssize_t got;
+
+    do {
+        uint8_t *to = buf_extend(output, 65536);
+
+        got = read(fd, to, 65536);
+        output->len -= 65536 - (got > 0 ? (size_t)got : 0);
+    } while (got > 0 || (got < 0 && errno == EINTR));
+}
+
+/* Writes the script, which a pipe takes at once. */
+static void write_script(int fd, struct slice script)
+{
+    while (script.len > 0) {
+        ssize_t put = write(fd, script.ptr, script.len);
+
+        if (put < 0 && errno != EINTR) {
+            return; /* the shell has ended: its status says so */
+        }
+        script = slice_after(script, put > 0 ? (size_t)put : 0);
+    }
+}
+
+/* False: host->why says why. */
+static bool run_shell(struct move_host *host, char *command,
+                      struct slice script, struct buf *output)
+{
+    int in[2], out[2], status = 0, err;
+    pid_t pid;
+
+    CHECK(pipe2(in, O_CLOEXEC) == 0);
+    CHECK(pipe2(out, O_CLOEXEC) == 0);
+    err = spawn(command, in[0], out[1], &pid);
+    (void)close(in[0]);
+    (void)close(out[1]);
+    if (err == 0) {
+        write_script(in[1], script);
+    }
+    (void)close(in[1]);
+    if (err == 0) {
+        read_all(out[0], output);
+        while (waitpid(pid, &status, 0) < 0 && errno == EINTR) {
+        }
+    }
+    (void)close(out[0]);
+    host->why[0] = '\0';
+    if (err != 0) {
+        (void)snprintf(host->why, sizeof(host->why), "%s", errno_text(err));
+    } else if (status != 0) {
+        (void)snprintf(
+            host->why, sizeof(host->why), "the shell ended with status %d",
+            WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
+    }
+    return host->why[0] == '\0';
+}
+
+/* No number is in its myid, so that it does not start. A missing one is not
+ * enough: images of containers write a new one. */
+static const char is_away[] = "is_away() {\n"
+                              "    id=\n"
+                              "    { read -r id <\"$D/myid\"; } 2>/dev/null\n"
+                              "    case $id in [0-9]*) return 1 ;; esac\n"
+                              "}\n";
+
+/* $D and $L: dataDir and dataLogDir, by the server's own zoo.cfg, or where the
+ * copies are. */
+static void put_directories(const struct move *move,
+                            const struct move_host *host, struct buf *script)
+{
+    struct buf path = {0};
+
+    fill_in(move->run != NULL ? move->config : move->copies, host, &path);
+    buf_append_text(script, move->run != NULL ? "C=" : "D=");
+    quote(buf_bytes(&path), script);
+    buf_append_text(script, "\n");
+    buf_finish(&path);
+    if (move->run == NULL) {
+        buf_append_text(script, "L=$D\n[ -d \"$D\" ] || exit 3\n");
+        return;
+    }
+    buf_append_text(
+        script,
+        "[ -r \"$C\" ] || { echo \"cannot read $C\" >&2; exit 3; }\n"
+        "key() {\n"
+        "    sed -n -e 's/[[:space:]]*$//' \\\n"
+        "        -e \"s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*//p\" \"$C\" |"
+        " tail -n 1\n"
+        "}\n"
+        "D=$(key dataDir) L=$(key dataLogDir)\n"
+        "L=${L:-$D}\n");
+}
+
+/* Frees body. output: NULL where it is of no use. */
+static bool run_script(const struct move *move, struct move_host *host,
+                       struct buf *body, struct buf *output)
+{
+    struct buf command = {0}, script = {0}, unread = {0};
+    bool done;
+
+    put_directories(move, host, &script);
+    buf_append_text(&script, is_away);
+    buf_append(&script, buf_bytes(body));
+    fill_in(move->run != NULL ? move->run : "sh", host, &command);
+    done = run_shell(host, buf_text(&command), buf_bytes(&script),
+                     output == NULL ? &unread : output);
+    buf_finish(&command);
+    buf_finish(&script);
+    buf_finish(&unread);
+    buf_finish(body);
+    return done;
+}
+
+/* ---- the errands ---- */
+
+static void check_host(struct move *move, size_t index)
+{
+    struct move_host *host = &move->hosts[index];
+    struct buf script = {0}, output = {0};
+
+    if (move->run != NULL) {
+        buf_append_text(&script,
+                        "[ -w \"$D\" ] || "
+                        "{ echo \"cannot write to $D\" >&2; exit 4; }\n");
+    }
+    buf_append_text(&script, "[ -d \"$L/version-2\" ] || exit 4\n"
+                             "if is_away; then echo away; fi\n");
+    host->reached = run_script(move, host, &script, &output);
+    host->away = host->reached && output.len > 0;
+    buf_finish(&output);
+}
+
+void move_look(struct move *move)
+{
+    move_at_once(move, move->hosts_count, check_host);
+}
+
+bool move_is_down(const struct move_host *host, int timeout_ms)
+{
+    struct host_name name = {.name = (char *)(uintptr_t)host->name,
+                             .port = host->election_port};
+    struct host_address addresses[ADDRESSES_MAX];
+    int error;
+    size_t count =
+        hosts_resolve(&name, AF_UNSPEC, addresses, ADDRESSES_MAX, &error);
+    bool refused = count > 0;
+
+    for (size_t i = 0; i < count && refused; i++) {
+        int fd = socket(addresses[i].addr.ss_family,
+                        SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        struct pollfd wait = {.fd = fd, .events = POLLOUT};
+        int err = 0;
+        socklen_t len = sizeof(err);
+
+        CHECK(fd >= 0);
+        if (connect(fd, (const void *)&addresses[i].addr, addresses[i].len) !=
+            0) {
+            err = errno;
+        }
+        if (err == EINPROGRESS) {
+            err = poll(&wait, 1, timeout_ms) == 1 ? 0 : ETIMEDOUT;
+            if (err == 0) {
+                CHECK(getsockopt(fd, SOL_SOCKET, SO_ERROR, &err, &len) == 0);
+            }
+        }
+        refused = err == ECONNREFUSED;
+        (void)close(fd);
+    }
+    return refused;
+}
+
+/* In a shell of its own: the operator's command can neither read the rest of
+ * the script nor end it, and what it leaves running does not hold us up. */
+static void put_command(const char *command, const struct move_host *host,
+                        struct buf *script)
+{
+    buf_append_text(script, "(\n");
+    fill_in(command, host, script);
+    buf_append_text(script, "\n) </dev/null >/dev/null\n");
+}
+
+static void stop(struct move *move, size_t index)
+{
+    struct move_host *host = &move->hosts[index];
+    struct buf script = {0};
+
+    buf_printf(&script, "echo %" PRIx32 " >\"$D/myid.attempt\" || exit 5\n",
+               move->attempt);
+    if (!host->away || !move_is_down(host, CONNECT_MS)) {
+        put_command(move->stop, host, &script);
+    }
+    buf_append_text(&script,
+                    "is_away || mv \"$D/myid\" \"$D/myid.corral\" || exit 5\n"
+                    "echo 'moved to Corral' >\"$D/myid\" || exit 5\n");
+    host->reached = run_script(move, host, &script, NULL);
+    host->away = host->reached;
+    for (int i = 0; host->reached && !host->stopped && i < DOWN_TRIES; i++) {
+        host->stopped = move_is_down(host, CONNECT_MS);
+        if (!host->stopped) {
+            (void)usleep(20000); /* it may still be ending */
+        }
+    }
+    if (host->reached && !host->stopped) {
+        (void)snprintf(host->why, sizeof(host->why),
+                       "it still listens on port %u", host->election_port);
+    }
+}
+
+void move_stop(struct move *move)
+{
+    move_at_once(move, move->hosts_count, stop);
+}
+
+static void back(struct move *move, size_t index)
+{
+    struct move_host *host = &move->hosts[index];
+    struct buf script = {0};
+
+    /* A 'finish' that began after this attempt did may be stopping it. */
+    buf_printf(
+        &script,
+        "a=\n"
+        "{ read -r a <\"$D/myid.attempt\"; } 2>/dev/null\n"
+        "if [ \"$a\" = %" PRIx32 " ]; then\n"
+        "    echo \"another 'corral migrate finish' has stopped it\" >&2\n"
+        "    exit 6\n"
+        "fi\n"
+        "rm -f \"$D/myid.attempt\"\n"
+        "[ ! -e \"$D/myid.corral\" ] || mv \"$D/myid.corral\" \"$D/myid\"\n"
+        "if is_away; then exit 5; fi\n",
+        move->attempt);
+    put_command(move->start, host, &script);
+    host->reached = run_script(move, host, &script, NULL);
+    host->away = host->away && !host->reached;
+}
+
+void move_back(struct move *move)
+{
+    move_at_once(move, move->hosts_count, back);
+}
+
+static void read_logs(struct move *move, size_t index)
+{
+    struct move_host *host = &move->hosts[index];
+    struct buf script = {0}, output = {0};
+    int err = 0;
+
+    while (err == 0 && (host->reached || host->stopped)) {
+        buf_clear(&output);
+        move_log_script(&host->log, &script);
+        host->reached = run_script(move, host, &script, &output);
+        err = host->reached ? move_log_take(&host->log, move->known,
+                                            buf_bytes(&output), host->why)
+                            : ERR_IO;
+    }
+    host->reached = err == ERR_NOT_FOUND;
+    buf_finish(&output);
+}
+
+void move_read_logs(struct move *move)
+{
+    move_at_once(move, move->hosts_count, read_logs);
+}

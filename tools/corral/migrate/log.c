@@ -1,0 +1,238 @@
+/* Reads the logs of ZooKeeper's servers piece by piece, by a script that runs
+ * on their machines and needs nothing but a shell, gzip and base64. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <zlib.h>
+
+#include "proto/apache/log.h"
+#include "base/base64.h"
+#include "base/bytes.h"
+#include "base/check.h"
+#include "base/err.h"
+#include "tools/corral/migrate/migrate.h"
+
+#define HEADER_SIZE 16 /* of a log */
+#define PIECE_FIRST ((size_t)256 * 1024)
+#define PIECE_MAX ((size_t)64 * 1024 * 1024)
+#define INFLATED_MAX ((size_t)256 * 1024 * 1024)
+/* TxnHeader: long session, int cxid, long zxid */
+#define ZXID_AT 12
+
+void move_log_script(struct move_log *log, struct buf *script)
+{
+    /* Behind the data are up to 64 MB of zeros. */
+    log->piece = log->piece == 0 ? PIECE_FIRST : log->piece;
+    if (log->file[0] != '\0') {
+        buf_printf(script,
+                   "s=$(wc -c <\"$L/version-2/%s\") || exit 4\n"
+                   "printf 'size %%s\\n' $s\n",
+                   log->file);
+    }
+    buf_printf(script,
+               "printf 'epoch %%s\\n' \"$(cat \"$D/version-2/currentEpoch\" "
+               "2>/dev/null)\"\n"
+               "for f in \"$L\"/version-2/log.*; do\n"
+               "    [ -f \"$f\" ] && printf 'log %%s\\n' \"${f##*/}\"\n"
+               "done\n"
+               "printf 'data\\n'\n");
+    if (log->file[0] != '\0') {
+        buf_printf(script,
+                   "tail -c +%" PRIu64 " \"$L/version-2/%s\" | head -c %zu | "
+                   "gzip -1 -c | base64\n",
+                   log->offset + 1, log->file, log->piece);
+    }
+    buf_printf(script, "printf 'end\\n'\n");
+}
+
+/* ---- which file ---- */
+
+#define NAME_SIZE 32
+
+/* "log." and a zxid: anything else may not come into a script. */
+static bool is_log(const char *name)
+{
+    size_t digits;
+
+    if (strncmp(name, "log.", 4) != 0) {
+        return false;
+    }
+    digits = strspn(name + 4, "0123456789abcdef");
+    return digits > 0 && digits <= 16 && name[4 + digits] == '\0';
+}
+
+static zxid_t first_zxid(const char *file)
+{
+    return strtoull(file + strlen("log."), NULL, 16);
+}
+
+/* The names are listed in no useful order. next: the first behind the current
+ * one; start: the last that begins at or before what is wanted, else the first
+ * of all. */
+static void choose(const struct move_log *log, zxid_t known, const char *name,
+                   char start[NAME_SIZE], char next[NAME_SIZE])
+{
+    zxid_t first = first_zxid(name);
+    bool fits = first <= known + 1;
+    bool has_start = start[0] != '\0';
+    bool start_fits = has_start && first_zxid(start) <= known + 1;
+
+    if (!has_start || (fits && (!start_fits || first > first_zxid(start))) ||
+        (!fits && !start_fits && first < first_zxid(start))) {
+        (void)snprintf(start, NAME_SIZE, "%.31s", name);
+    }
+    if (log->file[0] != '\0' && first > first_zxid(log->file) &&
+        (next[0] == '\0' || first < first_zxid(next))) {
+        (void)snprintf(next, NAME_SIZE, "%.31s", name);
+    }
+}
+
+/* ---- what is in it ---- */
+
+static int inflate_all(struct slice packed, struct buf *bytes)
+{
+    z_stream stream = {.next_in = (Bytef *)(uintptr_t)packed.ptr,
+                       .avail_in = (uInt)packed.len};
+    int result = Z_OK;
+
+    CHECK(inflateInit2(&stream, 15 + 16) == Z_OK); /* with gzip's header */
+    while (result == Z_OK && bytes->len < INFLATED_MAX) {
+        stream.next_out = buf_extend(bytes, 65536);
+        stream.avail_out = 65536;
+        result = inflate(&stream, Z_NO_FLUSH);
+        bytes->len -= stream.avail_out;
+    }
+    (void)inflateEnd(&stream);
+    return result == Z_STREAM_END ? 0 : ERR_MALFORMED;
+}
+
+static void keep(struct move_log *log, zxid_t known, struct slice txn)
+{
+    zxid_t zxid = txn.len < ZXID_AT + 8 ? 0 : bytes_load64(txn.ptr + ZXID_AT);
+
+    if (zxid > log->last) {
+        log->last = zxid;
+    }
+    if (zxid > known) {
+        bytes_store32(buf_extend(&log->txns, 4), (uint32_t)txn.len);
+        buf_append(&log->txns, txn);
+    }
+}
+
+/* more: the piece ended before the data did. A server that runs writes on, and
+ * is not chased. */
+static int read_piece(struct move_log *log, zxid_t known, struct slice bytes,
+                      bool *more, char why[256])
+{
+    static const uint8_t header[HEADER_SIZE] = {'Z', 'K', 'L', 'G', 0, 0, 0, 2};
+    size_t before = log->offset > 0 ? HEADER_SIZE : 0;
+    struct apache_log *reader = apache_log_create();
+    struct apache_log_record record;
+    struct apache_error error;
+    uint64_t end = 0;
+    bool torn;
+    int err;
+
+    /* As if the file began here. */
+    apache_log_feed(reader, slice_make(header, before));
+    apache_log_feed(reader, bytes);
+    apache_log_feed_end(reader);
+    while ((err = apache_log_next(reader, &record, &error)) == 0) {
+        keep(log, known, record.bytes);
+    }
+    if (err == ERR_NOT_FOUND) {
+        torn = apache_log_ended(reader, &end) == APACHE_LOG_TORN;
+        end = end > before ? end - before : 0;
+        *more = bytes.len == log->piece && (torn || end == bytes.len) &&
+                (end > 0 || log->piece < PIECE_MAX);
+        log->offset += end;
+        err = 0;
+    } else {
+        (void)snprintf(why, 256, "%s: %s", log->file, error.text);
+    }
+    apache_log_destroy(reader);
+    return err;
+}
+
+/* A disk that fails looks like the end of the file, and a server of ZooKeeper's
+ * that joins another leader may cut it. */
+static bool is_whole(const struct move_log *log, size_t got)
+{
+    return log->offset <= log->size &&
+           (got >= log->piece || got >= log->size - log->offset);
+}
+
+static int take_data(struct move_log *log, zxid_t known, struct slice text,
+                     bool *more, char why[256])
+{
+    struct buf packed = {0}, bytes = {0};
+    int err = ERR_MALFORMED;
+
+    if (base64_decode(&packed, text) &&
+        inflate_all(buf_bytes(&packed), &bytes) == 0 &&
+        is_whole(log, bytes.len)) {
+        err = read_piece(log, known, buf_bytes(&bytes), more, why);
+    } else {
+        (void)snprintf(why, 256, "its log did not come whole");
+    }
+    buf_finish(&packed);
+    buf_finish(&bytes);
+    return err;
+}
+
+/* A line without its end; false: there is no more. */
+static bool next_line(struct slice *text, struct slice *line)
+{
+    const uint8_t *end =
+        text->len == 0 ? NULL : memchr(text->ptr, '\n', text->len);
+
+    if (end == NULL) {
+        return false;
+    }
+    *line = slice_make(text->ptr, (size_t)(end - text->ptr));
+    *text = slice_after(*text, line->len + 1);
+    return true;
+}
+
+int move_log_take(struct move_log *log, zxid_t known, struct slice printed,
+                  char why[256])
+{
+    char start[NAME_SIZE] = "", next[NAME_SIZE] = "", word[64];
+    struct slice line;
+    bool more = false;
+    int err = 0;
+
+    while (next_line(&printed, &line) && !slice_equal_text(line, "data")) {
+        (void)snprintf(word, sizeof(word), "%.*s", (int)line.len,
+                       (const char *)line.ptr);
+        if (strncmp(word, "epoch ", 6) == 0) {
+            log->epoch = (uint32_t)strtoul(word + 6, NULL, 10);
+        } else if (strncmp(word, "size ", 5) == 0) {
+            log->size = strtoull(word + 5, NULL, 10);
+        } else if (strncmp(word, "log ", 4) == 0 && is_log(word + 4)) {
+            choose(log, known, word + 4, start, next);
+        }
+    }
+    if (printed.len < 4 ||
+        memcmp(printed.ptr + printed.len - 4, "end\n", 4) != 0) {
+        (void)snprintf(why, 256, "its logs did not come whole");
+        return ERR_MALFORMED;
+    }
+    printed.len -= 4;
+    if (log->file[0] != '\0') {
+        err = take_data(log, known, printed, &more, why);
+    }
+    if (err != 0 || more) {
+        log->piece = log->piece * 4 < PIECE_MAX ? log->piece * 4 : PIECE_MAX;
+        return err;
+    }
+    log->piece = 0;
+    if (log->file[0] == '\0' ? start[0] == '\0' : next[0] == '\0') {
+        return ERR_NOT_FOUND;
+    }
+    (void)snprintf(log->file, sizeof(log->file), "%s",
+                   log->file[0] == '\0' ? start : next);
+    log->offset = 0;
+    return 0;
+}

@@ -1,0 +1,127 @@
+/* What 'corral migrate status' prints. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/corral/migrate/migrate.h"
+#include "tools/corral/output.h"
+
+static void put_server(const struct move *move,
+                       const struct move_server *server)
+{
+    char zxid[32] = "-", checked[32] = "-", line[1024];
+    bool bad = !server->answered || server->differs ||
+               strcmp(server->stage, "looking") == 0 ||
+               strcmp(server->stage, "other") == 0;
+
+    if (server->answered) {
+        (void)snprintf(zxid, sizeof(zxid), "0x%" PRIx64, server->zxid);
+    }
+    if (server->differs) {
+        (void)snprintf(checked, sizeof(checked), "DIFFERS");
+    } else if (server->zxid_checked != 0) {
+        (void)snprintf(checked, sizeof(checked), "0x%" PRIx64,
+                       server->zxid_checked);
+    }
+    (void)snprintf(
+        line, sizeof(line), "%-24s %-10s %-14s %-14s %s%s", server->address,
+        server->answered ? server->stage : "-", zxid, checked,
+        !server->answered   ? server->why
+        : server->reason[0] ? server->reason
+        : server->source[0] ? "from "
+                            : "",
+        server->answered && server->reason[0] == '\0' ? server->source : "");
+    cli_line(move->cli, bad ? CLI_RED : CLI_PLAIN, line);
+}
+
+static void put_json(const struct move *move)
+{
+    struct json json = cli_json_begin(NULL, NULL);
+
+    json_open(&json, "servers", '[');
+    for (size_t i = 0; i < move->servers_count; i++) {
+        const struct move_server *server = &move->servers[i];
+
+        json_open(&json, NULL, '{');
+        json_text(&json, "server", server->address);
+        json_text(&json, "stage", server->stage);
+        json_hex(&json, "zxid", (int64_t)server->zxid);
+        json_hex(&json, "checked", (int64_t)server->zxid_checked);
+        json_bool(&json, "differs", server->differs);
+        json_text(&json, "reason",
+                  server->answered ? server->reason : server->why);
+        json_close(&json, '}');
+    }
+    json_close(&json, ']');
+    cli_put_json(&json);
+}
+
+static void put_table(const struct move *move)
+{
+    move_say(move, CLI_DIM, "%-24s %-10s %-14s %-14s %s", "SERVER", "STAGE",
+             "ZXID", "CHECKED", "ZOOKEEPER");
+    for (size_t i = 0; i < move->servers_count; i++) {
+        put_server(move, &move->servers[i]);
+    }
+}
+
+static size_t count_stage(const struct move *move, const char *stage)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < move->servers_count; i++) {
+        const struct move_server *server = &move->servers[i];
+
+        count += server->answered && strcmp(server->stage, stage) == 0 ? 1 : 0;
+    }
+    return count;
+}
+
+static bool is_following(const struct move_server *server, uint64_t wanted)
+{
+    (void)wanted;
+    return strcmp(server->stage, "following") == 0;
+}
+
+int move_show(struct move *move)
+{
+    const struct move_server *joined = move_find_joined(move);
+
+    if (move->cli->json) {
+        put_json(move);
+    } else {
+        put_table(move);
+    }
+    if (move_has_taken_over(move)) {
+        move_say(
+            move, CLI_PLAIN, "%s",
+            count_stage(move, "moved") == move->servers_count
+                ? "They have taken ZooKeeper's place. Next: take the lines "
+                  "migrateFrom out of their zoo.cfg."
+                : "Some have taken ZooKeeper's place. Next: 'corral migrate "
+                  "finish' for the others.");
+        return CLI_OK;
+    }
+    if (joined != NULL) {
+        move_say(
+            move, CLI_PLAIN,
+            "%s was told to take over, but no majority is known to have done "
+            "so. Next: 'corral migrate finish' goes on, or 'corral migrate "
+            "abort' leaves the service to ZooKeeper.",
+            joined->address);
+        return CLI_FAILED;
+    }
+    if (move_is_quorum(move, move_count(move, false, is_following, 0))) {
+        move_say(
+            move, CLI_PLAIN,
+            "They follow ZooKeeper's ensemble, which has all clients. Next: "
+            "'corral migrate finish'. To go back: stop them; ZooKeeper notices "
+            "nothing.");
+        return CLI_OK;
+    }
+    move_say(
+        move, CLI_PLAIN,
+        "Not enough of them follow ZooKeeper's ensemble yet: their logs say "
+        "more.");
+    return CLI_FAILED;
+}

@@ -1,0 +1,431 @@
+/* find and du: which nodes there are, and what takes the room. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/map.h"
+#include "base/mem.h"
+#include "client-lib/admin/found.h"
+#include "client-lib/admin/session_list.h"
+#include "proto/path.h"
+#include "tools/corral/output.h"
+#include "tools/corral/nodes/search.h"
+#include "tools/corral/text.h"
+
+enum {
+    SHOWN = 20, /* of du, without -n */
+    OPTION_NAME = CLI_OPTION_LAST,
+    OPTION_TEXT,
+    OPTION_KIND,
+    OPTION_OWNER,
+    OPTION_LARGER,
+    OPTION_SMALLER,
+    OPTION_CHILDREN,
+    OPTION_OLDER,
+    OPTION_NEWER,
+    OPTION_CHANGED_WITHIN,
+    OPTION_UNCHANGED,
+    OPTION_NODES
+};
+
+#define CONDITIONS                                                             \
+    {OPTION_NAME, "name", "GLOB"}, {OPTION_TEXT, "text", "TEXT"},              \
+        {OPTION_KIND, "kind", "KIND,..."}, {OPTION_OWNER, "owner", "SESSION"}, \
+        {OPTION_LARGER, "larger", "SIZE"},                                     \
+        {OPTION_SMALLER, "smaller", "SIZE"},                                   \
+        {OPTION_CHILDREN, "children", "N"}, {OPTION_OLDER, "older", "TIME"},   \
+        {OPTION_NEWER, "newer", "TIME"},                                       \
+        {OPTION_CHANGED_WITHIN, "changed-within", "TIME"},                     \
+    {                                                                          \
+        OPTION_UNCHANGED, "unchanged", "TIME"                                  \
+    }
+
+static const struct cli_option find_options[] = {CONDITIONS,
+                                                 {'l', "long", NULL},
+                                                 {'0', "null", NULL},
+                                                 {'n', "lines", "N"},
+                                                 {0}};
+static const struct cli_option du_options[] = {CONDITIONS,
+                                               {'d', "depth", "N"},
+                                               {'n', "lines", "N"},
+                                               {OPTION_NODES, "nodes", NULL},
+                                               {0}};
+
+/* ---- conditions ---------------------------------------------------------- */
+
+static int size_option(struct cli *cli, const struct cli_args *args, int id,
+                       int64_t *bytes)
+{
+    const char *text = cli_value(args, id);
+
+    if (text == NULL || cli_parse_size(text, bytes)) {
+        return CLI_OK;
+    }
+    return cli_error_about(cli, CLI_USAGE, "not a size (1000, 100k, 1M)", text);
+}
+
+/* Sets *when to the time that is so long ago. */
+static int ago_option(struct cli *cli, const struct cli_args *args, int id,
+                      int64_t *when)
+{
+    const char *text = cli_value(args, id);
+    int64_t ms;
+
+    if (text == NULL) {
+        return CLI_OK;
+    }
+    if (!cli_parse_time(text, INT64_MAX / 2, &ms)) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "not a time (10s, 500ms, 5m, 2h, 1d)", text);
+    }
+    *when = clock_wall_ms() - ms;
+    return CLI_OK;
+}
+
+static int text_options(struct cli *cli, const struct cli_args *args,
+                        struct zk_find_request *request)
+{
+    const char *kind = cli_value(args, OPTION_KIND);
+    const char *owner = cli_value(args, OPTION_OWNER);
+    const char *name, *text = NULL;
+    int status = cli_text_option(cli, args, OPTION_NAME, &name);
+
+    if (status == CLI_OK) {
+        status = cli_text_option(cli, args, OPTION_TEXT, &text);
+    }
+    if (status != CLI_OK) {
+        return status;
+    }
+    if (kind != NULL && !found_kinds_parse(kind, &request->kinds)) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "not a kind (persistent, ephemeral, container, "
+                               "ttl, sequential)",
+                               kind);
+    }
+    if (owner != NULL && !session_id_parse(owner, &request->owner)) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "not a session's id (hexadecimal)", owner);
+    }
+    request->name = slice_from_text(name == NULL ? "" : name);
+    request->text = slice_from_text(text == NULL ? "" : text);
+    if (request->name.len > FIND_PATTERN_MAX) {
+        return cli_error(cli, CLI_USAGE, "the pattern is too long");
+    }
+    return CLI_OK;
+}
+
+static int read_conditions(struct cli *cli, const struct cli_args *args,
+                           struct zk_find_request *request)
+{
+    const struct {
+        int id;
+        int64_t *value;
+        int (*read)(struct cli *cli, const struct cli_args *args, int id,
+                    int64_t *value);
+    } options[] = {
+        {OPTION_LARGER, &request->size_min, size_option},
+        {OPTION_SMALLER, &request->size_max, size_option},
+        {OPTION_OLDER, &request->created_to, ago_option},
+        {OPTION_NEWER, &request->created_from, ago_option},
+        {OPTION_UNCHANGED, &request->changed_to, ago_option},
+        {OPTION_CHANGED_WITHIN, &request->changed_from, ago_option},
+    };
+    int status = text_options(cli, args, request);
+
+    for (size_t i = 0;
+         status == CLI_OK && i < sizeof(options) / sizeof(*options); i++) {
+        status = options[i].read(cli, args, options[i].id, options[i].value);
+    }
+    if (status == CLI_OK) {
+        status = cli_int_option(cli, args, OPTION_CHILDREN, 0,
+                                &request->children_min);
+    }
+    return status;
+}
+
+/* ---- find ---------------------------------------------------------------- */
+
+enum style { STYLE_PATHS, STYLE_LONG, STYLE_NULL };
+
+static void put_long(const struct cli_found *found)
+{
+    const struct corral_stat *stat = found->stat;
+    char size[16], changed[40], owner[24] = "-";
+
+    if (stat == NULL) {
+        (void)printf("%7s %8s %-10s %-20s %-18s ", "-", "-", "-", "-", "-");
+        return;
+    }
+    cli_size_format(stat->data_length, size);
+    cli_time_format(stat->mtime, changed);
+    changed[strcspn(changed, ".Z")] = '\0';
+    if (stat->ephemeral_owner != 0) {
+        (void)snprintf(owner, sizeof(owner), "0x%" PRIx64,
+                       (uint64_t)stat->ephemeral_owner);
+    }
+    cli_end_data();
+    (void)printf("%7s %8" PRId32 " %-10s %-19sZ %-18s ", size,
+                 stat->children_count, found_kind_text(found->kind), changed,
+                 owner);
+}
+
+static void put_found(struct cli_search *search, const struct cli_found *found)
+{
+    const struct cli *cli = search->cli;
+    const enum style *style = search->arg;
+
+    if (cli->json) {
+        struct json json = cli_json_begin("path", found->path);
+
+        found_json(&json, found->kind, found->stat);
+        cli_put_json(&json);
+        return;
+    }
+    if (*style == STYLE_NULL) {
+        (void)fwrite(found->path, 1, strlen(found->path) + 1, stdout);
+        return;
+    }
+    if (*style == STYLE_LONG) {
+        put_long(found);
+    }
+    cli_line(cli, CLI_PLAIN, found->path);
+}
+
+static int run_find(struct cli *cli, const struct cli_args *args)
+{
+    enum style style = cli_has(args, '0')   ? STYLE_NULL
+                       : cli_has(args, 'l') ? STYLE_LONG
+                                            : STYLE_PATHS;
+    struct cli_search search = {.cli = cli,
+                                .what = "find",
+                                .path = args->count > 0 ? args->words[0] : "/",
+                                .take = put_found,
+                                .arg = &style,
+                                .limit = -1};
+    int status;
+
+    find_request_init(&search.request, (struct slice){0});
+    status = read_conditions(cli, args, &search.request);
+    if (status == CLI_OK) {
+        status = cli_int_option(cli, args, 'n', 1, &search.limit);
+    }
+    if (status != CLI_OK || cli_client(cli, &status) == NULL) {
+        return status;
+    }
+    if (style == STYLE_LONG && !cli->json) {
+        (void)printf("%7s %8s %-10s %-20s %-18s %s\n", "SIZE", "CHILDREN",
+                     "KIND", "CHANGED", "OWNER", "PATH");
+    }
+    status = cli_search_run(&search);
+    if (status == CLI_OK) {
+        cli_search_note_unreadable(&search);
+        if (search.taken == 0) {
+            cli_notice(cli, "find: none of %" PRId64 " nodes", search.visited);
+        }
+    }
+    return status;
+}
+
+/* ---- du ------------------------------------------------------------------ */
+
+/* A subtree, or with --nodes a node. */
+struct sum {
+    struct map_link link;
+    struct found_sums size;
+    int32_t children;
+    char path[];
+};
+
+struct du {
+    struct map by_path;
+    struct sum **items; /* in the end sorted */
+    size_t count, capacity;
+    int64_t depth;
+    int64_t shown; /* 0: all */
+};
+
+static int64_t memory_of(const struct sum *sum)
+{
+    return found_memory(&sum->size);
+}
+
+static int compare_sums(const void *a, const void *b)
+{
+    const struct sum *x = *(const struct sum *const *)a;
+    const struct sum *y = *(const struct sum *const *)b;
+
+    if (memory_of(x) != memory_of(y)) {
+        return memory_of(x) < memory_of(y) ? 1 : -1;
+    }
+    return path_text_compare(x->path, y->path);
+}
+
+static struct sum *add_sum(struct du *du, struct slice path)
+{
+    struct sum *sum = mem_zalloc(sizeof(*sum) + path.len + 1);
+
+    memcpy(sum->path, path.ptr, path.len);
+    du->items =
+        mem_grow(du->items, &du->capacity, du->count + 1, sizeof(struct sum *));
+    du->items[du->count++] = sum;
+    return sum;
+}
+
+/* Adds what was found to its subtree and to those above, down to the depth. */
+static void take_sums(struct cli_search *search, const struct cli_found *found)
+{
+    struct du *du = search->arg;
+    size_t end = strcmp(search->path, "/") == 0 ? 0 : strlen(search->path);
+
+    for (int64_t depth = 0; depth <= du->depth; depth++) {
+        struct slice path =
+            end == 0 ? SLICE_LITERAL("/") : slice_make(found->path, end);
+        struct map_link *link = map_find_bytes(&du->by_path, path);
+        struct sum *sum = MAP_ENTRY(link, struct sum, link);
+
+        if (link == NULL) {
+            sum = add_sum(du, path);
+            map_add_bytes(&du->by_path, &sum->link,
+                          slice_make(sum->path, path.len));
+        }
+        found_sums_add(&sum->size, found->size);
+        if (found->path[end] == '\0' || found->path[end + 1] == '\0') {
+            break;
+        }
+        end += 1 + strcspn(found->path + end + 1, "/");
+    }
+}
+
+/* Keeps the largest nodes: when there are twice as many as wanted, half of them
+ * go, and the server is asked for larger ones only. */
+static void take_largest(struct cli_search *search,
+                         const struct cli_found *found)
+{
+    struct du *du = search->arg;
+    struct sum *sum = add_sum(du, slice_from_text(found->path));
+
+    sum->size.nodes = 1;
+    sum->size.bytes = found->size.bytes;
+    sum->children = found->stat == NULL ? 0 : found->stat->children_count;
+    if (du->shown == 0 || du->count < 2 * (size_t)du->shown) {
+        return;
+    }
+    qsort(du->items, du->count, sizeof(struct sum *), compare_sums);
+    while (du->count > (size_t)du->shown) {
+        mem_free(du->items[--du->count]);
+    }
+    search->request.size_min = du->items[du->count - 1]->size.bytes;
+}
+
+static void put_sum(const struct cli *cli, const struct sum *sum, bool nodes)
+{
+    char memory[16], data[16];
+
+    if (cli->json) {
+        struct json json = cli_json_begin("path", sum->path);
+
+        if (nodes) {
+            json_int(&json, "data_bytes", sum->size.bytes);
+            json_int(&json, "children", sum->children);
+        } else {
+            found_json_sums(&json, &sum->size);
+        }
+        cli_put_json(&json);
+        return;
+    }
+    cli_size_format(sum->size.bytes, data);
+    cli_size_format(memory_of(sum), memory);
+    if (nodes) {
+        (void)printf("%7s %10" PRId32 "  ", data, sum->children);
+    } else {
+        (void)printf("%7s %10" PRId64 " %7s  ", memory, sum->size.nodes, data);
+    }
+    cli_line(cli, CLI_PLAIN, sum->path);
+}
+
+static void put_sums(const struct cli *cli, const struct cli_search *search,
+                     bool nodes)
+{
+    const struct du *du = search->arg;
+    size_t count =
+        du->shown == 0 ? du->count : min_size(du->count, (size_t)du->shown);
+    struct buf word = {0};
+
+    if (!cli->json) {
+        cli_end_data();
+        (void)printf(nodes ? "%7s %10s  %s\n" : "%7s %10s %7s  %s\n",
+                     nodes ? "DATA" : "MEMORY", nodes ? "CHILDREN" : "NODES",
+                     nodes ? "PATH" : "DATA", "PATH");
+    }
+    for (size_t i = 0; i < count; i++) {
+        put_sum(cli, du->items[i], nodes);
+    }
+    if (cli->json || nodes) {
+        return;
+    }
+    if (count < du->count) {
+        cli_notice(cli, "du: %zu smaller ones are not shown (-n 0: all)",
+                   du->count - count);
+    }
+    /* The first one is path itself. */
+    if (du->count > 1 && du->items[1]->size.nodes > 1) {
+        cli_word_quote(&word, du->items[1]->path);
+        cli_notice(cli, "du: to look into the largest: %sdu %s",
+                   cli->shell ? "" : "corral ", buf_text(&word));
+        buf_finish(&word);
+    }
+}
+
+static int run_du(struct cli *cli, const struct cli_args *args)
+{
+    bool nodes = cli_has(args, OPTION_NODES);
+    struct du du = {.depth = 1, .shown = cli->json ? 0 : SHOWN};
+    struct cli_search search = {.cli = cli,
+                                .what = "du",
+                                .path = args->count > 0 ? args->words[0] : "/",
+                                .take = nodes ? take_largest : take_sums,
+                                .arg = &du,
+                                .limit = -1};
+    int status;
+
+    find_request_init(&search.request, (struct slice){0});
+    status = read_conditions(cli, args, &search.request);
+    if (status == CLI_OK) {
+        status = cli_int_option(cli, args, 'd', 0, &du.depth);
+    }
+    if (status == CLI_OK) {
+        status = cli_int_option(cli, args, 'n', 0, &du.shown);
+    }
+    if (status != CLI_OK || cli_client(cli, &status) == NULL) {
+        return status;
+    }
+    search.request.depth = nodes ? -1 : (int32_t)du.depth;
+    search.request.kinds |= nodes ? 0 : ZK_FIND_NAME_BYTES;
+    map_init(&du.by_path, 0);
+    status = cli_search_run(&search);
+    /* Without NO_AUTH these are not the sums of everything. */
+    if (du.count > 0 && (status == CLI_OK || status == CLI_NO_AUTH)) {
+        qsort(du.items, du.count, sizeof(struct sum *), compare_sums);
+        put_sums(cli, &search, nodes);
+    }
+    if (status == CLI_OK) {
+        cli_search_note_unreadable(&search);
+    }
+    for (size_t i = 0; i < du.count; i++) {
+        mem_free(du.items[i]);
+    }
+    mem_free(du.items);
+    map_finish(&du.by_path);
+    return status;
+}
+
+const struct cli_command cli_find_commands[] = {
+    {"find", "[-l | -0] [-n N] [CONDITION...] [PATH]",
+     "Finds nodes by name, data, kind, owner, size and age.", find_options, 0,
+     1, run_find, 0},
+    {"du", "[-d DEPTH] [-n N] [--nodes] [CONDITION...] [PATH]",
+     "Shows what takes the room: subtrees, or with --nodes the largest nodes.",
+     du_options, 0, 1, run_du, 0},
+    {0}};

@@ -1,0 +1,303 @@
+/* multi: operations from a file, one a line, all or nothing. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/mem.h"
+#include "proto/client.h"
+#include "tools/corral/nodes/multi.h"
+#include "tools/corral/output.h"
+
+/* ---- reading ------------------------------------------------------------- */
+
+static const struct cli_option create_options[] = {
+    {'e', "ephemeral", NULL}, {'s', "sequential", NULL},
+    {'c', "container", NULL}, {'t', "ttl", "TIME"},
+    CLI_DATA_OPTIONS,         {0}};
+static const struct cli_option set_options[] = {
+    {'v', "version", "VERSION"}, CLI_DATA_OPTIONS, {0}};
+static const struct cli_option version_options[] = {{'v', "version", "VERSION"},
+                                                    {0}};
+
+static const struct multi_verb {
+    struct cli_command command;
+    enum corral_op_type type;
+} verbs[] = {
+    {{"create", "[-e | -c | -t TIME] [-s] PATH [DATA [ACL]]", "",
+      create_options, 1, 3, NULL, 0},
+     CORRAL_OP_CREATE},
+    {{"set", "[-v VERSION] PATH DATA", "", set_options, 1, 2, NULL, 0},
+     CORRAL_OP_SET},
+    {{"delete", "[-v VERSION] PATH", "", version_options, 1, 1, NULL, 0},
+     CORRAL_OP_DELETE},
+    {{"check", "[-v VERSION] PATH", "", version_options, 1, 1, NULL, 0},
+     CORRAL_OP_CHECK},
+    {{"get", "PATH", "", NULL, 1, 1, NULL, 0}, CORRAL_OP_GET},
+    {{"ls", "PATH", "", NULL, 1, 1, NULL, 0}, CORRAL_OP_CHILDREN},
+};
+
+static const struct multi_verb *find_verb(const char *name)
+{
+    for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++) {
+        if (strcasecmp(verbs[i].command.name, name) == 0) {
+            return &verbs[i];
+        }
+    }
+    return NULL;
+}
+
+static int read_create(struct cli *cli, const struct cli_args *args,
+                       struct multi_line *line, struct corral_op *op)
+{
+    int status = cli_create_kind(cli, args, &op->create);
+
+    if (status != CLI_OK || args->count < 3) {
+        return status;
+    }
+    op->create.acl = &line->acl.list;
+    return cli_read_acl(cli, args->words[2], &line->acl);
+}
+
+static int read_op(struct cli *cli, const struct multi_verb *verb,
+                   struct multi_line *line, struct corral_op *op)
+{
+    struct cli_args args;
+    int64_t version = -1;
+    int status = cli_args_parse(cli, &verb->command, line->words.items + 1,
+                                line->words.count - 1, &args);
+
+    if (status != CLI_OK) {
+        return CLI_USAGE;
+    }
+    status = cli_int_option(cli, &args, 'v', -1, &version);
+    if (status == CLI_OK && verb->type == CORRAL_OP_CREATE) {
+        status = read_create(cli, &args, line, op);
+    }
+    if (status == CLI_OK && verb->type == CORRAL_OP_SET && args.count < 2 &&
+        !cli_has(&args, 'f')) {
+        status = cli_error(cli, CLI_USAGE, "set: data are wanted");
+    }
+    if (status == CLI_OK) {
+        status = cli_read_data(
+            cli, &args, args.count > 1 ? args.words[1] : NULL, &line->data);
+    }
+    op->type = verb->type;
+    op->path = args.words[0];
+    op->data = line->data.data;
+    op->len = line->data.len;
+    op->version = (int32_t)version;
+    return status;
+}
+
+static int read_line(struct cli *cli, const char *text, struct multi *multi)
+{
+    struct multi_line *line = MEM_NEW(struct multi_line);
+    struct corral_op op = {0};
+    const struct multi_verb *verb;
+    const char *reason;
+    int status;
+
+    if (cli_words_split(text, &line->words, &reason) != 0) {
+        mem_free(line);
+        return cli_error(cli, CLI_USAGE, "%s", reason);
+    }
+    if (line->words.count == 0) { /* an empty line or a comment */
+        cli_words_finish(&line->words);
+        mem_free(line);
+        return CLI_OK;
+    }
+    line->next = multi->lines;
+    multi->lines = line;
+    verb = find_verb(line->words.items[0]);
+    if (verb == NULL) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "not create, set, delete, check, get or ls",
+                               line->words.items[0]);
+    }
+    status = read_op(cli, verb, line, &op);
+    if (status == CLI_OK) {
+        bool reads = op.type == CORRAL_OP_GET || op.type == CORRAL_OP_CHILDREN;
+
+        if (multi->count > 0 && reads != multi->reads) {
+            return cli_error(cli, CLI_USAGE,
+                             "reads and writes not in one multi");
+        }
+        multi->reads = reads;
+        multi->ops = mem_grow(multi->ops, &multi->capacity, multi->count + 1,
+                              sizeof(*multi->ops));
+        multi->ops[multi->count++] = op;
+    }
+    return status;
+}
+
+void multi_finish(struct multi *multi)
+{
+    struct multi_line *line;
+
+    while ((line = multi->lines) != NULL) {
+        multi->lines = line->next;
+        cli_words_finish(&line->words);
+        cli_acl_finish(&line->acl);
+        mem_free(line->data.memory);
+        mem_free(line);
+    }
+    mem_free(multi->ops);
+    *multi = (struct multi){0};
+}
+
+int multi_read(struct cli *cli, char *text, struct multi *multi)
+{
+    char *rest = text;
+    char *line;
+    int number = 0;
+
+    *multi = (struct multi){0};
+    while ((line = strsep(&rest, "\n")) != NULL) {
+        int status;
+
+        number++;
+        status = read_line(cli, line, multi);
+        if (status != CLI_OK) {
+            multi_finish(multi);
+            return cli_error(cli, CLI_USAGE, "multi: line %d: nothing was done",
+                             number);
+        }
+    }
+    return CLI_OK;
+}
+
+/* ---- doing --------------------------------------------------------------- */
+
+static void put_part(struct cli *cli, const struct corral_op *op,
+                     const struct corral_result *part)
+{
+    static const char *const names[] = {"create", "delete", "set",
+                                        "check",  "get",    "ls"};
+    const char *path = part->path == NULL ? op->path : part->path;
+
+    if (cli->json) {
+        struct json json = cli_json_begin("op", names[op->type]);
+
+        json_bytes(&json, "path", slice_from_text(path));
+        json_int(&json, "code", part->code);
+        if (op->type == CORRAL_OP_GET && part->code == CORRAL_OK) {
+            json_bytes(&json, "data", slice_make(part->data, part->data_len));
+        }
+        if (op->type == CORRAL_OP_CHILDREN && part->code == CORRAL_OK) {
+            json_open(&json, "children", '[');
+            for (size_t i = 0; i < part->names_count; i++) {
+                cli_json_name(&json, NULL, part->names[i]);
+            }
+            json_close(&json, ']');
+        }
+        if (part->stat != NULL) {
+            json_stat(&json, part->stat);
+        }
+        cli_put_json(&json);
+        return;
+    }
+    cli_put(cli, CLI_PLAIN, names[op->type]);
+    (void)putchar(' ');
+    cli_put_name(cli, path);
+    if (part->code != CORRAL_OK) {
+        (void)fputs(": ", stdout);
+        cli_put(cli, CLI_RED, corral_code_text(part->code));
+    } else if (op->type == CORRAL_OP_GET) {
+        (void)putchar(' ');
+        cli_put_bytes(slice_make(part->data, part->data_len));
+    }
+    for (size_t i = 0; i < part->names_count; i++) {
+        (void)putchar(' ');
+        cli_put_name(cli, part->names[i]);
+    }
+    (void)putchar('\n');
+}
+
+/* Reports which operation failed. */
+static int put_failure(struct cli *cli, const struct multi *multi,
+                       const struct corral_result *result, int code)
+{
+    size_t count = result == NULL ? 0 : result->parts_count;
+
+    for (size_t i = 0; i < count && i < multi->count; i++) {
+        int part = result->parts[i].code;
+
+        if (part != CORRAL_OK && part != CORRAL_RUNTIME_INCONSISTENCY) {
+            int status = cli_fail(cli, part, "multi", multi->ops[i].path);
+
+            (void)cli_notice(cli, "operation %zu of %zu; nothing was done",
+                             i + 1, multi->count);
+            return status;
+        }
+    }
+    if (code == CORRAL_MARSHALLING_ERROR && multi->count > ZK_MULTI_PARTS_MAX) {
+        return cli_error(cli, CLI_USAGE,
+                         "multi: too many operations: %zu, at most %d",
+                         multi->count, ZK_MULTI_PARTS_MAX);
+    }
+    return cli_fail(cli, code, "multi", NULL);
+}
+
+static int do_multi(struct cli *cli, const struct multi *multi)
+{
+    const struct corral_result *answer;
+    int status, code;
+    struct corral *client = cli_client(cli, &status);
+
+    if (client == NULL) {
+        return status;
+    }
+    code = corral_multi_wait(client, multi->ops, multi->count, cli_answer(cli));
+    answer = cli->answer;
+    if (code != CORRAL_OK) {
+        return put_failure(cli, multi, answer, code);
+    }
+    for (size_t i = 0; i < answer->parts_count && i < multi->count; i++) {
+        put_part(cli, &multi->ops[i], &answer->parts[i]);
+        if (multi->reads && status == CLI_OK) {
+            status = cli_exit_status(answer->parts[i].code);
+        }
+    }
+    return status;
+}
+
+static int run_multi(struct cli *cli, const struct cli_args *args)
+{
+    const char *name = args->count > 0 ? args->words[0] : "-";
+    struct multi multi;
+    char *text;
+    int status;
+
+    if (cli->shell && strcmp(name, "-") == 0) {
+        return cli_error(cli, CLI_USAGE, "multi: a file is wanted");
+    }
+    status = cli_read_text(cli, name, &text);
+    if (status != CLI_OK) {
+        return status;
+    }
+    status = multi_read(cli, text, &multi);
+    mem_free(text);
+    if (status != CLI_OK) {
+        return status;
+    }
+    if (multi.count > 0) {
+        status = do_multi(cli, &multi);
+    } else {
+        cli_notice(cli, "multi: nothing to do");
+    }
+    multi_finish(&multi);
+    return status;
+}
+
+const struct cli_command cli_multi_commands[] = {
+    {"multi",
+     "[FILE]\n"
+     "       lines: create [-e|-c|-t TIME] [-s] PATH [DATA [ACL]]\n"
+     "              set [-v VERSION] PATH DATA\n"
+     "              delete [-v VERSION] PATH\n"
+     "              check [-v VERSION] PATH\n"
+     "       or of reads only: get PATH, ls PATH; # begins a remark",
+     "Does all operations of a file (- is stdin), or none.", NULL, 0, 1,
+     run_multi, 0},
+    {0}};

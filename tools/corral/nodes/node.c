@@ -1,0 +1,463 @@
+/* Commands on one node: create, get, set, delete, exists, stat and ACLs. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/base64.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "client-lib/acl_text.h"
+#include "tools/corral/output.h"
+#include "tools/corral/history/read_at.h"
+#include "tools/corral/pipeline.h"
+#include "tools/corral/text.h"
+
+#define TTL_MAX_MS INT64_C(0xffffffffff)
+
+/* ---- create -------------------------------------------------------------- */
+
+static const struct cli_option create_options[] = {{'e', "ephemeral", NULL},
+                                                   {'s', "sequential", NULL},
+                                                   {'c', "container", NULL},
+                                                   {'t', "ttl", "TIME"},
+                                                   {'p', "parents", NULL},
+                                                   CLI_DATA_OPTIONS,
+                                                   {0}};
+
+int cli_create_kind(struct cli *cli, const struct cli_args *args,
+                    struct corral_create_options *options)
+{
+    bool ephemeral = cli_has(args, 'e'), sequential = cli_has(args, 's');
+    bool container = cli_has(args, 'c');
+    const char *ttl = cli_value(args, 't');
+
+    *options = (struct corral_create_options){0};
+    if ((ephemeral ? 1 : 0) + (container ? 1 : 0) + (ttl != NULL ? 1 : 0) > 1 ||
+        (container && sequential)) {
+        return cli_error(cli, CLI_USAGE,
+                         "one of -e, -c and -t; and -s not with -c");
+    }
+    if (ttl != NULL && (!cli_parse_time(ttl, TTL_MAX_MS, &options->ttl_ms) ||
+                        options->ttl_ms == 0)) {
+        return cli_error_about(cli, CLI_USAGE, "not a time to live", ttl);
+    }
+    options->kind =
+        container ? CORRAL_CONTAINER
+        : ephemeral
+            ? (sequential ? CORRAL_EPHEMERAL_SEQUENTIAL : CORRAL_EPHEMERAL)
+        : ttl != NULL ? (sequential ? CORRAL_TTL_SEQUENTIAL : CORRAL_TTL)
+        : sequential  ? CORRAL_PERSISTENT_SEQUENTIAL
+                      : CORRAL_PERSISTENT;
+    return CLI_OK;
+}
+
+int cli_make_parents(struct cli *cli, struct corral *client, const char *path,
+                     const char *what)
+{
+    char *parent = mem_copy_text(path);
+    char *slash = strrchr(parent, '/');
+    int status = CLI_OK;
+
+    if (slash != NULL && slash != parent) {
+        *slash = '\0';
+        status =
+            cli_fail(cli, corral_make_path_wait(client, parent), what, parent);
+    }
+    mem_free(parent);
+    return status;
+}
+
+/* Prints {"path":..., "stat":...}; as text the stat, if requested. */
+static void put_stat_result(const struct cli *cli, const char *path,
+                            const struct corral_stat *stat, bool wanted)
+{
+    if (cli->json) {
+        struct json json = cli_json_begin("path", path);
+
+        if (stat != NULL) {
+            json_stat(&json, stat);
+        }
+        cli_put_json(&json);
+    } else if (wanted && stat != NULL) {
+        cli_put_stat(cli, stat);
+    }
+}
+
+static int create_node(struct cli *cli, const struct cli_args *args,
+                       const struct cli_data *data,
+                       const struct corral_create_options *options)
+{
+    const char *path = args->words[0];
+    int status, code;
+    struct corral *client = cli_client(cli, &status);
+
+    if (client != NULL && cli_has(args, 'p')) {
+        status = cli_make_parents(cli, client, path, "create");
+    }
+    if (status != CLI_OK) {
+        return status;
+    }
+    code = corral_create_wait(client, path, data->data, data->len, options,
+                              cli_answer(cli));
+    if (code != CORRAL_OK) {
+        return cli_fail(cli, code,
+                        code == CORRAL_NO_NODE && !cli_has(args, 'p')
+                            ? "create: parent (-p makes it)"
+                            : "create",
+                        path);
+    }
+    if (cli->json) {
+        put_stat_result(cli, cli->answer->path, cli->answer->stat, false);
+    } else {
+        cli_line(cli, CLI_PLAIN, cli->answer->path);
+    }
+    return CLI_OK;
+}
+
+static int run_create(struct cli *cli, const struct cli_args *args)
+{
+    /* With --file the word after the path is the ACL. */
+    bool from_file = cli_has(args, 'f');
+    const char *word = !from_file && args->count > 1 ? args->words[1] : NULL;
+    const char *acl_text = args->count > (from_file ? 1 : 2)
+                               ? args->words[from_file ? 1 : 2]
+                               : NULL;
+    struct corral_create_options options;
+    struct cli_acl acl = {0};
+    struct cli_data data;
+    int status = cli_create_kind(cli, args, &options);
+
+    if (status != CLI_OK) {
+        return status;
+    }
+    if (acl_text != NULL) {
+        status = cli_read_acl(cli, acl_text, &acl);
+        if (status != CLI_OK) {
+            return status;
+        }
+        options.acl = &acl.list;
+    }
+    status = cli_read_data(cli, args, word, &data);
+    if (status == CLI_OK) {
+        status = create_node(cli, args, &data, &options);
+        mem_free(data.memory);
+    }
+    cli_acl_finish(&acl);
+    return status;
+}
+
+/* ---- get ----------------------------------------------------------------- */
+
+static const struct cli_option get_options[] = {
+    {'s', "stat", NULL},
+    {'w', "watch", NULL},
+    {CLI_OPTION_HEX, "hex", NULL},
+    {CLI_OPTION_BASE64, "base64", NULL},
+    CLI_AT_OPTION,
+    {'x', NULL, NULL}, /* these two are zkCli's */
+    {'b', NULL, NULL},
+    {0}};
+
+static void put_data_as(const struct cli *cli, const struct cli_args *args,
+                        struct slice data)
+{
+    bool hex = cli_has(args, CLI_OPTION_HEX) || cli_has(args, 'x');
+    struct buf out;
+
+    if (!hex && !cli_has(args, CLI_OPTION_BASE64) && !cli_has(args, 'b')) {
+        cli_put_data(cli, data);
+        return;
+    }
+    cli_end_data();
+    buf_init(&out);
+    if (hex) {
+        cli_hex_dump(&out, data);
+    } else {
+        base64_encode(&out, data);
+        buf_append_text(&out, "\n");
+    }
+    (void)fwrite(out.data, 1, out.len, stdout);
+    buf_finish(&out);
+}
+
+/* past: NULL for the present. */
+static void put_got(const struct cli *cli, const struct cli_args *args,
+                    struct slice data, const struct corral_stat *stat,
+                    const struct cli_past *past)
+{
+    if (cli->json) {
+        struct json json = cli_json_begin("path", args->words[0]);
+
+        json_bytes(&json, "data", data);
+        json_stat(&json, stat);
+        cli_past_json(past, &json);
+        cli_put_json(&json);
+    } else {
+        put_data_as(cli, args, data);
+        if (cli_has(args, 's')) {
+            cli_put_stat(cli, stat);
+        }
+    }
+}
+
+static int get_past(struct cli *cli, const struct cli_args *args)
+{
+    struct cli_past past;
+    int status = cli_past_open(cli, args, args->words[0], &past);
+
+    if (past.node != NULL && cli_value_missing(past.node) != NULL) {
+        status = cli_error(cli, CLI_UNKNOWN, "get: %.512s: %s", args->words[0],
+                           cli_value_missing(past.node));
+    } else if (past.node != NULL) {
+        put_got(cli, args, slice_make(past.node->data, past.node->data_len),
+                &past.node->stat, &past);
+    }
+    cli_past_finish(&past);
+    return status;
+}
+
+static int run_get(struct cli *cli, const struct cli_args *args)
+{
+    const char *path = args->words[0];
+    struct corral_watch watch = cli_watch(cli);
+    int code;
+
+    if (cli_has(args, CLI_OPTION_AT)) {
+        return get_past(cli, args);
+    }
+    code = corral_get_wait(cli->client, path,
+                           cli_has(args, 'w') ? &watch : NULL, cli_answer(cli));
+    if (code != CORRAL_OK) {
+        return cli_fail(cli, code, "get", path);
+    }
+    put_got(cli, args, slice_make(cli->answer->data, cli->answer->data_len),
+            cli->answer->stat, NULL);
+    return cli_has(args, 'w') ? cli_watch_wait(cli) : CLI_OK;
+}
+
+/* ---- set, delete --------------------------------------------------------- */
+
+static const struct cli_option set_options[] = {
+    {'v', "version", "VERSION"},
+    {'s', "stat", NULL},
+    {'b', NULL, NULL}, /* zkCli's --base64 */
+    CLI_DATA_OPTIONS,
+    {0}};
+static const struct cli_option version_options[] = {{'v', "version", "VERSION"},
+                                                    {0}};
+
+static int run_set(struct cli *cli, const struct cli_args *args)
+{
+    const char *path = args->words[0];
+    int64_t version = -1;
+    struct cli_data data;
+    struct corral *client = NULL;
+    int status = cli_int_option(cli, args, 'v', -1, &version);
+
+    if (status != CLI_OK) {
+        return status;
+    }
+    if (args->count < 2 && !cli_has(args, 'f')) {
+        return cli_error(cli, CLI_USAGE,
+                         "set: data are wanted, or --file ('' is empty)");
+    }
+    status = cli_read_data(cli, args, args->count > 1 ? args->words[1] : NULL,
+                           &data);
+    if (status == CLI_OK) {
+        client = cli_client(cli, &status);
+    }
+    if (client != NULL) {
+        status = cli_fail(cli,
+                          corral_set_wait(client, path, data.data, data.len,
+                                          (int32_t)version, cli_answer(cli)),
+                          "set", path);
+    }
+    if (status == CLI_OK) {
+        put_stat_result(cli, path, cli->answer->stat, cli_has(args, 's'));
+    }
+    mem_free(data.memory);
+    return status;
+}
+
+static int run_delete(struct cli *cli, const struct cli_args *args)
+{
+    const char *path = args->words[0];
+    int64_t version = -1;
+    struct corral *client = NULL;
+    int status = cli_int_option(cli, args, 'v', -1, &version);
+
+    if (status == CLI_OK) {
+        client = cli_client(cli, &status);
+    }
+    if (client != NULL) {
+        status =
+            cli_fail(cli, corral_delete_wait(client, path, (int32_t)version),
+                     "delete", path);
+    }
+    if (status == CLI_OK) {
+        put_stat_result(cli, path, NULL, false);
+    }
+    return status;
+}
+
+/* ---- exists, stat -------------------------------------------------------- */
+
+static const struct cli_option watch_options[] = {{'w', "watch", NULL}, {0}};
+static const struct cli_option stat_options[] = {
+    {'w', "watch", NULL}, CLI_AT_OPTION, {0}};
+
+static int run_exists_or_stat(struct cli *cli, const struct cli_args *args)
+{
+    bool only_whether = strcmp(args->name, "exists") == 0;
+    const char *path = args->words[0];
+    struct corral_watch watch = cli_watch(cli);
+    int code = corral_exists_wait(
+        cli->client, path, cli_has(args, 'w') ? &watch : NULL, cli_answer(cli));
+    bool there = code == CORRAL_OK;
+
+    if (!there && (code != CORRAL_NO_NODE || !only_whether)) {
+        return cli_fail(cli, code, args->name, path);
+    }
+    if (cli->json && only_whether) {
+        struct json json = cli_json_begin("path", path);
+
+        json_bool(&json, "exists", there);
+        cli_put_json(&json);
+    } else if (only_whether) {
+        cli_line(cli, CLI_PLAIN, there ? "yes" : "no");
+    } else {
+        put_stat_result(cli, path, cli->answer->stat, true);
+    }
+    if (cli_has(args, 'w')) {
+        return cli_watch_wait(cli);
+    }
+    return there ? CLI_OK : CLI_NO_NODE;
+}
+
+static int run_stat(struct cli *cli, const struct cli_args *args)
+{
+    struct cli_past past;
+    int status;
+
+    if (!cli_has(args, CLI_OPTION_AT)) {
+        return run_exists_or_stat(cli, args);
+    }
+    status = cli_past_open(cli, args, args->words[0], &past);
+    if (past.node != NULL && cli->json) {
+        struct json json = cli_json_begin("path", args->words[0]);
+
+        json_stat(&json, &past.node->stat);
+        cli_past_json(&past, &json);
+        cli_put_json(&json);
+    } else if (past.node != NULL) {
+        cli_put_stat(cli, &past.node->stat);
+    }
+    cli_past_finish(&past);
+    return status;
+}
+
+/* ---- ACLs ---------------------------------------------------------------- */
+
+static const struct cli_option getacl_options[] = {{'s', "stat", NULL}, {0}};
+static const struct cli_option setacl_options[] = {{'v', "version", "VERSION"},
+                                                   {'R', "recursive", NULL},
+                                                   {'s', "stat", NULL},
+                                                   {0}};
+
+static int run_getacl(struct cli *cli, const struct cli_args *args)
+{
+    const char *path = args->words[0];
+    int code = corral_get_acl_wait(cli->client, path, cli_answer(cli));
+    const struct corral_result *answer = cli->answer;
+
+    if (code != CORRAL_OK) {
+        return cli_fail(cli, code, "getacl", path);
+    }
+    if (cli->json) {
+        struct json json = cli_json_begin("path", path);
+
+        json_acl(&json, "acl", answer->acl, answer->acl_count, true);
+        json_stat(&json, answer->stat);
+        cli_put_json(&json);
+        return CLI_OK;
+    }
+    for (size_t i = 0; i < answer->acl_count; i++) {
+        char perms[6];
+
+        acl_perms_format(answer->acl[i].perms, perms);
+        cli_put(cli, CLI_PLAIN, answer->acl[i].scheme);
+        (void)putchar(':');
+        cli_put(cli, CLI_PLAIN, answer->acl[i].id);
+        (void)putchar(':');
+        cli_line(cli, CLI_PLAIN, perms);
+    }
+    if (cli_has(args, 's')) {
+        cli_put_stat(cli, answer->stat);
+    }
+    return CLI_OK;
+}
+
+static int set_acl(struct cli *cli, const struct cli_args *args,
+                   const struct corral_acl_list *acl, int32_t version)
+{
+    const char *path = args->words[0];
+    int status;
+    struct corral *client = cli_client(cli, &status);
+
+    if (client == NULL) {
+        return status;
+    }
+    if (cli_has(args, 'R')) {
+        return cli_change_below(cli, client, path,
+                                &(struct cli_change){"setacl", "changed", acl});
+    }
+    status = cli_fail(
+        cli, corral_set_acl_wait(client, path, acl, version, cli_answer(cli)),
+        "setacl", path);
+    if (status == CLI_OK) {
+        put_stat_result(cli, path, cli->answer->stat, cli_has(args, 's'));
+    }
+    return status;
+}
+
+static int run_setacl(struct cli *cli, const struct cli_args *args)
+{
+    int64_t version = -1;
+    struct cli_acl acl;
+    int status = cli_int_option(cli, args, 'v', -1, &version);
+
+    if (status != CLI_OK) {
+        return status;
+    }
+    if (version >= 0 && cli_has(args, 'R')) {
+        return cli_error(cli, CLI_USAGE, "setacl: -v not with -R");
+    }
+    status = cli_read_acl(cli, args->words[1], &acl);
+    if (status == CLI_OK) {
+        status = set_acl(cli, args, &acl.list, (int32_t)version);
+        cli_acl_finish(&acl);
+    }
+    return status;
+}
+
+const struct cli_command cli_node_commands[] = {
+    {"create", "[-e | -c | -t TIME] [-s] [-p] PATH [DATA | -f FILE] [ACL]",
+     "Makes a node and prints its path.", create_options, 1, 3, run_create, 0},
+    {"get", "[-s] [-w | --at TIME|ZXID] [--hex | --base64] PATH",
+     "Prints a node's data; -s its stat, -w waits for a change.", get_options,
+     1, 1, run_get, CLI_CLIENT},
+    {"set", "[-v VERSION] [-s] PATH DATA | -f FILE",
+     "Sets a node's data; --hex or --base64: what they are written in.",
+     set_options, 1, 2, run_set, 0},
+    {"delete", "[-v VERSION] PATH", "Deletes a node without children.",
+     version_options, 1, 1, run_delete, 0},
+    {"exists", "[-w] PATH", "Prints yes or no (status 3).", watch_options, 1, 1,
+     run_exists_or_stat, CLI_CLIENT},
+    {"stat", "[-w | --at TIME|ZXID] PATH", "Prints a node's stat.",
+     stat_options, 1, 1, run_stat, CLI_CLIENT},
+    {"getacl", "[-s] PATH", "Prints who may do what.", getacl_options, 1, 1,
+     run_getacl, CLI_CLIENT},
+    {"setacl", "[-v ACL-VERSION | -R] [-s] PATH ACL",
+     "Sets who may do what; -R of all below, too.", setacl_options, 2, 2,
+     run_setacl, 0},
+    {0}};

@@ -1,0 +1,138 @@
+/* Searches a subtree. */
+#include "tools/corral/nodes/search.h"
+
+#include <inttypes.h>
+
+#include "client-lib/find_nodes.h"
+#include "client-lib/admin/found.h"
+#include "tools/corral/pipeline.h"
+
+static bool is_full(const struct cli_search *search)
+{
+    return search->limit >= 0 && search->taken >= search->limit;
+}
+
+static void take(struct cli_search *search, const struct cli_found *found)
+{
+    if (!is_full(search)) {
+        search->taken++;
+        search->take(search, found);
+    }
+}
+
+/* Takes a node of a server that does not search. */
+static void take_walked(void *arg, const struct cli_walk_node *node)
+{
+    struct cli_search *search = arg;
+    const struct corral_stat *stat = node->content->stat;
+
+    search->visited++;
+    if (found_matches(
+            &search->request, node->path, stat,
+            slice_make(node->content->data, node->content->data_len))) {
+        take(search, &(struct cli_found){.path = node->path,
+                                         .kind = (int32_t)found_kind_of(stat),
+                                         .stat = stat,
+                                         .size = found_sums_of_node(
+                                             node->path, stat->data_length)});
+    }
+}
+
+static int walk_over(struct cli_search *search)
+{
+    bool with_data = search->request.text.len > 0;
+    const struct cli_walk walk = {.path = search->path,
+                                  .what = search->what,
+                                  .with_content = with_data,
+                                  .with_stat = !with_data,
+                                  .visit = take_walked,
+                                  .arg = search};
+
+    if ((search->request.kinds & (ZK_FIND_CONTAINER | ZK_FIND_TTL)) != 0) {
+        return cli_error(search->cli, CLI_FAILED,
+                         "%s: this server does not tell containers and nodes "
+                         "with a TTL from persistent ones",
+                         search->what);
+    }
+    cli_notice(search->cli,
+               "%s: this server cannot search (Apache ZooKeeper, or an older "
+               "release): reading each node, which takes longer",
+               search->what);
+    return cli_walk(search->cli, search->cli->client, &walk);
+}
+
+static void take_page(struct cli_search *search,
+                      const struct corral_result *page)
+{
+    struct found_page state = found_page(page);
+
+    search->visited += state.visited;
+    search->unreadable += state.unreadable;
+    search->request.walk = state.walk;
+    for (size_t i = 0; i < page->parts_count; i++) {
+        const struct corral_result *part = &page->parts[i];
+
+        take(search,
+             &(struct cli_found){part->path, found_node(part).kind, part->stat,
+                                 found_sums_of_part(&search->request, part)});
+    }
+}
+
+int cli_search_run(struct cli_search *search)
+{
+    struct cli *cli = search->cli;
+    struct corral_result *page = NULL;
+    struct cli_progress progress;
+    int status = CLI_OK, code;
+
+    cli_progress_begin(cli, &progress);
+    do {
+        code = client_find_wait(cli->client, search->path, &search->request,
+                                &page);
+        if (found_retry_without_names(&search->request, code)) {
+            corral_result_free(page);
+            code = client_find_wait(cli->client, search->path, &search->request,
+                                    &page);
+        }
+        if (code == CORRAL_OK) {
+            take_page(search, page);
+        }
+        corral_result_free(page);
+        page = NULL;
+        if (cli_interrupted(cli)) {
+            status = cli_signalled(cli, cli->signal);
+        }
+        cli_progress_set(&progress, "nodes", (uint64_t)search->visited, 0);
+    } while (code == CORRAL_OK && status == CLI_OK &&
+             search->request.walk != 0 && !is_full(search));
+    cli_progress_end(&progress);
+    if (code == CORRAL_UNIMPLEMENTED) {
+        /* Apache's server also ends the connection. */
+        for (int tries = 0; tries < 3; tries++) {
+            if (corral_exists_wait(cli->client, search->path, NULL, NULL) !=
+                CORRAL_CONNECTION_LOSS) {
+                break;
+            }
+        }
+        return walk_over(search);
+    }
+    if (code == CORRAL_OPERATION_TIMEOUT && search->visited > 0) {
+        return cli_error(cli, CLI_FAILED,
+                         "%s: the server has ended this search before it was "
+                         "complete; run it again",
+                         search->what);
+    }
+    return code == CORRAL_OK ? status
+                             : cli_fail(cli, code, search->what, search->path);
+}
+
+void cli_search_note_unreadable(const struct cli_search *search)
+{
+    if (search->unreadable > 0) {
+        cli_notice(search->cli,
+                   "%s: not readable for you, with all below: %" PRId64
+                   " node%s",
+                   search->what, search->unreadable,
+                   search->unreadable == 1 ? "" : "s");
+    }
+}

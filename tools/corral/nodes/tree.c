@@ -1,0 +1,414 @@
+/* Commands on many nodes: ls, tree, deleteall, count, ephemerals, sync. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "proto/path.h"
+#include "tools/corral/history/read_at.h"
+#include "tools/corral/pipeline.h"
+#include "tools/corral/text.h"
+
+/* ---- ls, tree ------------------------------------------------------------ */
+
+static const struct cli_option ls_options[] = {{'R', "recursive", NULL},
+                                               {'s', "stat", NULL},
+                                               {'w', "watch", NULL},
+                                               CLI_AT_OPTION,
+                                               {0}};
+static const struct cli_option tree_options[] = {CLI_AT_OPTION, {0}};
+
+/* Prints a name, or adds it to json. */
+static void put_name(const struct cli *cli, struct json *json, const char *name)
+{
+    if (cli->json) {
+        cli_json_name(json, NULL, name);
+    } else {
+        cli_line(cli, CLI_PLAIN, name);
+    }
+}
+
+static int compare_paths(const void *a, const void *b)
+{
+    return path_text_compare(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Prints the names of a result in their order, or adds them to json. */
+static void put_names(const struct cli *cli, const struct corral_result *result,
+                      struct json *json, const char *key)
+{
+    const char **names = cli_sorted_names(result);
+
+    json_open(json, key, '[');
+    for (size_t i = 0; i < result->names_count; i++) {
+        put_name(cli, json, names[i]);
+    }
+    json_close(json, ']');
+    mem_free(names);
+}
+
+/* Prints json, or as text the stat if it is wanted. Frees json. */
+static void end_names(const struct cli *cli, struct json *json,
+                      const struct corral_stat *stat, bool with_stat)
+{
+    if (!cli->json) {
+        cli_json_drop(json);
+        if (with_stat) {
+            cli_put_stat(cli, stat);
+        }
+        return;
+    }
+    if (stat != NULL) {
+        json_stat(json, stat);
+    }
+    cli_put_json(json);
+}
+
+struct past_paths {
+    struct cli_paths *paths;
+    const char *unreadable; /* the first one */
+};
+
+static void add_past_path(void *arg, const struct corral_entry *node)
+{
+    struct past_paths *found = arg;
+
+    cli_paths_add(found->paths, slice_from_text(node->path));
+    if (found->unreadable == NULL &&
+        (node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
+        found->unreadable = found->paths->items[found->paths->count - 1];
+    }
+}
+
+/* Collects path and all below it, now or --at, in their order. Gives the exit
+ * status: there may be paths after an error. */
+static int sorted_paths(struct cli *cli, const struct cli_args *args,
+                        const char *path, struct cli_paths *paths)
+{
+    struct past_paths found = {.paths = paths};
+    struct cli_past past = {0};
+    int status = cli_has(args, CLI_OPTION_AT)
+                     ? cli_past_open(cli, args, path, &past)
+                     : cli_paths_below(cli, cli->client, path, paths);
+
+    if (past.node != NULL) {
+        status = cli_past_walk(cli, &past,
+                               &(struct cli_past_walk){CORRAL_ALL_DEPTHS, 0,
+                                                       add_past_path, &found});
+    }
+    if (status == CLI_OK && found.unreadable != NULL) {
+        status = cli_fail(cli, CORRAL_NO_AUTH, args->name, found.unreadable);
+    }
+    cli_past_finish(&past);
+    if (paths->count > 0) {
+        qsort(paths->items, paths->count, sizeof(*paths->items), compare_paths);
+    }
+    return status;
+}
+
+static int list_all(struct cli *cli, const struct cli_args *args,
+                    const char *path)
+{
+    struct cli_paths paths = {0};
+    int status = sorted_paths(cli, args, path, &paths);
+
+    for (size_t i = 0; i < paths.count; i++) {
+        if (cli->json) {
+            struct json json = cli_json_begin("path", paths.items[i]);
+
+            cli_put_json(&json);
+        } else {
+            cli_line(cli, CLI_PLAIN, paths.items[i]);
+        }
+    }
+    cli_paths_finish(&paths);
+    return status;
+}
+
+/* Prints a list that is too long for one reply, page by page. Pages are in
+ * order. */
+static int list_pages(struct cli *cli, struct corral *client, const char *path,
+                      bool with_stat)
+{
+    struct json json = cli_json_begin("path", path);
+    char *after = NULL;
+    int left, code;
+
+    json_open(&json, "children", '[');
+    do {
+        const struct corral_result *page;
+
+        code = corral_children_page_wait(client, path, after, cli_answer(cli));
+        if (code != CORRAL_OK) {
+            break;
+        }
+        page = cli->answer;
+        for (size_t i = 0; i < page->names_count; i++) {
+            put_name(cli, &json, page->names[i]);
+        }
+        left = page->names_count == 0 ? 0 : page->number;
+        mem_free(after);
+        after = left == 0 ? NULL
+                          : mem_copy_text(page->names[page->names_count - 1]);
+    } while (left > 0);
+    mem_free(after);
+    if (code != CORRAL_OK) {
+        cli_json_drop(&json);
+        /* The server has no pages: report its error about the whole list. */
+        return cli_fail(
+            cli, code == CORRAL_UNIMPLEMENTED ? CORRAL_MARSHALLING_ERROR : code,
+            "ls", path);
+    }
+    json_close(&json, ']');
+    end_names(cli, &json, cli->answer->stat, with_stat);
+    return CLI_OK;
+}
+
+static int list_past(struct cli *cli, const struct cli_args *args,
+                     const char *path)
+{
+    struct cli_paths paths = {0};
+    struct past_paths found = {.paths = &paths};
+    struct cli_past past;
+    int status = cli_past_open(cli, args, path, &past);
+
+    if (status == CLI_OK) {
+        status = cli_past_walk(
+            cli, &past, &(struct cli_past_walk){1, 0, add_past_path, &found});
+    }
+    if (status == CLI_OK) {
+        struct json json = cli_json_begin("path", path);
+
+        json_open(&json, "children", '[');
+        for (size_t i = 1; i < paths.count; i++) { /* the first is path */
+            put_name(cli, &json, strrchr(paths.items[i], '/') + 1);
+        }
+        json_close(&json, ']');
+        cli_past_json(&past, &json);
+        end_names(cli, &json, &past.node->stat, cli_has(args, 's'));
+    }
+    cli_paths_finish(&paths);
+    cli_past_finish(&past);
+    return status;
+}
+
+static int run_ls(struct cli *cli, const struct cli_args *args)
+{
+    const char *path = args->count > 0 ? args->words[0] : "/";
+    struct corral_watch watch = cli_watch(cli);
+    bool watches = cli_has(args, 'w');
+    struct json json;
+    int status, code;
+    struct corral *client;
+
+    if (cli_has(args, 'R') && (watches || cli_has(args, 's'))) {
+        return cli_error(cli, CLI_USAGE, "ls: -R alone (see watch -R)");
+    }
+    client = cli_client(cli, &status);
+    if (client == NULL) {
+        return status;
+    }
+    if (cli_has(args, 'R')) {
+        return list_all(cli, args, path);
+    }
+    if (cli_has(args, CLI_OPTION_AT)) {
+        return list_past(cli, args, path);
+    }
+    code = corral_children_wait(client, path, watches ? &watch : NULL,
+                                cli_answer(cli));
+    if (code == CORRAL_MARSHALLING_ERROR && !watches) {
+        return list_pages(cli, client, path, cli_has(args, 's'));
+    }
+    if (code != CORRAL_OK) {
+        return cli_fail(cli, code, "ls", path);
+    }
+    json = cli_json_begin("path", path);
+    put_names(cli, cli->answer, &json, "children");
+    end_names(cli, &json, cli->answer->stat, cli_has(args, 's'));
+    return watches ? cli_watch_wait(cli) : CLI_OK;
+}
+
+static size_t depth_of(const char *path)
+{
+    size_t depth = 0;
+
+    for (; *path != '\0'; path++) {
+        depth += *path == '/' && path[1] != '\0';
+    }
+    return depth;
+}
+
+/* Prints the tree with its lines. Walking the sorted paths from their end shows
+ * whether a node has a later sibling. */
+static void put_tree(const struct cli *cli, const struct cli_paths *paths)
+{
+    size_t base = depth_of(paths->items[0]);
+    size_t deepest = 0;
+    bool *later, *last;
+
+    for (size_t i = 0; i < paths->count; i++) {
+        size_t depth = depth_of(paths->items[i]) - base;
+
+        deepest = max_size(depth, deepest);
+    }
+    later = MEM_ARRAY(bool, deepest + 1);
+    last = MEM_ARRAY(bool, paths->count);
+    for (size_t i = paths->count; i-- > 0;) {
+        size_t depth = depth_of(paths->items[i]) - base;
+
+        last[i] = !later[depth];
+        later[depth] = true;
+        memset(later + depth + 1, 0, (deepest - depth) * sizeof(bool));
+    }
+    memset(later, 0, (deepest + 1) * sizeof(bool));
+    for (size_t i = 0; i < paths->count; i++) {
+        size_t depth = depth_of(paths->items[i]) - base;
+        const char *name = strrchr(paths->items[i], '/') + 1;
+
+        for (size_t level = 1; level < depth; level++) {
+            (void)fputs(later[level] ? "│   " : "    ", stdout);
+        }
+        if (depth > 0) {
+            (void)fputs(last[i] ? "└── " : "├── ", stdout);
+        }
+        later[depth] = !last[i];
+        cli_line(cli, depth == 0 ? CLI_BLUE : CLI_PLAIN,
+                 depth == 0 ? paths->items[0] : name);
+    }
+    mem_free(later);
+    mem_free(last);
+}
+
+/* Prints nested {"name":..., "children":[...]}; paths are sorted. */
+static void put_tree_json(const struct cli_paths *paths)
+{
+    size_t base = depth_of(paths->items[0]), open = 0;
+    struct json json = cli_json_begin("name", paths->items[0]);
+
+    json_open(&json, "children", '[');
+    for (size_t i = 1; i <= paths->count; i++) {
+        size_t depth = i == paths->count ? 1 : depth_of(paths->items[i]) - base;
+
+        for (; open >= depth; open--) {
+            json_close(&json, ']');
+            json_close(&json, '}');
+        }
+        if (i < paths->count) {
+            json_open(&json, NULL, '{');
+            json_bytes(&json, "name",
+                       slice_from_text(strrchr(paths->items[i], '/') + 1));
+            json_open(&json, "children", '[');
+            open = depth;
+        }
+    }
+    json_close(&json, ']');
+    cli_put_json(&json);
+}
+
+static int run_tree(struct cli *cli, const struct cli_args *args)
+{
+    const char *path = args->count > 0 ? args->words[0] : "/";
+    struct cli_paths paths = {0};
+    int status = sorted_paths(cli, args, path, &paths);
+
+    /* Unreadable nodes were reported; all others have their parents. */
+    if (paths.count > 0 && cli->json) {
+        put_tree_json(&paths);
+    } else if (paths.count > 0) {
+        put_tree(cli, &paths);
+    }
+    cli_paths_finish(&paths);
+    return status;
+}
+
+/* ---- deleteall ----------------------------------------------------------- */
+
+/* -b is zkCli's batch size, which has no effect. */
+static const struct cli_option deleteall_options[] = {{'b', NULL, "SIZE"}, {0}};
+
+static int run_deleteall(struct cli *cli, const struct cli_args *args)
+{
+    static const struct cli_change deletion = {"deleteall", "deleted", NULL};
+    int status;
+    struct corral *client;
+
+    if (strcmp(args->words[0], "/") == 0) {
+        return cli_error(cli, CLI_USAGE, "deleteall: not of /, name the nodes");
+    }
+    client = cli_client(cli, &status);
+    return client == NULL
+               ? status
+               : cli_change_below(cli, client, args->words[0], &deletion);
+}
+
+/* ---- count, ephemerals, sync --------------------------------------------- */
+
+static int run_count(struct cli *cli, const struct cli_args *args)
+{
+    const char *path = args->count > 0 ? args->words[0] : "/";
+    int status =
+        cli_fail(cli, corral_count_wait(cli->client, path, cli_answer(cli)),
+                 "count", path);
+
+    if (status == CLI_OK) {
+        cli_put_number(cli, path, "count", cli->answer->number);
+    }
+    return status;
+}
+
+static int run_ephemerals(struct cli *cli, const struct cli_args *args)
+{
+    const char *prefix = args->count > 0 ? args->words[0] : "/";
+    int status;
+    struct corral *client;
+    struct json json;
+
+    if (prefix[0] != '/') {
+        return cli_error_about(cli, CLI_USAGE, "ephemerals: not a path",
+                               prefix);
+    }
+    client = cli_client(cli, &status);
+    if (client != NULL) {
+        status = cli_fail(
+            cli, corral_ephemerals_wait(client, prefix, cli_answer(cli)),
+            "ephemerals", prefix);
+    }
+    if (status == CLI_OK) {
+        json = cli_json_begin(NULL, NULL);
+        put_names(cli, cli->answer, &json, "ephemerals");
+        end_names(cli, &json, NULL, false);
+    }
+    return status;
+}
+
+static int run_sync(struct cli *cli, const struct cli_args *args)
+{
+    const char *path = args->count > 0 ? args->words[0] : "/";
+    int status =
+        cli_fail(cli, corral_sync_wait(cli->client, path), "sync", path);
+
+    if (status == CLI_OK && cli->json) {
+        struct json json = cli_json_begin("path", path);
+
+        cli_put_json(&json);
+    }
+    return status;
+}
+
+const struct cli_command cli_tree_commands[] = {
+    {"deleteall", "PATH", "Deletes a node and all below it.", deleteall_options,
+     1, 1, run_deleteall, 0},
+    {"ls", "[-R] [-s] [-w | --at TIME|ZXID] [PATH]",
+     "Lists children; -R all below; -s the stat; -w waits for a change.",
+     ls_options, 0, 1, run_ls, 0},
+    {"tree", "[--at TIME|ZXID] [PATH]", "Draws a node and all below it.",
+     tree_options, 0, 1, run_tree, CLI_CLIENT},
+    {"count", "[PATH]", "Counts all nodes below.", NULL, 0, 1, run_count,
+     CLI_CLIENT},
+    {"ephemerals", "[PREFIX]", "Lists this session's ephemerals.", NULL, 0, 1,
+     run_ephemerals, 0},
+    {"sync", "[PATH]",
+     "Waits until the server knows all that was acknowledged.", NULL, 0, 1,
+     run_sync, CLI_CLIENT},
+    {0}};

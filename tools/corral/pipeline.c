@@ -1,0 +1,215 @@
+/* Many requests at once, and deletes of many nodes. */
+#include "tools/corral/pipeline.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "proto/fence.h"
+#include "proto/redaction.h"
+#include "tools/corral/text.h"
+
+#define WINDOW 2000
+#define WINDOW_BYTES (32U << 20)
+#define PAUSE_MS 100
+
+void cli_pipe_init(struct cli_pipe *pipe, struct cli *cli, const char *what)
+{
+    *pipe = (struct cli_pipe){.cli = cli, .what = what};
+    (void)pthread_mutex_init(&pipe->mutex, NULL);
+    (void)portable_cond_init_monotonic(&pipe->changed);
+    cli_progress_begin(cli, &pipe->progress);
+    cli_signals_take(cli);
+}
+
+void cli_pipe_pause(struct cli_pipe *pipe)
+{
+    struct timespec until = clock_after(PAUSE_MS);
+
+    cli_progress_set(&pipe->progress, pipe->what, pipe->done, pipe->total);
+    (void)pthread_cond_timedwait(&pipe->changed, &pipe->mutex, &until);
+    if (cli_interrupted(pipe->cli)) {
+        pipe->stop = true;
+    }
+}
+
+bool cli_pipe_send(struct cli_pipe *pipe, size_t bytes)
+{
+    bool go;
+
+    (void)pthread_mutex_lock(&pipe->mutex);
+    while (
+        !pipe->stop && pipe->outstanding > 0 &&
+        (pipe->outstanding >= WINDOW || pipe->bytes + bytes > WINDOW_BYTES)) {
+        cli_pipe_pause(pipe);
+    }
+    go = !pipe->stop;
+    if (go) {
+        pipe->outstanding++;
+        pipe->bytes += bytes;
+    }
+    (void)pthread_mutex_unlock(&pipe->mutex);
+    return go;
+}
+
+/* True: all following requests would fail, too. */
+static bool is_fatal(int code)
+{
+    switch (code) {
+        case CORRAL_OK:
+        case CORRAL_NO_NODE:
+        case CORRAL_NO_AUTH:
+        case CORRAL_NOT_EMPTY:
+        case CORRAL_BAD_VERSION:
+        case CORRAL_BAD_ARGUMENTS:
+            return false;
+        default:
+            return true;
+    }
+}
+
+void cli_pipe_answered(struct cli_pipe *pipe, int code, const char *path,
+                       size_t bytes)
+{
+    (void)pthread_mutex_lock(&pipe->mutex);
+    pipe->outstanding--;
+    pipe->bytes -= bytes;
+    if (code == CORRAL_OK) {
+        pipe->done++;
+    } else if (pipe->failed++ == 0) {
+        pipe->code = code;
+        pipe->path = mem_copy_text(path);
+        (void)snprintf(pipe->reason, REASON_SIZE, "%s", corral_reason());
+    }
+    pipe->lost += code == CORRAL_CONNECTION_LOSS;
+    pipe->stop = pipe->stop || is_fatal(code);
+    (void)pthread_cond_signal(&pipe->changed);
+    (void)pthread_mutex_unlock(&pipe->mutex);
+}
+
+int cli_pipe_finish(struct cli_pipe *pipe)
+{
+    struct cli *cli = pipe->cli;
+    int status = CLI_OK;
+
+    (void)pthread_mutex_lock(&pipe->mutex);
+    while (pipe->outstanding > 0) {
+        cli_pipe_pause(pipe);
+    }
+    (void)pthread_mutex_unlock(&pipe->mutex);
+    cli_progress_end(&pipe->progress);
+    if (pipe->failed > 0) {
+        reason_set(pipe->reason);
+        status = cli_fail(cli, pipe->code, pipe->what, pipe->path);
+        if (pipe->lost > 0 && !pipe->reads) {
+            cli_notice(cli,
+                       "%s: requests without an answer, which may have been "
+                       "done: %" PRIu64 ". Run it again%s",
+                       pipe->what, pipe->lost,
+                       strncmp(pipe->what, "import", 6) == 0
+                           ? " with --skip-existing"
+                           : "");
+        } else if (pipe->failed > 1) {
+            cli_notice(cli, "%s: %" PRIu64 " others failed, too", pipe->what,
+                       pipe->failed - 1);
+        }
+    } else if (cli->signal != 0) {
+        status = cli_signalled(cli, cli->signal);
+        (void)cli_error(cli, status, "%s: interrupted", pipe->what);
+    }
+    mem_free(pipe->path);
+    (void)pthread_cond_destroy(&pipe->changed);
+    (void)pthread_mutex_destroy(&pipe->mutex);
+    if (!cli->shell) {
+        cli_signals_give(cli);
+    }
+    return status;
+}
+
+/* ---- changes of many nodes ----------------------------------------------- */
+
+struct change {
+    struct cli_pipe *pipe;
+    const char *path; /* in the list, which exists until all are answered */
+};
+
+static void change_answered(void *arg, const struct corral_result *result)
+{
+    struct change *change = arg;
+
+    /* A node that is gone needs no change. */
+    cli_pipe_answered(change->pipe,
+                      result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code,
+                      change->path, 0);
+    mem_free(change);
+}
+
+/* Removes the paths in a system subtree from the list, unless the user
+ * explicitly specified that subtree. Returns true if any path was removed.
+ * Servers refuse to modify subtree ACLs and redactions, and "setacl -R /" is
+ * not intended to affect them. */
+static bool skip_system(const struct cli *cli, const char *top,
+                        const char *system, struct cli_paths *paths)
+{
+    size_t kept = 0, count = paths->count;
+
+    if (cli_chroot(cli)[0] != '\0' || cli_path_is_below(top, system)) {
+        return false;
+    }
+    for (size_t i = 0; i < paths->count; i++) {
+        if (cli_path_is_below(paths->items[i], system)) {
+            mem_free(paths->items[i]);
+        } else {
+            paths->items[kept++] = paths->items[i];
+        }
+    }
+    paths->count = kept;
+    return kept < count;
+}
+
+int cli_change_below(struct cli *cli, struct corral *client, const char *path,
+                     const struct cli_change *how)
+{
+    struct cli_paths paths = {0};
+    struct cli_pipe pipe;
+    int status;
+
+    /* This server may not have what the last command created at another. An
+     * error comes again below. */
+    (void)corral_sync_wait(client, path);
+    status = cli_paths_below(cli, client, path, &paths);
+    if (status != CLI_OK) {
+        cli_paths_finish(&paths);
+        return status;
+    }
+    (void)skip_system(cli, path, REDACTIONS_PATH, &paths);
+    if (skip_system(cli, path, FENCES_PATH, &paths) && !cli->json) {
+        cli_notice(cli, "the fences stay as they are: see corral fence list");
+    }
+    cli_pipe_init(&pipe, cli, how->what);
+    pipe.total = paths.count;
+    for (size_t i = paths.count; i-- > 0 && cli_pipe_send(&pipe, 0);) {
+        struct change *change = MEM_NEW(struct change);
+        int code;
+
+        *change = (struct change){&pipe, paths.items[i]};
+        code = how->acl == NULL ? corral_delete(client, change->path, -1,
+                                                change_answered, change)
+                                : corral_set_acl(client, change->path, how->acl,
+                                                 -1, change_answered, change);
+        if (code != CORRAL_OK) {
+            change_answered(change, &(struct corral_result){.code = code});
+        }
+    }
+    status = cli_pipe_finish(&pipe);
+    cli_paths_finish(&paths);
+    if (cli->json) {
+        cli_put_number(cli, path, how->done, (int64_t)pipe.done);
+    } else {
+        cli_notice(cli, "nodes %s: %" PRIu64, how->done, pipe.done);
+    }
+    return status;
+}

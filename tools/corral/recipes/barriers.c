@@ -1,0 +1,191 @@
+/* The barrier commands: raise, lift, wait, enter, leave. */
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "tools/corral/output.h"
+#include "tools/corral/recipes/recipes.h"
+#include "tools/corral/recipes/run.h"
+#include "tools/corral/text.h"
+
+const struct cli_option cli_wait_options[] = {{CLI_OPTION_WAIT, "wait", "TIME"},
+                                              {0}};
+
+struct cli_barrier {
+    struct cli_barrier *next;
+    struct corral_double_barrier *barrier;
+    char *path;
+};
+
+int cli_barrier_raise(struct cli *cli, const struct cli_args *args)
+{
+    return cli_fail(cli, corral_barrier_raise_wait(cli->client, args->words[0]),
+                    "barrier raise", args->words[0]);
+}
+
+int cli_barrier_lift(struct cli *cli, const struct cli_args *args)
+{
+    return cli_fail(cli, corral_barrier_lift_wait(cli->client, args->words[0]),
+                    "barrier lift", args->words[0]);
+}
+
+/* Reports the result of waiting. Gives the exit status. */
+static int waited(struct cli *cli, const struct cli_args *args,
+                  const char *what, int code)
+{
+    if (code == CORRAL_OK) {
+        code = cli_wait_done(cli, args->words[0]);
+    }
+    if (code == INT_MIN) {
+        return cli_signalled(cli, cli->signal);
+    }
+    if (code == CORRAL_OPERATION_TIMEOUT && args->wait_ms >= 0) {
+        return cli_error_about(cli, CLI_TIMED_OUT, "not within --wait",
+                               args->words[0]);
+    }
+    return cli_fail(cli, code, what, args->words[0]);
+}
+
+/* Connects and takes over signals. NULL: *status is the exit status. */
+static struct corral *begin(struct cli *cli, int *status)
+{
+    struct corral *client = cli_client(cli, status);
+
+    if (client != NULL) {
+        cli_signals_take(cli);
+        cli_forget_mail(cli);
+    }
+    return client;
+}
+
+int cli_barrier_await(struct cli *cli, const struct cli_args *args)
+{
+    int status;
+    struct corral *client = begin(cli, &status);
+
+    if (client == NULL) {
+        return status;
+    }
+    status = waited(cli, args, "barrier wait",
+                    corral_barrier_await(client, args->words[0], args->wait_ms,
+                                         cli_post_done, cli));
+    if (status > 128) {
+        /* The call continues; its mail must not reach the next command. */
+        cli_client_end(cli);
+    }
+    cli_signals_end(cli);
+    return status;
+}
+
+/* ---- double barriers ----------------------------------------------------- */
+
+static bool is_connected(const void *client)
+{
+    return corral_time_left_ms(client) > 0;
+}
+
+/* After entering: runs the command, then leaves together with the others. */
+static int inside(struct cli *cli, const struct cli_args *args,
+                  struct corral_double_barrier *barrier)
+{
+    const struct cli_holding holding = {.held = is_connected,
+                                        .arg = cli->client};
+    const struct job_options options = {.command = args->command,
+                                        .stdin_fd = -1};
+    int status = CLI_OK;
+    int left;
+
+    if (args->command != NULL) {
+        status = cli_run_while(cli, &holding, &options);
+    }
+    if (status == CLI_LOST) {
+        return status;
+    }
+    if (cli->signal != 0) {
+        /* Do not wait for the other members after a request to terminate. */
+        return status == CLI_OK ? cli_signalled(cli, cli->signal) : status;
+    }
+    left = waited(cli, args, "barrier leave",
+                  corral_double_barrier_leave(barrier, args->wait_ms,
+                                              cli_post_done, cli));
+    return status == CLI_OK ? left : status;
+}
+
+int cli_barrier_enter(struct cli *cli, const struct cli_args *args)
+{
+    struct corral_double_barrier *barrier = NULL;
+    int64_t count;
+    int status, code;
+    struct corral *client;
+    struct cli_barrier *entered;
+
+    if (!cli_parse_int(args->words[1], 1, INT_MAX, &count)) {
+        return cli_error_about(cli, CLI_USAGE, "not a count", args->words[1]);
+    }
+    client = begin(cli, &status);
+    if (client == NULL) {
+        return status;
+    }
+    code = corral_double_barrier_create(client, args->words[0], (int)count,
+                                        &barrier);
+    if (code == CORRAL_OK) {
+        code = corral_double_barrier_enter(barrier, args->wait_ms,
+                                           cli_post_done, cli);
+    }
+    status = waited(cli, args, "barrier enter", code);
+    if (status == CLI_OK && cli->shell && args->command == NULL) {
+        entered = MEM_NEW(struct cli_barrier);
+        *entered = (struct cli_barrier){cli->barriers, barrier,
+                                        mem_copy_text(args->words[0])};
+        cli->barriers = entered;
+        barrier = NULL;
+    } else if (status == CLI_OK) {
+        status = inside(cli, args, barrier);
+    }
+    corral_double_barrier_destroy(barrier);
+    cli_signals_end(cli);
+    return status;
+}
+
+static void forget(struct cli_barrier **at)
+{
+    struct cli_barrier *entered = *at;
+
+    *at = entered->next;
+    corral_double_barrier_destroy(entered->barrier);
+    mem_free(entered->path);
+    mem_free(entered);
+}
+
+int cli_barrier_leave(struct cli *cli, const struct cli_args *args)
+{
+    struct cli_barrier **at = &cli->barriers;
+    int status;
+
+    while (*at != NULL && strcmp((*at)->path, args->words[0]) != 0) {
+        at = &(*at)->next;
+    }
+    if (*at == NULL) {
+        return cli_error_about(cli, CLI_FAILED, "not entered here",
+                               args->words[0]);
+    }
+    if (begin(cli, &status) == NULL) {
+        return status;
+    }
+    status = waited(cli, args, "barrier leave",
+                    corral_double_barrier_leave((*at)->barrier, args->wait_ms,
+                                                cli_post_done, cli));
+    if (status == CLI_OK) {
+        forget(at);
+    }
+    cli_signals_end(cli);
+    return status;
+}
+
+void cli_barriers_forget(struct cli *cli)
+{
+    while (cli->barriers != NULL) {
+        forget(&cli->barriers);
+    }
+}

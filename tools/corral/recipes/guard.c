@@ -1,0 +1,625 @@
+/* guard: runs a command behind a relay, and ends its sessions when all of its
+ * processes are gone. */
+#include <errno.h>
+#include <event2/event.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "base/text_file.h"
+#include "client-lib/auth/sasl.h"
+#include "client-lib/auth/secure.h"
+#include "tools/guard/notify_relay.h"
+#include "tools/guard/relay.h"
+#include "tools/guard/timer.h"
+#include "proto/client.h"
+#include "tools/corral/output.h"
+#include "tools/corral/user_files.h"
+#include "tools/corral/recipes/supervisor.h"
+#include "tools/corral/text.h"
+
+enum {
+    USERS_MAX = 16,
+    DESCRIPTORS_MIN = 32, /* our own, and those of a few connections */
+    END_MS = 5000,        /* to end sessions: a service manager waits for it */
+    LOOK_MS = 50,         /* at the lock of a command that is not our child */
+};
+
+enum { GUARD_LISTEN = CLI_OPTION_LAST, GUARD_STATE };
+
+static const struct cli_option guard_options[] = {
+    {GUARD_LISTEN, "listen", "HOST:PORT"},
+    {GUARD_STATE, "state", "FILE"},
+    {CLI_OPTION_USERS, "user", "NAMES"},
+    CLI_DELAY_OPTION,
+    {0}};
+
+struct guard {
+    struct cli *cli;
+    const struct cli_args *args;
+    struct hosts *hosts;
+    struct secure *secure;
+    struct sasl_user *sasl_user;
+    struct buf auths; /* as requests */
+    uint16_t port;    /* --listen; 0: any */
+    uid_t users[USERS_MAX];
+    size_t users_count;
+    struct state state;
+    struct event_base *base;
+    struct relay *relay;
+    struct notify_relay *notify_relay; /* NULL without a service manager */
+    struct supervisor supervisor;
+    struct job job;
+    struct event *signals;
+    struct event *timer;
+    enum { BEFORE, WHILE, AFTER } phase; /* of the command */
+    bool may_stop;                       /* a signal ends what we wait for */
+    bool adopted;                        /* another guard has started it */
+    /* job_finish() has not been called yet. */
+    bool running;
+    int status;
+    int signal; /* the last one that asked us, or 0 */
+};
+
+/* ---- what the user says -------------------------------------------------- */
+
+static bool parse_listen(const char *text, uint16_t *port)
+{
+    const char *colon = strrchr(text, ':');
+    size_t len = colon == NULL ? 0 : (size_t)(colon - text);
+    struct slice host = slice_make(text, len);
+    int64_t number;
+
+    if (!cli_parse_int(colon == NULL ? text : colon + 1, 1, UINT16_MAX,
+                       &number)) {
+        return false;
+    }
+    *port = (uint16_t)number;
+    return colon == NULL || slice_equal_text(host, "127.0.0.1") ||
+           slice_equal_text(host, "localhost") ||
+           slice_equal_text(host, "[::1]");
+}
+
+static bool find_user(const char *name, uid_t *user)
+{
+    struct passwd entry, *found = NULL;
+    char memory[4096];
+    int64_t number;
+
+    if (getpwnam_r(name, &entry, memory, sizeof(memory), &found) == 0 &&
+        found != NULL) {
+        *user = found->pw_uid;
+        return true;
+    }
+    if (!cli_parse_int(name, 0, UINT32_MAX - 1, &number)) {
+        return false;
+    }
+    *user = (uid_t)number;
+    return true;
+}
+
+static int take_users(struct guard *guard, const char *names)
+{
+    char *copy = mem_copy_text(names == NULL ? "" : names);
+    char *rest = copy, *name;
+    int status = CLI_OK;
+
+    guard->users[guard->users_count++] = getuid();
+    while (names != NULL && status == CLI_OK &&
+           (name = strsep(&rest, ",")) != NULL) {
+        if (guard->users_count == USERS_MAX) {
+            status = cli_error(guard->cli, CLI_USAGE,
+                               "guard: --user takes %d names at most",
+                               USERS_MAX - 1);
+        } else if (!find_user(name, &guard->users[guard->users_count++])) {
+            status = cli_error(guard->cli, CLI_USAGE,
+                               "guard: no such user: '%.64s' (--user takes "
+                               "names or numbers, with commas between)",
+                               name);
+        }
+    }
+    mem_free(copy);
+    return status;
+}
+
+/* As after a forgotten --servers. Other names of it show when they are dialled.
+ */
+static bool is_own_server(const struct guard *guard)
+{
+    size_t count;
+    const struct host_name *names = hosts_names(guard->hosts, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        if (names[i].port == guard->port &&
+            text_has_word("127.0.0.1 localhost ::1", names[i].name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int take_options(struct guard *guard)
+{
+    struct cli *cli = guard->cli;
+    const char *listen = cli_value(guard->args, GUARD_LISTEN);
+    const char *reason;
+
+    if (cli->shell) {
+        return cli_error(cli, CLI_USAGE, "guard: not in the shell");
+    }
+    if (sysconf(_SC_OPEN_MAX) < DESCRIPTORS_MIN) {
+        return cli_error(cli, CLI_FAILED,
+                         "guard: it needs %d descriptors at least (ulimit -n)",
+                         DESCRIPTORS_MIN);
+    }
+    if (listen != NULL && !parse_listen(listen, &guard->port)) {
+        return cli_error_about(
+            cli, CLI_USAGE, "guard: it listens on 127.0.0.1:PORT only", listen);
+    }
+    if (hosts_create(cli->hosts, true, 0, &guard->hosts, &reason) != 0) {
+        return cli_error_about(cli, CLI_USAGE, reason, cli->hosts);
+    }
+    if (is_own_server(guard)) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "guard: the relay would be its own server: "
+                               "--servers names the ensemble",
+                               cli->hosts);
+    }
+    return take_users(guard, cli_value(guard->args, CLI_OPTION_USERS));
+}
+
+/* TLS and logins, which the relay adds. */
+static int take_access(struct guard *guard)
+{
+    struct cli *cli = guard->cli;
+    struct corral_options options;
+
+    access_ask(&cli->access);
+    options = access_options(&cli->access);
+    if (secure_create(&options, &guard->secure) != CORRAL_OK ||
+        sasl_user_create(&options, &guard->sasl_user) != CORRAL_OK) {
+        return cli_error(cli, CLI_USAGE, "%s", corral_reason());
+    }
+    for (size_t i = 0; i < cli->auths_count; i++) {
+        const struct client_request request = {
+            .xid = ZK_XID_AUTH,
+            .op = ZK_OP_AUTH,
+            .auth = {.scheme = slice_from_text(cli->auths[i].scheme),
+                     .auth = slice_from_text(cli->auths[i].cert)}};
+
+        client_request_encode(&request, &guard->auths);
+    }
+    return CLI_OK;
+}
+
+/* By default the file has the command's name. */
+static int open_state(struct guard *guard)
+{
+    const char *given = cli_value(guard->args, GUARD_STATE);
+    const char *command = guard->args->command[0];
+    const char *slash = strrchr(command, '/');
+    const char *last = slash == NULL ? command : slash + 1;
+    /* What has no name cannot be executed, which is said later. */
+    char *name =
+        text_printf("guard/%s", last[strspn(last, ".")] == '\0' ? "_" : last);
+    char *path = given == NULL ? cli_own_file(name) : mem_copy_text(given);
+    int status = CLI_OK;
+    const char *why;
+
+    if (path == NULL) {
+        status = cli_error(guard->cli, CLI_USAGE,
+                           "guard: there is no HOME: --state FILE says where "
+                           "to keep the sessions");
+    } else if (state_open(path, &guard->state, &why) != 0) {
+        status = cli_error(
+            guard->cli, CLI_FAILED, "guard: %.512s: %s%s", path, why,
+            given == NULL ? " (--state FILE says where to keep the sessions)"
+                          : "");
+    }
+    mem_free(path);
+    mem_free(name);
+    return status;
+}
+
+/* ---- signals and the end of processes ------------------------------------ */
+
+static void stop_loop(void *arg)
+{
+    struct guard *guard = arg;
+
+    (void)event_base_loopbreak(guard->base);
+}
+
+/* Reaps the children that are not part of the job, namely orphans adopted
+ * inside a container or from a reaper process that was killed. Returns false if
+ * no child is left. */
+static bool reap_others(const struct guard *guard)
+{
+    for (;;) {
+        siginfo_t info = {0};
+
+        if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0) {
+            return false;
+        }
+        if (info.si_pid == 0 ||
+            supervisor_owns(&guard->supervisor, info.si_pid)) {
+            return true;
+        }
+        (void)waitpid(info.si_pid, NULL, 0);
+    }
+}
+
+/* The keeper of another guard, or the command itself if that is gone, too. */
+static pid_t adopted_process(const struct guard *guard)
+{
+    for (size_t i = 0; i < SESSION_FILE_PROCESSES; i++) {
+        const struct saved_process *process = &guard->state.file.processes[i];
+
+        if (saved_process_lives(process)) {
+            return (pid_t)process->pid;
+        }
+    }
+    return -1;
+}
+
+/* Handles a signal that arrives while the supervisor has no job. */
+static void handle_signal(struct guard *guard, struct forwarded_signal signal)
+{
+    if (signal.number == SIGWINCH &&
+        (signal.from_terminal || guard->phase != WHILE)) {
+        return;
+    }
+    guard->signal = signal.number;
+    if (guard->phase != WHILE) {
+        if (guard->may_stop) {
+            stop_loop(guard);
+        }
+    } else if (guard->adopted) {
+        pid_t process = adopted_process(guard);
+
+        if (process > 0) {
+            (void)kill(process, signal.number);
+        }
+    } else {
+        /* The reaper process was killed, so this process has adopted its
+         * children. */
+        forwarder_signal_children(
+            signal.number, signal.from_terminal ? signal.received_by : -1);
+    }
+}
+
+static void supervise(evutil_socket_t fd, short what, void *arg)
+{
+    struct guard *guard = arg;
+    struct forwarded_signal signal = supervisor_poll(&guard->supervisor);
+
+    (void)fd;
+    (void)what;
+    if (signal.number != 0 && !guard->running) {
+        handle_signal(guard, signal);
+    }
+    if (guard->running && job_is_done(&guard->supervisor, &guard->job)) {
+        guard->running = false;
+        guard->status = job_finish(&guard->supervisor, &guard->job);
+    }
+    if (!reap_others(guard) && guard->phase == WHILE && !guard->adopted &&
+        !guard->running) {
+        stop_loop(guard);
+    }
+}
+
+static void take_signals(struct guard *guard)
+{
+    supervisor_begin(&guard->supervisor, guard->cli, SUPERVISE_GUARD);
+    guard->signals = event_new(guard->base, guard->supervisor.signal_fd,
+                               EV_READ | EV_PERSIST, supervise, guard);
+    timer_set(guard->signals, SUPERVISOR_POLL_MS);
+}
+
+/* ---- the command --------------------------------------------------------- */
+
+/* What the program gives to its client. Java's waits a second before it tries a
+ * single address again, and Apache's in C does not take that of IPv6. */
+static char *servers_variable(const struct guard *guard)
+{
+    struct slice chroot = hosts_chroot(guard->hosts);
+    unsigned port = relay_port(guard->relay);
+
+    return text_printf("CORRAL_SERVERS=127.0.0.1:%u,localhost:%u%.*s", port,
+                       port, (int)chroot.len, (const char *)chroot.ptr);
+}
+
+/* The command needs no secret of ours, and its way to the relay is plain.
+ * WATCHDOG_PID would tell the command that the watchdog is meant for the guard.
+ */
+static bool is_hidden_variable(const char *variable)
+{
+    char watchdog[32];
+
+    (void)snprintf(watchdog, sizeof(watchdog), "WATCHDOG_PID=%d",
+                   (int)getpid());
+    return access_is_variable(variable) || strcmp(variable, watchdog) == 0 ||
+           slice_starts_with(slice_from_text(variable),
+                             SLICE_LITERAL("CORRAL_AUTH="));
+}
+
+static int start_command(struct guard *guard)
+{
+    struct session_file *file = &guard->state.file;
+    char *env[] = {servers_variable(guard),
+                   guard->notify_relay != NULL
+                       ? notify_relay_variable(guard->notify_relay)
+                       : NULL,
+                   NULL};
+    const struct job_options options = {.command = guard->args->command,
+                                        .extra_env = env,
+                                        .hides_variable = is_hidden_variable,
+                                        .stdin_fd = -1,
+                                        .state_fd = guard->state.fd};
+    int status = job_start(&guard->supervisor, &options, &guard->job);
+
+    if (status == CLI_OK) {
+        guard->running = true;
+        file->processes[0] = saved_process_of(guard->job.keeper.pid);
+        file->processes[1] = saved_process_of(guard->job.keeper.command);
+    }
+    mem_free(env[0]);
+    return status;
+}
+
+/* ---- the phases ---------------------------------------------------------- */
+
+static void warn(void *arg, const char *text)
+{
+    const struct cli *cli = arg;
+
+    cli_notice(cli, "guard: %s", text);
+}
+
+static int start_relay(struct guard *guard)
+{
+    struct relay_settings settings = {
+        .base = guard->base,
+        .hosts = guard->hosts,
+        .secure = guard->secure,
+        .credentials = {guard->sasl_user, buf_bytes(&guard->auths)},
+        .state = &guard->state,
+        .port = guard->adopted ? guard->state.file.port : guard->port,
+        .users = guard->users,
+        .users_count = guard->users_count,
+        .warn = warn,
+        .arg = guard->cli,
+    };
+    const char *why;
+
+    if (relay_create(&settings, &guard->relay, &why) == 0) {
+        return CLI_OK;
+    }
+    return cli_error(guard->cli, CLI_FAILED,
+                     "guard: cannot listen on 127.0.0.1:%u: %s%s",
+                     (unsigned)settings.port, why,
+                     guard->adopted ? " (does the guard of this command still "
+                                      "run? --state is for a second one)"
+                                    : "");
+}
+
+static int start_notify_relay(struct guard *guard)
+{
+    int err = notify_relay_create(guard->base, guard->users, guard->users_count,
+                                  &guard->notify_relay);
+
+    return err == 0 ? CLI_OK
+                    : cli_error(guard->cli, CLI_FAILED,
+                                "guard: cannot create a socket for the "
+                                "command's messages to systemd: %s",
+                                strerror(err));
+}
+
+/* Ends what the file has. False: some are left, as no server has answered. */
+static bool end_sessions(struct guard *guard)
+{
+    if (guard->state.file.count > 0) {
+        relay_end_sessions(guard->relay, END_MS, stop_loop, guard);
+        (void)event_base_dispatch(guard->base);
+    }
+    return guard->state.file.count == 0;
+}
+
+static void open_relay(void *arg)
+{
+    const struct guard *guard = arg;
+
+    relay_open(guard->relay);
+}
+
+static void on_timer(evutil_socket_t fd, short what, void *arg)
+{
+    struct guard *guard = arg;
+
+    (void)fd;
+    (void)what;
+    if (guard->phase == AFTER || state_lock(&guard->state)) {
+        stop_loop(guard);
+    } else {
+        timer_set(guard->timer, LOOK_MS);
+    }
+}
+
+/* Ends the last run's sessions, and makes the file this run's. */
+static int prepare(struct guard *guard)
+{
+    struct session_file *file = &guard->state.file;
+    size_t count = file->count;
+    struct buf doubts = {0};
+
+    state_doubts(&guard->state, &doubts);
+    if (doubts.len > 0) {
+        cli_notice(guard->cli, "guard: the state file: %s", buf_text(&doubts));
+    }
+    buf_finish(&doubts);
+    guard->may_stop = true;
+    (void)end_sessions(guard);
+    guard->may_stop = false;
+    if (guard->signal != 0) {
+        return cli_signalled(guard->cli, guard->signal);
+    }
+    if (file->count > 0) {
+        cli_notice(guard->cli,
+                   "guard: could not end the last run's sessions yet (%zu): "
+                   "the command's connections wait for that",
+                   file->count);
+    } else if (count > 0) {
+        cli_notice(guard->cli, "guard: ended the last run's sessions: %zu",
+                   count);
+    }
+    session_file_set_command(file, guard->args->command);
+    memset(file->processes, 0, sizeof(file->processes));
+    file->port = relay_port(guard->relay);
+    return state_save(&guard->state) == 0
+               ? CLI_OK
+               : cli_error(guard->cli, CLI_FAILED,
+                           "guard: cannot write the state file: %s",
+                           strerror(errno));
+}
+
+/* The relay needs two for each connection. The command keeps its own limit. */
+static void allow_descriptors(void)
+{
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+        limit.rlim_cur = limit.rlim_max;
+        (void)setrlimit(RLIMIT_NOFILE, &limit); /* else with fewer */
+    }
+}
+
+/* Until the whole tree is gone. */
+static int run_command(struct guard *guard)
+{
+    int status = CLI_OK;
+
+    if (!guard->adopted) {
+        status = prepare(guard);
+        status = status == CLI_OK ? start_notify_relay(guard) : status;
+        status = status == CLI_OK ? start_command(guard) : status;
+    }
+    if (status != CLI_OK) {
+        return status;
+    }
+    allow_descriptors();
+    guard->phase = WHILE;
+    if (guard->adopted) {
+        relay_open(guard->relay);
+        timer_set(guard->timer, LOOK_MS);
+    } else {
+        (void)state_save(&guard->state); /* the relay warns if that fails */
+        relay_end_sessions(guard->relay, INT32_MAX, open_relay, guard);
+    }
+    (void)event_base_dispatch(guard->base);
+    (void)event_del(guard->timer);
+    guard->phase = AFTER;
+    return CLI_OK;
+}
+
+static void release(struct guard *guard)
+{
+    if (guard->args->delay_ms > 0) {
+        guard->may_stop = true;
+        guard->signal = 0;
+        timer_set(guard->timer, guard->args->delay_ms);
+        (void)event_base_dispatch(guard->base);
+        guard->may_stop = false;
+        if (guard->signal != 0) {
+            return; /* in a hurry: the time-outs do it, or the next start */
+        }
+    }
+    if (!end_sessions(guard)) {
+        cli_notice(guard->cli,
+                   "guard: could not end all sessions in time: %zu are left "
+                   "to their time-outs, or to the next start",
+                   guard->state.file.count);
+    }
+}
+
+static int final_status(struct guard *guard, int signalled)
+{
+    if (!guard->adopted) {
+        return guard->status == 128 + SIGINT ? cli_signalled(guard->cli, SIGINT)
+                                             : guard->status;
+    }
+    return signalled != 0
+               ? cli_signalled(guard->cli, signalled)
+               : cli_error(guard->cli, CLI_FAILED,
+                           "guard: the command has ended; its status went "
+                           "with the guard that started it");
+}
+
+static int guard_command(struct guard *guard)
+{
+    char ours[SESSION_FILE_COMMAND_MAX + 1];
+    struct session_file text = {0};
+    int status, signalled;
+
+    session_file_set_command(&text, guard->args->command);
+    memcpy(ours, text.command, sizeof(ours));
+    guard->adopted = !state_lock_wait(&guard->state);
+    if (guard->adopted && strcmp(ours, guard->state.file.command) != 0) {
+        return cli_error_about(guard->cli, CLI_FAILED,
+                               "guard: another command has this state file: "
+                               "--state FILE names one for each",
+                               guard->state.file.command);
+    }
+    status = start_relay(guard);
+    if (status == CLI_OK && guard->adopted) {
+        cli_notice(guard->cli, "guard: the command still runs: relays for it");
+    }
+    status = status == CLI_OK ? run_command(guard) : status;
+    if (guard->phase != AFTER) {
+        return status;
+    }
+    signalled = guard->signal;
+    release(guard);
+    return final_status(guard, signalled);
+}
+
+static int run_guard(struct cli *cli, const struct cli_args *args)
+{
+    struct guard guard = {.cli = cli, .args = args, .state = {.fd = -1}};
+    int status = take_options(&guard);
+
+    status = status == CLI_OK ? take_access(&guard) : status;
+    status = status == CLI_OK ? open_state(&guard) : status;
+    if (status == CLI_OK) {
+        guard.base = event_base_new();
+        CHECK(guard.base != NULL);
+        guard.timer = evtimer_new(guard.base, on_timer, &guard);
+        keeper_adopt_orphans(true);
+        take_signals(&guard);
+        status = guard_command(&guard);
+        notify_relay_destroy(guard.notify_relay);
+        relay_destroy(guard.relay);
+        event_free(guard.signals);
+        event_free(guard.timer);
+        event_base_free(guard.base);
+        supervisor_end(&guard.supervisor);
+    }
+    state_close(&guard.state);
+    hosts_destroy(guard.hosts);
+    secure_release(guard.secure);
+    sasl_user_destroy(guard.sasl_user);
+    buf_wipe(&guard.auths);
+    return status;
+}
+
+const struct cli_command cli_guard_commands[] = {
+    {"guard",
+     "[--listen 127.0.0.1:PORT] [--state FILE] [--user NAMES]\n"
+     "       [--release-delay TIME] -- COMMAND...",
+     "Runs any program; its sessions end when all of its processes are gone.",
+     guard_options, 0, 0, run_guard, CLI_RUNS | CLI_MUST_RUN},
+    {0}};

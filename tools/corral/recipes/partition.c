@@ -1,0 +1,261 @@
+/* partition: runs a command for each share that is ours, while it is ours. */
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "tools/corral/output.h"
+#include "tools/corral/recipes/recipes.h"
+#include "tools/corral/recipes/supervisor.h"
+#include "tools/corral/text.h"
+
+enum {
+    AGAIN_MS = 1000 /* before a command that has ended is started again */
+};
+
+/* One share. */
+struct part {
+    bool ours;  /* its command should run */
+    bool asked; /* give it up when the command has ended */
+    bool running;
+    int64_t start_at; /* by clock_monotonic_ms() */
+    struct job job;
+};
+
+struct parts {
+    struct cli *cli;
+    const struct cli_args *args;
+    struct corral *client;
+    struct corral_partition *partition;
+    struct part *items;
+    int count, running;
+    struct supervisor supervisor;
+    int null_fd;
+    int over;   /* the code that ended it, or CORRAL_OK */
+    int status; /* exit status, when stopping */
+    bool stopping;
+};
+
+static void post_share(void *arg, enum corral_share_change change, int share)
+{
+    struct cli *cli = arg;
+
+    mail_send(&cli->mailbox, &(struct mail){.type = MAIL_SHARE,
+                                            .code = (int)change,
+                                            .number = share});
+}
+
+/* With a command, only its output goes to stdout. */
+static void put_change(const struct parts *parts, int change, int number)
+{
+    static const char *const events[] = {"taken", "given", "lost"};
+
+    if (parts->args->command != NULL) {
+        return;
+    }
+    if (parts->cli->json) {
+        struct json json = cli_json_begin("event", events[change]);
+
+        json_bytes(&json, "path", slice_from_text(parts->args->words[0]));
+        json_int(&json, "share", number);
+        cli_put_json(&json);
+    } else {
+        cli_put(parts->cli, change == 0 ? CLI_GREEN : CLI_RED, events[change]);
+        (void)printf(" %d\n", number);
+    }
+    (void)fflush(stdout);
+}
+
+static void take_change(struct parts *parts, int change, int number)
+{
+    struct part *part = &parts->items[number];
+
+    put_change(parts, change, number);
+    switch ((enum corral_share_change)change) {
+        case CORRAL_SHARE_TAKEN:
+            part->ours = true;
+            part->start_at = 0;
+            return;
+        case CORRAL_SHARE_ASKED:
+            part->ours = false;
+            part->asked = true;
+            if (part->running) {
+                job_stop(&part->job);
+            }
+            return;
+        case CORRAL_SHARE_LOST:
+            part->ours = false;
+            part->asked = false;
+            if (part->running) {
+                job_lose(&parts->supervisor, &part->job);
+            }
+            return;
+    }
+}
+
+static void read_mail(struct parts *parts)
+{
+    struct mail *mail;
+
+    while ((mail = mail_take(&parts->cli->mailbox)) != NULL) {
+        if (mail->type == MAIL_SHARE) {
+            take_change(parts, mail->code, (int)mail->number);
+        } else if (mail->type == MAIL_CHANGED) {
+            parts->over = mail->code;
+            parts->stopping = true;
+        }
+        mail_free(mail);
+    }
+}
+
+static void stop_all(struct parts *parts, int status)
+{
+    parts->stopping = true;
+    parts->status = status;
+    for (int i = 0; i < parts->count; i++) {
+        if (parts->items[i].running && !parts->items[i].job.stopping) {
+            job_stop(&parts->items[i].job);
+        }
+    }
+}
+
+static void start(struct parts *parts, int number)
+{
+    struct part *part = &parts->items[number];
+    int64_t token = corral_partition_token(parts->partition, number);
+    char *env[5] = {0};
+    const struct job_options options = {.command = parts->args->command,
+                                        .extra_env = env,
+                                        .stdin_fd = parts->null_fd};
+    int status;
+
+    if (token == 0 || corral_time_left_ms(parts->client) <= 0) {
+        return; /* its mail will come */
+    }
+    env[0] = text_printf("CORRAL_SHARE=%d", number);
+    env[1] = text_printf("CORRAL_SHARES=%d", parts->count);
+    env[2] = text_printf("CORRAL_TOKEN=%" PRId64, token);
+    env[3] = text_printf("CORRAL_PATH=%s", parts->args->words[0]);
+    status = job_start(&parts->supervisor, &options, &part->job);
+    for (size_t i = 0; env[i] != NULL; i++) {
+        mem_free(env[i]);
+    }
+    if (status != CLI_OK) {
+        stop_all(parts, status);
+        return;
+    }
+    part->running = true;
+    parts->running++;
+}
+
+static void give(struct parts *parts, int number)
+{
+    parts->items[number].asked = false;
+    /* If it is lost meanwhile, that is fine, too. */
+    (void)corral_partition_give(parts->partition, number, NULL, NULL);
+}
+
+static void watch_part(struct parts *parts, int number)
+{
+    struct part *part = &parts->items[number];
+    int64_t now = clock_monotonic_ms();
+
+    if (part->running && job_is_done(&parts->supervisor, &part->job)) {
+        int status = job_finish(&parts->supervisor, &part->job);
+
+        part->running = false;
+        parts->running--;
+        part->start_at = now + AGAIN_MS;
+        if (part->ours && !part->job.lost && !parts->stopping) {
+            cli_notice(parts->cli,
+                       "share %d: the command has ended with status %d: again",
+                       number, status);
+        }
+    }
+    if (!part->running && part->asked) {
+        give(parts, number);
+    }
+    if (!part->running && part->ours && !parts->stopping &&
+        now >= part->start_at && parts->args->command != NULL) {
+        start(parts, number);
+    }
+}
+
+static void work(struct parts *parts)
+{
+    struct cli *cli = parts->cli;
+
+    for (;;) {
+        if (parts->args->command != NULL) {
+            (void)supervisor_poll(&parts->supervisor);
+        }
+        read_mail(parts);
+        if (cli->signal != 0 && !parts->stopping) {
+            stop_all(parts, CLI_OK);
+        }
+        for (int i = 0; i < parts->count; i++) {
+            watch_part(parts, i);
+        }
+        if (parts->stopping && parts->running == 0) {
+            return;
+        }
+        if (parts->args->command != NULL) {
+            supervisor_wait(&parts->supervisor);
+        } else {
+            (void)cli_wait(cli, -1, -1);
+        }
+    }
+}
+
+int cli_partition(struct cli *cli, const struct cli_args *args)
+{
+    const char *data = cli_value(args, CLI_OPTION_DATA);
+    struct corral_partition_options options = {
+        .data = data,
+        .data_len = data == NULL ? 0 : strlen(data),
+        .changed = post_share,
+        .ended = cli_post_changed,
+        .arg = cli};
+    struct parts parts = {.cli = cli, .args = args, .null_fd = -1};
+    int64_t count;
+    int status, code;
+
+    if (!cli_parse_int(args->words[1], 1, INT_MAX, &count)) {
+        return cli_error_about(cli, CLI_USAGE, "not a number of shares",
+                               args->words[1]);
+    }
+    parts.client = cli_client(cli, &status);
+    if (parts.client == NULL) {
+        return status;
+    }
+    options.count = parts.count = (int)count;
+    cli_forget_mail(cli);
+    cli_signals_take(cli);
+    code = corral_partition_join(parts.client, args->words[0], &options,
+                                 &parts.partition);
+    if (code != CORRAL_OK) {
+        parts.status = cli_fail(cli, code, "partition", args->words[0]);
+    } else {
+        parts.items = MEM_ARRAY(struct part, (size_t)count);
+        parts.null_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+        if (args->command != NULL) {
+            supervisor_begin(&parts.supervisor, cli, SUPERVISE_HOLDER);
+        }
+        work(&parts);
+        if (args->command != NULL) {
+            supervisor_end(&parts.supervisor);
+        }
+        corral_partition_leave(parts.partition);
+        (void)close(parts.null_fd);
+        mem_free(parts.items);
+    }
+    cli_signals_end(cli);
+    return parts.over == CORRAL_OK
+               ? parts.status
+               : cli_fail(cli, parts.over, "partition", args->words[0]);
+}

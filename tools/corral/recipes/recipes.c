@@ -1,0 +1,566 @@
+/* Commands for recipes: queues, members, counters. Locks are in claims.c,
+ * barriers in barriers.c. */
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "tools/corral/ensemble/members.h"
+#include "tools/corral/output.h"
+#include "tools/corral/recipes/recipes.h"
+#include "tools/corral/recipes/run.h"
+#include "tools/corral/text.h"
+
+static const struct cli_option put_options[] = {
+    {CLI_OPTION_PRIORITY, "priority", "0-999"}, CLI_DATA_OPTIONS, {0}};
+static const struct cli_option take_options[] = {
+    {CLI_OPTION_WAIT, "wait", "TIME"},
+    {CLI_OPTION_REPEAT, "repeat", NULL},
+    CLI_DELAY_OPTION,
+    {0}};
+static const struct cli_option join_options[] = {
+    {CLI_OPTION_DATA, "data", "DATA"}, CLI_DELAY_OPTION, {0}};
+static const struct cli_option counter_options[] = {
+    {CLI_OPTION_LAYOUT, "layout", "LAYOUT"}, {0}};
+
+/* ---- queues -------------------------------------------------------------- */
+
+static int open_queue(struct cli *cli, const char *path,
+                      struct corral_queue **queue)
+{
+    int status, code;
+    struct corral *client = cli_client(cli, &status);
+
+    if (client == NULL) {
+        return status;
+    }
+    code = corral_queue_create(client, path, queue);
+    return cli_fail(cli, code, "queue", path);
+}
+
+static int run_put(struct cli *cli, const struct cli_args *args)
+{
+    const char *path = args->words[0];
+    struct corral_queue *queue = NULL;
+    struct cli_data data;
+    int64_t priority = 100;
+    int status = cli_int_option(cli, args, CLI_OPTION_PRIORITY, 0, &priority);
+
+    if (status == CLI_OK && args->count < 2 && !cli_has(args, 'f')) {
+        return cli_error(cli, CLI_USAGE, "queue put: data are wanted");
+    }
+    if (status == CLI_OK) {
+        status = cli_read_data(cli, args,
+                               args->count > 1 ? args->words[1] : NULL, &data);
+    }
+    if (status != CLI_OK) {
+        return status;
+    }
+    status = open_queue(cli, path, &queue);
+    if (status == CLI_OK) {
+        status = cli_fail(
+            cli,
+            corral_queue_put_wait(queue, data.data, data.len, (int)priority),
+            "queue put", path);
+        corral_queue_destroy(queue);
+    }
+    mem_free(data.memory);
+    return status;
+}
+
+static int run_queue_count(struct cli *cli, const struct cli_args *args)
+{
+    struct corral_queue *queue = NULL;
+    int count;
+    int status = open_queue(cli, args->words[0], &queue);
+
+    if (status != CLI_OK) {
+        return status;
+    }
+    count = corral_queue_count_wait(queue);
+    corral_queue_destroy(queue);
+    if (count < 0) {
+        return cli_fail(cli, count, "queue count", args->words[0]);
+    }
+    cli_put_number(cli, args->words[0], "count", count);
+    return CLI_OK;
+}
+
+static void post_item(void *arg, int code, struct corral_item *item)
+{
+    struct cli *cli = arg;
+
+    mail_send(&cli->mailbox,
+              &(struct mail){.type = MAIL_ITEM, .code = code, .pointer = item});
+}
+
+/* *item is NULL if there was none; then the exit status says why. */
+static int take_item(struct cli *cli, const struct cli_args *args,
+                     struct corral_queue *queue, struct corral_item **item)
+{
+    int wait_ms = args->wait_ms;
+    struct mail *mail;
+    int code = corral_queue_take(queue, wait_ms, post_item, cli);
+
+    *item = NULL;
+    while (code == CORRAL_OK) {
+        while ((mail = mail_take(&cli->mailbox)) != NULL) {
+            bool is_item = mail->type == MAIL_ITEM;
+
+            code = is_item ? mail->code : CORRAL_OK;
+            *item = is_item ? mail->pointer : NULL;
+            mail_free(mail);
+            if (is_item) {
+                return code == CORRAL_OK ? CLI_OK
+                       : code == CORRAL_OPERATION_TIMEOUT && wait_ms >= 0
+                           ? CLI_TIMED_OUT
+                           : cli_fail(cli, code, "queue take", args->words[0]);
+            }
+        }
+        if ((cli_wait(cli, -1, -1) & CLI_WAKE_SIGNAL) != 0) {
+            /* Closing the queue ends the call. */
+            return cli_signalled(cli, cli->signal);
+        }
+    }
+    return cli_fail(cli, code, "queue take", args->words[0]);
+}
+
+static bool is_item_held(const void *item)
+{
+    return corral_item_held(item);
+}
+
+/* The item's data as a file to read from; -1: there is none. */
+static int data_file(struct cli *cli, const struct corral_item *item)
+{
+    size_t len;
+    const char *data = corral_item_data(item, &len);
+    int fd = memfd_create("corral-item", MFD_CLOEXEC);
+
+    while (fd >= 0 && len > 0) {
+        ssize_t n = write(fd, data, len);
+
+        if (n <= 0) {
+            (void)close(fd);
+            fd = -1;
+            break;
+        }
+        data += n;
+        len -= (size_t)n;
+    }
+    if (fd < 0 || lseek(fd, 0, SEEK_SET) != 0) {
+        (void)cli_error(cli, CLI_FAILED, "queue take: no room for the data");
+    }
+    return fd;
+}
+
+static int run_with_item(struct cli *cli, const struct cli_args *args,
+                         const struct corral_item *item)
+{
+    char *env[] = {text_printf("CORRAL_ITEM=%s", corral_item_name(item)), NULL};
+    const struct cli_holding holding = {.held = is_item_held, .arg = item};
+    const struct job_options options = {.command = args->command,
+                                        .extra_env = env,
+                                        .stdin_fd = data_file(cli, item)};
+    int status;
+
+    if (options.stdin_fd < 0) {
+        mem_free(env[0]);
+        return CLI_FAILED;
+    }
+    status = cli_run_while(cli, &holding, &options);
+    (void)close(options.stdin_fd);
+    mem_free(env[0]);
+    return status;
+}
+
+static int put_item(struct cli *cli, const struct corral_item *item)
+{
+    size_t len;
+    const void *data = corral_item_data(item, &len);
+    struct slice bytes = slice_make(len == 0 ? "" : data, len);
+
+    if (cli->json) {
+        struct json json = cli_json_begin(NULL, NULL);
+
+        cli_json_name(&json, "item", corral_item_name(item));
+        json_bytes(&json, "data", bytes);
+        cli_put_json(&json);
+    } else {
+        cli_put_data(cli, bytes);
+    }
+    if (fflush(stdout) != 0) {
+        return cli_error(cli, CLI_FAILED, "queue take: cannot write");
+    }
+    return CLI_OK;
+}
+
+/* Waits until the item is finished or returned. *open: no answer came, but one
+ * may still come. */
+static int end_item(struct cli *cli, const struct cli_args *args,
+                    const char *what, bool *open)
+{
+    int code = cli_wait_gone(cli, cli->client);
+
+    if (code == CORRAL_OK) {
+        return CLI_OK;
+    }
+    *open = code == INT_MIN || code == CORRAL_CONNECTION_LOSS;
+    return code == INT_MIN ? cli_signalled(cli, cli->signal)
+                           : cli_fail(cli, code, what, args->words[0]);
+}
+
+/* Takes over item: finishes it if its work succeeded, else returns it. */
+static int work_on(struct cli *cli, const struct cli_args *args,
+                   struct corral_item *item, bool *open)
+{
+    int status = args->command == NULL ? put_item(cli, item)
+                                       : run_with_item(cli, args, item);
+
+    if (status == CLI_LOST) {
+        /* It is returned when servers can be reached; nobody waits for that. */
+        (void)corral_item_return(item, NULL, NULL);
+        return status;
+    }
+    if (status != CLI_OK) {
+        (void)corral_item_return(item, cli_post_done, cli);
+        (void)end_item(cli, args, "queue take: return", open);
+        return status;
+    }
+    (void)corral_item_finish(item, cli_post_done, cli);
+    return end_item(cli, args, "queue take: finish", open);
+}
+
+/* After the queue has closed and reported all its items. */
+static void return_unread(struct cli *cli)
+{
+    struct mail *mail;
+
+    while ((mail = mail_take(&cli->mailbox)) != NULL) {
+        if (mail->type == MAIL_ITEM && mail->pointer != NULL) {
+            (void)corral_item_return(mail->pointer, NULL, NULL);
+        }
+        mail_free(mail);
+    }
+}
+
+static int run_take(struct cli *cli, const struct cli_args *args)
+{
+    struct corral_queue *queue = NULL;
+    struct corral_item *item;
+    bool open = false;
+    int status = open_queue(cli, args->words[0], &queue);
+
+    if (status != CLI_OK) {
+        return status;
+    }
+    cli_signals_take(cli);
+    cli_forget_mail(cli);
+    do {
+        status = take_item(cli, args, queue, &item);
+        if (item != NULL) {
+            status = work_on(cli, args, item, &open);
+        }
+    } while (status == CLI_OK && cli_has(args, CLI_OPTION_REPEAT) &&
+             !cli_interrupted(cli));
+    corral_queue_destroy(queue);
+    return_unread(cli);
+    if (open) {
+        /* Closing continues; its mail must not reach the next command. */
+        cli_client_end(cli);
+    }
+    if (status == CLI_TIMED_OUT) {
+        status = cli_error_about(cli, CLI_TIMED_OUT, "no item within --wait",
+                                 args->words[0]);
+    }
+    cli_signals_end(cli);
+    return status;
+}
+
+/* ---- members ------------------------------------------------------------- */
+
+static void put_membership(struct cli *cli, const struct cli_args *args,
+                           int code)
+{
+    const char *event = code == CORRAL_OK            ? "joined"
+                        : code == CORRAL_NODE_EXISTS ? "taken"
+                                                     : "lost";
+
+    if (cli->json && args->command == NULL) {
+        struct json json = cli_json_begin("event", event);
+
+        json_bytes(&json, "path", slice_from_text(args->words[0]));
+        json_bytes(&json, "member", slice_from_text(args->words[1]));
+        cli_put_json(&json);
+    } else if (args->command == NULL) {
+        cli_put(cli, code == CORRAL_OK ? CLI_GREEN : CLI_RED, event);
+        (void)putchar(' ');
+        cli_line(cli, CLI_PLAIN, args->words[1]);
+    } else if (code != CORRAL_OK) {
+        cli_notice(cli, "membership: %s", event);
+    }
+    (void)fflush(stdout);
+}
+
+/* Waits until we are asked to end, the session ends or, with stop_when_in, we
+ * are a member. */
+static int wait_as_member(struct cli *cli, const struct cli_args *args,
+                          bool stop_when_in)
+{
+    while (!cli_interrupted(cli)) {
+        struct mail *mail;
+
+        while ((mail = mail_take(&cli->mailbox)) != NULL) {
+            bool changed = mail->type == MAIL_CHANGED;
+            int code = mail->code;
+            bool over =
+                mail->type == MAIL_STATE && (code == CORRAL_STATE_EXPIRED ||
+                                             code == CORRAL_STATE_AUTH_FAILED);
+
+            mail_free(mail);
+            if (changed) {
+                put_membership(cli, args, code);
+            }
+            if (changed && code == CORRAL_OK && stop_when_in) {
+                return CLI_OK;
+            }
+            if (changed && code != CORRAL_OK && code != CORRAL_LOST &&
+                code != CORRAL_NODE_EXISTS) {
+                return cli_fail(cli, code, "member join", args->words[0]);
+            }
+            if (over) {
+                return cli_error(cli, CLI_UNREACHABLE, "the session is over");
+            }
+        }
+        (void)cli_wait(cli, -1, -1);
+    }
+    return stop_when_in ? cli_signalled(cli, cli->signal) : CLI_OK;
+}
+
+static int join(struct cli *cli, const struct cli_args *args,
+                struct corral_member **member)
+{
+    const char *data = cli_value(args, CLI_OPTION_DATA);
+
+    return cli_fail(cli,
+                    corral_member_join(cli->client, args->words[0],
+                                       args->words[1], data,
+                                       data == NULL ? 0 : strlen(data),
+                                       cli_post_changed, cli, member),
+                    "member join", args->words[0]);
+}
+
+/* Reports changes of the membership while the command runs, and joins again
+ * after the session has expired. Returns an exit status other than CLI_OK if
+ * the membership cannot be restored. */
+static int keep_membership(struct cli *cli, const struct cli_args *args,
+                           struct corral_member **member)
+{
+    struct mail *mail;
+    int status = CLI_OK;
+
+    while (status == CLI_OK && (mail = mail_take(&cli->mailbox)) != NULL) {
+        int code = mail->code;
+
+        if (mail->type != MAIL_CHANGED || code == CORRAL_SESSION_EXPIRED) {
+            /* The client's state is checked below. */
+        } else if (code == CORRAL_OK || code == CORRAL_LOST ||
+                   code == CORRAL_NODE_EXISTS) {
+            put_membership(cli, args, code);
+        } else {
+            reason_set(mail->reason);
+            status = cli_fail(cli, code, "member join", args->words[0]);
+        }
+        mail_free(mail);
+    }
+    if (status != CLI_OK || corral_state(cli->client) != CORRAL_STATE_EXPIRED) {
+        return status;
+    }
+    cli_notice(cli, "the session has expired; joining again in a new session");
+    corral_member_leave(*member);
+    *member = NULL;
+    return cli_client_renew(cli) == NULL ? CLI_UNREACHABLE
+                                         : join(cli, args, member);
+}
+
+/* Runs the command of a member. The command keeps running while the membership
+ * is interrupted, because members do not exclude one another. */
+static int run_as_member(struct cli *cli, const struct cli_args *args,
+                         struct corral_member **member)
+{
+    const struct job_options options = {.command = args->command,
+                                        .stdin_fd = -1};
+    struct supervisor supervisor;
+    struct job job;
+    int status, failure = CLI_OK;
+
+    supervisor_begin(&supervisor, cli, SUPERVISE_MEMBER);
+    status = job_start(&supervisor, &options, &job);
+    if (status == CLI_OK) {
+        while (!job_is_done(&supervisor, &job)) {
+            supervisor_wait(&supervisor);
+            (void)supervisor_poll(&supervisor);
+            if (failure != CLI_OK) {
+                cli_forget_mail(cli);
+            } else if ((failure = keep_membership(cli, args, member)) !=
+                       CLI_OK) {
+                job_stop(&job);
+            }
+        }
+        status = job_finish(&supervisor, &job);
+    }
+    supervisor_end(&supervisor);
+    return failure != CLI_OK ? failure : status;
+}
+
+static int run_join(struct cli *cli, const struct cli_args *args)
+{
+    struct corral_member *member = NULL;
+    int status;
+
+    cli_forget_mail(cli);
+    cli_signals_take(cli);
+    status = join(cli, args, &member);
+    if (status == CLI_OK) {
+        status = wait_as_member(cli, args, args->command != NULL);
+    }
+    if (status == CLI_OK && args->command != NULL) {
+        status = run_as_member(cli, args, &member);
+    }
+    corral_member_leave(member);
+    cli_signals_end(cli);
+    return status;
+}
+
+static int run_members(struct cli *cli, const struct cli_args *args)
+{
+    int status;
+    struct corral *client;
+
+    if (args->count == 0) {
+        return cli_members_list(cli, args);
+    }
+    client = cli_client(cli, &status);
+    if (client != NULL) {
+        status = cli_fail(
+            cli, corral_members_wait(client, args->words[0], cli_answer(cli)),
+            "member list", args->words[0]);
+    }
+    if (status == CLI_OK) {
+        cli_put_entries(cli, cli->answer, "member", CLI_PLAIN);
+    }
+    return status;
+}
+
+static void post_member(void *arg, enum corral_member_change change,
+                        const char *name, const void *data, size_t len)
+{
+    struct cli *cli = arg;
+
+    mail_send(&cli->mailbox,
+              &(struct mail){.type = MAIL_MEMBER,
+                             .code = (int)change,
+                             .text = (char *)(uintptr_t)name,
+                             .data = len == 0 ? NULL : (void *)(uintptr_t)data,
+                             .data_len = len});
+}
+
+static void post_group_error(void *arg, int code)
+{
+    struct cli *cli = arg;
+
+    mail_send(&cli->mailbox, &(struct mail){.type = MAIL_MEMBER, .code = code});
+}
+
+static int run_group_watch(struct cli *cli, const struct cli_args *args)
+{
+    struct corral_group *group = NULL;
+    int status;
+
+    cli_forget_mail(cli);
+    status = cli_fail(cli,
+                      corral_group_subscribe(cli->client, args->words[0],
+                                             post_member, post_group_error, cli,
+                                             &group),
+                      "member watch", args->words[0]);
+    if (status == CLI_OK) {
+        status = cli_follow_group(cli, args->words[0]);
+        corral_group_destroy(group);
+    }
+    return status;
+}
+
+/* ---- counters ------------------------------------------------------------ */
+
+static int run_counter(struct cli *cli, const struct cli_args *args)
+{
+    const char *path = args->words[0];
+    enum corral_layout layout;
+    int64_t add = 0, value = 0;
+    struct corral *client = NULL;
+    int status = cli_layout(cli, args, &layout);
+
+    if (status == CLI_OK && args->count > 1 &&
+        !cli_parse_int(args->words[1] + (args->words[1][0] == '+' ? 1 : 0),
+                       INT64_MIN, INT64_MAX, &add)) {
+        status =
+            cli_error_about(cli, CLI_USAGE, "not a number", args->words[1]);
+    }
+    if (status == CLI_OK) {
+        client = cli_client(cli, &status);
+    }
+    if (client != NULL) {
+        status = cli_fail(
+            cli, corral_counter_add_wait(client, path, layout, add, &value),
+            "counter", path);
+    }
+    if (status == CLI_OK) {
+        cli_put_number(cli, path, "value", value);
+    }
+    return status;
+}
+
+const struct cli_command cli_recipe_commands[] = {
+    {"queue put", "[--priority 0-999] PATH DATA | -f FILE",
+     "Puts an item into a queue; smaller priorities come first.", put_options,
+     1, 2, run_put, 0},
+    {"queue take",
+     "[--wait TIME] [--repeat] [--release-delay TIME] PATH\n"
+     "       [-- COMMAND...]",
+     "Takes an item; a command has it as stdin, and must succeed.",
+     take_options, 1, 1, run_take, CLI_RUNS},
+    {"queue count", "PATH", "Counts a queue's items.", NULL, 1, 1,
+     run_queue_count, 0},
+    {"barrier raise", "PATH", "Raises a barrier.", NULL, 1, 1,
+     cli_barrier_raise, CLI_CLIENT},
+    {"barrier lift", "PATH", "Lifts a barrier.", NULL, 1, 1, cli_barrier_lift,
+     CLI_CLIENT},
+    {"barrier wait", "[--wait TIME] PATH", "Waits until no barrier stands.",
+     cli_wait_options, 1, 1, cli_barrier_await, 0},
+    {"barrier enter", "[--wait TIME] PATH COUNT [-- COMMAND...]",
+     "Goes in when COUNT are there; without the shell also out, together.",
+     cli_wait_options, 2, 2, cli_barrier_enter, CLI_RUNS},
+    {"barrier leave", "[--wait TIME] PATH",
+     "Goes out of what was entered, together.", cli_wait_options, 1, 2,
+     cli_barrier_leave, CLI_SHELL},
+    {"member join",
+     "[--data DATA] [--release-delay TIME] PATH NAME\n"
+     "       [-- COMMAND...]",
+     "Is a member of a group until it ends.", join_options, 2, 2, run_join,
+     CLI_RUNS | CLI_CLIENT},
+    {"member list", "[PATH]",
+     "Lists the ensemble's members, or a group's and their data.", NULL, 0, 1,
+     run_members, 0},
+    {"member watch", "PATH", "Prints who joins and leaves, until it is ended.",
+     NULL, 1, 1, run_group_watch, CLI_CLIENT},
+    {"partition",
+     "[--data DATA] [--release-delay TIME] PATH SHARES\n"
+     "       [-- COMMAND...]",
+     "Runs a command for each share of a job that falls to this member.",
+     join_options, 2, 2, cli_partition, CLI_RUNS},
+    {"counter", "[--layout kazoo|curator] PATH [NUMBER]",
+     "Adds to a counter and prints it.", counter_options, 1, 2, run_counter, 0},
+    {0}};

@@ -1,0 +1,79 @@
+/* Monitors the resource that a command depends on, such as a lock, and stops
+ * the command when the resource is lost or revoked. */
+#include "tools/corral/recipes/run.h"
+
+#include "tools/corral/output.h"
+
+static void read_mail(struct cli *cli, const struct cli_holding *holding,
+                      struct job *job)
+{
+    struct mail *mail;
+
+    while ((mail = mail_take(&cli->mailbox)) != NULL) {
+        if (mail->type == MAIL_CHANGED && mail->code == CORRAL_REVOKED) {
+            if (holding->revocable) {
+                job_stop(job);
+            }
+            cli_notice(cli, "another client has requested a release%s",
+                       holding->revocable ? "; terminating the command" : "");
+        }
+        mail_free(mail);
+    }
+}
+
+static void report_loss(const struct cli *cli)
+{
+    const char *cause = "no server has replied in time";
+
+    if (corral_state(cli->client) == CORRAL_STATE_EXPIRED) {
+        cause = "the session has expired";
+    } else if (corral_time_left_ms(cli->client) > 0) {
+        cause = "its znode was deleted or became inaccessible";
+    }
+    (void)cli_error(cli, CLI_LOST, "lost because %s; terminating the command",
+                    cause);
+}
+
+static int supervise(struct supervisor *supervisor,
+                     const struct cli_holding *holding, struct job *job)
+{
+    bool reported = false;
+    int status;
+
+    for (;;) {
+        (void)supervisor_poll(supervisor);
+        if (!job_is_done(supervisor, job) && !holding->held(holding->arg)) {
+            job_lose(supervisor, job);
+        }
+        if (job->lost && !reported) {
+            reported = true;
+            report_loss(supervisor->cli);
+        }
+        if (job_is_done(supervisor, job)) {
+            break;
+        }
+        supervisor_wait(supervisor);
+        read_mail(supervisor->cli, holding, job);
+    }
+    status = job_finish(supervisor, job);
+    return job->lost ? CLI_LOST : status;
+}
+
+int cli_run_while(struct cli *cli, const struct cli_holding *holding,
+                  const struct job_options *options)
+{
+    struct supervisor supervisor;
+    struct job job;
+    int status;
+
+    if (!holding->held(holding->arg) || corral_time_left_ms(cli->client) <= 0) {
+        return cli_error(cli, CLI_LOST, "lost before the command was started");
+    }
+    supervisor_begin(&supervisor, cli, SUPERVISE_HOLDER);
+    status = job_start(&supervisor, options, &job);
+    if (status == CLI_OK) {
+        status = supervise(&supervisor, holding, &job);
+    }
+    supervisor_end(&supervisor);
+    return status;
+}

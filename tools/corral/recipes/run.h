@@ -1,0 +1,20 @@
+/* Runs one command for as long as a resource, such as a lock, is held. */
+#ifndef CORRAL_TOOLS_CORRAL_RECIPES_RUN_H
+#define CORRAL_TOOLS_CORRAL_RECIPES_RUN_H
+
+#include "tools/corral/recipes/supervisor.h"
+
+/* What must stay held while the command runs. */
+struct cli_holding {
+    bool (*held)(const void *arg);
+    const void *arg;
+    bool revocable; /* CORRAL_REVOKED stops the command */
+};
+
+/* Runs the command under the session of cli->client. Returns the command's exit
+ * status, CLI_LOST, or the status of job_start(). The caller may release the
+ * resource afterward. Sets cli->signal if a signal stopped the command. */
+int cli_run_while(struct cli *cli, const struct cli_holding *holding,
+                  const struct job_options *options);
+
+#endif

@@ -1,0 +1,747 @@
+/* Starts jobs, enforces their deadlines, forwards signals, performs job control
+ * and collects exit statuses. */
+#include "tools/corral/recipes/supervisor.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "tools/guard/service_manager.h"
+#include "tools/corral/output.h"
+
+enum {
+    ANNOUNCE_MS = 5000, /* delay before reporting that processes remain */
+    REFRESH_MS = 200,   /* timeout for a reply that extends the session */
+    REFRESH_STEP_MS = 2
+};
+
+static struct job *job_at(struct list *link)
+{
+    return LIST_ENTRY(link, struct job, link);
+}
+
+static bool is_bound(const struct supervisor *supervisor)
+{
+    return supervisor->mode != SUPERVISE_GUARD;
+}
+
+/* ---- deadlines ----------------------------------------------------------- */
+
+/* Returns the grace period between SIGTERM and SIGKILL for a lost job. The
+ * servers may expire a session one timeout after its last answered request was
+ * sent, and the client considers the session lost after two thirds of that
+ * time. Half of the remaining third is the grace period. The other half is a
+ * margin so that SIGKILL takes effect before the session expires. */
+static int grace_ms(const struct supervisor *supervisor)
+{
+    return corral_timeout_ms(supervisor->cli->client) / 6;
+}
+
+/* Returns the latest time at which jobs must be killed. */
+static int64_t deadline_ms(const struct supervisor *supervisor)
+{
+    /* Read the clock first. If this process is suspended between the two reads,
+     * the deadline is then too early instead of too late. */
+    int64_t now = clock_monotonic_ms();
+    int left;
+
+    if (supervisor->mode != SUPERVISE_HOLDER) {
+        return INT64_MAX;
+    }
+    left = corral_time_left_ms(supervisor->cli->client);
+    return left > 0 ? now + left + grace_ms(supervisor) : now;
+}
+
+void job_stop(struct job *job)
+{
+    job->stopping = true;
+    keeper_forward(&job->keeper, (struct forwarded_signal){.number = SIGTERM});
+}
+
+void job_lose(const struct supervisor *supervisor, struct job *job)
+{
+    int64_t kill_ms = clock_monotonic_ms() + grace_ms(supervisor);
+
+    if (!job->lost) {
+        job->lost = true;
+        job->kill_ms = kill_ms < job->kill_ms ? kill_ms : job->kill_ms;
+        keeper_live_until(&job->keeper, job->kill_ms);
+        job_stop(job);
+    }
+}
+
+static void renew_deadlines(struct supervisor *supervisor)
+{
+    int64_t deadline = deadline_ms(supervisor);
+
+    if (supervisor->mode != SUPERVISE_HOLDER) {
+        return;
+    }
+    LIST_EACH (&supervisor->jobs, at, after) {
+        struct job *job = job_at(at);
+
+        if (clock_monotonic_ms() >= job->kill_ms) {
+            job_lose(supervisor, job);
+            if (job->exit_ms == 0) {
+                /* Kill the job directly, because the reaper process may be
+                 * suspended. */
+                (void)kill(-job->group, SIGKILL);
+            }
+        } else if (corral_time_left_ms(supervisor->cli->client) <= 0) {
+            job_lose(supervisor, job);
+        } else if (!job->lost && deadline > job->kill_ms) {
+            job->kill_ms = deadline;
+            keeper_live_until(&job->keeper, deadline);
+        }
+    }
+}
+
+/* ---- forwarding ---------------------------------------------------------- */
+
+static void forward(struct supervisor *supervisor,
+                    struct forwarded_signal signal)
+{
+    bool stops = forwarder_requests_stop(is_bound(supervisor), signal);
+
+    if (stops) {
+        /* The reaper processes send SIGCONT along with the signal. */
+        supervisor->suspended = false;
+        supervisor->cli->signal = signal.number;
+        /* A shell or a nested wrapper turns the signal into an exit status. */
+        supervisor->cli->fatal_signal = signal.number;
+        supervisor->cli->ctrl_c |= signal.number == SIGINT;
+    }
+    LIST_EACH (&supervisor->jobs, at, after) {
+        job_at(at)->stopping |= stops;
+        keeper_forward(&job_at(at)->keeper, signal);
+    }
+}
+
+/* Returns true if the command performs job control itself, as an interactive
+ * shell does. */
+static bool is_interactive_shell(const struct job *job)
+{
+    return job->exit_ms == 0 &&
+           process_ignores_signal(job->keeper.command, SIGTSTP) &&
+           process_ignores_signal(job->keeper.command, SIGTTIN);
+}
+
+/* Handles a signal that the terminal has sent to a job's group only. */
+static void forward_from_job(struct supervisor *supervisor,
+                             const struct job *job, int number)
+{
+    /* At a shell's prompt, Ctrl-C only discards the current line. */
+    if (number != 0 && sigismember(&supervisor->signals, number) == 1 &&
+        (number == SIGHUP || !is_interactive_shell(job))) {
+        forward(supervisor,
+                (struct forwarded_signal){.number = number,
+                                          .from_terminal = true,
+                                          .received_by = job->group});
+    }
+}
+
+/* Determines whether the terminal sent a signal, and which process group has
+ * already received it. */
+static struct forwarded_signal classify(const struct signalfd_siginfo *info)
+{
+    int number = (int)info->ssi_signo;
+    bool from_terminal =
+        info->ssi_code == SI_KERNEL && (number == SIGINT || number == SIGQUIT ||
+                                        number == SIGHUP || number == SIGWINCH);
+    /* A hangup is reported to the session leader alone. */
+    bool alone = number == SIGHUP && getsid(0) == getpid();
+
+    return (struct forwarded_signal){
+        .number = number,
+        .from_terminal = from_terminal,
+        .received_by = alone ? -1 : getpgrp(),
+        .from_manager = info->ssi_code == SI_USER &&
+                        service_manager_is((pid_t)info->ssi_pid)};
+}
+
+/* ---- job control --------------------------------------------------------- */
+
+/* Sends a job control signal directly to the job, so that the order of these
+ * signals does not depend on when the reaper process runs. */
+static void control_job(const struct job *job, int number)
+{
+    if (job->group != getpgrp()) {
+        (void)kill(-job->group, number);
+    } else if (job->exit_ms == 0 && job->keeper.command != 0) {
+        (void)kill(job->keeper.command, number);
+    }
+}
+
+/* Returns true if no other process is likely to need the terminal. This is the
+ * case if corral leads its process group (so it was not started by a script)
+ * and is not part of a pipeline. */
+static bool is_alone_at_terminal(void)
+{
+    return getpgrp() == getpid() && isatty(STDIN_FILENO) == 1 &&
+           isatty(STDOUT_FILENO) == 1;
+}
+
+/* Moves a job to the foreground before the job tries to use the terminal,
+ * because some programs fail or hide their progress output in the
+ * background. */
+static void offer_terminal(struct supervisor *supervisor, const struct job *job)
+{
+    if (job->foreground && job->monitor != 0 &&
+        terminal_is_ours(&supervisor->terminal)) {
+        (void)terminal_lend(&supervisor->terminal, job->group);
+    }
+}
+
+static void reclaim_terminal(struct supervisor *supervisor,
+                             const struct job *job)
+{
+    if (terminal_is_lent(&supervisor->terminal, job->group)) {
+        supervisor->cli->had_terminal = true;
+        terminal_take_back(&supervisor->terminal);
+    }
+}
+
+static void resume(struct supervisor *supervisor)
+{
+    supervisor->suspended = false;
+    LIST_EACH (&supervisor->jobs, at, after) {
+        struct job *job = job_at(at);
+
+        offer_terminal(supervisor, job);
+        /* If the job shares this process's group, the shell has already
+         * continued it. A second, delayed SIGCONT could undo the user's next
+         * Ctrl-Z. */
+        if (job->group != getpgrp() || job->paused) {
+            control_job(job, SIGCONT);
+        }
+        job->paused = false;
+    }
+}
+
+/* Sends SIGTSTP to all jobs, except those in one process group. */
+static void suspend_jobs(const struct supervisor *supervisor, pid_t except)
+{
+    LIST_EACH (&supervisor->jobs, at, after) {
+        if (job_at(at)->group != except) {
+            job_at(at)->paused = true;
+            control_job(job_at(at), SIGTSTP);
+        }
+    }
+}
+
+/* Returns how long this process can be suspended before its session is at risk
+ * of expiring, or -1 if there is no session. First sends a request to extend
+ * the session. */
+static int suspension_limit_ms(struct supervisor *supervisor)
+{
+    struct corral *client = supervisor->cli->client;
+    int left;
+
+    if (client == NULL) {
+        return -1;
+    }
+    left = corral_time_left_ms(client);
+    (void)corral_exists(client, "/", NULL, NULL, NULL);
+    for (int ms = 0; ms < REFRESH_MS && corral_time_left_ms(client) <= left;
+         ms += REFRESH_STEP_MS) {
+        (void)poll(NULL, 0, REFRESH_STEP_MS);
+    }
+    renew_deadlines(supervisor);
+    left = corral_time_left_ms(client) - grace_ms(supervisor);
+    return left > 0 ? left : 0;
+}
+
+/* Suspends this process after a job has been suspended, so that the shell
+ * regains control. */
+static void suspend(struct supervisor *supervisor, int number, bool whole_group)
+{
+    enum suspension result;
+
+    if (sigismember(&supervisor->signals, number) != 1) {
+        /* This process ignores the signal, so only the jobs stay suspended
+         * until "fg". */
+        supervisor->suspended = true;
+        return;
+    }
+    result = suspend_self(number, whole_group, suspension_limit_ms(supervisor));
+    if (result == SUSPENSION_TIMED_OUT) {
+        supervisor->suspended = true;
+        cli_notice(supervisor->cli,
+                   "the command stays suspended while corral keeps its session "
+                   "alive; continue it with fg or with kill -CONT %d",
+                   (int)getpid());
+    } else if (result == SUSPENSION_CONTINUED || number == SIGTSTP ||
+               !whole_group) {
+        resume(supervisor);
+    } else if (!supervisor->hung_up) {
+        /* The process group is orphaned, so no shell can give the terminal to
+         * the job. Send SIGHUP, as the kernel does for a suspended process in
+         * an orphaned process group. */
+        supervisor->hung_up = true;
+        forward(supervisor, (struct forwarded_signal){.number = SIGHUP,
+                                                      .from_terminal = true,
+                                                      .received_by = -1});
+    } else {
+        supervisor->suspended = true;
+    }
+}
+
+static bool has_lent_terminal(const struct supervisor *supervisor)
+{
+    LIST_EACH (&supervisor->jobs, at, after) {
+        if (terminal_is_lent(&supervisor->terminal, job_at(at)->group)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Handles a SIGTSTP, SIGTTIN or SIGTTOU that this process has received. */
+static void on_suspend_signal(struct supervisor *supervisor,
+                              const struct signalfd_siginfo *info)
+{
+    int number = (int)info->ssi_signo;
+    bool lent = has_lent_terminal(supervisor);
+
+    if (lent) {
+        terminal_take_back(&supervisor->terminal);
+    }
+    if (number != SIGTSTP && terminal_is_ours(&supervisor->terminal)) {
+        /* Another process in the pipeline, such as a pager, needs the terminal.
+         * Let that process keep the terminal until the job tries to use it
+         * again. */
+        (void)kill(0, SIGCONT);
+        return;
+    }
+    suspend_jobs(supervisor, info->ssi_code == SI_KERNEL ? getpgrp() : -1);
+    suspend(supervisor, number, false);
+}
+
+/* Handles a job that was suspended because it used the terminal from the
+ * background. Most jobs get the terminal only on demand, because another
+ * process of the same pipeline or script may need it instead. */
+static void on_terminal_request(struct supervisor *supervisor,
+                                const struct job *job, int number)
+{
+    if (terminal_is_ours(&supervisor->terminal) ||
+        has_lent_terminal(supervisor)) {
+        (void)terminal_lend(&supervisor->terminal, job->group);
+        control_job(job, SIGCONT);
+    } else if (!supervisor->suspended) {
+        /* Suspending the whole group also requests the terminal from an
+         * enclosing corral process. */
+        suspend(supervisor, number, true);
+    }
+}
+
+/* Handles a job that was suspended in the foreground, either by Ctrl-Z or by
+ * itself. */
+static void on_job_suspended(struct supervisor *supervisor,
+                             const struct job *job, int number)
+{
+    if (number == SIGTSTP && job->exit_ms == 0 &&
+        process_ignores_signal(job->keeper.command, SIGTSTP)) {
+        /* The command is an interactive shell, so resume the monitor. */
+        (void)kill(job->monitor, SIGCONT);
+    } else if (terminal_is_lent(&supervisor->terminal, job->group)) {
+        terminal_take_back(&supervisor->terminal);
+        suspend_jobs(supervisor, job->group);
+        suspend(supervisor, SIGTSTP, true);
+    }
+}
+
+/* Ensures that a monitor runs in the job's process group, unless this process
+ * is in the same group. */
+static void place_monitor(struct supervisor *supervisor, struct job *job)
+{
+    pid_t group = job->exit_ms != 0 || job->keeper.command == 0
+                      ? -1
+                      : getpgid(job->keeper.command);
+
+    job->group = group > 1 ? group : job->group;
+    if (supervisor->terminal.fd < 0 || job->group == getpgrp() ||
+        job->group == job->monitored) {
+        return;
+    }
+    forward_from_job(supervisor, job, monitor_finish(&job->monitor));
+    job->monitored = job->group;
+    job->monitor = monitor_start(job->group);
+    if (job->monitor != 0) {
+        /* Continue the job, so that a process that was already waiting for the
+         * terminal tries again and the monitor notices. */
+        control_job(job, SIGCONT);
+    } else if (job->exit_ms != 0) {
+        /* The group is empty, so Ctrl-C would no longer reach anyone. */
+        reclaim_terminal(supervisor, job);
+    }
+}
+
+static void read_monitor(struct supervisor *supervisor, struct job *job)
+{
+    int number = monitor_poll(&job->monitor);
+
+    if (number == SIGTTIN || number == SIGTTOU) {
+        on_terminal_request(supervisor, job, number);
+    } else if (number == SIGTSTP || number == SIGSTOP) {
+        on_job_suspended(supervisor, job, number);
+    } else if (number != 0) {
+        forward_from_job(supervisor, job, number);
+        job->monitored = 0; /* The monitor has exited and must be replaced. */
+    }
+}
+
+/* ---- polling ------------------------------------------------------------- */
+
+static struct forwarded_signal read_signals(struct supervisor *supervisor)
+{
+    struct signalfd_siginfo info;
+
+    while (read(supervisor->signal_fd, &info, sizeof(info)) == sizeof(info)) {
+        int number = (int)info.ssi_signo;
+
+        /* Ignore signals that this process caused: a SIGCONT that it sent, or a
+         * SIGPIPE from writing a notice to a closed pipe. */
+        if (number == SIGCHLD || info.ssi_code == SI_TIMER ||
+            (pid_t)info.ssi_pid == getpid()) {
+            continue;
+        }
+        if (number == SIGCONT) {
+            resume(supervisor);
+        } else if (number == SIGTSTP || number == SIGTTIN ||
+                   number == SIGTTOU) {
+            on_suspend_signal(supervisor, &info);
+        } else {
+            forward(supervisor, classify(&info));
+            return classify(&info);
+        }
+    }
+    return (struct forwarded_signal){0};
+}
+
+static void on_command_exit(struct supervisor *supervisor, struct job *job,
+                            const struct keeper_report *report)
+{
+    job->exit_ms = clock_monotonic_ms();
+    job->how = report->value;
+    if (report->stop_signal != 0 && !job->stopping) {
+        /* The command has died from a forwarded signal such as SIGUSR1. */
+        job->stopping = true;
+        supervisor->cli->signal = report->stop_signal;
+    }
+    /* The command may have died from a Ctrl-C that is not reported yet. */
+    forward_from_job(supervisor, job, monitor_finish(&job->monitor));
+    job->monitored = 0;
+}
+
+static void read_reports(struct supervisor *supervisor, struct job *job)
+{
+    struct keeper_report report;
+    int result = 0;
+
+    while (!job->keeper_died &&
+           (result = keeper_read_report(&job->keeper, &report)) > 0) {
+        if (report.event == KEEPER_EXITED) {
+            on_command_exit(supervisor, job, &report);
+        } else {
+            job->tree_empty = true;
+        }
+    }
+    job->keeper_died |= result < 0;
+}
+
+static void announce_remaining(const struct supervisor *supervisor,
+                               struct job *job)
+{
+    if (job->stopping && job->exit_ms != 0 && !job->announced &&
+        clock_monotonic_ms() >= job->exit_ms + ANNOUNCE_MS) {
+        job->announced = true;
+        cli_notice(supervisor->cli,
+                   "the command has exited; waiting for the processes that it "
+                   "started (the children of process %d)",
+                   (int)job->keeper.pid);
+    }
+}
+
+/* Returns true if a signal is waiting to be read. */
+static bool has_signal(const struct supervisor *supervisor)
+{
+    struct pollfd signals = {.fd = supervisor->signal_fd, .events = POLLIN};
+
+    return poll(&signals, 1, 0) > 0;
+}
+
+struct forwarded_signal supervisor_poll(struct supervisor *supervisor)
+{
+    /* Read the signals first, so that a SIGCHLD for any later change stays
+     * pending and wakes the caller. */
+    struct forwarded_signal signal = read_signals(supervisor);
+
+    renew_deadlines(supervisor);
+    LIST_EACH (&supervisor->jobs, at, after) {
+        struct job *job = job_at(at);
+
+        read_reports(supervisor, job);
+        read_monitor(supervisor, job);
+        if (!job->tree_empty && !job->keeper_died &&
+            (job->exit_ms == 0 || job->stopping)) {
+            place_monitor(supervisor, job);
+            announce_remaining(supervisor, job);
+        }
+    }
+    /* A shell's "fg" sends no SIGCONT to a process that is already running. */
+    if (supervisor->suspended && (terminal_is_ours(&supervisor->terminal) ||
+                                  terminal_is_gone(&supervisor->terminal))) {
+        resume(supervisor);
+    }
+    return signal;
+}
+
+void supervisor_wait(const struct supervisor *supervisor)
+{
+    struct pollfd fds[] = {
+        {.fd = supervisor->cli->mailbox.fd, .events = POLLIN},
+        {.fd = supervisor->signal_fd, .events = POLLIN}};
+    int ms = SUPERVISOR_POLL_MS;
+
+    if (supervisor->mode == SUPERVISE_HOLDER) {
+        int left = corral_time_left_ms(supervisor->cli->client);
+
+        ms = left > 0 && left < ms ? left : ms;
+    }
+    (void)poll(fds, 2, ms);
+}
+
+bool supervisor_owns(const struct supervisor *supervisor, pid_t pid)
+{
+    LIST_EACH (&supervisor->jobs, at, after) {
+        if (pid == job_at(at)->keeper.pid || pid == job_at(at)->monitor) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- the start and the end of a job -------------------------------------- */
+
+static bool has_same_name(const char *a, const char *b)
+{
+    size_t len = strcspn(a, "=");
+
+    return strncmp(a, b, len) == 0 && b[len] == '=';
+}
+
+/* Returns the job's environment. The caller must free the array, but not the
+ * strings. */
+static char **make_environment(const struct job_options *options)
+{
+    char *const *extra = options->extra_env;
+    size_t count = 0, extras = 0;
+    char **env;
+
+    while (environ[count] != NULL) {
+        count++;
+    }
+    while (extra != NULL && extra[extras] != NULL) {
+        extras++;
+    }
+    env = MEM_ARRAY(char *, count + extras + 1);
+    for (count = 0; count < extras; count++) {
+        env[count] = extra[count];
+    }
+    for (char **old = environ; *old != NULL; old++) {
+        bool keep =
+            options->hides_variable == NULL || !options->hides_variable(*old);
+
+        for (size_t i = 0; keep && i < extras; i++) {
+            keep = !has_same_name(extra[i], *old);
+        }
+        if (keep) {
+            env[count++] = *old;
+        }
+    }
+    return env;
+}
+
+/* Makes this process adopt the children of a reaper process that is killed.
+ * Adoption is disabled if a shell has executed corral in its place, because the
+ * adopted processes could be confused with that shell's jobs. Does nothing for
+ * the guard, which manages this setting separately. */
+static void adopt_orphans(const struct supervisor *supervisor, bool adopt)
+{
+    if (is_bound(supervisor)) {
+        keeper_adopt_orphans(adopt && supervisor->cli->alone);
+    }
+}
+
+/* Stops the job's reaper process and monitor, removes the job from the list,
+ * and returns the wait status of the reaper process. */
+static int dismiss_keeper(struct supervisor *supervisor, struct job *job,
+                          bool kill_rest)
+{
+    int how = 0;
+
+    kill_rest = kill_rest && is_bound(supervisor);
+    /* Do not adopt daemons that are meant to keep running. */
+    adopt_orphans(supervisor, kill_rest);
+    if (job->keeper.pid != 0) {
+        how = keeper_finish(&job->keeper, kill_rest);
+    }
+    reclaim_terminal(supervisor, job);
+    (void)monitor_finish(&job->monitor);
+    list_remove(&job->link);
+    if (WIFSIGNALED(how) && is_bound(supervisor) && supervisor->cli->alone) {
+        /* Stop the monitors first, because they are also children of this
+         * process. The next poll restarts them. */
+        LIST_EACH (&supervisor->jobs, at, after) {
+            (void)monitor_finish(&job_at(at)->monitor);
+            job_at(at)->monitored = 0;
+        }
+        keeper_kill_orphans();
+    }
+    adopt_orphans(supervisor, !list_empty(&supervisor->jobs));
+    return how;
+}
+
+/* Sets up the terminal for the newest job, whose command is about to run. */
+static void prepare_job(void *arg, pid_t group)
+{
+    struct supervisor *supervisor = arg;
+    struct job *job = job_at(supervisor->jobs.prev);
+
+    job->group = group;
+    place_monitor(supervisor, job);
+    offer_terminal(supervisor, job);
+}
+
+int job_start(struct supervisor *supervisor, const struct job_options *options,
+              struct job *job)
+{
+    struct cli *cli = supervisor->cli;
+    bool bound = is_bound(supervisor);
+    char **env = make_environment(options);
+    const struct keeper_options keeper = {
+        .command = options->command,
+        .env = env,
+        .mask = bound ? &cli->signals_before : &supervisor->mask_before,
+        .stdin_fd = options->stdin_fd,
+        .fd = bound ? cli->helper_fd : options->state_fd,
+        .bound = bound,
+        .live_until_ms = deadline_ms(supervisor),
+        .prepare = prepare_job,
+        .arg = supervisor};
+    int err;
+
+    *job = (struct job){.group = getpgrp(),
+                        .kill_ms = keeper.live_until_ms,
+                        .foreground = bound && options->stdin_fd < 0 &&
+                                      is_alone_at_terminal()};
+    cli->had_terminal = false;
+    list_push_back(&supervisor->jobs, &job->link);
+    adopt_orphans(supervisor, true);
+    (void)fflush(stdout);
+    err = keeper_start(&keeper, &job->keeper);
+    mem_free(env);
+    if (err == 0) {
+        return CLI_OK;
+    }
+    (void)dismiss_keeper(supervisor, job, true);
+    /* E2BIG is the command's error even if the reaper process did not start,
+     * because the reaper process also receives the command's arguments. */
+    if (err == EAGAIN || err == ECHILD ||
+        (job->keeper.pid == 0 && err != E2BIG)) {
+        return cli_error(cli, CLI_FAILED, "cannot create a process: %s",
+                         strerror(err));
+    }
+    return cli_error(cli, err == ENOENT ? CLI_NOT_FOUND : CLI_NOT_EXECUTABLE,
+                     "%.512s: %s", options->command[0], strerror(err));
+}
+
+/* Returns true if the job's remaining processes must be killed immediately. */
+static bool must_kill(const struct job *job)
+{
+    return job->lost || job->keeper_died ||
+           (WIFSIGNALED(job->how) && WTERMSIG(job->how) == SIGKILL);
+}
+
+bool job_is_done(const struct supervisor *supervisor, const struct job *job)
+{
+    if (job->keeper_died || job->tree_empty) {
+        return true;
+    }
+    if (!is_bound(supervisor) || job->exit_ms == 0) {
+        return false;
+    }
+    /* A service manager signals all processes at once, so an unread signal may
+     * be the one that has terminated the command. */
+    return must_kill(job) || (!job->stopping && !has_signal(supervisor));
+}
+
+int job_finish(struct supervisor *supervisor, struct job *job)
+{
+    struct cli *cli = supervisor->cli;
+    int keeper_how, how;
+
+    if (job->keeper_died && is_bound(supervisor)) {
+        (void)kill(-job->group, SIGKILL);
+    }
+    keeper_how = dismiss_keeper(supervisor, job, must_kill(job));
+    /* If the reaper process died first, the kernel has killed a bound command
+     * with SIGKILL. */
+    how = job->exit_ms != 0      ? job->how
+          : is_bound(supervisor) ? WAIT_STATUS_SIGNALED(SIGKILL)
+                                 : keeper_how;
+    return WIFSIGNALED(how) ? cli_signalled(cli, WTERMSIG(how))
+                            : WEXITSTATUS(how);
+}
+
+/* ---- the supervisor ------------------------------------------------------ */
+
+void supervisor_begin(struct supervisor *supervisor, struct cli *cli,
+                      enum supervision mode)
+{
+    sigset_t *signals = &supervisor->signals;
+
+    *supervisor = (struct supervisor){.cli = cli, .mode = mode};
+    list_init(&supervisor->jobs);
+    terminal_open(&supervisor->terminal);
+    /* If SIGCHLD is ignored, children leave no exit status. */
+    (void)signal(SIGCHLD, SIG_DFL);
+    forwarder_signals(signals);
+    CHECK(sigaddset(signals, SIGTSTP) == 0);
+    CHECK(sigaddset(signals, SIGTTIN) == 0);
+    CHECK(sigaddset(signals, SIGTTOU) == 0);
+    cli_signals_omit_ignored(signals);
+    CHECK(sigaddset(signals, SIGCHLD) == 0);
+    CHECK(sigaddset(signals, SIGCONT) == 0);
+    CHECK(pthread_sigmask(SIG_BLOCK, signals, &supervisor->mask_before) == 0);
+    supervisor->signal_fd = signalfd(-1, signals, SFD_CLOEXEC | SFD_NONBLOCK);
+    CHECK(supervisor->signal_fd >= 0);
+}
+
+void supervisor_end(struct supervisor *supervisor)
+{
+    sigset_t late = supervisor->signals;
+
+    CHECK(list_empty(&supervisor->jobs));
+    /* Discard signals that arrived too late to be forwarded. They would
+     * terminate this process before it has released the jobs' resources, such
+     * as locks. */
+    for (int number = 1; number < NSIG; number++) {
+        if (sigismember(&supervisor->mask_before, number) == 1) {
+            (void)sigdelset(&late, number);
+        }
+    }
+    while (sigtimedwait(&late, NULL, &(struct timespec){0}) > 0) {
+    }
+    (void)close(supervisor->signal_fd);
+    terminal_close(&supervisor->terminal);
+    CHECK(pthread_sigmask(SIG_SETMASK, &supervisor->mask_before, NULL) == 0);
+}

@@ -1,0 +1,225 @@
+/* Hands the terminal over, monitors process groups and suspends the process. */
+#include "tools/corral/recipes/terminal.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/portable.h"
+#include "tools/guard/process_tree.h"
+
+#define MONITOR_NAME "tty-monitor"
+
+/* ---- the foreground ------------------------------------------------------ */
+
+void terminal_open(struct terminal *terminal)
+{
+    *terminal = (struct terminal){
+        .fd = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY | O_NONBLOCK)};
+}
+
+void terminal_close(struct terminal *terminal)
+{
+    if (terminal->fd >= 0) {
+        (void)close(terminal->fd);
+        terminal->fd = -1;
+    }
+}
+
+bool terminal_is_ours(const struct terminal *terminal)
+{
+    return terminal->fd >= 0 && tcgetpgrp(terminal->fd) == getpgrp();
+}
+
+bool terminal_is_gone(const struct terminal *terminal)
+{
+    return terminal->fd >= 0 && tcgetpgrp(terminal->fd) < 0;
+}
+
+bool terminal_is_lent(const struct terminal *terminal, pid_t group)
+{
+    pid_t foreground = terminal->lent ? tcgetpgrp(terminal->fd) : -1;
+
+    /* The command may have passed the terminal to another process group, which
+     * may have exited since. The user's shell may also have taken the terminal
+     * back. */
+    return foreground > 1 && foreground != getpgrp() &&
+           (foreground == group || process_is_descendant(foreground) ||
+            (kill(-foreground, 0) != 0 && errno == ESRCH));
+}
+
+bool terminal_lend(struct terminal *terminal, pid_t group)
+{
+    if (tcsetpgrp(terminal->fd, group) != 0) {
+        return false;
+    }
+    terminal->lent = true;
+    return true;
+}
+
+void terminal_take_back(struct terminal *terminal)
+{
+    (void)tcsetpgrp(terminal->fd, getpgrp());
+    terminal->lent = false;
+}
+
+/* ---- monitors ------------------------------------------------------------ */
+
+/* Runs in the child of a multithreaded process, so it may only call
+ * async-signal-safe functions. All signals are blocked at first. */
+static _Noreturn void run_monitor(pid_t parent, long descriptors_max)
+{
+    sigset_t suspending, awaited;
+    siginfo_t info;
+
+    (void)prctl(PR_SET_NAME, MONITOR_NAME);
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    /* Close all descriptors, because other processes wait until every copy of
+     * certain descriptors is closed. */
+    for (long fd = portable_close_range(0, ~0U) == 0 ? -1 : descriptors_max;
+         fd >= 0; fd--) {
+        (void)close((int)fd);
+    }
+    (void)signal(SIGTTIN, SIG_DFL);
+    (void)signal(SIGTTOU, SIG_DFL);
+    (void)sigemptyset(&suspending);
+    (void)sigaddset(&suspending, SIGTSTP);
+    (void)sigaddset(&suspending, SIGTTIN);
+    (void)sigaddset(&suspending, SIGTTOU);
+    (void)pthread_sigmask(SIG_UNBLOCK, &suspending, NULL);
+    (void)sigemptyset(&awaited);
+    (void)sigaddset(&awaited, SIGHUP);
+    (void)sigaddset(&awaited, SIGINT);
+    (void)sigaddset(&awaited, SIGQUIT);
+    (void)sigaddset(&awaited, SIGRTMAX);
+    /* Linux returns pending standard signals before SIGRTMAX, so the request to
+     * exit cannot overtake a terminal signal. */
+    while (getppid() == parent) {
+        if (sigwaitinfo(&awaited, &info) < 0) {
+            continue;
+        }
+        if (info.si_code == SI_KERNEL) {
+            _exit(info.si_signo);
+        }
+        if (info.si_signo == SIGRTMAX && info.si_pid == parent) {
+            break;
+        }
+    }
+    _exit(0);
+}
+
+pid_t monitor_start(pid_t group)
+{
+    long descriptors_max = sysconf(_SC_OPEN_MAX);
+    pid_t parent = getpid(), pid;
+    sigset_t all, before;
+
+    CHECK(sigfillset(&all) == 0);
+    CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
+    pid = fork();
+    if (pid == 0) {
+        run_monitor(parent, descriptors_max);
+    }
+    CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
+    if (pid < 0) {
+        return 0;
+    }
+    if (setpgid(pid, group) != 0) {
+        (void)monitor_finish(&pid);
+    }
+    return pid;
+}
+
+int monitor_poll(pid_t *monitor)
+{
+    int how = 0;
+
+    if (*monitor == 0 || waitpid(*monitor, &how, WNOHANG | WUNTRACED) == 0) {
+        return 0;
+    }
+    if (WIFSTOPPED(how)) {
+        return WSTOPSIG(how);
+    }
+    *monitor = 0;
+    return WIFEXITED(how) ? WEXITSTATUS(how) : 0;
+}
+
+int monitor_finish(pid_t *monitor)
+{
+    int how = 0;
+
+    if (*monitor == 0) {
+        return 0;
+    }
+    (void)kill(*monitor, SIGRTMAX);
+    do {
+        (void)kill(*monitor, SIGCONT);
+    } while (waitpid(*monitor, &how, WUNTRACED) > 0 && WIFSTOPPED(how));
+    *monitor = 0;
+    return WIFEXITED(how) ? WEXITSTATUS(how) : 0;
+}
+
+/* ---- suspension ---------------------------------------------------------- */
+
+/* Arms a timer that sends SIGCONT. The timer repeats, because its first signal
+ * may arrive before the process is suspended. */
+static bool start_wake_timer(int ms, timer_t *timer)
+{
+    struct sigevent event = {.sigev_notify = SIGEV_SIGNAL,
+                             .sigev_signo = SIGCONT};
+    const struct itimerspec times = {
+        .it_value = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000L + 1},
+        .it_interval = {.tv_nsec = 10000000L}};
+
+    if (timer_create(CLOCK_MONOTONIC, &event, timer) != 0) {
+        return false;
+    }
+    CHECK(timer_settime(*timer, 0, &times, NULL) == 0);
+    return true;
+}
+
+/* Consumes any pending SIGCONT, and determines from its sender how the
+ * suspension ended. */
+static enum suspension take_continuation(void)
+{
+    sigset_t set;
+    siginfo_t info;
+
+    CHECK(sigemptyset(&set) == 0);
+    CHECK(sigaddset(&set, SIGCONT) == 0);
+    if (sigtimedwait(&set, &info, &(struct timespec){0}) < 0) {
+        return SUSPENSION_REFUSED;
+    }
+    return info.si_code == SI_TIMER ? SUSPENSION_TIMED_OUT
+                                    : SUSPENSION_CONTINUED;
+}
+
+enum suspension suspend_self(int number, bool whole_group, int limit_ms)
+{
+    enum suspension result;
+    timer_t timer = {0};
+    sigset_t set;
+
+    /* The job may have been continued since the request to suspend it. */
+    if (take_continuation() == SUSPENSION_CONTINUED) {
+        return SUSPENSION_CONTINUED;
+    }
+    if (limit_ms >= 0 && !start_wake_timer(limit_ms, &timer)) {
+        return SUSPENSION_TIMED_OUT;
+    }
+    CHECK(sigemptyset(&set) == 0);
+    CHECK(sigaddset(&set, number) == 0);
+    (void)kill(whole_group ? 0 : getpid(), number);
+    CHECK(pthread_sigmask(SIG_UNBLOCK, &set, NULL) == 0);
+    CHECK(pthread_sigmask(SIG_BLOCK, &set, NULL) == 0);
+    result = take_continuation();
+    if (limit_ms >= 0) {
+        CHECK(timer_delete(timer) == 0);
+    }
+    return result;
+}

@@ -1,0 +1,110 @@
+/* Text files line by line, in any common coding. */
+#include "tools/corral/text_file.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/portable.h"
+#include "base/text_file.h"
+#include "base/utf8.h"
+
+#define LINE_SIZE_MAX (64U << 20) /* no server takes as much in one frame */
+
+void cli_lines_init(struct cli_lines *lines, FILE *file)
+{
+    *lines = (struct cli_lines){.file = file};
+}
+
+void cli_lines_finish(struct cli_lines *lines)
+{
+    buf_wipe(&lines->bytes);
+    buf_wipe(&lines->decoded);
+}
+
+/* As text_decode() does. */
+static void find_coding(struct cli_lines *lines, const uint8_t first[2])
+{
+    lines->utf16 = (first[0] == 0xff && first[1] == 0xfe) ||
+                   (first[0] == 0xfe && first[1] == 0xff) ||
+                   (first[0] == 0) != (first[1] == 0);
+    lines->big_endian = first[0] == 0xfe || first[0] == 0;
+}
+
+/* Reads up to the next LF, and no further: somebody may be typing. False: there
+ * is nothing more. */
+static bool read_bytes(struct cli_lines *lines)
+{
+    struct buf *bytes = &lines->bytes;
+    bool ended = false;
+    size_t mark = lines->utf16 ? 2 : 0;
+    int byte = 0;
+
+    buf_clear(bytes);
+    if (lines->utf16) { /* for text_decode() */
+        buf_append(bytes, lines->big_endian ? SLICE_LITERAL("\xfe\xff")
+                                            : SLICE_LITERAL("\xff\xfe"));
+    }
+    while (!ended && bytes->len < LINE_SIZE_MAX &&
+           (byte = getc_unlocked(lines->file)) != EOF) {
+        const uint8_t *end;
+
+        *buf_extend(bytes, 1) = (uint8_t)byte;
+        if (lines->number == 0 && bytes->len == 2) {
+            find_coding(lines, bytes->data);
+        }
+        end = bytes->data + bytes->len;
+        ended = !lines->utf16
+                    ? byte == '\n'
+                    : bytes->len % 2 == 0 && end[-1 - lines->big_endian] == 0 &&
+                          end[-2 + lines->big_endian] == '\n';
+    }
+    if (bytes->len >= LINE_SIZE_MAX) {
+        lines->error = "a line of over 64 MB";
+    } else if (ferror(lines->file)) {
+        lines->error = errno_text(errno);
+    }
+    return lines->error == NULL && bytes->len > mark;
+}
+
+static struct slice take_text(struct cli_lines *lines)
+{
+    struct slice text = slice_from_text(buf_text(&lines->bytes));
+
+    if (lines->utf16) {
+        buf_clear(&lines->decoded);
+        (void)text_decode(buf_bytes(&lines->bytes), &lines->decoded,
+                          &lines->error);
+        return slice_from_text(buf_text(&lines->decoded));
+    }
+    if (text.len < lines->bytes.len) {
+        lines->error = "a zero byte: this is no text";
+    }
+    return lines->number == 0 &&
+                   slice_starts_with(text, SLICE_LITERAL("\xef\xbb\xbf"))
+               ? slice_after(text, 3)
+               : text;
+}
+
+char *cli_lines_next(struct cli_lines *lines, size_t *len)
+{
+    struct slice line;
+    char *text;
+
+    while (lines->error == NULL && !text_take_line(&lines->rest, &line)) {
+        if (!read_bytes(lines)) {
+            return NULL;
+        }
+        lines->rest = take_text(lines);
+    }
+    if (lines->error != NULL) {
+        return NULL;
+    }
+    lines->number++;
+    if (lines->odd == 0 && !utf8_is_text(line)) {
+        lines->odd = lines->number;
+    }
+    text = (char *)(uintptr_t)line.ptr; /* in a buffer of ours */
+    text[line.len] = '\0';
+    *len = line.len;
+    return text;
+}

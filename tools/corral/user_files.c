@@ -1,0 +1,35 @@
+/* Finds the user's state directory. */
+#include "tools/corral/user_files.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/buf.h"
+
+static void make_directories(char *path)
+{
+    for (char *slash = strchr(path + 1, '/'); slash != NULL;
+         slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        (void)mkdir(path, 0700);
+        *slash = '/';
+    }
+}
+
+char *cli_own_file(const char *name)
+{
+    const char *state = getenv("XDG_STATE_HOME");
+    const char *home = getenv("HOME");
+    char *path = NULL;
+
+    if (state != NULL && state[0] == '/') {
+        path = text_printf("%s/corral/%s", state, name);
+    } else if (home != NULL && home[0] == '/') {
+        path = text_printf("%s/.local/state/corral/%s", home, name);
+    }
+    if (path != NULL) {
+        make_directories(path);
+    }
+    return path;
+}

@@ -1,0 +1,404 @@
+/* Looks servers up and connects to the first one that accepts. */
+#include "tools/guard/dial.h"
+
+#include <errno.h>
+#include <event2/event.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "client-lib/auth/secure.h"
+#include "tools/guard/timer.h"
+#include "io/resolver.h"
+#include "io/tls/tls.h"
+
+#define ADDRESSES_MAX 16 /* of a name, in one family */
+#define LOOKUP_MS 5000
+#define CONNECT_MS 2000
+/* For each answer in its handshake: a server is slow when all clients come at
+ * once. */
+#define TLS_MS 15000
+#define TLS_HURRY_MS 3000
+
+struct servers {
+    struct servers_settings settings; /* with a reference of secure */
+    const struct host_name *names;
+    char **warnings; /* the last one of each server, or NULL */
+    size_t count, next;
+    bool unreachable; /* that was said, and none was reached since */
+    bool preferred;   /* next is */
+};
+
+struct dial {
+    struct servers *servers;
+    dial_fn *done;
+    void *arg;
+    size_t first;
+    /* Each server has two, for IPv4 and IPv6. */
+    size_t step, steps;
+    struct lookup *lookup;
+    struct host_address addresses[ADDRESSES_MAX];
+    size_t count, at;
+    int fd; /* connects; -1: none */
+    bool hurries;
+    bool only_looks;        /* dial_server() */
+    const char *why;        /* the last failure, unless it was said; static */
+    struct tls_stream *tls; /* on fd */
+    struct event *event;
+};
+
+struct servers *servers_create(const struct servers_settings *settings)
+{
+    struct servers *servers = MEM_NEW(struct servers);
+    uint32_t random = 0;
+
+    servers->settings = *settings;
+    servers->settings.secure = secure_ref(settings->secure);
+    servers->names = hosts_names(settings->hosts, &servers->count);
+    servers->warnings = MEM_ARRAY(char *, servers->count);
+    /* So that the programs of a fleet do not all use the same one. */
+    (void)!getrandom(&random, sizeof(random), 0);
+    servers->next = random % servers->count;
+    return servers;
+}
+
+void servers_destroy(struct servers *servers)
+{
+    for (size_t i = 0; i < servers->count; i++) {
+        mem_free(servers->warnings[i]);
+    }
+    mem_free(servers->warnings);
+    secure_release(servers->settings.secure);
+    mem_free(servers);
+}
+
+void servers_prefer(struct servers *servers, size_t server)
+{
+    servers->next = server;
+    servers->preferred = true;
+}
+
+const char *servers_name(const struct servers *servers, size_t server)
+{
+    return servers->names[server].name;
+}
+
+void servers_warn(struct servers *servers, size_t server, const char *what,
+                  const char *why)
+{
+    const struct host_name *name = &servers->names[server];
+    char *text = text_printf("%s:%u: %s: %s", name->name, (unsigned)name->port,
+                             what, why);
+    char **last = &servers->warnings[server];
+
+    if (*last == NULL || strcmp(*last, text) != 0) {
+        servers->settings.warn(servers->settings.arg, text);
+    }
+    mem_free(*last);
+    *last = text;
+}
+
+/* ---- a dial -------------------------------------------------------------- */
+
+static size_t current_server(const struct dial *dial)
+{
+    return (dial->first + (dial->step - 1) / 2) % dial->servers->count;
+}
+
+static void stop_waiting(struct dial *dial)
+{
+    if (dial->event != NULL) {
+        event_free(dial->event);
+        dial->event = NULL;
+    }
+    lookup_end(dial->lookup);
+    dial->lookup = NULL;
+}
+
+static void wait_for(struct dial *dial, int fd, short what, int timeout_ms,
+                     event_callback_fn ready)
+{
+    dial->event =
+        event_new(dial->servers->settings.base, fd, what, ready, dial);
+    CHECK(dial->event != NULL);
+    timer_set(dial->event, timeout_ms);
+}
+
+static void hang_up(struct dial *dial)
+{
+    tls_stream_destroy(dial->tls);
+    dial->tls = NULL;
+    if (dial->fd >= 0) {
+        (void)close(dial->fd);
+    }
+    dial->fd = -1;
+}
+
+void dial_cancel(struct dial *dial)
+{
+    if (dial == NULL) {
+        return;
+    }
+    stop_waiting(dial);
+    hang_up(dial);
+    mem_free(dial);
+}
+
+static void finish(struct dial *dial)
+{
+    struct tls_stream *tls = dial->tls;
+    struct servers *servers = dial->servers;
+    int fd = dial->fd;
+
+    if (fd >= 0) {
+        servers->unreachable = false;
+    } else if (!dial->only_looks && !servers->unreachable &&
+               dial->why != NULL) {
+        const struct host_name *last = &servers->names[current_server(dial)];
+        char *text = text_printf("no server can be reached (%s:%u: %s)",
+                                 last->name, (unsigned)last->port, dial->why);
+
+        servers->unreachable = true;
+        servers->settings.warn(servers->settings.arg, text);
+        mem_free(text);
+    }
+    dial->fd = -1;
+    dial->tls = NULL;
+    dial->done(dial->arg, fd, tls, current_server(dial));
+    dial_cancel(dial);
+}
+
+static void take_addresses(struct dial *dial, const struct addrinfo *found)
+{
+    uint16_t port = dial->servers->names[current_server(dial)].port;
+
+    for (; found != NULL && dial->count < ADDRESSES_MAX;
+         found = found->ai_next) {
+        struct host_address *address = &dial->addresses[dial->count];
+
+        if (found->ai_addrlen <= sizeof(address->addr)) {
+            memcpy(&address->addr, found->ai_addr, found->ai_addrlen);
+            address->len = found->ai_addrlen;
+            resolver_set_port((struct sockaddr *)&address->addr, port);
+            dial->count++;
+        }
+    }
+}
+
+/* Begins with the next server, or family of addresses. */
+static void next_step(struct dial *dial)
+{
+    bool second = dial->step++ % 2 != 0;
+    const struct host_name *name = &dial->servers->names[current_server(dial)];
+    int error;
+
+    dial->count = dial->at = 0;
+    if (!second) {
+        dial->why = "its name has no address";
+    }
+    if (!name->is_address) {
+        dial->lookup = lookup_start(name->name, second ? AF_INET6 : AF_INET);
+    } else if (!second) {
+        dial->count = hosts_resolve(name, AF_UNSPEC, dial->addresses,
+                                    ADDRESSES_MAX, &error);
+    }
+}
+
+static bool is_relay(const struct servers *servers,
+                     const struct host_address *address)
+{
+    static const char *const own[] = {"127.0.0.1", "0.0.0.0", "[::1]", "[::]"};
+    char text[64], ours[64];
+
+    host_address_text((const struct sockaddr *)&address->addr, text,
+                      sizeof(text));
+    for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
+        (void)snprintf(ours, sizeof(ours), "%s:%u", own[i],
+                       (unsigned)servers->settings.own_port);
+        if (strcmp(text, ours) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* False: it has failed at once. */
+static bool begin_connect(struct dial *dial, const struct host_address *address)
+{
+    const int on = 1;
+
+    if (is_relay(dial->servers, address)) {
+        dial->why = "that is the relay itself";
+        return false;
+    }
+    dial->fd = socket(address->addr.ss_family,
+                      SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (dial->fd < 0) {
+        dial->why = errno_text(errno);
+        return false;
+    }
+    (void)setsockopt(dial->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    if (connect(dial->fd, (const struct sockaddr *)&address->addr,
+                address->len) == 0 ||
+        errno == EINPROGRESS) {
+        return true;
+    }
+    dial->why = errno_text(errno);
+    hang_up(dial);
+    return false;
+}
+
+static void advance(struct dial *dial);
+
+static void on_secured(evutil_socket_t fd, short what, void *arg)
+{
+    struct dial *dial = arg;
+    bool late = (what & EV_TIMEOUT) != 0;
+    int err = late ? ERR_CLOSED : tls_handshake(dial->tls);
+
+    stop_waiting(dial);
+    if (err == 0) {
+        finish(dial);
+    } else if (err == ERR_BUSY) {
+        wait_for(dial, fd, tls_has_output(dial->tls) ? EV_WRITE : EV_READ,
+                 dial->hurries ? TLS_HURRY_MS : TLS_MS, on_secured);
+    } else {
+        servers_warn(dial->servers, current_server(dial), "TLS",
+                     late ? "no answer in time" : tls_reason(dial->tls));
+        dial->why = NULL;
+        hang_up(dial);
+        advance(dial);
+    }
+}
+
+static void begin_tls(struct dial *dial)
+{
+    struct servers *servers = dial->servers;
+    size_t server = current_server(dial);
+
+    if (secure_renew(&servers->settings.secure) != CORRAL_OK) {
+        servers_warn(servers, server, "the TLS files of before are used",
+                     corral_reason());
+    }
+    dial->tls = secure_stream(servers->settings.secure, dial->fd,
+                              servers_name(servers, server));
+    on_secured(dial->fd, EV_WRITE, dial);
+}
+
+static void on_connected(evutil_socket_t fd, short what, void *arg)
+{
+    struct dial *dial = arg;
+    socklen_t len = sizeof(int);
+    int err = ETIMEDOUT;
+
+    stop_waiting(dial);
+    if ((what & EV_WRITE) == 0 ||
+        getsockopt(fd, SOL_SOCKET, SO_ERROR, &err, &len) != 0 || err != 0) {
+        dial->why = errno_text(err);
+        hang_up(dial);
+        advance(dial);
+    } else if (dial->only_looks || dial->servers->settings.secure == NULL) {
+        finish(dial);
+    } else {
+        begin_tls(dial);
+    }
+}
+
+static void on_found(evutil_socket_t fd, short what, void *arg)
+{
+    struct dial *dial = arg;
+    const struct addrinfo *found = NULL;
+    int error;
+
+    (void)fd;
+    (void)what;
+    if (dial->lookup != NULL && lookup_answered(dial->lookup, &error, &found) &&
+        error == 0) {
+        take_addresses(dial, found);
+    }
+    stop_waiting(dial);
+    advance(dial);
+}
+
+/* Goes on until there is something to wait for, or nothing left. */
+static void advance(struct dial *dial)
+{
+    for (;;) {
+        while (dial->at < dial->count) {
+            if (begin_connect(dial, &dial->addresses[dial->at++])) {
+                wait_for(dial, dial->fd, EV_WRITE, CONNECT_MS, on_connected);
+                return;
+            }
+        }
+        if (dial->step == dial->steps) {
+            finish(dial);
+            return;
+        }
+        next_step(dial);
+        if (dial->lookup != NULL) {
+            wait_for(dial, lookup_fd(dial->lookup), EV_READ, LOOKUP_MS,
+                     on_found);
+            return;
+        }
+    }
+}
+
+static struct dial *start(struct servers *servers, size_t first, size_t count,
+                          dial_fn *done, void *arg)
+{
+    struct dial *dial = MEM_NEW(struct dial);
+
+    dial->servers = servers;
+    dial->done = done;
+    dial->arg = arg;
+    dial->first = first;
+    dial->steps = 2 * count;
+    dial->fd = -1;
+    wait_for(dial, -1, 0, 0, on_found);
+    return dial;
+}
+
+struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg)
+{
+    size_t first = servers->next;
+
+    servers->next = (first + 1) % servers->count;
+    servers->preferred = false;
+    return start(servers, first, servers->count, done, arg);
+}
+
+struct dial *dial_after(struct servers *servers, size_t server, dial_fn *done,
+                        void *arg)
+{
+    if (servers->preferred && servers->next != server) {
+        return dial_start(servers, done, arg);
+    }
+    return start(servers, (server + 1) % servers->count, servers->count, done,
+                 arg);
+}
+
+void dial_hurry(struct dial *dial)
+{
+    dial->hurries = true;
+}
+
+size_t dial_current(const struct dial *dial)
+{
+    return dial->step == 0 ? dial->first : current_server(dial);
+}
+
+struct dial *dial_server(struct servers *servers, size_t server, dial_fn *done,
+                         void *arg)
+{
+    struct dial *dial = start(servers, server, 1, done, arg);
+
+    dial->only_looks = true;
+    return dial;
+}

@@ -1,0 +1,207 @@
+/* Delivers signals to a command and to the processes that it leaves behind. */
+#include "tools/guard/forwarder.h"
+
+#include <unistd.h>
+
+#include "base/check.h"
+
+void forwarder_signals(sigset_t *set)
+{
+    static const int excluded[] = {SIGKILL, SIGSTOP, SIGCHLD, SIGURG,  SIGCONT,
+                                   SIGTSTP, SIGTTIN, SIGTTOU, SIGSEGV, SIGBUS,
+                                   SIGFPE,  SIGILL,  SIGTRAP, SIGSYS};
+
+    CHECK(sigfillset(set) == 0);
+    for (size_t i = 0; i < sizeof(excluded) / sizeof(excluded[0]); i++) {
+        CHECK(sigdelset(set, excluded[i]) == 0);
+    }
+}
+
+/* Returns true for the signals that Ctrl-C and Ctrl-\ generate. These signals
+ * must go to the whole process group, because a shell that receives one waits
+ * to see how its foreground child reacts. A shell's background children ignore
+ * these signals. */
+static bool is_keyboard_signal(int number)
+{
+    return number == SIGINT || number == SIGQUIT;
+}
+
+bool forwarder_requests_stop(bool own_group, struct forwarded_signal signal)
+{
+    /* The guard runs daemons, for which SIGHUP usually means "reload". */
+    return signal.number == SIGTERM || is_keyboard_signal(signal.number) ||
+           (signal.number == SIGHUP && (own_group || signal.from_terminal));
+}
+
+void forwarder_init(struct forwarder *forwarder, pid_t command, bool own_group)
+{
+    *forwarder = (struct forwarder){.own_group = own_group,
+                                    .command = command,
+                                    .group = own_group ? command : getpgrp()};
+    CHECK(sigemptyset(&forwarder->forwarded) == 0);
+}
+
+void forwarder_finish(struct forwarder *forwarder)
+{
+    pid_list_finish(&forwarder->seen);
+}
+
+/* Signals the command and its descendants in the command's process group. If
+ * the calling process is in the same group, signals each process separately,
+ * because the group may also contain unrelated processes. */
+static void signal_group(const struct forwarder *forwarder, int number)
+{
+    struct pid_list children = {0}, members = {0};
+
+    if (forwarder->group != getpgrp()) {
+        (void)kill(-forwarder->group, number);
+        return;
+    }
+    process_list_children(getpid(), &children);
+    if (children.count == 0 && forwarder->command != 0) {
+        pid_list_add(&children, forwarder->command); /* /proc is missing. */
+    }
+    for (size_t i = 0; i < children.count; i++) {
+        if (getpgid(children.pids[i]) == forwarder->group) {
+            process_list_job(children.pids[i], &members);
+        }
+    }
+    for (size_t i = 0; i < members.count; i++) {
+        (void)kill(members.pids[i], number);
+    }
+    pid_list_finish(&members);
+    pid_list_finish(&children);
+}
+
+void forwarder_signal_children(int number, pid_t except_group)
+{
+    struct pid_list children = {0};
+
+    process_list_children(getpid(), &children);
+    for (size_t i = 0; i < children.count; i++) {
+        if (getpgid(children.pids[i]) != except_group) {
+            (void)kill(children.pids[i], number);
+        }
+    }
+    pid_list_finish(&children);
+}
+
+static bool is_for_group(const struct forwarder *forwarder,
+                         struct forwarded_signal signal)
+{
+    return forwarder->own_group || signal.from_terminal ||
+           is_keyboard_signal(signal.number);
+}
+
+static void begin_stop(struct forwarder *forwarder, int number,
+                       bool group_signaled)
+{
+    forwarder->stop_signal = number;
+    forwarder->group_signaled = group_signaled;
+    forwarder->seen.count = 0;
+}
+
+void forwarder_send(struct forwarder *forwarder, struct forwarded_signal signal)
+{
+    bool stops = forwarder_requests_stop(forwarder->own_group, signal);
+    bool to_group = is_for_group(forwarder, signal);
+
+    if (forwarder->command != 0 && !forwarder->own_group) {
+        /* A command such as timeout(1) moves to a new process group. */
+        pid_t group = getpgid(forwarder->command);
+
+        forwarder->group = group > 1 ? group : forwarder->group;
+    }
+    if (to_group &&
+        !(signal.from_terminal && signal.received_by == forwarder->group)) {
+        signal_group(forwarder, signal.number);
+    } else if (!to_group && forwarder->command != 0) {
+        (void)kill(forwarder->command, signal.number);
+    }
+    if (stops) {
+        /* A suspended process cannot act on the signal. */
+        signal_group(forwarder, SIGCONT);
+        begin_stop(forwarder, signal.number, to_group);
+        return;
+    }
+    CHECK(sigaddset(&forwarder->forwarded, signal.number) == 0);
+    if (forwarder->command == 0) {
+        forwarder_signal_children(signal.number,
+                                  to_group ? forwarder->group : -1);
+    }
+}
+
+void forwarder_child_exited(struct forwarder *forwarder, pid_t pid, int status)
+{
+    int number = status - 128;
+
+    if (pid == forwarder->command) {
+        forwarder->command = 0;
+    }
+    if (forwarder->command == 0 && forwarder->stop_signal == 0 && number > 0 &&
+        sigismember(&forwarder->forwarded, number) == 1) {
+        begin_stop(forwarder, number, forwarder->own_group);
+    }
+}
+
+/* Chooses the signal that stops a remaining process. Returns 0 if the process
+ * has already received it. */
+static int choose_signal(const struct forwarder *forwarder, pid_t pid)
+{
+    int number = forwarder->stop_signal;
+
+    if (is_keyboard_signal(number) && process_ignores_signal(pid, number)) {
+        return SIGTERM;
+    }
+    if (getpgid(pid) == forwarder->group) {
+        return forwarder->group_signaled ? 0 : number;
+    }
+    /* A daemon would not understand SIGHUP or SIGUSR1 as a request to stop. */
+    return is_keyboard_signal(number) ? number : SIGTERM;
+}
+
+static void stop_orphan(struct forwarder *forwarder, pid_t orphan)
+{
+    struct pid_list job = {0};
+
+    /* If only the command received the stop signal, signal only the orphan and
+     * not its descendants, so that a daemon can shut down its children in the
+     * order that it chooses. */
+    if (forwarder->group_signaled) {
+        process_list_job(orphan, &job);
+    } else {
+        pid_list_add(&job, orphan);
+    }
+    for (size_t i = 0; i < job.count; i++) {
+        pid_t pid = job.pids[i];
+        int number;
+
+        if (pid_list_contains(&forwarder->seen, pid)) {
+            continue;
+        }
+        pid_list_add(&forwarder->seen, pid);
+        number = choose_signal(forwarder, pid);
+        if (number != 0) {
+            (void)kill(pid, number);
+            (void)kill(pid, SIGCONT);
+        }
+    }
+    pid_list_finish(&job);
+}
+
+bool forwarder_stop_orphans(struct forwarder *forwarder)
+{
+    struct pid_list orphans = {0};
+
+    if (forwarder->command != 0 || forwarder->stop_signal == 0) {
+        return false;
+    }
+    process_list_children(getpid(), &orphans);
+    for (size_t i = 0; i < orphans.count; i++) {
+        if (!pid_list_contains(&forwarder->seen, orphans.pids[i])) {
+            stop_orphan(forwarder, orphans.pids[i]);
+        }
+    }
+    pid_list_finish(&orphans);
+    return true;
+}

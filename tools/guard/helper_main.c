@@ -1,0 +1,211 @@
+/* Waits for the death of a client's program, and ends its session. */
+#include "tools/guard/helper_main.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "base/text_file.h"
+#include "client-lib/client.h"
+#include "client-lib/guard/state_file.h"
+#include "proto/frame.h"
+
+enum {
+    END_MS = 5000, /* to end the session: a service manager may wait for it */
+    /* A silent server gets a half of it at most. */
+    CLIENT_TIMEOUT_MS = 3000,
+    LOOK_MAX_MS = 1000,
+};
+
+/* The last message of each type. */
+struct orders {
+    struct buf options, hosts, session, auths, delay;
+    long keepers; /* that have not said that their processes are gone */
+};
+
+static void replace(struct buf *kept, struct slice bytes)
+{
+    buf_wipe(kept);
+    buf_append(kept, bytes);
+}
+
+static void take_message(struct orders *orders, struct slice message)
+{
+    struct slice bytes = slice_after(message, 1);
+
+    switch ((enum helper_message)message.ptr[0]) {
+        case HELPER_OPTIONS:
+            /* The program may give up its rights later, and we keep ours. */
+            if (orders->options.len == 0) {
+                replace(&orders->options, bytes);
+            }
+            return;
+        case HELPER_HOSTS:
+            replace(&orders->hosts, bytes);
+            return;
+        case HELPER_SESSION:
+            replace(&orders->session, bytes);
+            return;
+        case HELPER_AUTHS:
+            replace(&orders->auths, bytes);
+            return;
+        case HELPER_DELAY:
+            replace(&orders->delay, bytes);
+            return;
+        case HELPER_KEEPER_BEGINS:
+            orders->keepers++;
+            return;
+        case HELPER_KEEPER_ENDS:
+            orders->keepers--;
+            return;
+    }
+}
+
+/* Until nobody has the other end. False: an error, which proves no death. */
+static bool read_orders(struct orders *orders)
+{
+    uint8_t *message = mem_alloc(HELPER_MESSAGE_MAX);
+    ssize_t n;
+
+    do {
+        n = recv(STDIN_FILENO, message, HELPER_MESSAGE_MAX, 0);
+        if (n > 0) {
+            take_message(orders, slice_make(message, (size_t)n));
+        }
+    } while (n > 0 || (n < 0 && errno == EINTR));
+    mem_free(message);
+    return n == 0;
+}
+
+/* It may have closed all descriptors, and live on. */
+static void wait_for_end(const struct saved_process *process)
+{
+    for (int ms = 1; saved_process_lives(process);
+         ms = 2 * ms < LOOK_MAX_MS ? 2 * ms : LOOK_MAX_MS) {
+        (void)poll(NULL, 0, ms);
+    }
+}
+
+/* The next start has ended it, or the program has given it away after an exec,
+ * which we did not hear of. */
+static bool is_out_of_file(const char *path, uint64_t id)
+{
+    struct session_file file = {0};
+    struct buf text = {0};
+    bool out = path != NULL &&
+               text_file_bytes(path, SESSION_FILE_SIZE_MAX, &text) == 0 &&
+               session_file_parse(buf_bytes(&text), &file) == 0 &&
+               session_file_find(&file, id) == NULL;
+
+    session_file_finish(&file);
+    buf_wipe(&text);
+    return out;
+}
+
+static void add_auths(struct corral *client, struct slice frames)
+{
+    struct client_request request;
+    struct slice frame;
+    size_t used;
+
+    while (frame_next(frames, INT32_MAX, &frame, &used) == FRAME_WHOLE &&
+           client_request_decode(frame, client->conn.arena, &request) == 0 &&
+           request.op == ZK_OP_AUTH) {
+        char *scheme = text_copy(request.auth.scheme);
+
+        /* Without it, the session ends by the shortest time-out. */
+        (void)corral_add_auth(client, scheme, request.auth.auth.ptr,
+                              request.auth.auth.len, NULL, NULL);
+        mem_free(scheme);
+        frames = slice_after(frames, used);
+    }
+}
+
+static void give_up(void *client)
+{
+    drive_close(client, true);
+}
+
+/* As the next start would: by a client that has it as a ghost. */
+static void end_session(struct corral_options options, struct slice auths,
+                        const struct saved_session *session)
+{
+    struct corral *client;
+
+    options.state_file = NULL;
+    options.timeout_ms = CLIENT_TIMEOUT_MS;
+    if (drive_open(&options, &client) != CORRAL_OK) {
+        return;
+    }
+    client->guarded.own = own_sessions_of_ghost(session);
+    client->guarded.ghosts_only = true;
+    add_auths(client, auths);
+    corral_post(client, END_MS, give_up, client);
+    while (client_phase(client) != CONN_OVER) {
+        drive_wait(client);
+    }
+    drive_free(client);
+}
+
+static void follow_orders(struct orders *orders)
+{
+    struct corral_options options = {0};
+    struct session_file file = {0};
+
+    helper_take_options(&orders->options, &options);
+    if (orders->hosts.len > 0) {
+        options.hosts = buf_text(&orders->hosts);
+    }
+    if (session_file_parse(buf_bytes(&orders->session), &file) == 0 &&
+        file.count > 0) {
+        wait_for_end(&file.processes[0]);
+        (void)poll(NULL, 0, (int)strtol(buf_text(&orders->delay), NULL, 10));
+        if (!is_out_of_file(options.state_file, file.sessions[0].id)) {
+            end_session(options, buf_bytes(&orders->auths), &file.sessions[0]);
+        }
+    }
+    session_file_finish(&file);
+}
+
+int helper_main(char *const *words)
+{
+    struct orders orders = {0};
+    pid_t pid;
+
+    /* Nobody shall wait for the end of a pipe or for a lock because of us. */
+    for (int fd = portable_close_range(STDOUT_FILENO, ~0U) == 0
+                      ? STDERR_FILENO
+                      : (int)sysconf(_SC_OPEN_MAX);
+         fd > STDIN_FILENO; fd--) {
+        (void)close(fd);
+    }
+    if (open("/dev/null", O_WRONLY) == STDOUT_FILENO) {
+        (void)dup2(STDOUT_FILENO, STDERR_FILENO);
+    }
+    (void)prctl(PR_SET_NAME, HELPER_NAME);
+    if (words[0] != NULL && strcmp(words[0], HELPER_DETACH) == 0) {
+        pid = fork();
+        if (pid != 0) {
+            _exit(pid < 0 ? 1 : 0);
+        }
+        (void)send(STDIN_FILENO, "", 1, MSG_NOSIGNAL);
+    }
+    /* What a killed keeper has started may live on. */
+    if (read_orders(&orders) && orders.keepers == 0) {
+        follow_orders(&orders);
+    }
+    buf_wipe(&orders.options);
+    buf_wipe(&orders.hosts);
+    buf_wipe(&orders.session);
+    buf_wipe(&orders.auths);
+    buf_wipe(&orders.delay);
+    return 0;
+}

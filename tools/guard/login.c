@@ -1,0 +1,231 @@
+/* Sends credentials, and reads the server's answers to them. */
+#include "tools/guard/login.h"
+
+#include <stdio.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "client-lib/blocking_job.h"
+#include "client-lib/auth/sasl.h"
+#include "tools/guard/timer.h"
+#include "proto/client.h"
+#include "proto/frame.h"
+
+#define XID_SASL 0x7ffffffd /* clients count from 1 */
+#define ANSWER_MAX ((uint32_t)256 * 1024)
+#define LOGIN_MS 10000
+
+struct relay_login {
+    struct relay_login_settings settings;
+    struct buf input;
+    struct sasl *sasl;        /* NULL: the job has it, or SASL is over */
+    struct blocking_job *job; /* NULL: the server's turn */
+    bool last;                /* our last token was sent */
+    struct slice auths;       /* not sent yet */
+    int wake_fd;              /* of the job; -1: none */
+    struct event *wake, *end;
+    bool over;
+    char failure[320];
+};
+
+static void finish(struct relay_login *login, const char *what, const char *why)
+{
+    if (!login->over) {
+        login->over = true;
+        if (what != NULL) {
+            (void)snprintf(login->failure, sizeof(login->failure), "%s: %s",
+                           what, why);
+        }
+        timer_set(login->end, 0);
+    }
+}
+
+static void on_end(evutil_socket_t fd, short what, void *arg)
+{
+    struct relay_login *login = arg;
+
+    (void)fd;
+    (void)what;
+    finish(login, "the login", "no answer in time");
+    login->settings.done(login->settings.arg,
+                         login->failure[0] == '\0' ? NULL : login->failure);
+}
+
+/* One at a time: a server hangs up on the first one that it refuses. */
+static void send_auth(struct relay_login *login)
+{
+    struct slice frame;
+    size_t used;
+
+    sasl_destroy(login->sasl);
+    login->sasl = NULL;
+    if (frame_next(login->auths, INT32_MAX, &frame, &used) != FRAME_WHOLE) {
+        finish(login, NULL, NULL);
+        return;
+    }
+    half_send(login->settings.server, slice_make(login->auths.ptr, used));
+    login->auths = slice_after(login->auths, used);
+}
+
+/* ---- SASL ---------------------------------------------------------------- */
+
+/* On the job's thread. */
+static void wake(void *arg)
+{
+    const struct relay_login *login = arg;
+
+    (void)eventfd_write(login->wake_fd, 1);
+}
+
+static void begin_turn(struct relay_login *login, struct slice token)
+{
+    struct blocking_work work = sasl_work(login->sasl, token);
+
+    login->sasl = NULL;
+    login->job = blocking_job_start_for(wake, login, &work);
+    if (login->job == NULL) {
+        finish(login, "SASL", "no thread");
+    }
+}
+
+static void on_turn_done(evutil_socket_t fd, short what, void *arg)
+{
+    struct relay_login *login = arg;
+    struct client_request request = {.xid = XID_SASL, .op = ZK_OP_SASL};
+    struct buf out = {0};
+    enum sasl_turn turn;
+
+    (void)what;
+    (void)eventfd_read(fd, &(eventfd_t){0});
+    turn = sasl_work_result(blocking_job_arg(login->job), &login->sasl,
+                            &request.token.token);
+    if (login->over) {
+        /* Nobody waits for it. */
+    } else if (turn == SASL_TURN_FAILED) {
+        finish(login, "SASL", sasl_reason(login->sasl));
+    } else if (turn == SASL_TURN_DONE) {
+        send_auth(login);
+    } else {
+        login->last = turn == SASL_TURN_LAST;
+        client_request_encode(&request, &out);
+        half_send(login->settings.server, buf_bytes(&out));
+        buf_wipe(&out);
+    }
+    blocking_job_destroy(login->job);
+    login->job = NULL;
+}
+
+static void take_token(struct relay_login *login, struct slice frame)
+{
+    struct arena *arena = arena_create(256);
+    struct client_reply reply;
+
+    if (client_reply_decode(frame, ZK_OP_SASL, arena, &reply) != 0) {
+        finish(login, "SASL", "an answer that does not parse");
+    } else if (login->last) {
+        send_auth(login);
+    } else if (reply.token.token.len == 0) {
+        finish(login, "SASL was refused",
+               "the server has no SASL, or not this mechanism");
+    } else {
+        begin_turn(login, reply.token.token);
+    }
+    arena_destroy(arena);
+}
+
+/* ---- the whole ----------------------------------------------------------- */
+
+/* A new connection has no watches, so the server sends nothing else. */
+static void take_answer(struct relay_login *login, struct slice frame)
+{
+    bool sasl = login->sasl != NULL;
+    struct zk_reply_header header;
+
+    if (client_reply_header_decode(frame, &header) != 0 || login->job != NULL ||
+        header.xid != (sasl ? XID_SASL : ZK_XID_AUTH)) {
+        finish(login, "the login", "an answer that it did not ask for");
+    } else if (header.err != ZK_OK) {
+        finish(login, sasl ? "SASL was refused" : "credentials were refused",
+               corral_code_text(header.err));
+    } else if (sasl) {
+        take_token(login, frame);
+    } else {
+        send_auth(login);
+    }
+}
+
+void relay_login_take(struct relay_login *login, struct slice bytes)
+{
+    struct slice frame;
+    size_t used;
+
+    buf_append(&login->input, bytes);
+    switch (frame_next(buf_bytes(&login->input), ANSWER_MAX, &frame, &used)) {
+        case FRAME_MORE:
+            return;
+        case FRAME_TOO_BIG:
+            finish(login, "the login", "an answer over the limit");
+            break;
+        case FRAME_WHOLE:
+            if (used < login->input.len) {
+                finish(login, "the login", "more answers than requests");
+            } else if (!login->over) {
+                take_answer(login, frame);
+            }
+            break;
+    }
+    buf_clear(&login->input);
+}
+
+void relay_login_server_ended(struct relay_login *login)
+{
+    if (login->failure[0] == '\0') {
+        login->over = false;
+        finish(login, "the login", "the server has hung up");
+    }
+}
+
+struct relay_login *
+relay_login_start(const struct relay_login_settings *settings)
+{
+    struct relay_login *login = MEM_NEW(struct relay_login);
+    const struct sasl_user *user = settings->credentials->user;
+
+    login->settings = *settings;
+    login->auths = settings->credentials->auths;
+    login->end = evtimer_new(settings->base, on_end, login);
+    CHECK(login->end != NULL);
+    timer_set(login->end, LOGIN_MS);
+    login->wake_fd = user == NULL ? -1 : eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (user == NULL) {
+        send_auth(login);
+    } else if (login->wake_fd < 0) {
+        finish(login, "SASL", "no descriptor");
+    } else {
+        login->wake = event_new(settings->base, login->wake_fd,
+                                EV_READ | EV_PERSIST, on_turn_done, login);
+        CHECK(login->wake != NULL);
+        CHECK(event_add(login->wake, NULL) == 0);
+        login->sasl = sasl_create(user, settings->host);
+        begin_turn(login, slice_make("", 0));
+    }
+    return login;
+}
+
+void relay_login_destroy(struct relay_login *login)
+{
+    if (login == NULL) {
+        return;
+    }
+    blocking_job_destroy(login->job);
+    sasl_destroy(login->sasl);
+    if (login->wake != NULL) {
+        event_free(login->wake);
+        (void)close(login->wake_fd);
+    }
+    event_free(login->end);
+    buf_wipe(&login->input);
+    mem_free(login);
+}

@@ -1,0 +1,437 @@
+/* Starts a command, passes signals on to it, and outlives all that it starts.
+ */
+#include "tools/guard/reaper.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "client-lib/guard/helper.h"
+#include "tools/guard/helper_main.h"
+#include "tools/guard/service_manager.h"
+
+/* Its names in ps. A kill of all that is called corral does not hit them. */
+#define FREE_NAME "guard-keeper"
+#define BOUND_NAME "lock-keeper"
+
+enum {
+    AGAIN_MS = 20, /* no signal says that an orphan has become our child */
+    /* The interval for polling for orphans during a graceful shutdown. */
+    ORPHANS_MS = 100,
+    /* For keepers and helpers among the processes that are killed, which free
+     * the locks of those. */
+    SPARE_MS = 1000,
+    /* For systemd to signal the rest of a unit after its main process. */
+    MANAGER_MS = 250,
+    WAIT_MAX_MS = 3600000,
+};
+
+/* The keeper's own state. */
+struct keeping {
+    bool bound;
+    pid_t starter;
+    int starter_fd; /* -1: closed */
+    int helper_fd;  /* -1: none */
+    struct forwarder forwarder;
+    bool reported_empty;
+    bool leave_rest, kill_rest; /* set by the final order from the starter */
+    int64_t until_ms;           /* when the processes are killed */
+    int64_t killed_ms;          /* when the killing began; 0: not yet */
+    /* The signals that the keeper has received from systemd itself. */
+    sigset_t from_manager;
+    /* A signal that the starter has received from systemd; number 0: none. */
+    struct forwarded_signal deferred;
+    int64_t deferred_until_ms;
+};
+
+int keeper_status(int how)
+{
+    return WIFSIGNALED(how) ? 128 + WTERMSIG(how) : WEXITSTATUS(how);
+}
+
+void keeper_adopt_orphans(bool adopt)
+{
+    CHECK(prctl(PR_SET_CHILD_SUBREAPER, adopt ? 1 : 0) == 0);
+}
+
+/* ---- children ------------------------------------------------------------ */
+
+static bool frees_locks(pid_t pid)
+{
+    return process_has_name(pid, BOUND_NAME) ||
+           process_has_name(pid, HELPER_NAME);
+}
+
+/* Kills the children of this process. If spare is true, skips those for which
+ * frees_locks() is true. Returns the number of children that were killed or
+ * skipped, which excludes processes that cannot be killed because they belong
+ * to other users. */
+static size_t kill_children(bool spare)
+{
+    struct pid_list children = {0};
+    size_t count = 0;
+
+    process_list_children(getpid(), &children);
+    for (size_t i = 0; i < children.count; i++) {
+        pid_t pid = children.pids[i];
+
+        if ((spare && frees_locks(pid)) || kill(pid, SIGKILL) == 0) {
+            count++;
+        }
+    }
+    pid_list_finish(&children);
+    return count;
+}
+
+void keeper_kill_orphans(void)
+{
+    bool killed;
+
+    do {
+        struct pid_list children = {0};
+
+        killed = false;
+        process_list_children(getpid(), &children);
+        for (size_t i = 0; i < children.count; i++) {
+            pid_t pid = children.pids[i];
+
+            if (!frees_locks(pid) && kill(pid, SIGKILL) == 0) {
+                (void)waitpid(pid, NULL, 0);
+                killed = true;
+            }
+        }
+        pid_list_finish(&children);
+    } while (killed);
+}
+
+/* The children of the killed become ours, and are killed the next time. False:
+ * we can kill none. */
+static bool kill_tree(struct keeping *keeping)
+{
+    int64_t now_ms = clock_monotonic_ms();
+
+    if (keeping->killed_ms == 0) {
+        keeping->killed_ms = now_ms;
+        (void)kill(-keeping->forwarder.group, SIGKILL);
+    }
+    return kill_children(now_ms < keeping->killed_ms + SPARE_MS) > 0;
+}
+
+static void signal_starter(const struct keeping *keeping, int number)
+{
+    if (getppid() == keeping->starter) {
+        (void)kill(keeping->starter, number);
+    }
+}
+
+static void report(const struct keeping *keeping, enum keeper_event event,
+                   int value)
+{
+    const struct keeper_report message = {event, value,
+                                          keeping->forwarder.stop_signal};
+
+    if (keeping->starter_fd >= 0) {
+        (void)send(keeping->starter_fd, &message, sizeof(message),
+                   MSG_NOSIGNAL);
+        signal_starter(keeping, SIGCHLD);
+    }
+}
+
+/* Reaps the children that have exited. Returns false if no child is left. */
+static bool reap(struct keeping *keeping)
+{
+    int how;
+    pid_t pid;
+
+    while ((pid = waitpid(-1, &how, WNOHANG)) > 0) {
+        bool is_command = pid == keeping->forwarder.command;
+
+        forwarder_child_exited(&keeping->forwarder, pid, keeper_status(how));
+        if (is_command) {
+            report(keeping, KEEPER_EXITED, how);
+        }
+    }
+    if (pid < 0 && !keeping->reported_empty) {
+        keeping->reported_empty = true;
+        report(keeping, KEEPER_TREE_EMPTY, 0);
+    }
+    return pid == 0;
+}
+
+/* ---- the command --------------------------------------------------------- */
+
+/* Waits until the starter has prepared the new process group for the command.
+ * The starter signals this by sending its first order, which is left in the
+ * socket for the reaper process to read. */
+static void await_starter(const struct keeping *keeping)
+{
+    const struct keeper_report forked = {KEEPER_FORKED, getpid(), 0};
+    struct keeper_order order;
+
+    (void)send(keeping->starter_fd, &forked, sizeof(forked), MSG_NOSIGNAL);
+    if (recv(keeping->starter_fd, &order, sizeof(order), MSG_PEEK) <= 0) {
+        _exit(1);
+    }
+}
+
+static void execute(const struct keeping *keeping, char *const *command,
+                    sigset_t mask, int failed_fd)
+{
+    static const int terminal_signals[] = {SIGTTIN, SIGTTOU};
+    int err;
+
+    if (keeping->bound) {
+        (void)setpgid(0, 0);
+        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+        await_starter(keeping);
+        /* The new process group is in the background. Restore the default
+         * handling of the terminal signals, so that reading from the terminal
+         * makes the starter hand over the terminal instead of failing with
+         * EIO. */
+        for (size_t i = 0; i < 2; i++) {
+            (void)signal(terminal_signals[i], SIG_DFL);
+            CHECK(sigdelset(&mask, terminal_signals[i]) == 0);
+        }
+    }
+    CHECK(pthread_sigmask(SIG_SETMASK, &mask, NULL) == 0);
+    (void)execvp(command[0], command);
+    err = errno;
+    (void)!write(failed_fd, &err, sizeof(err));
+    _exit(err == ENOENT ? 127 : 126);
+}
+
+/* Gives what the starter is told first. */
+static int start_command(struct keeping *keeping, char *const *command,
+                         const sigset_t *mask)
+{
+    int failed[2], err = 0;
+    pid_t pid;
+
+    if (pipe2(failed, O_CLOEXEC) != 0) {
+        return -errno;
+    }
+    pid = fork();
+    if (pid == 0) {
+        execute(keeping, command, *mask, failed[1]);
+    }
+    err = pid < 0 ? errno : 0;
+    (void)close(failed[1]);
+    if (pid > 0) {
+        forwarder_init(&keeping->forwarder, pid, keeping->bound);
+        (void)!read(failed[0], &err, sizeof(err));
+    }
+    (void)close(failed[0]);
+    return err == 0 ? pid : -err;
+}
+
+/* ---- the main loop ------------------------------------------------------- */
+
+static void forward(struct keeping *keeping, struct forwarded_signal signal)
+{
+    /* The ID of an empty process group may have been reused. */
+    if (!keeping->reported_empty) {
+        forwarder_send(&keeping->forwarder, signal);
+    }
+}
+
+/* Forwards a signal from systemd, unless the keeper has received it too. In
+ * that case systemd is signaling the whole unit (KillMode=control-group), and
+ * many programs abandon their orderly shutdown at a second SIGTERM. */
+static void settle_deferred(struct keeping *keeping, bool wait)
+{
+    int number = keeping->deferred.number;
+
+    if (number == 0) {
+        return;
+    }
+    if (sigismember(&keeping->from_manager, number) == 1) {
+        CHECK(sigdelset(&keeping->from_manager, number) == 0);
+    } else if (wait && clock_monotonic_ms() < keeping->deferred_until_ms) {
+        return;
+    } else {
+        forward(keeping, keeping->deferred);
+    }
+    keeping->deferred.number = 0;
+}
+
+static void take_order(struct keeping *keeping,
+                       const struct keeper_order *order)
+{
+    switch (order->type) {
+        case KEEPER_LIVE_UNTIL:
+            keeping->until_ms = order->until_ms;
+            return;
+        case KEEPER_FORWARD:
+            settle_deferred(keeping, false);
+            if (order->signal.from_manager) {
+                keeping->deferred = order->signal;
+                keeping->deferred_until_ms = clock_monotonic_ms() + MANAGER_MS;
+            } else {
+                forward(keeping, order->signal);
+            }
+            return;
+        case KEEPER_LEAVE_REST:
+            keeping->leave_rest = true;
+            return;
+        case KEEPER_KILL_REST:
+            keeping->kill_rest = true;
+            keeping->until_ms = 0;
+            return;
+    }
+}
+
+static void read_orders(struct keeping *keeping)
+{
+    struct keeper_order order;
+
+    while (keeping->starter_fd >= 0) {
+        ssize_t n =
+            recv(keeping->starter_fd, &order, sizeof(order), MSG_DONTWAIT);
+
+        if (n == sizeof(order)) {
+            take_order(keeping, &order);
+        } else if (n < 0 && errno == EAGAIN) {
+            return;
+        } else if (n >= 0 || errno != ECONNRESET) {
+            /* The starter has exited. ECONNRESET is excluded because orders may
+             * still be queued after that error. */
+            (void)close(keeping->starter_fd);
+            keeping->starter_fd = -1;
+            keeping->kill_rest = false; /* Wait for unkillable processes. */
+            keeping->until_ms = keeping->bound ? 0 : INT64_MAX;
+        }
+    }
+}
+
+/* Handles signals that were sent to the reaper process. Most of these signals
+ * are ignored, because the starter has received them too. */
+static void read_signals(struct keeping *keeping, int fd)
+{
+    struct signalfd_siginfo info;
+    sigset_t forwarded;
+
+    forwarder_signals(&forwarded);
+    while (read(fd, &info, sizeof(info)) == sizeof(info)) {
+        int number = (int)info.ssi_signo;
+
+        if (info.ssi_code != SI_USER) {
+            continue;
+        }
+        if (service_manager_is((pid_t)info.ssi_pid)) {
+            CHECK(sigaddset(&keeping->from_manager, number) == 0);
+        } else if (keeping->bound && keeping->forwarder.command != 0 &&
+                   (pid_t)info.ssi_pid == keeping->forwarder.command) {
+            /* A signal that the command sends to its parent is intended for the
+             * starter. */
+            signal_starter(keeping, number);
+        } else if (!keeping->bound && keeping->starter_fd < 0 &&
+                   sigismember(&forwarded, number) == 1) {
+            /* A guard that has replaced the original starter has no socket to
+             * this process, so it sends signals directly. */
+            forwarder_send(&keeping->forwarder,
+                           (struct forwarded_signal){.number = number});
+        }
+    }
+}
+
+/* Runs the main loop until the starter tells the reaper process to exit. If the
+ * starter dies instead, runs until all descendants have exited, including those
+ * that cannot be killed. */
+static void keep(struct keeping *keeping, int signal_fd)
+{
+    for (;;) {
+        struct pollfd fds[2] = {{.fd = signal_fd, .events = POLLIN},
+                                {.events = POLLIN}};
+        int64_t wait_ms;
+        bool left, killed = false;
+
+        read_orders(keeping);
+        read_signals(keeping, signal_fd);
+        settle_deferred(keeping, true);
+        if (keeping->leave_rest) {
+            return;
+        }
+        left = reap(keeping);
+        wait_ms = keeping->until_ms - clock_monotonic_ms();
+        if (left && (wait_ms <= 0 || keeping->killed_ms != 0)) {
+            killed = kill_tree(keeping);
+            wait_ms = killed ? AGAIN_MS : SPARE_MS;
+        } else if (left && forwarder_stop_orphans(&keeping->forwarder) &&
+                   wait_ms > ORPHANS_MS) {
+            wait_ms = ORPHANS_MS;
+        }
+        if ((keeping->kill_rest && !killed) ||
+            (keeping->starter_fd < 0 && !left)) {
+            return;
+        }
+        if (keeping->deferred.number != 0 && wait_ms > AGAIN_MS) {
+            wait_ms = AGAIN_MS;
+        }
+        fds[1].fd = keeping->starter_fd;
+        (void)poll(fds, 2,
+                   !left || wait_ms > WAIT_MAX_MS ? WAIT_MAX_MS : (int)wait_ms);
+    }
+}
+
+static void tell_helper(const struct keeping *keeping, enum helper_message type)
+{
+    const char byte = (char)type;
+
+    if (keeping->helper_fd >= 0) {
+        (void)send(keeping->helper_fd, &byte, 1, MSG_NOSIGNAL);
+    }
+}
+
+/* ---- the process --------------------------------------------------------- */
+
+/* False: keeper_start() has not written them. */
+static bool take_words(struct keeping *keeping, char *const *words)
+{
+    for (int i = 0; i < 4; i++) {
+        if (words[i] == NULL) {
+            return false;
+        }
+    }
+    keeping->bound = strcmp(words[0], "bound") == 0;
+    keeping->starter_fd = (int)strtol(words[1], NULL, 10);
+    keeping->helper_fd = keeping->bound ? (int)strtol(words[2], NULL, 10) : -1;
+    (void)fcntl(keeping->helper_fd, F_SETFD, FD_CLOEXEC);
+    return fcntl(keeping->starter_fd, F_SETFD, FD_CLOEXEC) == 0;
+}
+
+int keeper_main(char *const *words)
+{
+    struct keeping keeping = {.starter = getppid(), .until_ms = INT64_MAX};
+    sigset_t set, before;
+    int signal_fd;
+
+    if (!take_words(&keeping, words)) {
+        (void)fputs("corral: " KEEPER_WORD " is for corral itself\n", stderr);
+        return 2;
+    }
+    CHECK(sigemptyset(&keeping.from_manager) == 0);
+    CHECK(sigfillset(&set) == 0);
+    CHECK(pthread_sigmask(SIG_BLOCK, &set, &before) == 0);
+    (void)signal(SIGCHLD, SIG_DFL); /* when ignored, children leave no status */
+    (void)prctl(PR_SET_NAME, keeping.bound ? BOUND_NAME : FREE_NAME);
+    keeper_adopt_orphans(true);
+    signal_fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+    CHECK(signal_fd >= 0);
+    tell_helper(&keeping, HELPER_KEEPER_BEGINS);
+    report(&keeping, KEEPER_STARTED,
+           start_command(&keeping, words + 3, &before));
+    keep(&keeping, signal_fd);
+    tell_helper(&keeping, HELPER_KEEPER_ENDS);
+    forwarder_finish(&keeping.forwarder);
+    return 0;
+}

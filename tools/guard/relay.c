@@ -1,0 +1,366 @@
+/* Accepts the program's connections, and ends its sessions after it. */
+#include "tools/guard/relay.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/portable.h"
+#include "tools/guard/link.h"
+#include "tools/guard/peer_user.h"
+#include "tools/guard/timer.h"
+
+enum {
+    BACKLOG = 4096,    /* the kernel's own limit is lower */
+    ACCEPTS_MAX = 64,  /* per wake-up */
+    RESUMES_MAX = 32,  /* at the same time: servers may take 60 */
+    PORTS_TRIED = 100, /* until both addresses have a free one */
+    /* The kernel may take a moment to tell that a dead program's connection is
+     * closed. One that stays open is somebody else's. */
+    OPEN_MS = 1000,
+};
+
+enum { IPV4, IPV6, FAMILIES };
+
+struct relay {
+    struct relay_settings settings;
+    struct links links;
+    int fds[FAMILIES]; /* -1: none */
+    struct event *accepts[FAMILIES];
+    uint16_t port;
+    bool full; /* no descriptor is left: accepts again when a link ends */
+    bool refused, warned_of_file;
+    /* While sessions are ended: */
+    void (*done)(void *arg);
+    void *done_arg;
+    struct event *limit, *open_limit;
+    bool open_are_others;
+};
+
+/* ---- the listeners ------------------------------------------------------- */
+
+static int listen_on(int family, uint16_t port)
+{
+    const int on = 1;
+    struct sockaddr_in four = {.sin_family = AF_INET,
+                               .sin_port = htons(port),
+                               .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    struct sockaddr_in6 six = {.sin6_family = AF_INET6,
+                               .sin6_port = htons(port),
+                               .sin6_addr = IN6ADDR_LOOPBACK_INIT};
+    int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int err;
+
+    if (fd < 0) {
+        return -1;
+    }
+    /* Accepted sockets inherit these. A failure does no harm. */
+    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    if ((family == AF_INET
+             ? bind(fd, (struct sockaddr *)&four, sizeof(four))
+             : bind(fd, (struct sockaddr *)&six, sizeof(six))) == 0 &&
+        listen(fd, BACKLOG) == 0) {
+        return fd;
+    }
+    err = errno;
+    (void)close(fd);
+    errno = err;
+    return -1;
+}
+
+static uint16_t port_of(int fd)
+{
+    struct sockaddr_in address = {0};
+    socklen_t len = sizeof(address);
+
+    CHECK(getsockname(fd, (struct sockaddr *)&address, &len) == 0);
+    return ntohs(address.sin_port);
+}
+
+/* Both addresses have the same port. False: errno. */
+static bool listen_at(struct relay *relay, uint16_t port)
+{
+    for (int left = port == 0 ? PORTS_TRIED : 1; left > 0; left--) {
+        int err;
+
+        relay->fds[IPV4] = listen_on(AF_INET, port);
+        if (relay->fds[IPV4] < 0) {
+            return false;
+        }
+        relay->port = port_of(relay->fds[IPV4]);
+        relay->fds[IPV6] = listen_on(AF_INET6, relay->port);
+        err = errno;
+        if (relay->fds[IPV6] >= 0 || err != EADDRINUSE) {
+            return true; /* or the machine has no IPv6 */
+        }
+        (void)close(relay->fds[IPV4]);
+        relay->fds[IPV4] = -1;
+        errno = err;
+    }
+    return false;
+}
+
+static bool may_connect(struct relay *relay, int fd)
+{
+    const struct relay_settings *settings = &relay->settings;
+    char text[128];
+    uid_t user;
+    bool known = peer_user(fd, &user);
+
+    for (size_t i = 0; known && i < settings->users_count; i++) {
+        if (settings->users[i] == user) {
+            return true;
+        }
+    }
+    if (!relay->refused && (known || errno != ENOENT)) {
+        relay->refused = true;
+        if (known) {
+            (void)snprintf(text, sizeof(text),
+                           "refused a connection of user %u: --user lets "
+                           "another one in",
+                           (unsigned)user);
+        } else if (errno == EMFILE || errno == ENFILE) {
+            (void)snprintf(text, sizeof(text),
+                           "refused a connection, as no descriptor is left: "
+                           "each takes two (ulimit -Hn)");
+        } else {
+            (void)snprintf(text, sizeof(text),
+                           "refused a connection, as the kernel does not say "
+                           "whose it is: %s",
+                           errno_text(errno));
+        }
+        settings->warn(settings->arg, text);
+    }
+    return false;
+}
+
+static void on_accept(evutil_socket_t listener, short what, void *arg)
+{
+    struct relay *relay = arg;
+
+    (void)what;
+    for (int left = ACCEPTS_MAX; left > 0; left--) {
+        int fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+
+        if (fd >= 0 && may_connect(relay, fd)) {
+            link_create(&relay->links, fd);
+        } else if (fd >= 0) {
+            (void)close(fd);
+        } else {
+            if (errno == EMFILE || errno == ENFILE) {
+                relay->full = true;
+                (void)event_del(relay->accepts[IPV4]);
+                (void)event_del(relay->accepts[IPV6]);
+            }
+            return;
+        }
+    }
+}
+
+void relay_open(struct relay *relay)
+{
+    for (int i = 0; i < FAMILIES; i++) {
+        if (relay->fds[i] >= 0) {
+            CHECK(event_add(relay->accepts[i], NULL) == 0);
+        }
+    }
+}
+
+/* ---- the end of the program's sessions ----------------------------------- */
+
+static void finish(struct relay *relay)
+{
+    void (*done)(void *arg) = relay->done;
+
+    relay->done = NULL;
+    (void)event_del(relay->limit);
+    (void)event_del(relay->open_limit);
+    done(relay->done_arg);
+}
+
+/* How many links are about to be finished. */
+static size_t end_links(struct relay *relay)
+{
+    size_t busy = 0;
+
+    LIST_EACH (&relay->links.all, at, after) {
+        struct link *link = LIST_ENTRY(at, struct link, link);
+
+        switch (link->phase) {
+            case LINK_BEGINS:
+            case LINK_DIALS:
+            case LINK_GREETS: /* its session is resumed then */
+                link_destroy(link);
+                break;
+            case LINK_PASSES:
+                busy += relay->open_are_others ? 0 : 1;
+                break;
+            case LINK_HELD:
+                busy++;
+                link_end(link);
+                break;
+            case LINK_ASKS:
+            case LINK_RESUMES:
+            case LINK_TESTS:
+            case LINK_CLOSES:
+                busy++;
+                break;
+        }
+    }
+    return busy;
+}
+
+/* After any change of a link. */
+static void on_changed(evutil_socket_t fd, short what, void *arg)
+{
+    struct relay *relay = arg;
+    const struct session_file *file = &relay->settings.state->file;
+    size_t busy;
+
+    (void)fd;
+    (void)what;
+    if (relay->full) {
+        relay->full = false;
+        relay_open(relay);
+    }
+    if (relay->links.save_failed && !relay->warned_of_file) {
+        relay->warned_of_file = true;
+        relay->settings.warn(relay->settings.arg,
+                             "cannot write the state file: the next start will "
+                             "not know these sessions");
+    }
+    if (relay->done == NULL) {
+        return;
+    }
+    busy = end_links(relay);
+    for (size_t i = 0; i < file->count && busy < RESUMES_MAX; i++) {
+        if (link_find(&relay->links, file->sessions[i].id) == NULL) {
+            link_resume(&relay->links, &file->sessions[i]);
+            busy++;
+        }
+    }
+    if (busy == 0) {
+        finish(relay);
+    }
+}
+
+static void on_save(evutil_socket_t fd, short what, void *links)
+{
+    (void)fd;
+    (void)what;
+    links_save(links);
+}
+
+static void on_limit(evutil_socket_t fd, short what, void *arg)
+{
+    (void)fd;
+    (void)what;
+    finish(arg);
+}
+
+static void on_open_limit(evutil_socket_t fd, short what, void *arg)
+{
+    struct relay *relay = arg;
+
+    relay->open_are_others = true;
+    LIST_EACH (&relay->links.all, at, after) {
+        struct link *link = LIST_ENTRY(at, struct link, link);
+
+        if (link->phase == LINK_PASSES) {
+            (void)session_file_remove(&relay->settings.state->file,
+                                      link->session);
+        }
+    }
+    links_save(&relay->links);
+    on_changed(fd, what, arg);
+}
+
+void relay_end_sessions(struct relay *relay, int limit_ms,
+                        void (*done)(void *arg), void *arg)
+{
+    relay->done = done;
+    relay->done_arg = arg;
+    timer_set(relay->limit, limit_ms);
+    timer_set(relay->open_limit, OPEN_MS);
+    event_active(relay->links.changed, EV_TIMEOUT, 0);
+}
+
+/* ---- the whole ----------------------------------------------------------- */
+
+int relay_create(const struct relay_settings *settings, struct relay **relay,
+                 const char **why)
+{
+    struct relay *made = MEM_NEW(struct relay);
+    struct event_base *base = settings->base;
+    struct servers_settings servers = {.base = base,
+                                       .hosts = settings->hosts,
+                                       .secure = settings->secure,
+                                       .warn = settings->warn,
+                                       .arg = settings->arg};
+
+    made->settings = *settings;
+    made->fds[IPV4] = made->fds[IPV6] = -1;
+    if (!listen_at(made, settings->port)) {
+        *why = errno_text(errno);
+        mem_free(made);
+        return ERR_IO;
+    }
+    for (int i = 0; i < FAMILIES; i++) {
+        made->accepts[i] = event_new(base, made->fds[i], EV_READ | EV_PERSIST,
+                                     on_accept, made);
+    }
+    servers.own_port = made->port;
+    made->limit = evtimer_new(base, on_limit, made);
+    made->open_limit = evtimer_new(base, on_open_limit, made);
+    made->links = (struct links){
+        .base = base,
+        .servers = servers_create(&servers),
+        .credentials = &made->settings.credentials,
+        .state = settings->state,
+        .changed = evtimer_new(base, on_changed, made),
+        .save = evtimer_new(base, on_save, &made->links),
+        .chunk = mem_alloc(LINK_CHUNK),
+    };
+    list_init(&made->links.all);
+    *relay = made;
+    return 0;
+}
+
+void relay_destroy(struct relay *relay)
+{
+    if (relay == NULL) {
+        return;
+    }
+    LIST_EACH (&relay->links.all, at, after) {
+        link_destroy(LIST_ENTRY(at, struct link, link));
+    }
+    for (int i = 0; i < FAMILIES; i++) {
+        event_free(relay->accepts[i]);
+        if (relay->fds[i] >= 0) {
+            (void)close(relay->fds[i]);
+        }
+    }
+    if (evtimer_pending(relay->links.save, NULL)) {
+        links_save(&relay->links);
+    }
+    event_free(relay->links.save);
+    event_free(relay->limit);
+    event_free(relay->open_limit);
+    event_free(relay->links.changed);
+    servers_destroy(relay->links.servers);
+    mem_free(relay->links.chunk);
+    mem_free(relay);
+}
+
+uint16_t relay_port(const struct relay *relay)
+{
+    return relay->port;
+}

@@ -1,0 +1,239 @@
+/* Reads the options of TLS and SASL. */
+#include "tools/security_options.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text_file.h"
+
+static void set_tls(struct access *access, enum corral_tls tls)
+{
+    access->options.tls = tls;
+    access->tls_chosen = true;
+}
+
+/* MECHANISM or MECHANISM:USER */
+static bool set_sasl(struct access *access, const char *text)
+{
+    char *colon;
+
+    mem_free(access->mechanism);
+    access->mechanism = mem_copy_text(text);
+    colon = strchr(access->mechanism, ':');
+    if (colon != NULL) {
+        *colon = '\0';
+    }
+    access->options.sasl = access->mechanism;
+    access->options.sasl_user = colon == NULL ? NULL : colon + 1;
+    return true;
+}
+
+static void forget(char *secret)
+{
+    if (secret != NULL) {
+        explicit_bzero(secret, strlen(secret));
+        mem_free(secret);
+    }
+}
+
+static void take_password(char **password, const char *text)
+{
+    forget(*password);
+    *password = mem_copy_text(text);
+}
+
+/* The first line. */
+static bool read_password(struct access *access, const char *path,
+                          char **password)
+{
+    struct buf line = {0};
+    const char *why;
+    int err = text_file_line(path, &line, &why);
+
+    if (err == 0) {
+        take_password(password, (const char *)line.data);
+    } else if (err == ERR_NOT_FOUND) {
+        (void)snprintf(access->why, sizeof(access->why),
+                       "%.128s has no password", path);
+    } else {
+        (void)snprintf(access->why, sizeof(access->why), "%.128s: %s", path,
+                       why);
+    }
+    buf_wipe(&line);
+    return err == 0;
+}
+
+bool access_set(struct access *access, enum access_option option,
+                const char *value)
+{
+    struct corral_options *options = &access->options;
+
+    switch (option) {
+        case ACCESS_TLS:
+            set_tls(access, CORRAL_TLS_ON);
+            return true;
+        case ACCESS_TLS_ANY_NAME:
+            set_tls(access, CORRAL_TLS_ANY_NAME);
+            return true;
+        case ACCESS_TLS_INSECURE:
+            set_tls(access, CORRAL_TLS_INSECURE);
+            return true;
+        case ACCESS_TLS_CA:
+            options->tls_ca = value;
+            break;
+        case ACCESS_TLS_CERT:
+            options->tls_cert = value;
+            break;
+        case ACCESS_TLS_KEY:
+            options->tls_key = value;
+            break;
+        case ACCESS_TLS_PASSWORD:
+            if (!read_password(access, value, &access->tls_password)) {
+                return false;
+            }
+            options->tls_password = access->tls_password;
+            break;
+        case ACCESS_SASL:
+            return set_sasl(access, value);
+        case ACCESS_SASL_PASSWORD:
+            if (!read_password(access, value, &access->sasl_password)) {
+                return false;
+            }
+            options->sasl_password = access->sasl_password;
+            return true;
+        case ACCESS_SASL_KEYTAB:
+            options->sasl_keytab = value;
+            return true;
+        case ACCESS_SASL_SERVICE:
+            options->sasl_service = value;
+            return true;
+        case ACCESS_OPTIONS:
+            return true;
+    }
+    /* A file for TLS turns TLS on. */
+    if (!access->tls_chosen) {
+        options->tls = CORRAL_TLS_ON;
+    }
+    return true;
+}
+
+void access_finish(struct access *access)
+{
+    forget(access->tls_password);
+    forget(access->sasl_password);
+    mem_free(access->mechanism);
+    for (size_t i = 0; i < ACCESS_OPTIONS; i++) {
+        forget(access->variables[i]);
+    }
+    *access = (struct access){.tls_chosen = false};
+}
+
+/* A password of the environment is used if one is needed and none is given. */
+struct corral_options access_options(const struct access *access)
+{
+    struct corral_options options = access->options;
+
+    if (options.tls_cert != NULL && options.tls_password == NULL) {
+        options.tls_password = access->variables[ACCESS_TLS_PASSWORD];
+    }
+    if (options.sasl_user != NULL && options.sasl_keytab == NULL &&
+        options.sasl_password == NULL) {
+        options.sasl_password = access->variables[ACCESS_SASL_PASSWORD];
+    }
+    return options;
+}
+
+void access_ask(struct access *access)
+{
+    const struct corral_options options = access_options(access);
+    char prompt[128];
+    char *typed;
+
+    if (options.sasl == NULL || strcasecmp(options.sasl, "DIGEST-MD5") != 0 ||
+        options.sasl_user == NULL || options.sasl_password != NULL ||
+        isatty(STDIN_FILENO) != 1) {
+        return;
+    }
+    (void)snprintf(prompt, sizeof(prompt),
+                   "Password of %.64s: ", options.sasl_user);
+    typed = getpass(prompt);
+    if (typed != NULL) {
+        take_password(&access->sasl_password, typed);
+        access->options.sasl_password = access->sasl_password;
+        explicit_bzero(typed, strlen(typed));
+    }
+}
+
+/* ---- the environment ----------------------------------------------------- */
+
+static bool choose_tls(struct access *access, const char *text)
+{
+    static const char *const modes[] = {
+        [CORRAL_TLS_OFF] = "off",
+        [CORRAL_TLS_ON] = "on",
+        [CORRAL_TLS_ANY_NAME] = "any-name",
+        [CORRAL_TLS_INSECURE] = "insecure",
+    };
+
+    for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
+        if (strcmp(text, modes[i]) == 0) {
+            set_tls(access, (enum corral_tls)i);
+            return true;
+        }
+    }
+    (void)snprintf(access->why, sizeof(access->why),
+                   "CORRAL_TLS is on, off, any-name or insecure, not %.64s",
+                   text);
+    return false;
+}
+
+/* Passwords are kept for access_options(); the others are set. */
+static const struct {
+    const char *name;
+    enum access_option option;
+} variables[] = {
+    {"CORRAL_TLS", ACCESS_TLS},
+    {"CORRAL_TLS_CA", ACCESS_TLS_CA},
+    {"CORRAL_TLS_CERT", ACCESS_TLS_CERT},
+    {"CORRAL_TLS_KEY", ACCESS_TLS_KEY},
+    {"CORRAL_TLS_PASSWORD", ACCESS_TLS_PASSWORD},
+    {"CORRAL_SASL", ACCESS_SASL},
+    {"CORRAL_SASL_KEYTAB", ACCESS_SASL_KEYTAB},
+    {"CORRAL_SASL_SERVICE", ACCESS_SASL_SERVICE},
+    {"CORRAL_SASL_PASSWORD", ACCESS_SASL_PASSWORD},
+};
+#define VARIABLES (sizeof(variables) / sizeof(variables[0]))
+
+bool access_take_environment(struct access *access)
+{
+    bool known = true;
+
+    for (size_t i = 0; known && i < VARIABLES; i++) {
+        enum access_option option = variables[i].option;
+        char *value = text_of_variable(variables[i].name);
+
+        access->variables[option] = value;
+        if (value != NULL && value[0] != '\0' &&
+            option != ACCESS_TLS_PASSWORD && option != ACCESS_SASL_PASSWORD) {
+            known = option == ACCESS_TLS ? choose_tls(access, value)
+                                         : access_set(access, option, value);
+        }
+    }
+    return known;
+}
+
+bool access_is_variable(const char *item)
+{
+    struct slice name = slice_make(item, strcspn(item, "="));
+
+    for (size_t i = 0; i < VARIABLES; i++) {
+        if (slice_equal_text(name, variables[i].name)) {
+            return true;
+        }
+    }
+    return false;
+}
