@@ -65,6 +65,7 @@ include $(srcdir)/replica/local.mk
 include $(srcdir)/server/import/local.mk
 include $(srcdir)/server/local.mk
 include $(srcdir)/client-lib/local.mk
+include $(srcdir)/client-lib/admin/local.mk
 include $(srcdir)/http/local.mk
 include $(srcdir)/tools/guard/local.mk
 include $(srcdir)/tools/container/local.mk

@@ -323,7 +323,7 @@ def test_help_and_man_page_have_all():
     cli = Cli('127.0.0.1:1')
     assert cli('--version').startswith('corral ')
     usage = cli('--help')
-    with open(os.path.join(SOURCE, 'man', 'corral.1')) as page:
+    with open(os.path.join(SOURCE, 'docs', 'man', 'corral.1')) as page:
         page = page.read().replace('\\-', '-').replace('\\ ', ' ')
     plain = re.sub(r'\\f[BIPR]|"', '', page)
     commands = re.findall(r'^  ([a-z]+(?: [a-z]+)?) +[A-Z]', usage, re.M)

@@ -22,8 +22,8 @@ from corral_server import CorralServer, wait_for
 from ensemble import Ensemble
 
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..')
-UNIT = os.path.join(SOURCE, 'systemd', 'corral.service.in')
-PORTS = os.path.abspath(os.path.join(SOURCE, 'systemd', 'corral-ports'))
+UNIT = os.path.join(SOURCE, 'contrib', 'systemd', 'corral.service.in')
+PORTS = os.path.abspath(os.path.join(SOURCE, 'contrib', 'systemd', 'corral-ports'))
 DEADLINE_S = 60.0
 
 

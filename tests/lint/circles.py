@@ -6,6 +6,7 @@ object files; none may have more files than its folder's limit.
 Usage: circles.py SOURCE_DIR BUILD_DIR [FOLDER]: shows who calls whom there"""
 
 import os
+import re
 import subprocess
 import sys
 from typing import Dict, List, Set
@@ -14,15 +15,18 @@ MAX = 4
 # Folders with another limit; 1: no circle at all. These only go down.
 LIMITS = {
     'client-lib': 15,
-    'history': 1,
     'replica': 1,
     'server/admin': 7,
     'server/clients': 4,
+    'server/history': 1,
     'server/peers': 9,
     'tools/corral': 8,
     'zab': 11,
 }
 SKIPPED = ('bench', 'examples', 'tests', '.libs')
+# These subdirectories group files by topic, and count as part of their parent.
+TOPICS = re.compile(r'(replica|tools/corral)/.*|(server)/(log|maintenance|'
+                    r'process)|(client-lib)/(auth|guard|history)')
 Graph = Dict[str, Dict[str, List[str]]]
 
 
@@ -32,11 +36,13 @@ def folders(source: str, build: str) -> Dict[str, Dict[str, str]]:
     for path, inner, names in os.walk(build):
         inner[:] = [name for name in inner if name not in SKIPPED]
         folder = os.path.relpath(path, build)
+        unit = os.path.dirname(folder) if TOPICS.fullmatch(folder) else folder
         for name in names:
             file = name.split('-')[-1][:-2] + '.c'  # libx_la-file.o
             if name.endswith('.o') and os.path.exists(
                     os.path.join(source, folder, file)):
-                found.setdefault(folder, {})[os.path.join(path, name)] = file
+                found.setdefault(unit, {})[os.path.join(path, name)] = (
+                    os.path.relpath(os.path.join(folder, file), unit))
     return found
 
 

@@ -1,12 +1,11 @@
 #!/bin/sh
-# Includes point down: the map of docs/ARCHITECTURE.md, checked in #include lines.
+# Checks that #include lines follow the layers of docs/ARCHITECTURE.md.
 # Usage: layers.sh SOURCE_DIR
 # shellcheck disable=SC2013,SC2046,SC2254 # words, patterns
 src=${1:-${srcdir:-.}}
 cd "$src" || exit 99
 failed=0
 
-# check FOLDER "ours allowed" "system allowed" [FILE "more system headers"]...
 pure='assert inttypes limits stdalign stdarg stdbool stddef stdint stdio stdlib string'
 
 allowed() { # WORD LIST
@@ -18,8 +17,21 @@ allowed() { # WORD LIST
     return 1
 }
 
+# These subdirectories are layers of their own. Any other subdirectory belongs
+# to the layer of its top-level directory.
+nested='io/tls proto/apache server/import/files server/import server/history
+client-lib/admin tools/guard tools/container'
+
+# Sets dir to the layer that contains a header.
+layer_of() { # PATH
+    for dir in $nested; do
+        case $1 in "$dir"/*) return ;; esac
+    done
+    dir=${1%%/*}
+}
+
 checked=
-check() {
+check() { # DIRECTORY "ALLOWED LAYERS" "ALLOWED SYSTEM HEADERS"
     folder=$1 ours=$2 system=$3
     checked="$checked $folder "
     for file in "$folder"/*.c "$folder"/*.h; do
@@ -29,7 +41,7 @@ check() {
             case $inc in
                 *.pb-c.h) dir=pb ;;
                 config.h) continue ;;
-                *) dir=${inc%%/*} ;;
+                *) layer_of "$inc" ;;
             esac
             if [ "$dir" = pb ]; then
                 case $file in
@@ -71,12 +83,13 @@ extra_for() {
 }
 
 check base 'base' "$pure"
-check threads 'base threads' '*'
-check tls 'base tls' '*'
+check io 'base io' '*'
+check io/tls 'base io/tls' '*'
 check proto 'base proto' "$pure"
-check apache 'apache base proto' "$pure zlib"
-check apache/files 'apache base proto' '*'
-check import 'apache base proto znode session store import' '*'
+check proto/apache 'base proto proto/apache' "$pure zlib"
+check server/import/files 'base proto proto/apache server/import/files' '*'
+check server/import 'base proto proto/apache znode session store server/import
+server/import/files' '*'
 check zab 'base proto zab' "$pure"
 check znode 'base proto znode' "$pure"
 check session 'base proto session' "$pure"
@@ -84,22 +97,30 @@ check store 'base proto store' "$pure errno fcntl unistd dirent malloc stdatomic
 sys/file sys/stat sys/types sys/uio sys/statvfs"
 check store/old 'base proto store' "$pure errno fcntl unistd dirent leveldb/c \
 sys/stat"
-check history 'base proto znode store history' '*'
-check replica 'apache base proto zab znode session replica' "$pure"
-for room in server server/admin server/clients server/config \
-    server/migrate server/peers server/sasl; do
-    check $room 'base threads tls proto apache replica store history import http server' '*'
+check server/history 'base proto znode store server/history' '*'
+for topic in '' /clients /ensemble /read /snapshot /stats /tenants /write; do
+    check replica$topic 'base proto proto/apache zab znode session replica' "$pure"
 done
-check container 'base server container' '*'
-check client-lib 'base threads tls proto client-lib' '*'
+for part in '' /admin /clients /config /log /maintenance /migrate /peers \
+    /process /sasl; do
+    check server$part 'base io io/tls proto proto/apache replica store
+server/history server/import server/import/files http client-lib/admin server' '*'
+done
+check tools/container 'base server tools/container' '*'
+for topic in '' /auth /compat /guard /history; do
+    check client-lib$topic 'base io io/tls proto client-lib' '*'
+done
 check client-lib/recipes 'base proto client-lib' '*'
-check client-lib/compat 'base threads tls proto client-lib' '*'
-check http 'base threads tls proto http' '*'
-check http/gateway 'base threads proto client-lib http' '*'
-check guard 'base threads tls proto client-lib guard' '*'
+check client-lib/admin 'base io proto client-lib client-lib/admin' '*'
+check http 'base io io/tls proto http' '*'
+check http/gateway 'base io proto client-lib client-lib/admin http' '*'
+check tools/guard 'base io io/tls proto client-lib tools/guard' '*'
 check tools 'base client-lib tools' '*'
-check tools/bench 'base tls proto client-lib tools' '*'
-check tools/corral 'znode base threads proto apache client-lib http guard tools' '*'
+check tools/bench 'base io/tls proto client-lib tools' '*'
+for topic in '' /backup /ensemble /history /migrate /nodes /recipes; do
+    check tools/corral$topic 'znode base io proto proto/apache client-lib
+client-lib/admin http tools/guard tools' '*'
+done
 check tools/dump 'base proto store tools' '*'
 
 # No folder of the product is left out.
@@ -118,41 +139,45 @@ done
 if grep -Hn '#include "replica/' server/*.[ch] server/*/*.[ch] 2>/dev/null |
     grep -v -e 'replica/replica.h' -e 'replica/inspect.h' \
         -e 'replica/snapshot/builder.h'; then
-    echo 'server/: only replica.h, inspect.h and copy.h of replica/'
+    echo 'server/: only replica.h, inspect.h and snapshot/builder.h of replica/'
     failed=1
 fi
 # The container's program knows only the configuration of the server.
-if grep -Hn '#include "server/' container/*.[ch] | grep -v 'config/config.h"'; then
-    echo 'container/: of server/ only config/config.h'
+if grep -Hn '#include "server/' tools/container/*.[ch] | grep -v 'config/config.h"'; then
+    echo 'tools/container/: of server/ only config/config.h'
     failed=1
 fi
 # Nothing new depends on the data of old releases.
-if grep -rn --include='*.[ch]' '#include "store/old/' store server import tools |
+if grep -rn --include='*.[ch]' '#include "store/old/' store server tools |
     grep -v -e '^store/old/' -e '^store/examine.c' -e '^store/store_internal.h' \
         -e '^server/maintenance/downgrade.c'; then
     echo 'store/old/: only the start of a store and corrald --downgrade'
     failed=1
 fi
-# The rooms of server/ do not know one another: what they share with the process
-# is in server/loop_input.h (in), server/view.h (out) and server/admin_job.h.
-# Nor do the tools.
-for file in server/*/*.[ch] tools/*/*.[ch]; do
-    [ -f "$file" ] || continue
-    room=${file%/*}
-    case $room in
+# These parts of server/ do not include one another. They share only
+# server/loop_input.h (input), server/view.h (output) and server/admin_job.h with
+# the process. The tools do not include one another either.
+for part in server/admin server/clients server/config server/migrate \
+    server/peers server/sasl tools/bench tools/corral tools/dump; do
+    case $part in
         server/config) shared=none ;;
-        tools/*) shared=access ;;
+        tools/corral) shared='security_options|guard/[a-z_]+' ;;
+        tools/*) shared=security_options ;;
+        server/admin) shared='config/[a-z]+|loop_input|certificates|view|admin_job'
+            shared="$shared|history/status" ;;
+        server/migrate) shared='config/[a-z]+|loop_input|certificates|view|admin_job'
+            shared="$shared|import/[a-z_/]+" ;;
         *) shared='config/[a-z]+|loop_input|certificates|view|admin_job' ;;
     esac
-    if grep -HnE '#include "(server|tools)/' "$file" |
-        grep -vE "\"($room/[a-z_]+|${room%%/*}/($shared))\.h\""; then
-        echo "$room/: only its own headers; of ${room%%/*}/: $shared"
+    if grep -rsnE --include='*.[ch]' '#include "(server|tools)/' $part |
+        grep -vE "\"($part/[a-z_/]+|${part%%/*}/($shared))\.h\""; then
+        echo "$part/: only its own headers; of ${part%%/*}/: $shared"
         failed=1
     fi
 done
 if grep -HnE '#include "server/[a-z]+/[a-z_]+_internal\.h"' server/*.[ch] \
     2>/dev/null; then
-    echo 'server/: a room'"'"'s _internal.h is for that room only'
+    echo 'server/: an _internal.h is private to its subdirectory'
     failed=1
 fi
 # Recipes stand on <corral/corral.h> as any program might; the client does not
@@ -167,7 +192,8 @@ if grep -n '#include "client-lib/' client-lib/recipes/*.[ch] |
     echo 'history.h, feed.h, make_path.h, wait.h, caller.h, watch_audit.h'
     failed=1
 fi
-if grep -nE '#include "client-lib/(recipes|compat)/' client-lib/*.[ch]; then
+if grep -nE '#include "client-lib/(recipes|compat)/' client-lib/*.[ch] \
+    client-lib/auth/*.[ch] client-lib/guard/*.[ch] client-lib/history/*.[ch]; then
     echo 'client-lib/: nothing of recipes/ or compat/'
     failed=1
 fi

@@ -5,8 +5,8 @@ build=${1:-.}
 failed=0
 banned='time|clock_gettime|gettimeofday|rand|srand|random|getenv|open|open64|openat|fopen|socket|connect|bind|read|write|fsync|fdatasync|sleep|usleep|nanosleep|pthread_[a-z_]*|event_(add|del|new|free|assign|active|base_[a-z_]*)|evbuffer_[a-z_]*|leveldb_[a-z_]*'
 
-for lib in base proto apache zab znode session replica; do
-    archive=$build/$lib/lib$lib.a
+for lib in base proto proto/apache zab znode session replica; do
+    archive=$build/$lib/lib${lib##*/}.a
     [ -f "$archive" ] || {
         echo "$archive is missing"
         exit 1

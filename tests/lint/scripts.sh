@@ -11,7 +11,7 @@ for tool in shellcheck flake8 mypy; do
 done
 failed=0
 older=tests/lint/untyped.txt
-python=$(find bench container examples scripts tests tools -name '*.py' | sort)
+python=$(find bench examples scripts tests tools -name '*.py' | sort)
 typed=$(echo "$python" | grep -vxF -f $older)
 shell=$(grep -rIlE --exclude-dir='build*' --exclude-dir=.git --exclude='configure*' \
     -e '^#!.*[/ ](ba|da)?sh( |$)' -e '^# shellcheck shell=' .)

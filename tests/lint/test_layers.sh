@@ -27,7 +27,7 @@ try 1 zab/common.c znode/tree.h
 try 1 store/log.c replica/replica.h
 try 0 server/loop.c server/clients/clients.h
 try 1 server/loop.c server/clients/clients_internal.h
-try 1 server/loop.c replica/conn.h
+try 1 server/loop.c replica/clients/conn.h
 for room in admin clients migrate peers sasl; do
     try 0 server/$room/x.c server/$room/x_internal.h
     try 0 server/$room/x.c server/config/config.h
@@ -42,6 +42,14 @@ try 1 server/config/keys.c server/view.h
 try 1 tools/corral/main.c server/config/config.h
 try 1 tools/bench/run.c replica/replica.h
 try 1 tools/bench/run.c tools/corral/text.h
+try 0 replica/read/x.c proto/apache/txn.h
+try 1 zab/common.c proto/apache/txn.h
+try 1 server/history/x.c server/loop.h
+try 0 http/gateway/x.c client-lib/admin/json.h
+try 1 client-lib/admin/x.c http/http.h
+try 1 client-lib/conn.c client-lib/admin/json.h
+try 1 tools/guard/x.c tools/corral/cli.h
+try 1 tools/corral/nodes/x.c tools/bench/bench.h
 mkdir "$tree/made" && touch "$tree/made/local.mk"
 try 1 made/up/x.c made/up
 [ $failed = 0 ] && echo 'test_layers: ok'

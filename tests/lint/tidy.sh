@@ -9,8 +9,8 @@ command -v clang-tidy >/dev/null 2>&1 || {
     echo 'tidy: skipped: clang-tidy is not installed'
     exit 77
 }
-files=$(find apache base threads tls proto zab znode session store history replica \
-    import server container client-lib guard http tools -name '*.c' ! -name '*.pb-c.c' | sort)
+files=$(find base io proto zab znode session store replica server client-lib \
+    http tools -name '*.c' ! -name '*.pb-c.c' | sort)
 more=$(pkg-config --cflags libcjson libedit 2>/dev/null)
 [ "$how" = long ] ||
     more="$more -Xclang -analyzer-config -Xclang max-nodes=10000"

@@ -40,7 +40,7 @@ def enter_engine() -> None:
 def load_image(build: str, tag: str) -> None:
     """Makes an image of the programs in a build directory, and loads it."""
     with tempfile.NamedTemporaryFile(prefix='corral-image-') as archive:
-        run(os.path.join(real_system.SOURCE, 'container', 'image.py'),
+        run(os.path.join(real_system.SOURCE, 'tools/container/image.py'),
             '--build', build, '--out', archive.name)
         run('docker', 'load', '--input', archive.name)
     run('docker', 'tag', 'corral:latest', tag)

@@ -92,7 +92,7 @@ def load_image(source: str, *options: str) -> None:
     """Builds the image of a source tree and imports it on every node, with
     the tags corral:VERSION and corral:latest."""
     archive = os.path.join(STATE, 'image-%d.tar' % os.getpid())
-    subprocess.run([os.path.join(source, 'container', 'image.py'), *options,
+    subprocess.run([os.path.join(source, 'tools/container/image.py'), *options,
                     '--out', archive], check=True)
     for node in NODES:
         control('exec', node, 'ctr', '-n', 'k8s.io', 'images', 'import',

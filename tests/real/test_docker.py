@@ -589,7 +589,7 @@ def test_operator_commands_of_the_manual() -> None:
 
 def test_missing_programs_are_named() -> None:
     with tempfile.TemporaryDirectory(prefix='corral-empty-') as empty:
-        result = attempt(os.path.join(SOURCE, 'container', 'image.py'),
+        result = attempt(os.path.join(SOURCE, 'tools/container/image.py'),
                          '--build', empty)
     assert result.returncode == 1
     assert result.stderr == \

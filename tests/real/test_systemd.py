@@ -67,7 +67,7 @@ def install() -> None:
             ('corral.conf.in', '/etc/sysusers.d/corral.conf'),
             ('zoo.cfg.in', '/etc/corral/zoo.cfg'),
             ('corral-ports', '/usr/local/libexec/corral-ports')):
-        text = read(os.path.join(SOURCE, 'systemd', name)).decode()
+        text = read(os.path.join(SOURCE, 'contrib', 'systemd', name)).decode()
         for placeholder, value in PATHS.items():
             text = text.replace(placeholder, value)
         put(path, text.encode())

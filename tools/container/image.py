@@ -29,7 +29,7 @@ import tempfile
 import time
 from typing import Any, Dict, List, Optional, Set
 
-SOURCE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+SOURCE = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 OURS = 'corrald', 'corral', 'corral-container'
 DEBIANS = ('/usr/bin/busybox', '/usr/bin/bash', '/usr/bin/nc.openbsd',
            '/usr/bin/getent', '/usr/bin/curl')

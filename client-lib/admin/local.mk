@@ -1,0 +1,22 @@
+noinst_LIBRARIES += client-lib/admin/libadmin.a
+client_lib_admin_libadmin_a_SOURCES = \
+	client-lib/admin/diagnose.c client-lib/admin/diagnose.h \
+	client-lib/admin/fence_change.c client-lib/admin/fence_change.h \
+	client-lib/admin/fence_list.c client-lib/admin/fence_list.h \
+	client-lib/admin/forget.c client-lib/admin/forget.h \
+	client-lib/admin/found.c client-lib/admin/found.h \
+	client-lib/admin/history_json.c client-lib/admin/history_json.h \
+	client-lib/admin/json.c client-lib/admin/json.h \
+	client-lib/admin/load_merge.c client-lib/admin/load_merge.h \
+	client-lib/admin/lock_queue.c client-lib/admin/lock_queue.h \
+	client-lib/admin/members.c client-lib/admin/members.h \
+	client-lib/admin/password.c client-lib/admin/password.h \
+	client-lib/admin/plan_json.c client-lib/admin/plan_json.h \
+	client-lib/admin/reports.c client-lib/admin/reports.h \
+	client-lib/admin/server_client.c client-lib/admin/server_client.h \
+	client-lib/admin/servers.c client-lib/admin/servers.h \
+	client-lib/admin/session_list.c client-lib/admin/session_list.h
+client_lib_admin_libadmin_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) \
+	$(CJSON_CFLAGS)
+admin_libs = client-lib/admin/libadmin.a $(client_libs) $(CJSON_LIBS)
+EXTRA_DIST += client-lib/admin/README
