@@ -70,7 +70,7 @@ include $(srcdir)/http/local.mk
 include $(srcdir)/tools/guard/local.mk
 include $(srcdir)/tools/container/local.mk
 include $(srcdir)/tools/local.mk
-include $(srcdir)/bench/local.mk
+include $(srcdir)/tests/bench/local.mk
 include $(srcdir)/examples/local.mk
 include $(srcdir)/tests/local.mk
 include $(srcdir)/docs/local.mk

@@ -1,5 +1,5 @@
 # Programs that users may copy: they see the public headers only, are built
-# with plain flags, and link what is installed. tests/interop/test_examples.py
+# with plain flags, and link what is installed. tests/system/client/test_examples.py
 # runs them.
 example_programs = \
 	examples/barrier \
@@ -74,5 +74,3 @@ examples_queue_SOURCES = examples/queue.c
 examples_queue_CPPFLAGS = $(example_cppflags)
 examples_queue_CFLAGS = $(example_cflags)
 examples_queue_LDADD = libcorral.la
-
-EXTRA_DIST += tests/interop/test_examples.py tests/interop/test_install.py

@@ -32,7 +32,7 @@ include $(srcdir)/tests/client/local.mk
 include $(srcdir)/tests/released/local.mk
 include $(srcdir)/tests/threads/local.mk
 include $(srcdir)/tests/fuzz/local.mk
-include $(srcdir)/tests/interop/local.mk
+include $(srcdir)/tests/harness/local.mk
 include $(srcdir)/tests/real/local.mk
 include $(srcdir)/tests/lint/local.mk
 
@@ -70,24 +70,23 @@ TESTS += tests/chaos/test_checkers.py tests/chaos/test_recipes_check.py
 dist_check_SCRIPTS += tests/mutants/test_record.py
 TESTS += tests/mutants/test_record.py
 
-dist_check_SCRIPTS += bench/test_builds.py
-TESTS += bench/test_builds.py
+dist_check_SCRIPTS += tests/bench/test_builds.py
+TESTS += tests/bench/test_builds.py
 
-EXTRA_DIST += \
-	tests/seconds \
+EXTRA_DIST += tests/seconds \
 	tests/turns.py \
-	bench/builds.py \
-	bench/catchup.py \
-	bench/compare.py \
-	bench/failover.py \
-	bench/import.py \
-	bench/instructions.py \
-	bench/moved.py \
-	bench/names.py \
-	bench/rig.py \
-	bench/threads.py \
-	bench/three.py \
-	bench/tls.py \
+	tests/bench/builds.py \
+	tests/bench/catchup.py \
+	tests/bench/compare.py \
+	tests/bench/failover.py \
+	tests/bench/import.py \
+	tests/bench/instructions.py \
+	tests/bench/moved.py \
+	tests/bench/names.py \
+	tests/bench/rig.py \
+	tests/bench/threads.py \
+	tests/bench/three.py \
+	tests/bench/tls.py \
 	tests/mutants/README.md \
 	tests/unit/scenarios/README.md \
 	tests/chaos/bitflip.py \
@@ -124,48 +123,6 @@ EXTRA_DIST += \
 	tests/chaos/workload_actors.py \
 	tests/chaos/workload_kazoo.py \
 	tests/chaos/workload_loop.py \
-	tests/interop/apache_server.py \
-	tests/interop/certificates.py \
-	tests/interop/corral_server.py \
-	tests/interop/differential.py \
-	tests/interop/ensemble.py \
-	tests/interop/named_tests.py \
-	tests/interop/sessions.py \
-	tests/interop/java/Client.java \
-	tests/interop/test_clients.py \
-	tests/interop/test_commits.py \
-	tests/interop/test_config.py \
-	tests/interop/test_ensemble.py \
-	tests/interop/test_first_members.py \
-	tests/interop/test_leader_work.py \
-	tests/interop/test_hostile.py \
-	tests/interop/test_java.py \
-	tests/interop/maven.py \
-	tests/interop/test_ghosts.py \
-	tests/interop/test_kafka.py \
-	tests/interop/test_audit.py \
-	tests/interop/test_large.py \
-	tests/interop/test_limits.py \
-	tests/interop/test_ephemeral.py \
-	tests/interop/test_lost_quorum.py \
-	tests/interop/test_members.py \
-	tests/interop/test_names.py \
-	tests/interop/test_links.py \
-	tests/interop/test_peer_ports.py \
-	tests/interop/test_pod_script.py \
-	tests/interop/test_suites.py \
-	tests/interop/test_process.py \
-	tests/interop/test_recipes.py \
-	tests/interop/test_rolling.py \
-	tests/interop/test_secure_ensemble.py \
-	tests/interop/test_slices.py \
-	tests/interop/test_tls.py \
-	tests/interop/test_tools.py \
-	tests/interop/test_prometheus.py \
-	tests/interop/test_web_admin.py \
-	tests/interop/test_words.py \
-	tests/interop/history_wire.py \
-	tests/interop/zkwire.py \
 	tests/mutants/mutant.py \
 	tests/mutants/patches \
 	tests/mutants/record.py \

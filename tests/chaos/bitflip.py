@@ -20,9 +20,9 @@ import sys
 import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'interop'))
-import corral_server  # noqa: E402
-import zkwire  # noqa: E402
+sys.path.insert(0, os.path.join(HERE, '..'))
+from harness import corral_server  # noqa: E402
+from harness import zkwire  # noqa: E402
 
 CONFIG = 'tickTime=2000\npreAllocSize=1024\ndiskReserve=0\n' \
          '4lw.commands.whitelist=*\n'

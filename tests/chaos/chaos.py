@@ -23,7 +23,7 @@ import traceback
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
-sys.path.insert(0, os.path.join(HERE, '..', 'interop'))
+sys.path.insert(0, os.path.join(HERE, '..'))
 import checkers  # noqa: E402
 import cluster as clusters  # noqa: E402
 import nemesis as nemeses  # noqa: E402

@@ -8,10 +8,10 @@ import struct
 import threading
 import time
 
-import ensemble
+from harness import ensemble
 import member_faults
 import shim_disk
-from certificates import between_servers
+from harness.certificates import between_servers
 
 POLL_S = 0.1
 ANSWER_S = 0.5

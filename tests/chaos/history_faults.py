@@ -19,12 +19,12 @@ import sys
 from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'interop'))
-import history_wire as h  # noqa: E402
+sys.path.insert(0, os.path.join(HERE, '..'))
+from harness import history_wire as h  # noqa: E402
 import shim_disk  # noqa: E402
-import zkwire  # noqa: E402
-from ensemble import Ensemble, Member, wait_for  # noqa: E402
-from fenced import SUPER, SUPER_CONFIG, hashed  # noqa: E402
+from harness import zkwire  # noqa: E402
+from harness.ensemble import Ensemble, Member, wait_for  # noqa: E402
+from harness.fenced import SUPER, SUPER_CONFIG, hashed  # noqa: E402
 
 # Segments and checkpoints are small, so that each round has several.
 CONFIG = SUPER_CONFIG + (

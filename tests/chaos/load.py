@@ -14,10 +14,10 @@ import tempfile
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'interop'))
-import corral_server  # noqa: E402
-from apache_server import free_port  # noqa: E402
-from certificates import Authority  # noqa: E402
+sys.path.insert(0, os.path.join(HERE, '..'))
+from harness import corral_server  # noqa: E402
+from harness.apache_server import free_port  # noqa: E402
+from harness.certificates import Authority  # noqa: E402
 
 CONFIG = 'tickTime=2000\nmaxClientCnxns=0\npreAllocSize=4096\n' \
          '4lw.commands.whitelist=*\nnio.sessionlessCnxnTimeout=60000\n'

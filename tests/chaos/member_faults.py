@@ -7,7 +7,7 @@ import subprocess
 import time
 from typing import Any, Generator, Iterator, List, Set
 
-import ensemble
+from harness import ensemble
 
 SUPER = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='  # of "super:test"
 CONFIG = 'DigestAuthenticationProvider.superDigest=%s\n' % SUPER

@@ -27,10 +27,10 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
-sys.path.insert(0, os.path.join(HERE, '..', 'interop'))
-import corral_server  # noqa: E402
+sys.path.insert(0, os.path.join(HERE, '..'))
+from harness import corral_server  # noqa: E402
 import shim_disk  # noqa: E402
-import zkwire  # noqa: E402
+from harness import zkwire  # noqa: E402
 
 CLIENTS = 8
 DEPTH = 16

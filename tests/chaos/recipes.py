@@ -25,7 +25,7 @@ import time
 
 sys.dont_write_bytecode = True  # the sources may be read-only
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(HERE, '..', 'interop')]
+sys.path[:0] = [HERE, os.path.join(HERE, '..')]
 import recipes_faults  # noqa: E402
 from recipes_guard import GuardedRun  # noqa: E402
 from recipes_run import RECIPES, Rig, Run  # noqa: E402

@@ -14,7 +14,7 @@ from typing import Any, Dict, Optional
 
 import recipes_check as check
 import recipes_faults as faults
-from ensemble import corral
+from harness.ensemble import corral
 from recipes_run import STEP_S, STOP_S, Run, Worker, now_us
 
 TIMEOUTS_MS = (4000, 4000, 1200)

@@ -15,7 +15,7 @@ from kazoo.retry import KazooRetry
 import recipes_check as check
 import recipes_faults as faults
 import recipes_proxy
-from ensemble import Ensemble
+from harness.ensemble import Ensemble
 
 STEP_S = 0.004      # of the schedule
 CALM_S = 30         # from the end of the faults until everybody gets on

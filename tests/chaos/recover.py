@@ -28,11 +28,11 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
-sys.path.insert(0, os.path.join(HERE, '..', 'interop'))
+sys.path.insert(0, os.path.join(HERE, '..'))
 import shim_disk  # noqa: E402
 import trees  # noqa: E402
-import zkwire  # noqa: E402
-from ensemble import Ensemble, wait_for  # noqa: E402
+from harness import zkwire  # noqa: E402
+from harness.ensemble import Ensemble, wait_for  # noqa: E402
 
 # Small segments, so that the log does not reach back to the beginning: a new
 # member needs a snapshot.

@@ -5,7 +5,7 @@ import itertools
 import struct
 import time
 
-import zkwire
+from harness import zkwire
 
 DEPTH = 64  # requests on their way
 TRIES = 4  # at least, however long each takes

@@ -28,7 +28,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 import history  # noqa: E402
 import workload_loop  # noqa: E402  (finds zkwire)
-import zkwire  # noqa: E402
+from harness import zkwire  # noqa: E402
 
 DRAIN_S = 3
 DUMP_DEADLINE_S = 120

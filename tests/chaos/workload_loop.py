@@ -22,9 +22,9 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'interop'))
+sys.path.insert(0, os.path.join(HERE, '..'))
 import history  # noqa: E402
-import zkwire  # noqa: E402
+from harness import zkwire  # noqa: E402
 
 XID_EVENT, XID_PING, XID_SET_WATCHES = -1, -2, -8
 CONNECT_S = 1.5

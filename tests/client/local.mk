@@ -12,7 +12,7 @@ tests_client_worker_SOURCES = \
 	tests/client/worker_queue.c
 tests_client_worker_LDADD = $(client_libs)
 
-# What tests/interop/recipe_agent.py tells what to do.
+# What tests/harness/recipe_agent.py tells what to do.
 check_PROGRAMS += tests/client-recipes tests/client-recipes-base
 tests_client_recipes_SOURCES = tests/client/test_recipes.c
 tests_client_recipes_LDADD = $(client_libs)
@@ -22,26 +22,22 @@ check_PROGRAMS += tests/client-pressed
 tests_client_pressed_SOURCES = tests/client/pressed.c
 tests_client_pressed_LDADD = $(client_libs)
 
-# What tests/interop/test_client_recipes.py drives.
+# What tests/system/client/test_client_recipes.py drives.
 check_PROGRAMS += tests/client-claims
 tests_client_claims_SOURCES = tests/client/test_claims.c
 tests_client_claims_LDADD = $(client_libs)
-EXTRA_DIST += tests/interop/claim_agent.py \
-	tests/interop/test_client_recipes.py
 
 # The test of Apache's clients over TLS.
-EXTRA_DIST += tests/client/tls_event.c tests/interop/apache_c_client.py \
-	tests/interop/test_tls_frames.py
+EXTRA_DIST += tests/client/tls_event.c
 
 # The test of exit() and fork() with TLS.
-EXTRA_DIST += tests/client/tls_host.c tests/interop/test_tls_host.py
+EXTRA_DIST += tests/client/tls_host.c
 
 # What test_reconfig.py compiles.
-EXTRA_DIST += tests/client/reconfig.c tests/interop/test_reconfig.py
+EXTRA_DIST += tests/client/reconfig.c
 
 # What test_dropin.py compiles, against Apache's header and against ours.
-EXTRA_DIST += tests/interop/dropin.py tests/interop/test_dropin.py \
-	tests/client/abi.c \
+EXTRA_DIST += tests/client/abi.c \
 	tests/client/every.h \
 	tests/client/every_completion.c \
 	tests/client/every_constant.c \
@@ -55,11 +51,11 @@ EXTRA_DIST += tests/interop/dropin.py tests/interop/test_dropin.py \
 	tests/client/only_ours.c
 
 # Compiled by test_api_calls.py, together with a table that it generates.
-EXTRA_DIST += tests/interop/test_api_calls.py \
-	tests/client/api_calls.c tests/client/api_calls.h \
-	tests/client/api_corral.c tests/client/api_dropin.c
+EXTRA_DIST += tests/client/api_calls.c \
+	tests/client/api_calls.h \
+	tests/client/api_corral.c \
+	tests/client/api_dropin.c
 
-EXTRA_DIST += tests/interop/libcorral.py tests/interop/test_recipe_errors.py
 
 # The test of multis that are rejected as a whole.
-EXTRA_DIST += tests/client/rejected_multi.c tests/interop/test_rejected_multi.py
+EXTRA_DIST += tests/client/rejected_multi.c

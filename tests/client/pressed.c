@@ -1,6 +1,6 @@
 /* Recipes where it is tight: clients that may have few requests under way,
  * others that write to the same nodes all the time, a process that stood still.
- * Run by tests/interop/recipe_servers.py.
+ * Run by tests/harness/recipe_servers.py.
  *
  *     client-pressed HOSTS TEST */
 #include <pthread.h>

@@ -1,5 +1,5 @@
 /* Claims by hand: one client, driven line by line by
- * tests/interop/test_client_recipes.py.
+ * tests/system/client/test_client_recipes.py.
  *
  *     test_claims HOSTS TIMEOUT_MS [base]
  *

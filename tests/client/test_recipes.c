@@ -1,5 +1,5 @@
 /* One client that does what it is told: the C side of
- * tests/interop/recipe_agent.py.
+ * tests/harness/recipe_agent.py.
  *
  * Usage: client-recipes HOSTS TIMEOUT_MS
  *

@@ -23,10 +23,9 @@ import socket
 import sys
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import apache_server  # noqa: E402
-import corral_server  # noqa: E402
-import zkwire  # noqa: E402
+from harness import apache_server
+from harness import corral_server
+from harness import zkwire
 
 SLOTS = 4
 WRITES = {'create', 'create2', 'createContainer', 'createTTL', 'delete',

@@ -7,11 +7,11 @@ import subprocess
 import sys
 import tempfile
 
-import apache_server
-import named_tests
-from claim_agent import Agent
-from claim_servers import KINDS, Contest, Server, expect
-from corral_server import wait_for
+from harness import apache_server
+from harness import named_tests
+from harness.claim_agent import Agent
+from harness.claim_servers import KINDS, Contest, Server, expect
+from harness.corral_server import wait_for
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 JARS = ['/usr/share/java/curator-%s.jar' % part

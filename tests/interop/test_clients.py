@@ -8,12 +8,11 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import apache_server  # noqa: E402
-from corral_server import CorralServer, wait_for  # noqa: E402
+from harness import apache_server
+from harness.corral_server import CorralServer, wait_for
 
-import kazoo.exceptions  # noqa: E402
-from kazoo.client import KazooClient, KazooState  # noqa: E402
+import kazoo.exceptions
+from kazoo.client import KazooClient, KazooState
 
 DEADLINE = 20
 

@@ -13,12 +13,11 @@ import subprocess
 import sys
 import threading
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import apache_server  # noqa: E402
-import dropin  # noqa: E402
-import ensemble  # noqa: E402
-import named_tests  # noqa: E402
-from corral_server import CorralServer  # noqa: E402
+from harness import apache_server
+from harness import dropin
+from harness import ensemble
+from harness import named_tests
+from harness.corral_server import CorralServer
 
 BIN = '/usr/lib/zookeeper/bin/'
 EVERY = ['every_function.c', 'every_constant.c', 'every_node.c',

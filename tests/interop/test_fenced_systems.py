@@ -22,13 +22,12 @@ import urllib.error
 import urllib.request
 from typing import Any, Iterator, List
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import named_tests  # noqa: E402
-from certificates import Authority  # noqa: E402
-from corral_cli import equal  # noqa: E402
-from corral_server import wait_for  # noqa: E402
-from fenced import SHOP, Team  # noqa: E402
-from test_ghosts import CLICKHOUSE_USERS  # noqa: E402
+from harness import named_tests
+from harness.certificates import Authority
+from harness.corral_cli import equal
+from harness.corral_server import wait_for
+from harness.fenced import SHOP, Team
+from interop.test_stale_ephemerals import CLICKHOUSE_USERS
 
 DEADLINE = 180
 CLICKHOUSE_CONFIG = """<yandex>

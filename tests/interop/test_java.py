@@ -15,10 +15,9 @@ import tempfile
 import threading
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import apache_server  # noqa: E402
-import named_tests  # noqa: E402
-from ensemble import Ensemble, wait_for  # noqa: E402
+from harness import apache_server  # noqa: E402
+from harness import named_tests  # noqa: E402
+from harness.ensemble import Ensemble, wait_for  # noqa: E402
 
 from kazoo.client import KazooClient  # noqa: E402
 

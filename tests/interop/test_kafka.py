@@ -17,9 +17,8 @@ import sys
 import tempfile
 from typing import Dict, Set
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import maven  # noqa: E402
-from ensemble import Ensemble, Member, Ports, wait_for  # noqa: E402
+from harness import maven
+from harness.ensemble import Ensemble, Member, Ports, wait_for
 
 try:
     import logging

@@ -15,9 +15,9 @@ from kazoo.exceptions import BadVersionError, ConnectionLoss
 from kazoo.recipe.cache import TreeCache
 from kazoo.retry import KazooRetry
 
-import apache_server
-import named_tests
-from ensemble import Ensemble, wait_for
+from harness import apache_server
+from harness import named_tests
+from harness.ensemble import Ensemble, wait_for
 
 KIND = os.environ.get('ENSEMBLE_KIND', 'corral')
 DEADLINE = 30

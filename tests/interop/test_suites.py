@@ -21,11 +21,10 @@ from typing import Callable, Dict, List, Set
 from xml.etree import ElementTree
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, HERE)
-import apache_server  # noqa: E402
-import maven  # noqa: E402
-import named_tests  # noqa: E402
-from corral_server import binary, next_line, wait_for  # noqa: E402
+from harness import apache_server  # noqa: E402
+from harness import maven  # noqa: E402
+from harness import named_tests  # noqa: E402
+from harness.corral_server import binary, next_line, wait_for  # noqa: E402
 from kazoo.client import KazooClient  # noqa: E402
 
 OURS = os.path.join(HERE, '..', '..', 'contrib', 'test-suites')

@@ -9,11 +9,11 @@ import re
 import sys
 from typing import Any, Dict
 
-import named_tests
-import zkwire
-from corral_server import CorralServer, wait_for
-from ensemble import Ensemble
-from test_web_admin import ADMIN, ask, http_port
+from harness import named_tests
+from harness import zkwire
+from harness.corral_server import CorralServer, wait_for
+from harness.ensemble import Ensemble
+from system.server.test_web_admin import ADMIN, ask, http_port
 
 EVERY_SERVER = '''approximate_data_size avg_fsynctime avg_latency
     avg_snapshottime bytes_received_count cnt_fsynctime cnt_snapshottime

@@ -4,7 +4,7 @@ or directories. Without any: the working tree.
 
     tests/lint/house.py [REVISION|DIRECTORY]...
 
-Counted are the .c, .h and .def files of the product: neither tests, bench/,
+Counted are the .c, .h and .def files of the product: neither tests,
 examples/ nor what the build generates. A line of code has more than blanks and
 comments. Members of nested structs without a name count for the outer one;
 structs of settings and of reports are lists by nature, and left out."""

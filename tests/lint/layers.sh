@@ -125,7 +125,7 @@ check tools/dump 'base proto store tools' '*'
 
 # No folder of the product is left out.
 for file in $(find $(dirname -- */local.mk) -name '*.c' 2>/dev/null |
-    grep -vE '^(tests|examples|bench)/'); do
+    grep -vE '^(tests|examples)/'); do
     case $checked in
         *" ${file%/*} "*) ;;
         *)

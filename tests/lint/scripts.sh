@@ -11,7 +11,7 @@ for tool in shellcheck flake8 mypy; do
 done
 failed=0
 older=tests/lint/untyped.txt
-python=$(find bench examples scripts tests tools -name '*.py' | sort)
+python=$(find examples scripts tests tools -name '*.py' | sort)
 typed=$(echo "$python" | grep -vxF -f $older)
 shell=$(grep -rIlE --exclude-dir='build*' --exclude-dir=.git --exclude='configure*' \
     -e '^#!.*[/ ](ba|da)?sh( |$)' -e '^# shellcheck shell=' .)
@@ -25,7 +25,7 @@ sys.exit("named like a module of Python: %s" % hide if hide else 0)' $python || 
     shellcheck -x $shell || failed=1
     flake8 --isolated $typed || failed=1
     /usr/bin/python3 -m pyflakes $(grep '\.py$' $older) || failed=1
-    MYPYPATH=bench:tests/chaos:tests/interop mypy --cache-dir=/dev/null \
+    MYPYPATH=tests:tests/bench:tests/chaos mypy --cache-dir=/dev/null \
         --no-error-summary --ignore-missing-imports --follow-imports=silent \
         --disallow-untyped-defs --disallow-incomplete-defs $typed || failed=1
 }

@@ -20,9 +20,9 @@ import typing
 import debian
 from debian import Debian, run
 
-sys.path.insert(0, os.path.join(debian.SOURCE, 'tests', 'interop'))
+sys.path.insert(0, os.path.join(debian.SOURCE, 'tests'))
 
-from test_service import Manager  # noqa: E402
+from system.server.test_service import Manager  # noqa: E402
 
 SERVICE = ['corral', 'corral-server']
 DATA = '/var/lib/corral'

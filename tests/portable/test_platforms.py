@@ -15,10 +15,10 @@ import sys
 import tempfile
 from typing import Iterator
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), '..', 'interop'))
-import named_tests  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), '..'))
+from harness import named_tests  # noqa: E402
 import toolchains  # noqa: E402
-from corral_server import CorralServer  # noqa: E402
+from harness.corral_server import CorralServer  # noqa: E402
 from toolchains import JOBS, SOURCE, run  # noqa: E402
 
 WORK = tempfile.TemporaryDirectory(prefix='corral-portable-')
@@ -93,7 +93,7 @@ def test_the_library_takes_a_lock_with_musl_and_all_sources_compile() -> None:
 
         files = [file for file in glob.glob('**/*.c', root_dir=source(),
                                             recursive=True)
-                 if not file.startswith(('tests/', 'bench/'))]
+                 if not file.startswith('tests/')]
         assert 'server/main.c' in files
         with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
             list(pool.map(functools.partial(compile_with_musl, build), files))
@@ -115,7 +115,7 @@ def test_the_client_tools_build_without_leveldb() -> None:
                                       'ls', '/')
         run('make', 'distdir', 'distdir=dist', cwd=build)
         assert set(os.listdir(build + '/dist/man')) == set(
-            os.listdir(source() + '/man'))
+            os.listdir(source() + '/docs/man'))
         run('make', 'uninstall', cwd=build)
         assert run('find', build + '/prefix', '!', '-type', 'd') == ''
 

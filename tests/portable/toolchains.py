@@ -10,7 +10,7 @@ import subprocess
 import sysconfig
 from typing import Callable, Dict, List, Optional
 
-from named_tests import Skip
+from harness.named_tests import Skip
 
 SOURCE = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 CACHE = os.path.join(SOURCE, 'build-tests', 'portable')

@@ -13,7 +13,7 @@ from typing import Any, Iterator, NoReturn, Sequence
 HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCE = os.path.dirname(os.path.dirname(HERE))
 PLACE = os.path.join(SOURCE, 'build-tests', 'real')
-sys.path += [os.path.join(SOURCE, 'tests', 'interop'),
+sys.path += [os.path.join(SOURCE, 'tests'),
              os.path.join(SOURCE, 'tests', 'packages')]
 
 Result = subprocess.CompletedProcess[str]

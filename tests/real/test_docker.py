@@ -18,10 +18,10 @@ import time
 from typing import Any, Callable, Dict, Iterator, List, Tuple
 
 import docker_compose  # This import makes the modules below available.
-import apache_server
-import certificates
-import named_tests
-from corral_server import binary, wait_for
+from harness import apache_server
+from harness import certificates
+from harness import named_tests
+from harness.corral_server import binary, wait_for
 from docker_compose import IMAGE, Project, Server, client, read_services
 from docker_compose import single
 from kazoo.client import KazooClient

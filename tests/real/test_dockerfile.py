@@ -11,7 +11,7 @@ import subprocess
 import docker_compose  # This import makes the modules below available.
 import debian
 import real_system
-from corral_server import binary
+from harness.corral_server import binary
 from docker_compose import Project, client, read_services
 from real_system import SOURCE, run
 
@@ -42,7 +42,7 @@ def build() -> None:
 
 
 def check_same_settings() -> None:
-    """The Dockerfile and tools/container/image.py must define the same image."""
+    """The Dockerfile and image.py must define the same image."""
     docker_compose.load_image(os.path.dirname(binary()), 'corral-archive')
     built, archive = (image['Config'] for image in json.loads(
         run('docker', 'inspect', BUILT, 'corral-archive')))

@@ -24,9 +24,9 @@ from kubernetes_cluster import CommandFailed, run, wait_for
 from kubernetes_installation import (
     CHART, MANIFEST, Installation, Session, installation, is_ready)
 
-sys.path.append(os.path.join(cluster.SOURCE, 'tests', 'interop'))
-import named_tests  # noqa: E402
-from certificates import Authority  # noqa: E402
+sys.path.append(os.path.join(cluster.SOURCE, 'tests'))
+from harness import named_tests  # noqa: E402
+from harness.certificates import Authority  # noqa: E402
 
 RELEASE_COMMIT = '765da80d'  # 0.3.0
 CHART_PATH = 'contrib/kubernetes/chart'

@@ -12,8 +12,8 @@ import tempfile
 from typing import Any, Dict, Iterator, List
 
 import real_system  # This import makes the modules below available.
-import named_tests
-from corral_server import binary, wait_for
+from harness import named_tests
+from harness.corral_server import binary, wait_for
 from real_system import SOURCE, Result, attempt
 
 PATHS = {'@bindir@': '/usr/local/bin', '@sysconfdir@': '/etc',

@@ -1,6 +1,6 @@
 # Programs of released versions, as they were compiled then: with the headers of
 # each release, which are kept as they were. They run with today's library:
-# tests/interop/test_examples.py. Release 0.2.0 had the examples of 0.1.0 and
+# tests/system/client/test_examples.py. Release 0.2.0 had the examples of 0.1.0 and
 # one more.
 check_PROGRAMS += \
 	tests/released/0.1.0/barrier \
@@ -187,8 +187,7 @@ tests_released_0_3_0_structs_CPPFLAGS = $(released_0_3_0_cppflags)
 tests_released_0_3_0_structs_CFLAGS = $(released_cflags)
 tests_released_0_3_0_structs_LDADD = libcorral.la
 
-EXTRA_DIST += \
-	tests/released/0.1.0/corral/corral.h \
+EXTRA_DIST += tests/released/0.1.0/corral/corral.h \
 	tests/released/0.1.0/corral/recipes.h \
 	tests/released/0.1.0/data.tar.xz \
 	tests/released/0.2.0/corral/corral.h \
@@ -200,5 +199,4 @@ EXTRA_DIST += \
 	tests/released/0.3.0/corral/recipes.h \
 	tests/released/0.3.0/corral/revert.h \
 	tests/released/0.3.0/data.tar.xz \
-	tests/released/0.3.0/interface.txt \
-	tests/interop/interface.py tests/interop/test_interface.py
+	tests/released/0.3.0/interface.txt

@@ -12,6 +12,3 @@ tests_unit_recipes_SOURCES = \
 tests_unit_recipes_CFLAGS = $(test_cflags)
 tests_unit_recipes_LDADD = $(client_libs) $(unit_libs)
 endif
-EXTRA_DIST += tests/interop/java/CuratorAgent.java \
-	tests/interop/claim_servers.py \
-	tests/interop/test_client_curator.py

@@ -1,4 +1,4 @@
-/* Fences, as clients meet them. tests/interop/test_outsider.py tries every
+/* Fences, as clients meet them. tests/system/security/test_fence_isolation.py tries every
  * operation; these are the rules behind that. */
 #include <criterion/criterion.h>
 #include <stdio.h>

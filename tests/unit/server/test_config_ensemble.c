@@ -1,5 +1,5 @@
 /* Ensembles in a zoo.cfg: who the servers are, and what they may not say. What
- * is read from myid and dynamicConfigFile is in tests/interop/test_config.py.
+ * is read from myid and dynamicConfigFile is in tests/system/server/test_config.py.
  */
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* migrateFrom.passwordFile: what is wrong with it is said before anything is
- * sent. The exchange itself needs ZooKeeper: tests/interop/test_migrate.py. */
+ * sent. The exchange itself needs ZooKeeper: tests/system/ensemble/test_migrate.py. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>

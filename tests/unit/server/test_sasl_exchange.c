@@ -1,5 +1,5 @@
 /* The server's side of SASL against the client's side of GNU SASL. Kerberos
- * needs a KDC: tests/interop/test_sasl.py. */
+ * needs a KDC: tests/system/security/test_sasl.py. */
 #include <criterion/criterion.h>
 #include <gsasl.h>
 #include <stdio.h>

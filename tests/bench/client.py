@@ -1,0 +1,172 @@
+#!/usr/bin/python3
+"""libcorral, the drop-in and Apache's C client, one connection each,
+alternately on the same server: the client's rows of docs/bench.md.
+
+    make -C build-tests/gcc bench-clients
+    CORRALD=build-tests/gcc/corrald tests/bench/client.py --build build-tests/gcc
+
+CPU is that of the client's process by getrusage(), user and system together,
+for each operation. As it comes, Apache's client resolves the servers' names
+each time it looks at its socket; "tuned" tells it to do so once a minute, and
+is what the others are compared with. Where a request is asked for: by the
+callback of an earlier one ("from callbacks"), or by the main thread. What is
+outstanding is measured against a server that is stopped (SIGSTOP). Needs
+Debian's libzookeeper-mt-dev; the drop-in is measured where its library is
+built."""
+
+import argparse
+import json
+import os
+import signal
+import statistics
+import subprocess
+import sys
+
+from rig import ROOT, Verdict, apache_server, shown
+
+sys.path.insert(0, os.path.join(ROOT, 'tests'))
+from harness.corral_server import CorralServer  # noqa: E402
+
+CONFIG = 'tickTime=2000\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n'
+LOADS = [(work, depth, by) for depth in (100, 1000) for work in ('get', 'set')
+         for by in ('callback', 'main')]
+
+
+class Client:
+    def __init__(self, name, program, **env):
+        self.name = name
+        self.program = program
+        self.env = dict(os.environ, **env)
+
+    def start(self, *arguments):
+        return subprocess.Popen(
+            [self.program] + [str(a) for a in arguments], env=self.env,
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def finish(self, process, text=None):
+        out, _ = process.communicate(text)
+        if process.returncode != 0:
+            raise SystemExit('%s: %s: status %d: %s' % (
+                self.name, process.args, process.returncode, out))
+        return json.loads(out.splitlines()[-1])
+
+    def run(self, hosts, work, depth, seconds, by):
+        return self.finish(self.start(hosts, work, depth, seconds, by))
+
+    def hold(self, server, hosts, work, count):
+        """Bytes of memory for each of count requests without an answer."""
+        process = self.start(hosts, 'hold-' + work, count)
+        if process.stdout.readline() != 'ready\n':
+            raise SystemExit('%s: no server' % self.name)
+        os.kill(server.pid, signal.SIGSTOP)
+        try:
+            result = self.finish(process, 'go\n')
+        finally:
+            os.kill(server.pid, signal.SIGCONT)
+        if result['outstanding'] != count:
+            raise SystemExit('%s: %d answered by a stopped server?' % (
+                self.name, count - result['outstanding']))
+        return result['bytes_each']
+
+
+def clients_of(build):
+    """Apache's tuned one first: the others are compared with it."""
+    programs = {name: os.path.join(build, 'bench', 'client-load-' + name)
+                for name in ('apache', 'corral')}
+    for path in programs.values():
+        if not os.path.exists(path):
+            raise SystemExit('%s is missing: make bench-clients, with '
+                             'libzookeeper-mt-dev installed' % path)
+    found = [Client('Apache, tuned', programs['apache'], RESOLVE_SELDOM='1'),
+             Client('Apache, as it comes', programs['apache']),
+             Client('libcorral', programs['corral'])]
+    library = os.path.join(os.path.abspath(build), '.libs')
+    if os.path.exists(os.path.join(library, 'libzookeeper_mt.so.2')):
+        found.append(Client('drop-in', programs['apache'],
+                            LD_LIBRARY_PATH=library))
+    return found
+
+
+def row(work, figure, clients, values):
+    """values: a list for each client. Gives the ratios to the first."""
+    medians = [statistics.median(v) for v in values]
+    ratios = [m / medians[0] for m in medians[1:]]
+    print('| %s | %s | %s |' % (work, figure, ' | '.join(
+        [shown(medians[0])] + ['%s (%.2f x)' % (shown(m), r)
+                               for m, r in zip(medians[1:], ratios)])),
+          flush=True)
+    return dict(zip([c.name for c in clients[1:]], ratios))
+
+
+def measure(args, clients, hosts, label):
+    """[(what, ratio of rates, ratio of CPU)]"""
+    seen = []
+    for work, depth, by in LOADS:
+        if args.only and '%s-%d-%s' % (work, depth, by) not in args.only:
+            continue
+        results = [[] for _ in clients]
+        for _ in range(args.rounds):
+            for side, client in enumerate(clients):
+                results[side].append(
+                    client.run(hosts, work, depth, args.seconds, by))
+        title = '%s: %s 100 B, depth %d, from %s' % (
+            label, work, depth, 'callbacks' if by == 'callback' else 'main')
+        rates = row(title, 'ops/s', clients,
+                    [[r['per_second'] for r in side] for side in results])
+        cpus = row(title, 'client CPU, us each', clients,
+                   [[r['user_us'] + r['system_us'] for r in side]
+                    for side in results])
+        seen.append((title, rates['libcorral'], cpus['libcorral']))
+    return seen
+
+
+def judge(seen, rates_too):
+    """Where the server is the slower one, only the CPU says something."""
+    verdict = Verdict()
+    for title, rate, cpu in seen:
+        verdict.bar('%s: CPU <= 0.5 x: %.2f' % (title, cpu), cpu <= 0.5)
+        if rates_too:
+            verdict.bar('%s: ops >= 2 x: %.2f' % (title, rate), rate >= 2)
+    return verdict.status()
+
+
+def held(args, clients, server, hosts, label):
+    for work in ('get', 'set'):
+        if args.only and 'held' not in args.only:
+            continue
+        row('%s: %s 100 B, %s without an answer' % (
+            label, work, '{:,}'.format(args.outstanding)),
+            'bytes of memory each', clients,
+            [[client.hold(server, hosts, work, args.outstanding)]
+             for client in clients])
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument('--build', default=os.path.join(ROOT, 'build-tests',
+                                                        'gcc'))
+    parser.add_argument('--rounds', type=int, default=3)
+    parser.add_argument('--seconds', type=float, default=2)
+    parser.add_argument('--outstanding', type=int, default=1000000)
+    parser.add_argument('--only', type=lambda s: s.split(','),
+                        help='get-100-callback, set-1000-main, held, ...')
+    parser.add_argument('--apache', action='store_true',
+                        help="also on Apache's server, where it is the "
+                        'server that limits the rate')
+    args = parser.parse_args()
+    clients = clients_of(args.build)
+    beside = []
+    print('| work | figure | %s |' % ' | '.join(c.name for c in clients))
+    print('|---|---|%s' % ('---|' * len(clients)), flush=True)
+    with CorralServer(CONFIG) as server:
+        seen = measure(args, clients, server.hosts, 'corrald')
+        held(args, clients, server, server.hosts, 'corrald')
+    if args.apache:
+        with apache_server.ApacheServer(heap='1g') as server:
+            beside = measure(args, clients, '127.0.0.1:%d' % server.port,
+                             "Apache's server")
+    return judge(seen, True) | judge(beside, False)
+
+
+if __name__ == '__main__':
+    sys.exit(main())

@@ -1,0 +1,351 @@
+#!/usr/bin/python3
+"""A killed holder's lock: how long until the next one has it, with and without
+corral guard, and what the guard's relay costs.
+
+    tests/bench/guard.py [guarded] [unguarded] [relay] [--count 11]
+
+Holders in five languages (holders.py) have sessions of 30 s on three servers,
+Corral's or Apache ZooKeeper 3.9's. The next in line is a waiting kazoo client.
+A holder dies in one of these ways:
+
+    kill       by kill -9
+    memory     by the OOM killer, in a memory cgroup that has its guard, too.
+               Counted from the last look that saw no kill there
+    container  the first process of its PID namespace is killed; the guard is
+               outside
+    restart    the guard is that first process, and the container is started
+               again at once
+
+`corral lock` with a command and libcorral with a helper need no guard; they
+are measured with kill -9.
+
+Needs root, CORRALD, CORRAL and CORRAL_BENCH; cc, mvn, go and npm install the
+clients and Apache's server into --directory. Exit status 1: a target was
+missed."""
+
+import argparse
+import contextlib
+import itertools
+import os
+import signal
+import statistics
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from typing import Any, Dict, Iterator, List, NamedTuple, Optional
+
+import rig
+import holders
+from harness.corral_server import CorralServer, next_line
+from kazoo.client import KazooClient
+
+CORRAL = os.environ.get('CORRAL', 'corral')
+TARGET_MS = {'corral': 50, 'apache': 150}
+RELAY_US, RELAY_CPU = 60, 2.5
+DEATHS = ('kill', 'memory', 'container', 'restart')
+CONTAINER = ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc']
+# A first process that is not the holder.
+INIT = ['sh', '-c', '"$@"; exit', 'init']
+LOCK = ['sh', '-c', 'exec "$0" -t 30s lock "$1" -- sh -c "echo held; cat"',
+        CORRAL]
+NUMBERS = itertools.count()
+
+
+class Cgroup:
+    """A memory cgroup. With version 1 it is below ours, whose limits stay in
+    force; version 2 allows that only beside ours."""
+
+    def __init__(self) -> None:
+        with open('/proc/self/cgroup') as lines:
+            ours = dict(line.strip().split(':', 2)[1:] for line in lines)
+        if 'memory' in ours:
+            parent = '/sys/fs/cgroup/memory' + ours['memory']
+            self.used, self.limit = ('memory.usage_in_bytes',
+                                     'memory.limit_in_bytes')
+            self.swap, self.events = 'memory.swappiness', 'memory.oom_control'
+        else:
+            parent = '/sys/fs/cgroup' + os.path.dirname(ours[''])
+            self.used, self.limit = 'memory.current', 'memory.max'
+            self.swap, self.events = 'memory.swap.max', 'memory.events'
+        self.path = tempfile.mkdtemp(prefix='corral-bench-', dir=parent)
+        self.enter = ['sh', '-c', 'echo $$ >"$0"/cgroup.procs && exec "$@"',
+                      self.path]
+
+    def read(self, name: str) -> List[str]:
+        with open(os.path.join(self.path, name)) as file:
+            return file.read().split()
+
+    def write(self, name: str, value: int) -> None:
+        with open(os.path.join(self.path, name), 'w') as file:
+            file.write(str(value))
+
+    def leave_room(self, size: int) -> None:
+        with contextlib.suppress(FileNotFoundError):  # a kernel without swap
+            self.write(self.swap, 0)
+        self.write(self.limit, int(self.read(self.used)[0]) + size)
+
+    def kills(self) -> int:
+        words = self.read(self.events)
+        return int(words[words.index('oom_kill') + 1])
+
+    def remove(self) -> None:
+        rig.wait_for(lambda: not self.read('cgroup.procs'), 'an empty cgroup')
+        os.rmdir(self.path)
+
+
+def line_of_children(pid: int) -> List[int]:
+    """The process, its first child, that one's first child, and so on."""
+    with open('/proc/%d/task/%d/children' % (pid, pid)) as file:
+        children = file.read().split()
+    return [pid] + (line_of_children(int(children[0])) if children else [])
+
+
+class Place(NamedTuple):
+    hosts: str
+    zk: KazooClient  # of the next in line
+    directory: str   # for the guards' files
+
+
+class Holder:
+    """One that has a lock, and the next one behind it."""
+
+    def __init__(self, place: Place, program: List[str], death: str,
+                 guarded: bool) -> None:
+        self.place = place
+        self.death = death
+        # In the line of its processes.
+        self.victim = {'kill': -1 if guarded else 0, 'container': -2,
+                       'restart': 1}.get(death, 0)
+        self.path = '/lock-%d' % next(NUMBERS)
+        guard = [CORRAL, 'guard', '--state', place.directory + self.path,
+                 '--'] if guarded else []
+        self.cgroup = Cgroup() if death == 'memory' else None
+        self.command = {
+            'kill': guard,
+            'memory': (self.cgroup.enter if self.cgroup else []) + guard,
+            'container': guard + CONTAINER + INIT,
+            'restart': CONTAINER + (guard or INIT),
+        }[death] + program
+        self.processes: List['subprocess.Popen[bytes]'] = []
+        self.got: Optional[float] = None
+
+    def start(self, path: str) -> None:
+        self.place.zk.ensure_path(path)
+        with open(self.place.directory + '/errors', 'ab') as errors:
+            self.processes.append(subprocess.Popen(
+                self.command + [path], stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE, stderr=errors,
+                env=dict(os.environ, CORRAL_SERVERS=self.place.hosts)))
+
+    def __enter__(self) -> 'Holder':
+        self.start(self.path)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for process in self.processes:
+            process.communicate(timeout=60)
+        if self.cgroup:
+            self.cgroup.remove()
+
+    def queue_up(self) -> None:
+        """The next one, as soon as the lock is held."""
+        lock = self.place.zk.Lock(self.path, extra_lock_patterns=['-lock-'])
+
+        def wait() -> None:
+            lock.acquire()
+            self.got = time.monotonic()
+
+        next_line(self.processes[0], 'the lock')
+        self.thread = threading.Thread(target=wait, daemon=True)
+        self.thread.start()
+        rig.wait_for(lambda: any(
+            path.startswith(self.path + '/') and watchers for path, watchers in
+            list(self.place.zk._data_watchers.items())), 'a waiting client')
+
+    def exhaust_memory(self, cgroup: Cgroup) -> None:
+        process = self.processes[0]
+        assert process.stdin is not None
+        cgroup.leave_room(32 << 20)
+        os.write(process.stdin.fileno(), b'\n')
+        self.killed = now = time.monotonic()
+        end = now + 60
+        while cgroup.kills() == 0:
+            assert now < end, 'it does not run out of memory'
+            self.killed = now
+            time.sleep(0.001)
+            now = time.monotonic()
+
+    def kill(self) -> None:
+        assert self.got is None, 'the lock of a living holder was taken'
+        if self.cgroup:
+            self.exhaust_memory(self.cgroup)
+            return
+        line = line_of_children(self.processes[0].pid)
+        self.killed = time.monotonic()
+        os.kill(line[self.victim], signal.SIGKILL)
+        if self.death == 'restart':
+            self.processes[0].wait()
+            self.start(self.path + '-again')
+
+    def gap_ms(self) -> float:
+        self.thread.join(120)
+        assert self.got is not None, 'the lock stays taken'
+        return 1000 * (self.got - self.killed)
+
+
+@contextlib.contextmanager
+def place_on(kind: str) -> Iterator[Place]:
+    with rig.ensemble(kind, heap='256m') as e, \
+            tempfile.TemporaryDirectory() as directory:
+        print(e.leader().info()['Zookeeper version'], file=sys.stderr)
+        zk = KazooClient(e.hosts, timeout=30)
+        zk.start(30)
+        try:
+            yield Place(e.hosts, zk, directory)
+        except Exception:
+            with open(directory + '/errors') as errors:
+                print(errors.read()[-4000:])
+            raise
+        finally:
+            zk.stop()
+
+
+def row(client: str, kind: str, gaps: List[List[float]]) -> None:
+    print('| %s | %s | %s |' % (client, kind.capitalize(), ' | '.join(
+        '{:,.0f} ({:,.0f})'.format(statistics.median(some), max(some))
+        for some in gaps)), flush=True)
+
+
+def guarded(kind: str, programs: Dict[str, List[str]], deaths: List[str],
+            count: int) -> float:
+    """Returns the greatest median."""
+    def one(place: Place, program: List[str], death: str,
+            under_guard: bool = True) -> float:
+        with Holder(place, program, death, under_guard) as holder:
+            holder.queue_up()
+            holder.kill()
+            return holder.gap_ms()
+
+    medians: List[float] = []
+    with place_on(kind) as place:
+        for client, program in programs.items():
+            gaps = [[one(place, program, death) for _ in range(count)]
+                    for death in deaths]
+            row(client, kind, gaps)
+            medians += map(statistics.median, gaps)
+        if 'C' in programs and deaths[0] == 'kill':
+            for name, program in (('`corral lock -- COMMAND`', LOCK),
+                                  ('C with `helper`',
+                                   programs['C'] + [CORRAL])):
+                kills = [one(place, program, 'kill', False)
+                         for _ in range(count)]
+                row(name + ', no guard', kind, [kills])
+                medians.append(statistics.median(kills))
+    return max(medians)
+
+
+def unguarded(kind: str, programs: Dict[str, List[str]], deaths: List[str],
+              count: int) -> None:
+    """The time-outs run side by side."""
+    def one(place: Place, program: List[str], death: str) -> Holder:
+        holder = stack.enter_context(Holder(place, program, death, False))
+        holder.queue_up()
+        holder.kill()
+        return holder
+
+    with place_on(kind) as place, contextlib.ExitStack() as stack:
+        dead = {client: [[one(place, program, death) for _ in range(count)]
+                         for death in deaths]
+                for client, program in programs.items()}
+        for client, by_death in dead.items():
+            row(client, kind, [[holder.gap_ms() for holder in some]
+                               for some in by_death])
+
+
+class Endpoint(NamedTuple):
+    """What rig.bench() asks for."""
+    hosts: str
+    pid: int
+
+
+def relay(rounds: int, verdict: rig.Verdict) -> None:
+    def median(results: List[Any]) -> List[float]:
+        return [statistics.median(r['latency_us']['p50'] for r in results),
+                statistics.median(r['server_cpu_us_per_operation']
+                                  for r in results)]
+
+    with CorralServer('maxClientCnxns=0') as server, \
+            tempfile.TemporaryDirectory() as directory, subprocess.Popen(
+                [CORRAL, 'guard', '--servers', server.hosts, '--state',
+                 os.path.join(directory, 'state'), '--', 'sh', '-c',
+                 'echo $CORRAL_SERVERS; cat'],
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE) as guard:
+        address = next_line(guard, 'the relay').decode().split(',')[0]
+        pairs = [[rig.bench([to], 'get -c 50 -r 2000', seconds=2, warmup=0.5)
+                  for to in (server, Endpoint(address, guard.pid))]
+                 for _ in range(rounds)]
+    (p50, cpu), (relay_p50, relay_cpu) = (
+        median([pair[side] for pair in pairs]) for side in (0, 1))
+    print('| get, 50 clients, 2,000/s | p50, us | its CPU, us each |\n'
+          '|---|---|---|\n| the server alone | %.0f | %.1f |\n'
+          '| the relay | %.0f | %.1f |' % (p50, cpu, relay_p50, relay_cpu))
+    verdict.bar('the relay adds %.0f us, at most %d' % (
+        relay_p50 - p50, RELAY_US), relay_p50 - p50 <= RELAY_US)
+    verdict.bar("it takes %.1f x the server's CPU, at most %.1f" % (
+        relay_cpu / cpu, RELAY_CPU), relay_cpu / cpu <= RELAY_CPU)
+
+
+def install(args: argparse.Namespace) -> Dict[str, List[str]]:
+    """Returns the holders' commands."""
+    def folder(name: str) -> str:
+        path = os.path.abspath(os.path.join(args.directory, name))
+        os.makedirs(path, exist_ok=True)
+        return path
+
+    if 'apache' in args.kinds and 'APACHE_JARS' not in os.environ:
+        os.environ['APACHE_JARS'] = holders.apache_server(folder('apache'))
+    return {client: holders.CLIENTS[client](folder(client))
+            for client in args.clients}
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument('parts', nargs='*',
+                        default=['guarded', 'unguarded', 'relay'])
+    parser.add_argument('--count', type=int, default=11,
+                        help='of each death with a guard; 3 at most without')
+    for name, values in (('kinds', TARGET_MS), ('deaths', DEATHS),
+                         ('clients', holders.CLIENTS)):
+        parser.add_argument('--' + name, nargs='+', choices=list(values),
+                            default=list(values))
+    parser.add_argument('--directory', default=os.path.join(
+        rig.ROOT, 'build-tests', 'holders'))
+    args = parser.parse_args()
+    if not set(args.parts) <= set(parser.get_default('parts')):
+        parser.error('the parts are guarded, unguarded and relay')
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit('ended by a signal'))
+    verdict = rig.Verdict()
+    programs = {} if args.parts == ['relay'] else install(args)
+    head = '| ms: median (worst) | servers | %s |\n|---|---|%s' % (
+        ' | '.join(args.deaths), '---|' * len(args.deaths))
+    if 'guarded' in args.parts:
+        print('With a guard\n' + head, flush=True)
+        worst = {kind: guarded(kind, programs, args.deaths, args.count)
+                 for kind in args.kinds}
+        for kind, ms in worst.items():
+            verdict.bar('on %s the greatest median is %.0f ms, at most %d' % (
+                kind, ms, TARGET_MS[kind]), ms <= TARGET_MS[kind])
+    if 'unguarded' in args.parts:
+        print('Without\n' + head, flush=True)
+        for kind in args.kinds:
+            unguarded(kind, programs, args.deaths, min(args.count, 3))
+    if 'relay' in args.parts:
+        relay(args.count, verdict)
+    return verdict.status()
+
+
+if __name__ == '__main__':
+    sys.exit(main())

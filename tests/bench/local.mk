@@ -1,0 +1,30 @@
+# The clients side by side: tests/bench/client.py runs these.
+EXTRA_PROGRAMS += bench/client-load-corral
+bench_client_load_corral_SOURCES = tests/bench/client_load.c tests/bench/client_side.h \
+	tests/bench/side_corral.c
+bench_client_load_corral_CFLAGS = $(AM_CFLAGS)
+bench_client_load_corral_LDADD = libcorral.la -lpthread
+bench_programs = bench/client-load-corral
+
+# Against Apache's header and library, where Debian's are: no include path of
+# ours but this folder, since ours has a zookeeper/zookeeper.h, too.
+if APACHE_CLIENT
+EXTRA_PROGRAMS += bench/client-load-apache
+bench_client_load_apache_SOURCES = tests/bench/client_load.c tests/bench/client_side.h \
+	tests/bench/side_apache.c
+bench_client_load_apache_CPPFLAGS = -D_GNU_SOURCE $(CORRAL_FORTIFY)
+bench_client_load_apache_CFLAGS = $(AM_CFLAGS)
+bench_client_load_apache_LDADD = $(APACHE_CLIENT_LIBS) -lpthread
+bench_programs += bench/client-load-apache
+endif
+
+bench-clients: $(bench_programs)
+.PHONY: bench-clients
+EXTRA_DIST += tests/bench/backup.py tests/bench/client.py tests/bench/guard.py tests/bench/members.py tests/bench/migrate.py \
+	tests/bench/snapshot_transfer.py tests/bench/plot.py tests/bench/light_load.py tests/bench/large_requests.py \
+	tests/bench/holders.py tests/bench/guard_holders/Holder.java \
+	tests/bench/guard_holders/holder.c tests/bench/guard_holders/holder.cjs \
+	tests/bench/guard_holders/holder.go tests/bench/guard_holders/kazoo_holder.py \
+	tests/bench/loop_time.c tests/bench/admin_query_cost.py tests/bench/sessions.py tests/bench/size.py tests/bench/steps.py \
+	tests/bench/monitoring_cost.py
+EXTRA_DIST += tests/bench/history_costs.py tests/bench/noisy_neighbour.py

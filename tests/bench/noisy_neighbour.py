@@ -1,0 +1,317 @@
+#!/usr/bin/python3
+"""What a loud identity costs a quiet one, as a Markdown table.
+
+    tests/bench/noisy_neighbour.py [--against OLD_CORRALD] [--alone] [CASE...]
+
+The loud identity has 1,000 connections, which ask as fast as they get answers.
+The quiet one has one connection, with 1,000 gets or sets a second; its latency
+counts from the time when a request was due. The ratio compares its p99 beside
+the loud one with its p99 on the same servers without any other client, which
+is measured before and after. Exits with 1 when a ratio of CORRALD is over 3.
+
+Needs CORRALD and CORRAL_BENCH, and root. Clients and servers share a machine
+here, and their fight for it must not be what is measured. So the event loop of
+the quiet one's server has a core to itself. On the other cores the quiet one
+runs at real-time priority, and the loud one in the time that is left."""
+
+import argparse
+import contextlib
+import ctypes
+import json
+import os
+import statistics
+import struct
+import subprocess
+import sys
+from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
+
+import rig
+from harness.ensemble import Ensemble, Member, wait_for
+
+MOST = 3.0
+CONFIG = 'maxClientCnxns=0\nmaxSessionTimeout=3600000\n'
+SERVERS_NICE = -15
+SCHED_SETATTR = {'x86_64': 314, 'aarch64': 274}
+LONG_SLICE_NS = 100_000_000
+LOOP_CORE = min(os.sched_getaffinity(0))
+OTHER_CORES = os.sched_getaffinity(0) - {LOOP_CORE}
+WARMUP_S = 0.3
+QUIET_WORKS = ('get', 'set')
+
+
+class Case(NamedTuple):
+    servers: int
+    work: str
+    depth: int
+    loud_at: str
+    quiet_at: str
+
+
+CASES = {
+    'get': Case(1, 'get', 1, 'leader', 'leader'),
+    'get-deep': Case(1, 'get', 100, 'leader', 'leader'),
+    'set': Case(1, 'set', 1, 'leader', 'leader'),
+    'set-deep': Case(1, 'set', 100, 'leader', 'leader'),
+    'leader-get': Case(3, 'get', 1, 'leader', 'leader'),
+    'leader-set': Case(3, 'set', 100, 'leader', 'leader'),
+    'follower-set': Case(3, 'set', 100, 'follower', 'follower'),
+    'apart-set': Case(3, 'set', 100, 'other follower', 'follower'),
+}
+
+
+class Figures(NamedTuple):
+    calm_us: Dict[str, float]  # p99, by the quiet one's work
+    loud_us: Dict[str, float]
+    rate: float                # of the loud one
+
+
+def command(member: Member, user: str, *words: object) -> List[str]:
+    """Sessions that a run leaves must not expire during a later one."""
+    return [rig.bench_path(), '-s', member.hosts, '--json', '--no-progress',
+            '--keep', '--digest', user + ':secret', '--timeout', '3600000',
+            *map(str, words)]
+
+
+def set_nice(pid: int, nice: int) -> None:
+    """Of a process that has a session of its own: Linux may divide the CPU
+    among sessions first."""
+    for thread in os.listdir('/proc/%d/task' % pid):
+        with contextlib.suppress(ProcessLookupError):
+            os.setpriority(os.PRIO_PROCESS, int(thread), nice)
+    if os.path.exists('/proc/%d/autogroup' % pid):
+        with open('/proc/%d/autogroup' % pid, 'w') as group:
+            group.write(str(nice))
+
+
+def give_way(pid: int) -> None:
+    """Lets every thread that wakes up take this process's CPU at once: it
+    counts as idle, and Linux 6.12 preempts one that asks for long slices."""
+    number = SCHED_SETATTR.get(os.uname().machine)
+    if number is not None:
+        attributes = struct.pack('IIQiIQQQ', 48, os.SCHED_OTHER, 0, 0, 0,
+                                 LONG_SLICE_NS, 0, 0)
+        ctypes.CDLL(None).syscall(number, pid, attributes, 0)
+    os.sched_setscheduler(pid, os.SCHED_IDLE, os.sched_param(0))
+
+
+@contextlib.contextmanager
+def awake(core: int) -> Iterator[None]:
+    """A virtual core that sleeps may take milliseconds to wake up, which would
+    make the calm p99 high and the ratio low."""
+    with subprocess.Popen(['setpriv', '--pdeathsig', 'KILL', 'sh', '-c',
+                           'while :; do :; done'],
+                          start_new_session=True) as process:
+        try:
+            os.sched_setaffinity(process.pid, {core})
+            set_nice(process.pid, 19)
+            give_way(process.pid)
+            yield
+        finally:
+            process.kill()
+
+
+def place(e: Ensemble, name: str) -> Member:
+    if len(e.servers) == 1:
+        return e.servers[0]
+    leader = e.leader()
+    followers = [m for m in e.servers if m is not leader]
+    return {'leader': leader, 'follower': followers[0],
+            'other follower': followers[1]}[name]
+
+
+def pin(e: Ensemble, name: str) -> Member:
+    """Gives that server, whose loop has LOOP_CORE to itself from now on."""
+    chosen = place(e, name)
+    for member in e.servers:
+        for thread in map(int, os.listdir('/proc/%d/task' % member.pid)):
+            with contextlib.suppress(ProcessLookupError):
+                os.sched_setaffinity(thread, {LOOP_CORE}
+                                     if thread == chosen.pid else OTHER_CORES)
+    return chosen
+
+
+def sessions(member: Member) -> int:
+    return int(member.metrics().get('zk_global_sessions', 0))
+
+
+def result(process: 'subprocess.Popen[bytes]') -> Any:
+    out, _ = process.communicate()
+    if process.returncode != 0:
+        raise SystemExit('%r ended with %d' % (process.args,
+                                               process.returncode))
+    return json.loads(out)
+
+
+def quiet(member: Member, seconds: float) -> Dict[str, float]:
+    return {work: result(subprocess.Popen(
+        ['chrt', '--fifo', '10'] + command(
+            member, 'quiet', '--filled', '-c', 1, '-r', 1000, '-w', WARMUP_S,
+            '-t', seconds, work), stdout=subprocess.PIPE))['latency_us']['p99']
+        for work in QUIET_WORKS}
+
+
+@contextlib.contextmanager
+def loud(member: Member, case: Case, seconds: float,
+         args: argparse.Namespace) -> Iterator['subprocess.Popen[bytes]']:
+    """Gives the process when all its sessions are open."""
+    goal = sessions(member) + args.connections
+    with subprocess.Popen(
+            command(member, 'loud', '--filled', '-c', args.connections,
+                    '-d', case.depth, '-w', WARMUP_S, '-t', seconds,
+                    case.work),
+            stdout=subprocess.PIPE, start_new_session=True) as process:
+        try:
+            set_nice(process.pid, args.loud_nice)
+            give_way(process.pid)
+            wait_for(lambda: sessions(member) >= goal, 'the sessions', 120)
+            yield process
+        finally:
+            process.kill()
+
+
+@contextlib.contextmanager
+def ensemble(servers: int, corrald: str,
+             args: argparse.Namespace) -> Iterator[Ensemble]:
+    config = CONFIG + ''.join(line + '\n' for line in args.config)
+    with contextlib.ExitStack() as stack:
+        e = stack.enter_context(
+            rig.ensemble('corral', servers, config=config, binary=corrald))
+        for core in OTHER_CORES | {LOOP_CORE} if args.awake else ():
+            stack.enter_context(awake(core))
+        for member in e.servers:
+            set_nice(member.pid, SERVERS_NICE)
+        subprocess.run(command(e.servers[0], 'loud', 'populate'), check=True,
+                       stdout=subprocess.DEVNULL)
+        yield e
+
+
+def beside(e: Ensemble, case: Case,
+           args: argparse.Namespace) -> Tuple[Dict[str, float], float]:
+    """The quiet one's p99, and the loud one's rate."""
+    seconds = len(QUIET_WORKS) * (WARMUP_S + args.seconds) + args.spare
+    member = pin(e, case.quiet_at)
+    with loud(place(e, case.loud_at), case, seconds, args) as process:
+        p99 = quiet(member, args.seconds)
+        if process.poll() is not None:
+            raise SystemExit('the load ended too early: raise --spare')
+        return p99, result(process)['per_second']
+
+
+def medians(runs: List[Dict[str, float]]) -> Dict[str, float]:
+    return {work: statistics.median(run[work] for run in runs)
+            for work in QUIET_WORKS}
+
+
+def measure(corrald: str, names: List[str], servers: int,
+            args: argparse.Namespace) -> Dict[str, Figures]:
+    places = {CASES[name].quiet_at for name in names}
+    with ensemble(servers, corrald, args) as e:
+        calm = {at: [quiet(pin(e, at), args.seconds)] for at in places}
+        runs: Dict[str, List[Tuple[Dict[str, float], float]]] = {
+            name: [] for name in names}
+        for _ in range(args.rounds):
+            for name in names:
+                runs[name].append(beside(e, CASES[name], args))
+            for at in places:
+                calm[at].append(quiet(pin(e, at), args.seconds))
+    return {name: Figures(medians(calm[CASES[name].quiet_at]),
+                          medians([p99 for p99, _ in runs[name]]),
+                          statistics.median(rate for _, rate in runs[name]))
+            for name in names}
+
+
+def rates_alone(corrald: str, names: List[str], servers: int,
+                args: argparse.Namespace) -> Dict[str, float]:
+    def rate(case: Case) -> float:
+        with loud(pin(e, case.loud_at), case, args.seconds, args) as process:
+            return float(result(process)['per_second'])
+
+    with ensemble(servers, corrald, args) as e:
+        return {name: statistics.median(rate(CASES[name])
+                                        for _ in range(args.rounds))
+                for name in names}
+
+
+def title(case: Case, connections: int) -> str:
+    load = '%s, %s x %d' % (case.work, rig.shown(connections), case.depth)
+    if case.servers == 1:
+        return load + ', one server'
+    if case.loud_at == case.quiet_at:
+        return '%s, both at a %s' % (load, case.loud_at)
+    return '%s, at different followers' % load
+
+
+def cells(figures: Optional[Figures], work: str) -> str:
+    if figures is None:
+        return '- | - | -'
+    calm, beside_loud = figures.calm_us[work], figures.loud_us[work]
+    return '%s, %s | %.1f x | %s' % (
+        rig.shown(calm), rig.shown(beside_loud), beside_loud / calm,
+        rig.shown(figures.rate))
+
+
+def arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument('cases', nargs='*', metavar='CASE',
+                        help=', '.join(CASES))
+    parser.add_argument('--against', metavar='OLD_CORRALD')
+    parser.add_argument('--alone', action='store_true',
+                        help='the rate of the loud identity without another')
+    parser.add_argument('--awake', action='store_true',
+                        help='let no core sleep, for a lower calm p99')
+    parser.add_argument('--connections', type=int, default=1000)
+    parser.add_argument('--seconds', type=float, default=2)
+    parser.add_argument('--rounds', type=int, default=3)
+    parser.add_argument('--spare', type=float, default=0.7,
+                        help='seconds of load for the quiet one to connect')
+    parser.add_argument('--config', action='append', default=[],
+                        metavar='KEY=VALUE', help='a line of the zoo.cfg')
+    parser.add_argument('--loud-nice', type=int, default=0,
+                        help='the servers have %d' % SERVERS_NICE)
+    args = parser.parse_args()
+    for name in set(args.cases) - set(CASES):
+        parser.error('no such case: %s' % name)
+    return args
+
+
+def main() -> int:
+    args = arguments()
+    new = os.environ['CORRALD']
+    old = args.against and os.path.abspath(args.against)
+    missed = False
+    if not OTHER_CORES:
+        raise SystemExit('two cores are needed')
+    os.sched_setaffinity(0, OTHER_CORES)  # of the clients, too
+    if args.alone:
+        print('| alone | requests/s | old build |\n|---|---|---|')
+    else:
+        print('| loud | quiet | p99 us: calm, meanwhile | ratio | loud/s '
+              '| old build: p99 us | ratio | loud/s |\n' + '|---' * 8 + '|')
+    for servers in 1, 3:
+        names = [name for name in args.cases or CASES
+                 if CASES[name].servers == servers]
+        if names and args.alone:
+            rates = rates_alone(new, names, servers, args)
+            old_rates = rates_alone(old, names, servers, args) if old else {}
+            for name in names:
+                print('| %s | %s | %s |' % (
+                    title(CASES[name], args.connections),
+                    rig.shown(rates[name]),
+                    rig.shown(old_rates.get(name, '-'))), flush=True)
+        elif names:
+            ours = measure(new, names, servers, args)
+            theirs = measure(old, names, servers, args) if old else {}
+            for name in names:
+                for work in QUIET_WORKS:
+                    missed |= (ours[name].loud_us[work] >
+                               MOST * ours[name].calm_us[work])
+                    print('| %s | %s | %s | %s |' % (
+                        title(CASES[name], args.connections), work,
+                        cells(ours[name], work),
+                        cells(theirs.get(name), work)), flush=True)
+    return 1 if missed else 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

@@ -1,0 +1,79 @@
+#!/usr/bin/python3
+"""A hundred thousand idle sessions of 30 s: what one server needs for each,
+and how long they take to move to the others of three when theirs is killed.
+
+    tests/bench/sessions.py [--sessions 100000]
+
+Each session is a connection, so that a process must be allowed as many files
+(ulimit -n). Where it is not, there are as many sessions as it may have; to see
+what the pings of all cost, these then ping more often. Needs CORRALD and
+CORRAL_BENCH. Exits 1 when a target is missed."""
+
+import argparse
+import resource
+import sys
+
+import moved
+import rig
+from builds import Build  # rig knows where the next ones are
+from compare import CONFIG
+from harness.corral_server import binary
+
+TIMEOUT_MS = 30000
+OTHER_FILES = 1000
+
+
+def allowed(wanted: int) -> int:
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    if most == resource.RLIM_INFINITY:
+        return wanted
+    return min(wanted, most - OTHER_FILES)
+
+
+def idle(count: int, args: argparse.Namespace, verdict: rig.Verdict) -> None:
+    with Build(binary(), CONFIG) as server:
+        rig.bench([server], 'idle -c 100', seconds=0.5)
+        before = server.rss_bytes()
+        result = rig.bench([server], 'idle -c %d --timeout %d' % (
+            count, TIMEOUT_MS * count // args.sessions), seconds=args.seconds)
+    size = (result['server_rss_bytes'] - before) / count
+    cores = result['server_cores']
+    print('{:,} idle sessions: {:,.0f} B each; {:.3f} cores for the pings of '
+          '{:,}'.format(count, size, cores, args.sessions), flush=True)
+    verdict.bar('at most 2,048 B each', size <= 2048)
+    verdict.bar('at most 0.2 cores', cores <= 0.2)
+
+
+def move(count: int, args: argparse.Namespace, verdict: rig.Verdict) -> None:
+    args.sessions = count
+    with rig.ensemble('corral') as e:
+        for name in ('follower', 'leader'):
+            leader = e.leader()
+            victim = leader if name == 'leader' else rig.wait_for(
+                e.followers, 'a follower', 60)[0]
+            result = moved.move(e, victim, args)
+            print('{:,} sessions move, their server (the {}) was killed: '
+                  '{:,.0f} ms until all are resumed'.format(
+                      count, name, result['marks'][1]['all_resumed_ms']),
+                  flush=True)
+            verdict.bar('%s: all resumed, none expired, nothing lost%s' % (
+                name, ''.join(': ' + w for w in rig.wrongs(result))),
+                not rig.wrongs(result) and result['resumed'] >= count)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument('--sessions', type=int, default=100000)
+    parser.add_argument('--seconds', type=float, default=20)
+    parser.add_argument('--rate', type=float, default=500)
+    args = parser.parse_args()
+    verdict = rig.Verdict()
+    count = allowed(args.sessions)
+    idle(count, args, verdict)
+    move(count, args, verdict)
+    return verdict.status()
+
+
+if __name__ == '__main__':
+    sys.exit(main())

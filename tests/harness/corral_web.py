@@ -1,0 +1,96 @@
+"""corral web under test: the HTTP API and the console for some ensemble."""
+
+import http.client
+import json
+import os
+import signal
+import subprocess
+from types import TracebackType
+from typing import (Any, Dict, Generator, NamedTuple, Optional, Tuple, Type,
+                    Union)
+
+from harness.corral_server import next_line
+
+CORRAL = os.path.abspath(os.environ['CORRAL'])
+
+
+class Answer(NamedTuple):
+    status: int
+    headers: Dict[str, str]
+    body: bytes
+
+    @property
+    def json(self) -> Any:
+        return json.loads(self.body)
+
+    def lines(self) -> Any:
+        return [json.loads(line) for line in self.body.splitlines()]
+
+
+class Api:
+    """Calls by HTTP, each on a connection of its own."""
+
+    def __init__(self, host: str, port: int, source: str = '') -> None:
+        """source: the address that calls come from."""
+        self.host, self.port, self.source = host, port, source
+
+    @property
+    def url(self) -> str:
+        return 'http://%s:%d' % (self.host, self.port)
+
+    def open(self, method: str, path: str, body: Union[str, bytes] = b'',
+             **headers: str) -> http.client.HTTPResponse:
+        """Headers as If_Match='"1"'."""
+        link = http.client.HTTPConnection(
+            self.host, self.port, timeout=60,
+            source_address=(self.source, 0) if self.source else None)
+        link.request(method, path, body, {
+            name.replace('_', '-'): value for name, value in headers.items()})
+        return link.getresponse()
+
+    def __call__(self, method: str, path: str, body: Union[str, bytes] = b'',
+                 **headers: str) -> Answer:
+        with self.open(method, path, body, **headers) as answer:
+            return Answer(answer.status, dict(answer.getheaders()),
+                          answer.read())
+
+    def events(self, path: str,
+               **headers: str) -> Generator[Tuple[str, Any], None, None]:
+        """(event, data) of a stream, without comments."""
+        with self.open('GET', path, **headers) as stream:
+            assert stream.status == 200, stream.read()
+            name = ''
+            for line in stream:
+                if line.startswith(b'event: '):
+                    name = line[7:].decode().strip()
+                elif line.startswith(b'data: '):
+                    yield name, json.loads(line[6:])
+
+
+class Web(Api):
+    """arguments: of corral web, as "--servers", "127.0.0.1:2181"."""
+
+    def __init__(self, *arguments: str) -> None:
+        self.process = subprocess.Popen(
+            [CORRAL, 'web', '--listen', '127.0.0.1:0', *arguments],
+            stdout=subprocess.PIPE, text=True)
+        assert self.process.stdout is not None
+        address = next_line(self.process, 'its address').strip(' \n/')
+        host, _, port = address.rpartition('/')[2].partition(':')
+        super().__init__(host, int(port))
+
+    def stop(self) -> int:
+        self.process.send_signal(signal.SIGTERM)
+        return self.process.wait(30)
+
+    def __enter__(self) -> 'Web':
+        return self
+
+    def __exit__(self, kind: Optional[Type[BaseException]],
+                 value: Optional[BaseException],
+                 trace: Optional[TracebackType]) -> None:
+        if self.process.poll() is None:
+            self.process.kill()
+            self.process.wait()
+        if self.process.stdout is not None:
+            self.process.stdout.close()

@@ -1,0 +1,171 @@
+"""What the tests of the guard, of commands under locks and of libcorral's
+state_file share.
+
+The sessions have a time-out of 40 s, and their nodes must be gone within 20 s;
+the tests print when they were."""
+
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import uuid
+from typing import Any, Dict, Iterator, List, Optional, TypeVar
+
+from harness.corral_cli import CORRAL, end_hard, equal
+from harness.corral_server import next_line, wait_for
+
+HOLDER = os.path.join(os.path.dirname(os.path.abspath(__file__)),
+                      'guard_holder.py')
+Self = TypeVar('Self')
+
+
+class Program:
+    """One whose standard input and output are ours."""
+
+    def __init__(self, *words: str, env: Optional[Dict[str, str]] = None,
+                 **more: Any) -> None:
+        ours = {key: value for key, value in os.environ.items()
+                if not key.startswith('CORRAL_')}
+        self.process = subprocess.Popen(
+            words, env={**ours, **(env or {})}, stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE, **more)
+        self.others: List[int] = []
+
+    def line(self) -> str:
+        text: bytes = next_line(self.process, 'a line')
+        return text.decode().strip()
+
+    def tell(self, word: str) -> None:
+        assert self.process.stdin is not None
+        self.process.stdin.write(word.encode() + b'\n')
+        self.process.stdin.flush()
+
+    def held(self) -> int:
+        """Of a holder: its pid. session is the one it has."""
+        name, pid, session = self.line().split()
+        equal(name, 'held')
+        self.session = int(session)
+        self.others.append(int(pid))
+        return int(pid)
+
+    def ask(self) -> None:
+        self.tell('ask')
+        equal(self.line(), 'mine')
+
+    def wait(self) -> int:
+        return self.process.wait(30)
+
+    def rest(self) -> bytes:
+        assert self.process.stdout is not None
+        return self.process.stdout.read()
+
+    def errors(self) -> str:
+        assert self.process.stderr is not None
+        return self.process.stderr.read().decode()
+
+    def kill(self) -> None:
+        """Also what it has started."""
+        end_hard(self.process)
+        for pid in self.others:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+
+    def __enter__(self: Self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.kill()
+
+
+class Guard(Program):
+    """corral guard with a command."""
+
+    def __init__(self, hosts: str, state: str, *command: str,
+                 options: Any = (), prefix: Any = (), **more: Any) -> None:
+        super().__init__(*prefix, CORRAL, 'guard', '--servers', hosts,
+                         '--state', state, *options, '--', *command, **more)
+
+
+class Client(Program):
+    """guarded_client.c; the corral in its PATH is ours."""
+
+    def __init__(self, hosts: str, path: str, **options: str) -> None:
+        self.mark = str(uuid.uuid4())  # of all that it starts
+        super().__init__(
+            os.path.join(os.path.abspath(os.environ['CLIENT_BIN']),
+                         'guarded-client'), hosts, path,
+            *('%s=%s' % option for option in options.items()),
+            env={'PATH': os.path.dirname(CORRAL) + ':' + os.environ['PATH'],
+                 'GUARDED_MARK': self.mark})
+
+    def answer(self, line: str) -> str:
+        self.tell(line)
+        return self.line()
+
+
+@contextlib.contextmanager
+def state_file() -> Iterator[str]:
+    with tempfile.TemporaryDirectory() as directory:
+        yield os.path.join(directory, 'state')
+
+
+def holder(s: Any, state: str, path: str, hosts: Optional[str] = None,
+           **more: Any) -> Guard:
+    return Guard(hosts or s.hosts, state, sys.executable, HOLDER, path, **more)
+
+
+def wait_gone(s: Any, path: str, what: str) -> None:
+    began = time.monotonic()
+    wait_for(lambda: s.zk.exists(path) is None, 'the end of ' + path)
+    print('        %s, %s: its node is gone after %.0f ms' % (
+        s.kind, what, 1000 * (time.monotonic() - began)))
+
+
+def saved(state: str) -> Dict[str, List[str]]:
+    """The words of its lines by their first one."""
+    found: Dict[str, List[str]] = {}
+    with open(state) as lines:
+        for line in lines:
+            name, _, rest = line.strip().partition(' ')
+            found.setdefault(name, []).append(rest)
+    return found
+
+
+def process_ids(state: str) -> List[int]:
+    return [int(line.split()[0]) for line in saved(state)['process']]
+
+
+def stop(pid: int) -> None:
+    """And waits until no thread of it runs."""
+    def stopped() -> bool:
+        threads = '/proc/%d/task' % pid
+        states = set()
+        for thread in os.listdir(threads):
+            with open('%s/%s/stat' % (threads, thread)) as stat:
+                states.add(stat.read().rpartition(')')[2].split()[0])
+        return states == {'T'}
+
+    os.kill(pid, signal.SIGSTOP)
+    wait_for(stopped, 'the stop of %d' % pid)
+
+
+def lives(pid: int) -> bool:
+    try:
+        with open('/proc/%d/stat' % pid) as stat:
+            return stat.read().rpartition(')')[2].split()[0] != 'Z'
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
+def children(pid: int, name: str) -> List[int]:
+    """Those with this name in ps."""
+    def name_of(child: str) -> str:
+        with open('/proc/%s/comm' % child) as comm:
+            return comm.read().strip()
+
+    with open('/proc/%d/task/%d/children' % (pid, pid)) as found:
+        return [int(child) for child in found.read().split()
+                if name_of(child) == name]

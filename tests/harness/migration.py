@@ -1,0 +1,148 @@
+"""A ZooKeeper ensemble that runs, and one of Corral's that is to take its
+place, for tests and tests/bench/migrate.py. Needs CORRALD and CORRAL.
+
+    with Migration() as m:
+        m.old.start().wait_serving()
+        m.follow()
+        m.finish()"""
+
+import json
+import os
+import subprocess
+import urllib.request
+from typing import Any, Dict, List, Optional
+
+from harness import ensemble
+from harness.corral_server import next_line
+from harness.ensemble import Ensemble, wait_for
+
+
+class Migration:
+    """old_config, new_config: lines of all zoo.cfg of that side. args: of
+    ZooKeeper's JVMs. clients_move: Corral's servers have ports of their own,
+    else those that ZooKeeper's have."""
+
+    def __init__(self, old_config: str = '', new_config: str = '',
+                 args: Any = (), clients_move: bool = True,
+                 servers: int = 3,
+                 heap: str = '128m') -> None:
+        self.old = Ensemble(servers, kind='apache', args=args, heap=heap,
+                            config='tickTime=500\n' + old_config)
+        self.new = Ensemble(servers, config='tickTime=500\n' + new_config)
+        self.admin: Dict[int, int] = {}
+        lines = ''.join(
+            'migrateFrom.%s\n' % line
+            for line in self.old.server_lines().splitlines())
+        for old, member in zip(self.old.servers, self.new.servers):
+            self.admin[member.id] = self.new.ports.take()
+            if not clients_move:
+                member.port = old.port
+            member.config += lines + 'admin.serverPort=%d\n' % \
+                self.admin[member.id]
+
+    @property
+    def hosts(self) -> str:
+        """Of both: a client finds who serves."""
+        return ','.join(sorted(set((self.old.hosts + ',' + self.new.hosts)
+                                   .split(','))))
+
+    @property
+    def pages(self) -> str:
+        return ','.join('127.0.0.1:%d' % port for port in self.admin.values())
+
+    def write_pids(self) -> None:
+        for member in self.old.servers:
+            with open(os.path.join(member.directory, 'pid'), 'w') as out:
+                out.write('%d\n' % member.pid)
+
+    def state(self, member: Any) -> Dict[str, Any]:
+        """What the server says of its move; {} while it does not answer."""
+        url = 'http://127.0.0.1:%d/commands/migrate' % self.admin[member.id]
+        try:
+            with urllib.request.urlopen(url, timeout=5) as answer:
+                state: Dict[str, Any] = json.load(answer)
+                return state
+        except OSError:
+            return {}
+
+    def follow(self) -> None:
+        """Starts Corral's servers, which open no port for clients yet."""
+        for member in self.new.servers:
+            member.start()
+        self.wait_following()
+
+    def wait_following(self, members: Optional[List[Any]] = None,
+                       deadline_s: float = 60.0) -> None:
+        """Until they have all that ZooKeeper's leader has."""
+        def done() -> bool:
+            zxid = int(self.old.leader().info().get('Zxid', '0'), 16)
+            if zxid & 0xffffffff == 0:  # a new epoch without transactions
+                zxid = 0
+            states = [self.state(m) for m in members or self.new.servers]
+            return all(s.get('stage') == 'following' and
+                       int(s['zxid'], 16) >= zxid for s in states)
+
+        wait_for(done, 'Corral to follow ZooKeeper', deadline_s)
+
+    def corral(self, *args: str,
+               pages: str = '') -> 'subprocess.CompletedProcess[str]':
+        try:
+            return subprocess.run(
+                [os.path.abspath(os.environ['CORRAL']), 'migrate', args[0],
+                 pages or self.pages, *args[1:]], stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, text=True,
+                timeout=60)
+        except subprocess.TimeoutExpired as e:
+            print((e.stdout or b'').decode())
+            raise
+
+    def by_shell(self, shell: str = 'sh') -> List[str]:
+        """The options for ZooKeeper's machines, which are all this one. What
+        starts a server leaves a mark. What stops one reads its stdin."""
+        place = os.path.join(self.old.directory, '{id}')
+        return ['--run', shell, '--zoo-cfg', os.path.join(place, 'zoo.cfg'),
+                '--stop', 'cat; kill $(cat %s/pid)' % place,
+                '--start', 'touch %s/wanted' % place]
+
+    def finish(self, shell: str = 'sh') -> str:
+        self.write_pids()
+        done = self.corral('finish', *self.by_shell(shell))
+        assert done.returncode == 0, done.stdout
+        return done.stdout
+
+    def finish_by_hand(self) -> str:
+        """Does what the command says; at first not all of it."""
+        process = subprocess.Popen(
+            [os.path.abspath(os.environ['CORRAL']), 'migrate', 'finish',
+             self.pages, '--copies',
+             os.path.join(self.old.directory, '{id}', 'data')],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        assert process.stdin and process.stdout
+        for member in self.old.servers:
+            member.stop()
+        process.stdin.write('\n')
+        process.stdin.flush()
+        said = ''
+        while 'has a myid' not in said:
+            said += next_line(process, 'what to do by hand')
+        for member in self.old.servers:
+            myid = os.path.join(member.data_dir, 'myid')
+            os.rename(myid, myid + '.corral')
+        said += process.communicate('\n', timeout=60)[0]
+        assert process.returncode == 0, said
+        return said
+
+    def close(self) -> None:
+        self.old.close()
+        self.new.close()
+
+    def __enter__(self) -> 'Migration':
+        return self
+
+    def __exit__(self, kind: Any, value: Any, trace: Any) -> None:
+        if kind is not None:
+            print(self.new.log_tails())
+        self.close()
+
+
+__all__ = ['Migration', 'ensemble', 'wait_for']

@@ -1,0 +1,132 @@
+"""What the tests of libcorral's queues, barriers, members, counters and caches
+share: each runs with Corral and with Apache ZooKeeper, with kazoo as the other
+party where it has the same layout.
+
+CORRALD: the server's binary. CLIENT_BIN: the directory of client-recipes.
+SERVERS: "corral", "apache" or both with a comma (the default)."""
+
+import contextlib
+import os
+import subprocess
+import sys
+import uuid
+from typing import Any, Callable, Dict, Iterator, List, Tuple
+
+import kazoo.exceptions
+from kazoo.client import KazooClient
+
+from harness import claim_servers
+from harness.proxy import Proxy
+from harness.recipe_agent import Agent
+
+TIMEOUT_MS = 4000  # of sessions whose end a test waits for
+PATIENT_MS = 30000  # of all others: a machine may stand still for seconds
+OK = 'CORRAL_OK'
+TIMEOUT = 'CORRAL_OPERATION_TIMEOUT'
+
+Address = Tuple[str, int]
+Arm = Callable[[], None]  # of cut_everywhere()
+
+
+def check(condition: object, what: str) -> None:
+    if not condition:
+        raise AssertionError(what)
+
+
+def same(got: object, wanted: object, what: object = '') -> None:
+    check(got == wanted, '%s: %r, not %r' % (what, got, wanted))
+
+
+def kinds() -> List[str]:
+    wanted = os.environ.get('SERVERS', 'corral,apache').split(',')
+    return [kind for kind in claim_servers.KINDS if kind in wanted]
+
+
+def on_each(test: Callable[[Address, KazooClient, str], None]
+            ) -> Callable[[], None]:
+    """Runs it with each kind of server, started once for all tests."""
+    def run() -> None:
+        for kind in kinds():
+            address = claim_servers.servers(kind).address
+            with kazoo_client(address) as zk:
+                try:
+                    test(address, zk, '/rest-' + uuid.uuid4().hex[:8])
+                except BaseException:
+                    print('on %s' % kind)
+                    raise
+    return run
+
+
+@contextlib.contextmanager
+def kazoo_client(address: Address) -> Iterator[KazooClient]:
+    zk = KazooClient('%s:%d' % address, timeout=10)
+    zk.start()
+    try:
+        yield zk
+    finally:
+        zk.stop()
+        zk.close()
+
+
+def agent(address: Address, timeout_ms: int = PATIENT_MS) -> Agent:
+    return Agent('%s:%d' % address, timeout_ms)
+
+
+@contextlib.contextmanager
+def proxied(address: Address, timeout_ms: int = PATIENT_MS
+            ) -> Iterator[Tuple[Agent, Proxy]]:
+    """An agent behind a proxy."""
+    proxy = Proxy(address)
+    try:
+        with Agent(proxy.hosts, timeout_ms) as a:
+            yield a, proxy
+    finally:
+        proxy.close()
+
+
+def cut_everywhere(address: Address, do: Callable[[Agent, Arm], None],
+                   step: int = 7) -> None:
+    """Calls do(agent, arm) again and again, each time with a new client, whose
+    connection is cut after 1, 1 + step, ... bytes that it sends, then that it
+    receives, behind the call of arm(), until it is done before the cut."""
+    cuts = 0
+    for way in ('up', 'down'):
+        count = 1
+        cut = True
+        while cut:
+            with proxied(address) as (a, proxy):
+                do(a, lambda: proxy.cut_after(count, way))
+                cut = proxy.cuts > 0
+                proxy.cut_after(None, way)
+            cuts += cut
+            count += step
+    print('        %d cuts' % cuts)
+
+
+def children(zk: KazooClient, path: str) -> List[str]:
+    """Sorted; none where there is no such node."""
+    try:
+        return sorted(zk.get_children(path))
+    except kazoo.exceptions.NoNodeError:
+        return []
+
+
+def run_program(name: str, *words: str) -> str:
+    """Of CLIENT_BIN, which must succeed; what it prints."""
+    done = subprocess.run(
+        [os.path.join(os.environ['CLIENT_BIN'], name), *words], timeout=120,
+        text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    same(done.returncode, 0, done.stdout[-2000:])
+    return done.stdout
+
+
+def pressed(name: str) -> Callable[[], None]:
+    """A test of tests/client/pressed.c."""
+    @on_each
+    def test(address: Address, zk: KazooClient, path: str) -> None:
+        run_program('client-pressed', '%s:%d' % address, name)
+    return test
+
+
+def main(script: Dict[str, Any]) -> None:
+    sys.exit(claim_servers.main(script))

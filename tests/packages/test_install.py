@@ -1,0 +1,488 @@
+#!/usr/bin/python3
+"""What `make install` leaves is enough for a user: pkg-config finds it, an
+example and the README's first program compile and run, shared and static, the
+headers stand alone in C and in C++, and the shared library exports its own
+names only.
+
+Run with CORRALD=path CLIENT_BIN=BUILD/tests
+/usr/bin/python3 tests/packages/test_install.py [name...]"""
+
+import fnmatch
+import functools
+import glob
+import os
+import re
+import select
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import typing
+
+from harness import named_tests
+from harness.corral_server import CorralServer, next_line
+
+BUILD = os.path.abspath(os.path.join(os.environ['CLIENT_BIN'], '..'))
+SOURCE = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
+PLACE = tempfile.mkdtemp(prefix='corral-install-')
+WARNINGS = '-Wall -Wextra -Wpedantic -Werror'.split()
+
+
+def run(command, env=None, status=0, cwd=PLACE):
+    done = subprocess.run(command, stdout=subprocess.PIPE, env=env, cwd=cwd,
+                          stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT,
+                          text=True, errors='replace', timeout=300)
+    assert done.returncode == status, '%s: status %d:\n%s' % (
+        command, done.returncode, done.stdout[-4000:])
+    return done.stdout
+
+
+def sanitized():
+    """A user's compiler does not know of it."""
+    with open(os.path.join(BUILD, 'Makefile')) as f:
+        return re.search(r'^CORRAL_(SANITIZE|COVERAGE) = *\S', f.read(), re.M)
+
+
+@functools.lru_cache(None)
+def tree():
+    """The fresh directory that all of it is installed into."""
+    run(['make', '-C', BUILD, 'install', 'DESTDIR=' + PLACE])
+    return PLACE
+
+
+@functools.lru_cache(None)
+def prefix():
+    with open(os.path.join(BUILD, 'libcorral.pc')) as f:
+        return re.search(r'^prefix=(.*)$', f.read(), re.M).group(1)
+
+
+def installed(*parts):
+    return os.path.join(tree() + prefix(), *parts)
+
+
+def user_env():
+    return dict(os.environ, PKG_CONFIG_SYSROOT_DIR=tree(),
+                PKG_CONFIG_PATH=installed('lib', 'pkgconfig'),
+                LD_LIBRARY_PATH=installed('lib'))
+
+
+def pkg_config(*arguments):
+    return run(('pkg-config',) + arguments, user_env()).split()
+
+
+def compiled(source, name, *flags):
+    """As the comment of each example says it, with the warnings that a careful
+    user has."""
+    program = os.path.join(PLACE, name)
+    run(['cc', '-Wall', '-Wextra', '-Werror', '-o', program, source] +
+        list(flags))
+    return program
+
+
+def example(name):
+    return os.path.join(SOURCE, 'examples', name + '.c')
+
+
+def runs(program, env):
+    with CorralServer() as server:
+        out = run([program, server.hosts, '/locks/x', '1'], env)
+        assert out.splitlines()[-1] == 'released', out
+
+
+def test_an_example_with_the_shared_library():
+    if sanitized():
+        raise named_tests.Skip('the build is instrumented')
+    program = compiled(example('lock'), 'lock-shared',
+                       *pkg_config('--cflags', '--libs', 'libcorral'))
+    assert 'libcorral.so.0' in run(['readelf', '-d', program])
+    runs(program, user_env())
+
+
+def test_an_example_with_the_static_library():
+    if sanitized():
+        raise named_tests.Skip('the build is instrumented')
+    program = compiled(
+        example('lock'), 'lock-static', '-static', '-Wno-error',
+        *pkg_config('--static', '--cflags', '--libs', 'libcorral'))
+    assert 'NEEDED' not in run(['readelf', '-d', program])
+    runs(program, None)
+
+
+def test_the_build_systems_of_the_guide() -> None:
+    """An example with the files that docs/client.md has for each."""
+    if sanitized():
+        raise named_tests.Skip('the build is instrumented')
+    with open(os.path.join(SOURCE, 'docs', 'client.md')) as f:
+        files = dict(re.findall(r'^```(cmake|meson)\n(.*?)^```', f.read(),
+                                re.M | re.S))
+    # pkg-config names the headers of OpenSSL as if they were there, too.
+    os.makedirs(os.path.join(tree(), 'usr', 'include'), exist_ok=True)
+    for tool, name, commands in (
+            ('cmake', 'CMakeLists.txt', (['cmake', '-B', 'build'],
+                                         ['cmake', '--build', 'build'])),
+            ('meson', 'meson.build', (['meson', 'setup', 'build'],
+                                      ['meson', 'compile', '-C', 'build']))):
+        if not shutil.which(tool):
+            raise named_tests.Skip(tool + ' is not installed')
+        place = os.path.join(PLACE, tool)
+        os.mkdir(place)
+        shutil.copy(example('lock'), place)
+        with open(os.path.join(place, name), 'w') as f:
+            f.write(files[tool])
+        for command in commands:
+            run(command, user_env(), cwd=place)
+        runs(os.path.join(place, 'build', 'lock'), user_env())
+
+
+def test_the_installed_manual_has_no_dead_links():
+    manual = installed('share', 'doc', 'corral')
+    targets = set()
+    for page in glob.glob(manual + '/**/*.md', recursive=True):
+        with open(page) as file:
+            for link in re.findall(r'\]\(([\w./-]+)(?:#[^)]*)?\)',
+                                   file.read()):
+                targets.add(os.path.join(os.path.dirname(page), link))
+    dead = [path for path in targets if not os.path.exists(path)]
+    assert not dead, dead
+    assert manual + '/examples/lock.c' in targets
+    assert os.path.exists(manual + '/contrib/prometheus/alerts.yml')
+    assert os.access(manual + '/contrib/test-suites/java', os.X_OK)
+
+
+def test_quickstart_names_missing_packages_without_dpkg():
+    """The PATH lacks protoc-c. In the second run, dpkg is installed but does
+    not manage the system, as is possible on Fedora and Alpine."""
+    tools = os.path.join(PLACE, 'tools')
+    os.mkdir(tools)
+    for name in ('dirname', 'cc', 'make', 'autoreconf', 'automake',
+                 'libtoolize', 'pkg-config'):
+        os.symlink(shutil.which(name), os.path.join(tools, name))
+    env = {'PATH': tools, 'DPKG_ADMINDIR': tempfile.mkdtemp(dir=PLACE)}
+    quickstart = [os.path.join(SOURCE, 'quickstart')]
+    said = run(quickstart, env, status=1)
+    assert 'sudo dnf install protobuf-c-compiler\n' in said, said
+    assert 'sudo apk add protobuf-c-compiler\n' in said, said
+    for name in 'dpkg-query', 'grep', 'sed', 'tr':
+        if shutil.which(name):
+            os.symlink(shutil.which(name), os.path.join(tools, name))
+    assert run(quickstart, env, status=1) == said
+
+
+def test_the_console_is_not_embedded_without_its_tools() -> None:
+    """A missing tool would otherwise produce empty files or empty ETags."""
+    needed = {'cksum', 'gzip', 'od', 'sed', 'tr'}
+    embed = [SOURCE + '/http/console/embed.sh', SOURCE, 'docs/size.svg']
+    for missing in needed:
+        tools = tempfile.mkdtemp(dir=PLACE)
+        for name in needed - {missing}:
+            os.symlink(shutil.which(name) or name, os.path.join(tools, name))
+        assert 'install ' + missing in run(embed, {'PATH': tools}, status=1)
+
+
+def test_all_examples_compile_as_their_comments_say():
+    flags = pkg_config('--cflags', '--libs', 'libcorral')
+    if sanitized():
+        flags += ['-Wl,--allow-shlib-undefined']
+    for path in sorted(glob.glob(os.path.join(SOURCE, 'examples', '*.c'))):
+        name = os.path.basename(path)[:-2]
+        with open(path) as f:
+            text = f.read()
+        line = re.search(r'^ \*     cc -o (\S+) (\S+) \$\(pkg-config --cflags '
+                         r'--libs libcorral( libevent_core)?\)$', text, re.M)
+        assert line and line.group(1, 2) == (name, name + '.c'), path
+        includes = re.findall(r'#include <(corral/.*)>', text)
+        assert includes and '#include "' not in text, path
+        compiled(path, 'example-' + name, *flags,
+                 *(['-levent_core'] if line.group(3) else []))
+
+
+# What the code in docs/recipes.md leaves out.
+AROUND = """#include <corral/recipes.h>
+#include <stddef.h>
+corral_%s_fn changed;
+corral_code_fn elected, ours, failed;
+corral_member_fn seen;
+corral_cache_fn changed_node;
+int use(struct corral *client, void *arg);
+int use(struct corral *client, void *arg)
+{
+    struct corral_claim *claim, *other;
+    struct corral_queue *queue;
+    struct corral_item *item;
+    struct corral_double_barrier *barrier;
+    struct corral_member *member;
+    struct corral_group *group;
+    struct corral_partition *partition;
+    struct corral_cache *cache;
+    struct corral_result *result;
+    int64_t value;
+    int code;
+%s
+    return code;
+}
+"""
+
+
+def test_each_recipe_has_code_that_compiles() -> None:
+    flags = pkg_config('--cflags', 'libcorral')
+    with open(os.path.join(SOURCE, 'docs', 'recipes.md')) as f:
+        sections = f.read().split('\n## ')[1:]
+    for number, section in enumerate(sections):
+        blocks = re.findall(r'^```c\n(.*?)^```', section, re.M | re.S)
+        assert blocks, section[:60]
+        for block in blocks:
+            code = re.sub(r'^\.\.\..*$', '', block, flags=re.M)
+            source = os.path.join(PLACE, 'recipe%d.c' % number)
+            with open(source, 'w') as f:
+                f.write(AROUND % (
+                    'share' if 'partition' in code else 'code', code))
+            run(['cc', '-std=c11', *flags, '-fsyntax-only', source])
+
+
+def headers():
+    found = sorted(glob.glob(installed('include', 'corral', '*.h')))
+    assert [os.path.basename(h) for h in found] == [
+        'corral.h', 'follow.h', 'history.h', 'recipes.h', 'revert.h']
+    return found
+
+
+def test_each_header_alone_as_c_and_cpp():
+    flags = pkg_config('--cflags', 'libcorral')
+    for path in headers():
+        source = os.path.join(PLACE, 'alone.c')
+        with open(source, 'w') as f:
+            f.write('#include <corral/%s>\nint main(void) { return 0; }\n' %
+                    os.path.basename(path))
+        for compiler in ('gcc', 'clang', 'g++', 'clang++'):
+            if not shutil.which(compiler):
+                continue
+            kind = ['-x', 'c++', '-std=c++17'] if '++' in compiler else \
+                ['-x', 'c', '-std=c11']
+            run([compiler] + kind + WARNINGS + flags +
+                ['-fsyntax-only', source])
+
+
+def bare(path: str) -> str:
+    """A header without comments and lines of the preprocessor."""
+    with open(path) as f:
+        return re.sub(r'/\*.*?\*/|^#.*?$', ' ', f.read(), flags=re.S | re.M)
+
+
+def declared():
+    names = set()
+    for path in headers():
+        for statement in re.findall(r'\bCORRAL_(?:API|SIZED)\b([^;]*);',
+                                    bare(path)):
+            names.add(re.search(r'(corral_\w+)\s*(\(|$)', statement).group(1))
+    return names
+
+
+def test_cpp_names_each_type_without_struct() -> None:
+    types = set(re.findall(r'\b(?:struct|enum) (corral\w*)\s*[;{]',
+                           ' '.join(bare(path) for path in headers())))
+    assert len(types) > 30, types
+    hidden = types & declared()
+    assert hidden == {'corral_session', 'corral_state', 'corral_reconfig'}
+    source = os.path.join(PLACE, 'types.cpp')
+    with open(source, 'w') as f:
+        for path in headers():
+            f.write('#include <corral/%s>\n' % os.path.basename(path))
+        for name in sorted(types):
+            f.write('extern %s%s *a_%s;\n' % (
+                name, '_t' if name in hidden else '', name))
+    for compiler in filter(shutil.which, ('g++', 'clang++')):
+        for more in ([], ['-DCORRAL_NO_INLINE']):
+            run([compiler, '-std=c++17'] + WARNINGS + more +
+                pkg_config('--cflags', 'libcorral') +
+                ['-fsyntax-only', source])
+
+
+def test_the_library_exports_what_the_headers_declare():
+    library = installed('lib', 'libcorral.so')
+    lines = [line.split() for line in run(
+        ['nm', '-D', '--defined-only', '--with-symbol-versions', library]
+    ).splitlines()]
+    exported = set()
+    for _, kind, name in lines:
+        name, _, version = name.partition('@')
+        if kind == 'A' and name == 'CORRAL_0':
+            continue
+        assert version == '@CORRAL_0', name
+        exported.add(name)
+    assert len(declared()) > 100, declared()
+    assert exported == declared(), exported ^ declared()
+
+
+def test_the_static_library_shows_no_more():
+    out = run(['nm', '--defined-only', '--extern-only',
+               installed('lib', 'libcorral.a')])
+    names = {line.split()[2] for line in out.splitlines()
+             if len(line.split()) == 3}
+    assert names == declared(), names ^ declared()
+
+
+def test_pages_and_documents_are_there():
+    for name in ('man3/libcorral.3', 'man8/corrald.8', 'man1/corral.1'):
+        page = installed('share', 'man', name)
+        assert os.path.exists(page), page
+        if shutil.which('man'):
+            out = run(['man', '-l', '--warnings', '-Tascii', page])
+            assert not re.search(r':\d+: warning', out), out
+    assert os.path.exists(installed('share', 'doc', 'corral', 'client.md'))
+
+
+def packaged() -> typing.Dict[str, typing.List[str]]:
+    """The files of each Debian package, as patterns below the prefix."""
+    lists = {}
+    for path in glob.glob(os.path.join(SOURCE, 'debian', '*.install')):
+        with open(path) as f:
+            lists[os.path.basename(path)[:-8]] = [
+                re.sub('^usr/', '', line).replace('lib/*/', 'lib/')
+                for line in f.read().split()]
+    return lists
+
+
+def test_each_file_is_in_one_debian_package() -> None:
+    files = {os.path.relpath(os.path.join(place, name), installed())
+             for place, _, names in os.walk(installed()) for name in names}
+    for package, patterns in packaged().items():
+        for pattern in patterns:
+            found = {name for name in files if fnmatch.fnmatch(name, pattern)
+                     or name.startswith(pattern + '/')}
+            # The drop-in is installed for who asks configure for it.
+            assert found or 'zookeeper' in package, (package, pattern)
+            files -= found
+    left = [name for name in files if not name.endswith('.la')]
+    assert not left, left
+
+
+def test_the_symbols_of_the_debian_package() -> None:
+    with open(os.path.join(SOURCE, 'debian', 'libcorral0.symbols')) as f:
+        names = set(re.findall(r'^ (corral_\w+)@CORRAL_0 ', f.read(), re.M))
+    assert names == declared(), names ^ declared()
+
+
+def readme_blocks(kind):
+    with open(os.path.join(SOURCE, 'README.md')) as f:
+        return re.findall(r'^```%s\n(.*?)^```$' % kind, f.read(), re.M | re.S)
+
+
+def test_the_first_program_of_the_readme():
+    if sanitized():
+        raise named_tests.Skip('the build is instrumented')
+    programs = [b for b in readme_blocks('c') if 'main(' in b]
+    assert len(programs) == 1, programs
+    source = os.path.join(PLACE, 'first.c')
+    with CorralServer() as server:
+        with open(source, 'w') as f:
+            f.write(programs[0].replace('127.0.0.1:2181', server.hosts))
+        program = compiled(
+            source, 'first', *pkg_config('--cflags', '--libs', 'libcorral'))
+        assert run([program], user_env()) == 'mine alone\n'
+
+
+def readme_lines(command):
+    """What it has a reader type, with the program that was built."""
+    with open(os.path.join(SOURCE, 'README.md')) as f:
+        found = re.findall(r'^    (?:\$ )?build/corral (%s .*)$' % command,
+                           f.read(), re.M)
+    assert found, command
+    return [os.path.join(BUILD, 'corral') + ' ' + line for line in found]
+
+
+class Typed:
+    """A line of the README in a shell, as its reader has it."""
+
+    def __init__(self, line, server):
+        self.process = subprocess.Popen(
+            ['sh', '-c', 'exec ' + line], cwd=PLACE, stdin=subprocess.DEVNULL,
+            # The test may run as a background job, which ignores SIGINT.
+            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+            stdout=subprocess.PIPE, text=True,
+            env=dict(os.environ, CORRAL_SERVERS=server.hosts))
+
+    def end(self, number=None):
+        """Its output and exit status, after the signal."""
+        if number is not None:
+            self.process.send_signal(number)
+        out, _ = self.process.communicate(timeout=60)
+        return out, self.process.returncode
+
+    def line(self):
+        return next_line(self.process, 'the program')
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        if self.process.poll() is None:
+            self.process.kill()
+        self.process.communicate()
+
+
+def test_the_first_screen_of_the_readme() -> None:
+    """Its commands print what stands below them."""
+    with open(os.path.join(SOURCE, 'README.md')) as f:
+        session = re.findall(r'^    \$ build/corral (.*)\n((?:    [^$].*\n)+)',
+                             f.read(), re.M)
+    assert [line.split()[0] for line, _ in session] == [
+        'create', 'get', 'lock'], session
+    with CorralServer() as server:
+        for line, output in session:
+            with Typed(os.path.join(BUILD, 'corral') + ' ' + line,
+                       server) as typed:
+                out, status = typed.end()
+            assert (out.strip(), status) == (output.strip(), 0), line
+
+
+def test_the_first_lock_of_the_readme_in_two_shells():
+    line, = readme_lines('lock')
+    with CorralServer() as server:
+        began = time.monotonic()
+        with Typed(line, server) as a, Typed(line, server) as b:
+            assert a.end() == b.end() == ('mine alone\n', 0)
+        assert time.monotonic() - began >= 10  # one behind the other
+        # Who is killed makes way when its session ends.
+        with Typed(line, server) as a, Typed(line, server) as b:
+            first = first_to_speak(a, b)
+            second = b if first is a else a
+            first.end(signal.SIGKILL)
+            assert second.end() == ('mine alone\n', 0)
+
+
+def first_to_speak(*typed):
+    ready, _, _ = select.select([t.process.stdout for t in typed], [], [], 60)
+    assert len(ready) == 1, ready
+    return next(t for t in typed if t.process.stdout is ready[0])
+
+
+def test_the_group_and_the_queue_of_the_readme():
+    join, = readme_lines('member join')
+    members, = readme_lines('member list')
+    watch, = readme_lines('member watch')
+    take, = readme_lines('queue take')
+    with CorralServer() as server:
+        with Typed(join, server) as member:
+            assert member.line() == 'joined alpha\n'
+            with Typed(members, server) as shown:
+                assert shown.end() == ('alpha port 8080\n', 0)
+            with Typed(watch, server) as watcher:
+                assert watcher.line() == 'joined alpha port 8080\n'
+                assert member.end(signal.SIGINT)[1] == 0
+                assert watcher.line() == 'left alpha\n'
+        for put in readme_lines('queue put'):
+            with Typed(put, server) as p:
+                assert p.end()[1] == 0
+        with Typed(take, server) as taker:
+            assert [taker.line(), taker.line()] == ['first job\n',
+                                                    'second job\n']
+
+
+if __name__ == '__main__':
+    try:
+        status = named_tests.main(globals())
+    finally:
+        shutil.rmtree(PLACE, ignore_errors=True)
+    sys.exit(status)

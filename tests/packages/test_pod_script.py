@@ -1,0 +1,177 @@
+#!/usr/bin/python3
+"""Tests the error handling of contrib/kubernetes/corral-pod, which needs no
+cluster. The tests in tests/real cover its behavior on Kubernetes.
+
+    test_pod_script.py [TEST...]
+
+The exit status is 77 if network namespaces are not available."""
+
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+from typing import Iterator, Optional
+
+from harness import SOURCE
+
+sys.path.insert(0, os.path.join(SOURCE, 'tests', 'bench'))
+from harness import named_tests  # noqa: E402
+import names  # noqa: E402
+from harness.corral_server import binary, wait_for  # noqa: E402
+
+SCRIPT = os.path.join(SOURCE, 'contrib', 'kubernetes', 'corral-pod')
+
+
+class Pod:
+    """The only pod of a StatefulSet."""
+
+    def __init__(self, directory: str, **variables: str) -> None:
+        self.data = os.path.join(directory, 'data')
+        self.log = os.path.join(directory, 'log')
+        self.process: Optional[subprocess.Popen[bytes]] = None
+        self.env = {
+            'PATH': os.path.dirname(binary()) + ':' + os.environ['PATH'],
+            'POD': 'corral-0', 'SERVICE': 'headless', 'DATA': self.data,
+            'CORRAL_AUTH': 'digest:super:test', 'CONFIG': 'preAllocSize=1024',
+            **variables}
+        os.mkdir(self.data)
+
+    def run(self, *command: str) -> 'subprocess.CompletedProcess[str]':
+        return subprocess.run(command, env=self.env, capture_output=True,
+                              text=True, timeout=30)
+
+    def start(self, expected: str = 'event=serving') -> None:
+        with open(self.log, 'w') as log:
+            self.process = subprocess.Popen(
+                [SCRIPT, 'start'], env=self.env, stdout=log, stderr=log,
+                start_new_session=True)
+        wait_for(lambda: expected in self.output(), expected, 60)
+
+    def output(self) -> str:
+        with open(self.log) as log:
+            return log.read()
+
+    def kill(self) -> None:
+        if self.process:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(self.process.pid, signal.SIGKILL)
+            self.process.wait()
+            self.process = None
+
+    def wait(self) -> int:
+        assert self.process
+        return self.process.wait(30)
+
+
+@contextlib.contextmanager
+def new_pod(**variables: str) -> Iterator[Pod]:
+    with tempfile.TemporaryDirectory(prefix='pod-') as directory:
+        pod = Pod(directory, **variables)
+        try:
+            yield pod
+        finally:
+            pod.kill()
+
+
+def test_invalid_variables_are_named() -> None:
+    for name, value, message in (
+            ('SERVICE', '', 'SERVICE must be'),
+            ('REPLICAS', '08', 'REPLICAS must be'),
+            ('CORRAL_AUTH', 'digest:super:', 'CORRAL_AUTH must be'),
+            ('CORRAL_AUTH', 'digest:super:a\r\nb\r\n', 'more than one line')):
+        with new_pod(**{name: value}) as pod:
+            result = pod.run(SCRIPT, 'start')
+            assert result.returncode == 2 and message in result.stderr, result
+
+
+def test_start_hook_of_older_manifests_does_not_wait() -> None:
+    """A pod gets its DNS name only after the hook has finished."""
+    with new_pod() as pod:
+        assert pod.run(SCRIPT, 'join').returncode == 0
+
+
+def test_empty_pod_without_the_api_creates_nothing() -> None:
+    with new_pod(BOOTSTRAP_CONFIGMAP='corral-bootstrap') as pod:
+        pod.start('cannot read the scale of StatefulSet corral')
+        assert pod.process
+        pod.process.terminate()
+        assert pod.wait() == 143
+        assert os.listdir(pod.data) == ['myid']
+
+
+def test_pod_with_data_starts_without_the_api() -> None:
+    with new_pod() as pod:
+        pod.start()
+        assert pod.run('corral', 'create', '/kept').returncode == 0
+        pod.kill()
+        pod.env['BOOTSTRAP_CONFIGMAP'] = 'corral-bootstrap'
+        pod.start()
+        assert pod.run('corral', 'get', '/kept').returncode == 0
+
+
+def test_refused_recovery_does_not_prevent_later_starts() -> None:
+    with new_pod() as pod:
+        result = pod.run(SCRIPT, 'new-ensemble')
+        assert result.returncode == 1 and 'has no data' in result.stderr
+        # Release 0.3.0 left the request behind when corrald refused it.
+        open(os.path.join(pod.data, 'new-ensemble'), 'w').close()
+        pod.start()
+        assert 'cannot create a new ensemble' in pod.output()
+        assert 'new-ensemble' not in os.listdir(pod.data)
+
+
+def test_recovery_options_reach_the_server() -> None:
+    with new_pod() as pod:
+        pod.start()
+        assert pod.run(SCRIPT, 'new-ensemble', '--yes').returncode == 2
+        for options in '', '--keep-sessions --min-zxid 0x100000000':
+            result = pod.run(SCRIPT, 'new-ensemble', *options.split())
+            assert result.returncode == 0, result
+            pod.wait()
+            pod.kill()
+            pod.start()
+            assert 'cannot create' not in pod.output(), pod.output()
+            assert ('Sessions closed' in pod.output()) == (not options)
+
+
+def test_own_line_is_restored() -> None:
+    """Release 0.2.0 dropped the line of a pod that had been removed."""
+    with new_pod() as pod:
+        pod.start()
+        pod.kill()
+        path = os.path.join(pod.data, 'zoo.cfg')
+        with open(path, 'w') as file:
+            file.write('server.2=corral-1.headless:2888:3888;2181\n')
+        pod.start('event=starting')
+        with open(path) as file:
+            assert 'server.1=corral-0.headless:' in file.read()
+
+
+def test_start_on_a_full_volume() -> None:
+    with new_pod() as pod:
+        subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=40m', 'none',
+                        pod.data], check=True)
+        try:
+            pod.start()
+            pod.kill()
+            pod.run('cp', '/dev/zero', os.path.join(pod.data, 'full'))
+            pod.env['CONFIG'] += '\ntickTime=1000'
+            pod.start()
+            assert 'cannot write %s/zoo.cfg' % pod.data in pod.output()
+        finally:
+            pod.kill()
+            subprocess.run(['umount', '--lazy', pod.data], check=True)
+
+
+if __name__ == '__main__':
+    if not names.enter():
+        print('skipped: cannot create a network namespace')
+        sys.exit(77)
+    subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
+    with tempfile.NamedTemporaryFile('w') as hosts:
+        print('127.0.0.1 localhost corral-0.headless', file=hosts, flush=True)
+        subprocess.run(['mount', '--bind', hosts.name, '/etc/hosts'],
+                       check=True)
+        sys.exit(named_tests.main(globals()))

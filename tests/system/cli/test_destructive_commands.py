@@ -1,0 +1,188 @@
+#!/usr/bin/python3
+"""Checks that corral does not destroy files, overwrite znodes or lock out
+their owners when a command line is ambiguous."""
+
+import atexit
+import base64
+import hashlib
+import os
+import stat
+import subprocess
+import sys
+import tempfile
+
+from harness import apache_server
+from harness import named_tests
+from harness.corral_cli import CONFIG, Cli, equal
+from harness.corral_server import CorralServer
+from harness.fenced import SUPER, SUPER_CONFIG, hashed
+
+server = CorralServer(CONFIG + SUPER_CONFIG)
+atexit.register(server.close)
+os.chdir(server.directory)
+cli = Cli(server.hosts)
+root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
+cli('create', '/app', 'data')
+root('backup', 'saved')
+WRITERS = (('export', '/app'), ('backup',),
+           ('backup', 'export', 'saved', '/app'))
+
+
+def read(path: str) -> bytes:
+    with open(path, 'rb') as file:
+        return file.read()
+
+
+def test_output_follows_symbolic_links() -> None:
+    for words in WRITERS:
+        directory = tempfile.mkdtemp(dir='.')
+        link, target = directory + '/link', directory + '/volume/file'
+        os.mkdir(directory + '/volume')
+        os.symlink('second', link)
+        os.symlink('volume/file', directory + '/second')
+        for _ in ('the target is missing', 'the target exists'):
+            root(*words, link)
+            equal(os.readlink(link), 'second')
+            assert b'/app' in read(target)
+            os.truncate(target, 0)
+        equal(os.listdir(directory + '/volume'), ['file'])
+
+
+def test_output_does_not_follow_a_link_of_another_user() -> None:
+    if os.geteuid() != 0:
+        raise named_tests.Skip('only root can give a link to another user')
+    before = read('saved')
+    os.symlink('saved', 'planted')
+    os.lchown('planted', 4711, 4711)
+    root('export', '/app', 'planted', status=2)
+    equal((os.readlink('planted'), read('saved')), ('saved', before))
+
+
+def test_output_streams_into_a_pipe() -> None:
+    os.mkfifo('pipe')
+    for words in WRITERS:
+        reader = os.open('pipe', os.O_RDONLY | os.O_NONBLOCK)
+        root(*words, 'pipe')
+        assert b'/app' in os.read(reader, 65536)
+        os.close(reader)
+        assert stat.S_ISFIFO(os.lstat('pipe').st_mode)
+
+
+def test_output_does_not_stream_into_a_pipe_of_another_user() -> None:
+    if os.geteuid() != 0:
+        raise named_tests.Skip('only root can give a pipe to another user')
+    os.mkfifo('trap')
+    os.chown('trap', 4711, 4711)
+    reader = os.open('trap', os.O_RDONLY | os.O_NONBLOCK)
+    root('backup', 'trap', status=2)
+    equal(os.read(reader, 65536), b'')
+    os.close(reader)
+
+
+def test_output_appends_to_an_inherited_descriptor() -> None:
+    os.symlink('/proc/self/fd/1', 'stdout')
+    with open('collected', 'w') as file:
+        file.write('earlier\n')
+        file.flush()
+        equal(cli.start('-q', 'export', '/app', 'stdout',
+                        stdout=file).wait(60), 0)
+    equal(read('collected').decode(), 'earlier\n' + cli('export', '/app'))
+
+
+def test_output_keeps_a_private_file_private() -> None:
+    os.close(os.open('private', os.O_CREAT, 0o600))
+    cli('export', '/app', 'private')
+    equal(stat.S_IMODE(os.stat('private').st_mode), 0o600)
+
+
+def test_a_backup_is_not_replaced_by_its_own_export() -> None:
+    root('backup', 'only')
+    root('backup', 'export', 'only', '/app', './only', status=2)
+    root('backup', 'verify', 'only')
+
+
+def test_a_server_address_does_not_replace_piped_data() -> None:
+    for words in (('set', '/app', '-s', 'prod:2181'),
+                  ('set', '/app', '-s', 'a:2181,[::1]:2182/chroot'),
+                  ('create', '/new', '-ps', '10.0.0.1:2181')):
+        status, _, err = cli.result(*words, stdin=b'new')
+        equal(status, 2)
+        assert b'--servers' in err, err
+    with open('saved', 'rb') as file:
+        equal(cli.start('set', '/app', '-s', 'prod:2181', stdin=file,
+                        stderr=subprocess.DEVNULL).wait(60), 2)
+    equal(cli('get', '/app'), 'data')
+    assert 'new' not in cli('ls', '/')
+
+
+def test_a_server_address_as_data_gets_a_warning() -> None:
+    cli('create', '/address')
+    status, _, err = cli.result('set', '/address', '-s', 'prod:2181')
+    equal((status, b'--servers' in err), (0, True))
+    equal(cli('get', '/address'), 'prod:2181')
+    # A pipe that stays open without data must not block the command.
+    idle = cli.start('-q', 'set', '/address', '-s', 'other:2181',
+                     stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
+    equal(idle.wait(60), 0)
+    for words in (('-s', '/address', 'prod:2181'), ('/address', '-s', '12:30'),
+                  ('/address', '-s', 'text'), ('/address', 'prod:2181', '-s')):
+        status, _, err = cli.result('set', *words, stdin=b'unrelated')
+        equal((status, err), (0, b''))
+
+
+def digest_id(algorithm: str) -> str:
+    return 'app:' + base64.b64encode(
+        hashlib.new(algorithm, b'app:secret').digest()).decode()
+
+
+def stored_id(client: Cli, path: str) -> str:
+    return str(client.json('getacl', path)[0]['acl'][0]['id'])
+
+
+def test_an_ambiguous_secret_is_refused() -> None:
+    for algorithm in ('sha224', 'sha256', 'sha3_256', 'sha384', 'sha512'):
+        acl = 'digest:%s:cdrwa' % digest_id(algorithm)
+        cli('create', '/refused', '', acl, status=2)
+        cli('setacl', '-R', '/app', acl, status=2)
+        cli('multi', stdin=b'create /refused x %s\n' % acl.encode(), status=2)
+    equal(cli('exists', '/app'), 'yes\n')
+    equal(stored_id(cli, '/app'), 'anyone')
+
+
+def test_apache_stores_a_sha256_hash_as_given() -> None:
+    if not apache_server.available():
+        raise named_tests.Skip('Apache ZooKeeper is not installed')
+    with apache_server.ApacheServer(properties=[
+            'zookeeper.DigestAuthenticationProvider.digestAlg=SHA-256'
+            ]) as apache:
+        anonymous = Cli('127.0.0.1:%d' % apache.port)
+        create = 'create', '/a', 'x', 'digest:%s:cdrwa' % digest_id('sha256')
+        anonymous(*create, status=2)
+        anonymous(*create, env={'CORRAL_AMBIGUOUS_DIGEST': 'hash'})
+        anonymous('get', '/a', status=6)
+        equal(anonymous('--auth', 'digest:app:secret', 'get', '/a'), 'x')
+
+
+def test_an_ambiguous_secret_is_hashed_on_request() -> None:
+    login = digest_id('sha256')
+    create = 'create', '/ambiguous', '', 'digest:%s:cdrwa' % login
+    cli(*create, env={'CORRAL_AMBIGUOUS_DIGEST': 'yes'}, status=2)
+    cli(*create, env={'CORRAL_AMBIGUOUS_DIGEST': 'password'})
+    equal(stored_id(root, '/ambiguous'), hashed(login))
+
+
+def test_passwords_are_hashed() -> None:
+    for index, password in enumerate(('secret', 'ab' * 32, 'A' * 22 + '==')):
+        path, login = '/plain%d' % index, 'app:' + password
+        cli('create', path, '', 'digest:%s:cdrwa' % login)
+        equal(stored_id(root, path), hashed(login))
+    # These passwords look like hashes, but --auth shows that they are not.
+    for algorithm in ('sha1', 'sha256'):
+        path, login = '/' + algorithm, digest_id(algorithm)
+        cli('-a', 'digest:' + login, 'create', path, '',
+            'digest:%s:cdrwa' % login)
+        equal(stored_id(root, path), hashed(login))
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,306 @@
+#!/usr/bin/python3
+"""corral export and import, and the text files that people save: what comes
+out of a copy is what went in."""
+
+import os
+import re
+import sys
+import tempfile
+import time
+from typing import Dict
+
+from harness import named_tests
+from harness.corral_cli import Cli, Follower, corral, equal
+from harness.proxy import Proxy
+
+
+def copies(cli: Cli) -> None:
+    cli('create', '/src', 'top')
+    cli('create', '/src/bin', '00ff0a22', '--hex')
+    cli('create', '/src/none')
+    cli('create', '/src/empty', '')
+    cli('create', '/src/text', 'a "quoted" \\ line\nand ä \u202e')
+    cli('create', '/src/none/below', 'x', 'world:anyone:cdra,ip:10.0.0.0/8:r')
+    with tempfile.TemporaryDirectory() as directory:
+        one, two = (os.path.join(directory, name) for name in ('one', 'two'))
+        equal(cli('export', '/src', one), '')
+        equal(os.listdir(directory), ['one'])
+        cli('import', '--to', '/made/dst', one)
+        cli('export', '/made/dst', two)
+        with open(one) as a, open(two) as b:
+            equal(b.read().replace('/made/dst', '/src'), a.read())
+        equal(cli('get', '/made/dst/none/below'), 'x')
+        equal(cli.json('get', '/made/dst/none')[0]['data'], None)
+        equal(cli.json('get', '/made/dst/empty')[0]['data'], '')
+        # Again: what is there stays unless it is said.
+        equal(cli('import', '--to', '/made/dst', one, status=4), '')
+        cli('set', '/made/dst', 'mine')
+        equal(cli.json('import', '--to', '/made/dst', '--skip-existing',
+                       one)[0],
+              {'created': 0, 'skipped': 6, 'overwritten': 0,
+               'ephemerals_left_out': 0})
+        equal(cli('get', '/made/dst'), 'mine')
+        cli('deleteall', '/made/dst/none')
+        equal(cli.json('import', '--to', '/made/dst', '--overwrite', one)[0],
+              {'created': 2, 'skipped': 0, 'overwritten': 4,
+               'ephemerals_left_out': 0})
+        equal(cli('get', '/made/dst'), 'top')
+        # Through a pipe, and what is cut off.
+        whole = cli.result('export', '/src')[1]
+        cli('import', '--to', '/piped', stdin=whole)
+        equal(cli('count', '/piped'), '5\n')
+        lines = whole.splitlines(keepends=True)
+        with open(two, 'wb') as file:
+            file.write(b''.join(lines[:-1]))
+        equal(cli('import', '--to', '/cut', two, status=2), '')
+        for text in (b'', b'x\n',
+                     lines[0] + b'{"path":"/other","data":null}\n',
+                     lines[0] + lines[1] + b'{"nodes":2}\n',
+                     whole + lines[1], lines[0] + b'{"path":"/src"}\n'):
+            with open(two, 'wb') as file:
+                file.write(text)
+            equal(cli('import', '--to', '/cut', two, status=2), '')
+            equal(cli('import', '--to', '/cut', stdin=text, status=2), '')
+        equal(cli.result('exists', '/cut')[0], 3)
+        # Lines of one, as grep leaves them.
+        cli('import', stdin=b''.join(lines[2:4]).replace(b'/src', b'/a/some'))
+        equal(cli('count', '/a/some'), '2\n')
+        cli('import', '--to', '/headless', stdin=b''.join(lines[1:]))
+        equal(cli('ls', '/headless'), cli('ls', '/src'))
+        equal(cli('export', '/nope', two + 'x', status=3), '')
+        assert not os.path.exists(two + 'x')
+        # Everything, below the root.
+        cli('export', '/', two)
+        cli('import', '--skip-existing', two)
+
+
+def sequences(cli: Cli) -> None:
+    """Who goes on with a copy gets the numbers that the first one would."""
+    cli('create', '/seq')
+    for _ in range(3):
+        cli('create', '-s', '/seq/n-')
+    cli('delete', '/seq/n-0000000000')
+    cli('delete', '/seq/n-0000000001')
+    cli('create', '-p', '/seq/ids')
+    cli('create', '-s', '/seq/ids/')
+    cli('delete', '/seq/ids/0000000000')
+    whole = cli.result('export', '/seq')[1]
+    assert b'"sequence":4' in whole, whole
+    cli('import', '--to', '/seq1', stdin=whole)
+    equal(cli.result('export', '/seq1')[1].replace(b'/seq1', b'/seq'), whole)
+    equal(cli('create', '-s', '/seq1/n-'), '/seq1/n-0000000004\n')
+    equal(cli('create', '-s', '/seq1/ids/'), '/seq1/ids/0000000001\n')
+    # Files of before do not say it: their nodes do.
+    old = re.sub(rb',"sequence":\d+', b'', whole)
+    cli('import', '--to', '/seq2', stdin=old)
+    equal(cli('create', '-s', '/seq2/n-'), '/seq2/n-0000000003\n')
+    # Several requests' worth, and more than is made.
+    far = whole.replace(b'"sequence":4', b'"sequence":1000')
+    cli('import', '--to', '/seq3', stdin=far)
+    equal(cli('create', '-s', '/seq3/n-'), '/seq3/n-0000001000\n')
+    with tempfile.NamedTemporaryFile() as file:
+        file.write(whole.replace(b'"sequence":4', b'"sequence":2000000000')
+                   .replace(b'n-0000000002', b'n-1999999999'))
+        file.flush()
+        _, _, err = cli.result('import', '--to', '/seq4', file.name)
+        assert b'2000000000' in err and b'--renumber' in err, err
+        equal(cli.result('exists', '/seq4')[0], 3)
+        cli('import', '--renumber', '--to', '/seq4', file.name)
+        equal(cli('ls', '/seq4'), 'ids\nn-0000000000\n')
+        equal(cli('create', '-s', '/seq4/n-'), '/seq4/n-0000000002\n')
+    cli('import', '--renumber', '--to', '/seq5', stdin=whole)
+    equal(cli('ls', '/seq5'), cli('ls', '/seq'))
+    # One node alone: below its own parent, and elsewhere.
+    one = cli.result('export', '/seq/n-0000000002')[1]
+    cli('import', stdin=one.replace(b'/seq', b'/seq6'))
+    equal(cli('create', '-s', '/seq6/n-'), '/seq6/n-0000000003\n')
+    cli('import', '--to', '/s', stdin=one)
+    equal(cli('exists', '/s'), 'yes\n')
+
+
+def closed_parents(cli: Cli) -> None:
+    """An ACL that forbids creates comes when the children are there."""
+    cli('create', '-p', '/shut/in/deep', 'x')
+    for path in ('/shut/in', '/shut'):
+        cli('setacl', path, 'world:anyone:r')
+    whole = cli.result('export', '/shut')[1]
+    for to, env in (('/shut1', {}), ('/shut2', {'CORRAL_AUTH': 'digest:a:b'})):
+        cli('import', '--to', to, stdin=whole, env=env)
+        equal(cli.result('export', to)[1].replace(to.encode(), b'/shut'),
+              whole)
+    # One that nobody may look at has a number, too.
+    cli('import', stdin=b'{"path":"/dark","data":"","sequence":9,"acl":[{"id":'
+        b'"anyone","scheme":"world","perms":"cd"}]}\n{"path":"/dark/x","data":'
+        b'""}\n')
+    equal(cli('ls', '/dark', status=6), '')
+    equal(cli('create', '-s', '/dark/n-'), '/dark/n-0000000009\n')
+
+
+def test_export_and_import() -> None:
+    with corral() as server:
+        cli = Cli(server.hosts)
+        copies(cli)
+        sequences(cli)
+        closed_parents(cli)
+
+
+def as_saved(text: str) -> Dict[str, bytes]:
+    """Forms that editors, Windows and people give a text file; the others are
+    in tests/unit/tools."""
+    return {
+        'byte order mark, CR LF':
+            text.replace('\n', '\r\n').encode('utf-8-sig'),
+        'UTF-16': text.encode('utf-16'),
+        'blanks and empty lines':
+            ('\n' + text.replace('\n', ' \t\n\n \n')).encode(),
+        'no last end of line': text.rstrip('\n').encode(),
+    }
+
+
+def test_files_as_people_save_them() -> None:
+    with corral() as server, tempfile.TemporaryDirectory() as directory:
+        cli = Cli(server.hosts)
+        name = os.path.join(directory, 'file')
+        cli('create', '/f', 'grün')
+        cli('create', '/f/a', 'x', 'world:anyone:r')
+        whole = cli.result('export', '/f')[1]
+        for form, text in as_saved(whole.decode()).items():
+            with open(name, 'wb') as file:
+                file.write(text)
+            to = '/g%d' % len(text)
+            code, _, err = cli.result('import', '--to', to, name)
+            equal((form, code), (form, 0))
+            equal((form, cli.result('export', to)[1]),
+                  (form, whole.replace(b'/f', to.encode())))
+        lines = 'create /m "grün"\nCreate /m/a x\nDELETE /m/a\nDELETE /m\n'
+        for form, text in as_saved(lines).items():
+            equal((form, cli.result('multi', stdin=text)[1]),
+                  (form, b'create /m\ncreate /m/a\ndelete /m/a\ndelete /m\n'))
+        for form, text in as_saved('# ours\n  digest:u:grün\n').items():
+            with open(name, 'wb') as file:
+                file.write(text)
+            code, out, err = cli.result('--auth-file', name, 'whoami')
+            equal((form, code, out.splitlines()[1]), (form, 0, b'digest:u'))
+            equal((form, b'part of the credential' in err),
+                  (form, form == 'blanks and empty lines'))
+        for form, text in as_saved('get /f\nget /f\n').items():
+            equal((form, cli(stdin=text)), (form, 'grün\ngrün'))
+        cli('set', '/f', '-', '--hex', stdin='00 ff\r\n'.encode('utf-16'))
+        equal(cli.result('get', '/f')[1], b'\0\xff')
+        # What cannot be known is asked for, not guessed.
+        err = cli.result('import', '--to', '/g',
+                         stdin=whole.decode().encode('latin-1'))[2]
+        assert b'line 2: not UTF-8' in err, err
+        err = cli.result('import', stdin=b'CORRAL\0\1')[2]
+        assert b'a backup is for restore' in err, err
+        # Nor does a misspelt "acl" open a node to everybody.
+        with open(name, 'wb') as file:
+            file.write(whole.replace(b'"acl"', b'"Acl"'))
+        code, _, err = cli.result('import', '--to', '/h', name)
+        equal(code, 2)
+        assert b'line 3: ' in err and b'"Acl"' in err, err
+        equal(cli.result('exists', '/h')[:2], (3, b'no\n'))
+
+
+def test_hidden_passwords_are_not_exported() -> None:
+    """They would lock everybody out of the copy."""
+    with corral() as server:
+        cli = Cli(server.hosts)
+        ada = {'CORRAL_AUTH': 'digest:ada:secret'}
+        cli('create', '/own', 'x', env=ada)
+        cli('setacl', '/own', 'auth::cdrwa,world:anyone:r', env=ada)
+        assert 'ada:x' in cli('getacl', '/own')
+        equal(cli.result('export', '/own')[0], 6)
+        whole = cli.result('export', '/own', env=ada)[1]
+        cli('import', '--to', '/copy', stdin=whole)
+        equal(cli('getacl', '/copy', env=ada), cli('getacl', '/own', env=ada))
+        equal(cli('set', '/copy', 'y', status=6), '')
+        cli('import', '--to', '/open',
+            stdin=cli.result('export', '--no-acl', '/own')[1])
+        equal(cli('getacl', '/open'), 'world:anyone:cdrwa\n')
+
+
+def test_a_root_that_nobody_wrote_is_imported() -> None:
+    with corral() as one, corral() as other:
+        cli = Cli(one.hosts)
+        cli('set', '/', 'top')
+        whole = cli.result('export', '/')[1]
+        cli = Cli(other.hosts)
+        counts = {'created': 0, 'skipped': 0, 'overwritten': 1,
+                  'ephemerals_left_out': 0}
+        equal(cli.json('import', stdin=whole)[0], counts)
+        equal(cli('get', '/'), 'top')
+        cli('set', '/', 'mine')
+        equal(cli.json('import', stdin=whole)[0],
+              dict(counts, skipped=1, overwritten=0))
+        equal(cli('get', '/'), 'mine')
+        # Where a chroot is, anybody may have made it.
+        cli('create', '/app', 'secret', 'ip:127.0.0.1:cdrwa')
+        equal(Cli(other.hosts + '/app')('import', stdin=whole, status=4), '')
+        equal(cli('get', '/app'), 'secret')
+
+
+def test_ephemerals_are_not_imported() -> None:
+    with corral() as server:
+        cli = Cli(server.hosts)
+        cli('create', '/g')
+        member = Follower(cli, 'member', 'join', '/g', 'one')
+        equal(member.line(), 'joined one')
+        whole = cli.result('export', '/g')[1]
+        assert b'"kind":"ephemeral"' in whole
+        equal(cli.json('import', '--to', '/h', stdin=whole)[0],
+              {'created': 1, 'skipped': 0, 'overwritten': 0,
+               'ephemerals_left_out': 1})
+        equal(member.end()[0], 0)
+        equal(cli('ls', '/g'), '')
+
+
+def test_answers_that_are_lost() -> None:
+    """What is not known is not called a failure, and what helps is named."""
+    with corral() as server:
+        proxy = Proxy(('127.0.0.1', server.port))
+        cli = Cli(proxy.hosts)
+        nodes = b'{"path":"/lost","data":null}\n' + b''.join(
+            b'{"path":"/lost/%d","data":"%s"}\n' % (i, b'x' * 99)
+            for i in range(3000))
+        proxy.cut_after(20000, 'down')
+        status, _, error = cli.result('import', stdin=nodes)
+        equal((status, b'failed' in error), (7, False))
+        assert b'may have been done' in error and b'--skip' in error, error
+        cli('import', '--skip-existing', stdin=nodes)
+        equal(cli('count', '/lost'), '3000\n')
+        proxy.close()
+
+
+def test_a_hundred_thousand_nodes() -> None:
+    with corral() as server, tempfile.TemporaryDirectory() as directory:
+        cli = Cli(server.hosts)
+        path = os.path.join(directory, 'nodes')
+        with open(path, 'w') as file:
+            file.write('{"corral_export":1,"root":"/big"}\n'
+                       '{"path":"/big","data":null,"sequence":100}\n')
+            for i in range(100):
+                file.write('{"path":"/big/%02d","data":"x",'
+                           '"sequence":1000}\n' % i)
+                for j in range(1000):
+                    file.write('{"path":"/big/%02d/%03d","data":"y"}\n'
+                               % (i, j))
+            file.write('{"nodes":100101}\n')
+        began = time.monotonic()
+        cli('import', path)
+        imported = time.monotonic()
+        cli('export', '/big', path + '2')
+        exported = time.monotonic()
+        equal(cli('count', '/big'), '100100\n')
+        cli('deleteall', '/big')
+        deleted = time.monotonic()
+        equal(cli.result('exists', '/big')[0], 3)
+        print('        import %.1f s, export %.1f s, deleteall %.1f s' % (
+            imported - began, exported - imported, deleted - exported))
+        assert deleted - began < 120
+        with open(path) as a, open(path + '2') as b:
+            assert sorted(a) == sorted(b)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,218 @@
+#!/usr/bin/python3
+"""corral find and corral du, and the same calls by HTTP: on Corral, and on
+Apache's server, where they read each node. kazoo makes the trees."""
+
+import contextlib
+import json
+import sys
+import time
+from typing import Any, Dict, Generator, List
+
+from kazoo.client import KazooClient  # type: ignore
+from kazoo.security import make_digest_acl  # type: ignore
+
+from harness import named_tests
+from harness.apache_server import ApacheServer, available
+from harness.corral_cli import Cli, corral, equal
+from harness.corral_web import Web
+
+PAIRS, PAIRS_APACHE = 1500, 100  # below /many
+
+
+@contextlib.contextmanager
+def tree(hosts: str, pairs: int = PAIRS) -> Generator[KazooClient, None, None]:
+    client = KazooClient(hosts)
+    client.start(30)
+    client.create('/app', b'root')
+    client.create('/app/large', b'x' * 200000 + b'needle' + b'x' * 100)
+    client.create('/app/small', b'needle')
+    client.create('/app/lock', b'')
+    client.create('/app/lock/c-', b'', ephemeral=True, sequence=True)
+    client.create('/app/\u00e4\x20"', b'1')
+    client.create('/many')
+    for first in range(0, pairs, 100):
+        request = client.transaction()
+        for i in range(first, first + 100):
+            request.create('/many/%04d' % i, b'x' * 10)
+            request.create('/many/%04d/in' % i, b'x' * (i % 7))
+        request.commit()
+    try:
+        yield client
+    finally:
+        client.stop()
+        client.close()
+
+
+def found(cli: Cli, *conditions: str) -> List[str]:
+    return sorted(cli('find', *conditions).splitlines())
+
+
+def conditions(cli: Cli, client: KazooClient, pairs: int) -> None:
+    session = '%x' % client.client_id[0]
+    lock = '/app/lock/c-0000000000'
+    equal(len(found(cli, '/many')), 2 * pairs + 1)
+    equal(found(cli, '/app', '--name', 's*'), ['/app/small'])
+    equal(found(cli, '/app', '--name', 's'), [])
+    equal(found(cli, '/app', '--text', 'needle'),
+          ['/app/large', '/app/small'])
+    equal(found(cli, '/app', '--larger', '100k'), ['/app/large'])
+    equal(found(cli, '/app', '--smaller', '0'), ['/app/lock', lock])
+    equal(found(cli, '/', '--children', str(pairs)), ['/many'])
+    equal(found(cli, '--owner', session), [lock])
+    equal(found(cli, '--kind', 'ephemeral'), [lock])
+    equal(found(cli, '/app', '--kind', 'persistent,sequential'), [])
+    equal(found(cli, '/app', '--newer', '1h', '--unchanged', '1h'), [])
+    equal(len(found(cli, '/app', '--changed-within', '1h')), 6)
+    equal(found(cli, '/app', '--older', '1h'), [])
+    equal(len(found(cli, '/many', '-n', '7')), 7)
+    equal(cli('find', '/app', '--name', 's*', '-0'), '/app/small\0')
+    said = cli.json('find', '/app/lock')
+    equal([(line['path'], line['kind'], line['stat']['children'])
+           for line in said],
+          [('/app/lock', 'persistent', 1), (lock, 'ephemeral', 0)])
+    text = cli('find', '/app', '-l', '--larger', '100k')
+    equal(text.split()[:6], ['SIZE', 'CHILDREN', 'KIND', 'CHANGED', 'OWNER',
+                             'PATH'])
+    assert '195.4K' in text and text.endswith(' /app/large\n'), text
+
+
+def sums(cli: Cli, pairs: int) -> None:
+    text = cli('du', '/app')
+    assert text.splitlines()[1].endswith(' /app'), text
+    assert text.splitlines()[2].endswith(' /app/large'), text
+    said = {line['path']: line for line in cli.json('du', '/')}
+    equal((said['/many']['nodes'], said['/many']['data_bytes']),
+          (2 * pairs + 1, 10 * pairs + sum(i % 7 for i in range(pairs))))
+    equal(said['/']['nodes'], sum(
+        line['nodes'] for path, line in said.items() if path != '/') + 1)
+    said = {line['path']: line for line in cli.json('du', '/many', '-d', '2')}
+    equal(len(said), 2 * pairs + 1)
+    equal(said['/many/0003']['data_bytes'], 13)
+    equal(said['/many']['nodes'], 2 * pairs + 1)
+    equal([line['path'] for line in cli.json('du', '--nodes', '-n', '2')],
+          ['/app/large', '/many/0000'])
+    equal([line['path'] for line in cli.json(
+        'du', '/app', '--text', 'needle', '--smaller', '10')],
+        ['/app', '/app/small'])
+
+
+def calls(web: Web, pairs: int) -> None:
+    lines = web('GET', '/v1/find/app?larger=100000').lines()
+    equal((lines[0]['path'], lines[0]['kind'], lines[0]['stat']['bytes']),
+          ('/app/large', 'persistent', 200106))
+    equal(lines[1:], [{'nodes': 1, 'visited': 6, 'unreadable': 0}])
+    lines = web('GET', '/v1/find/many?limit=5').lines()
+    equal((len(lines), lines[-1]['limited']), (6, True))
+    lines = web('GET', '/v1/du/many').lines()
+    equal(len(lines), pairs + 1)
+    equal({line['nodes'] for line in lines[:-1]}, {2})
+    equal((lines[-1]['path'], lines[-1]['nodes']), ('/many', 2 * pairs + 1))
+    last = web('GET', '/v1/du?text=needle').lines()[-1]
+    equal((last['path'], last['nodes']), ('/', 2))
+    equal(web('GET', '/v1/find/nowhere').status, 404)
+    equal(web('GET', '/v1/du/nowhere').status, 404)
+
+
+def test_on_corral() -> None:
+    with corral() as server, tree(server.hosts) as client:
+        cli = Cli(server.hosts)
+        conditions(cli, client, PAIRS)
+        sums(cli, PAIRS)
+        with Web('--servers', server.hosts) as web:
+            calls(web, PAIRS)
+        cli('create', '-c', '/box')
+        cli('create', '-t', '1h', '/brief')
+        equal(found(cli, '--kind', 'container,ttl'), ['/box', '/brief'])
+        below = Cli(server.hosts + '/app')
+        equal(found(below, '/', '--name', 's*'), ['/small'])
+        equal(below.json('du')[0]['path'], '/')
+        equal(cli.result('find', '/nowhere')[0], 3)
+
+
+def test_on_apache() -> None:
+    if not available():
+        raise named_tests.Skip('no Apache ZooKeeper here')
+    with ApacheServer(tick_ms=500) as server:
+        hosts = '%s:%d' % server.address
+        with tree(hosts, PAIRS_APACHE) as client:
+            cli = Cli(hosts)
+            conditions(cli, client, PAIRS_APACHE)
+            sums(cli, PAIRS_APACHE)
+            with Web('--servers', hosts) as web:
+                calls(web, PAIRS_APACHE)
+            code, out, err = cli.result('find', '/app', '--name', 'small')
+            equal((code, out), (0, b'/app/small\n'))
+            equal(err.count(b'this server cannot search'), 1)
+            code, _, err = cli.result('find', '--kind', 'ttl')
+            assert code == 1 and b'does not tell' in err, err
+
+
+def test_what_is_not_readable_is_counted() -> None:
+    with corral() as server, tree(server.hosts) as client:
+        acl = [make_digest_acl('bob', 'secret', all=True)]
+        client.set_acls('/many', acl)
+        cli = Cli(server.hosts)
+        code, out, err = cli.result('find', '/', '--name', 'many*')
+        equal((code, out), (0, b'/many\n'))
+        assert b'not readable' in err and err.endswith(b': 1 node\n'), err
+        equal(found(cli, '/', '--name', '[0-9]*'), [])
+        bob = Cli(server.hosts, CORRAL_AUTH='digest:bob:secret')
+        equal(len(found(bob, '/', '--name', '[0-9]*')), PAIRS)
+        with Web('--servers', server.hosts) as web:
+            lines = web('GET', '/v1/find?name=many').lines()
+            equal(lines[0], {'path': '/many', 'kind': None, 'stat': None})
+            equal(lines[-1]['unreadable'], 1)
+
+
+def test_slow_and_leaving_readers() -> None:
+    with corral() as server, tree(server.hosts), \
+            Web('--servers', server.hosts) as web:
+        with web.open('GET', '/v1/find/many') as answer:
+            time.sleep(0.5)
+            lines = answer.read().splitlines()
+        equal(len(lines), 2 * PAIRS + 2)
+        equal(len(set(lines)), len(lines))
+        with web.open('GET', '/v1/find/many') as answer:
+            answer.read(100)
+        equal(web('GET', '/v1/du/app').lines()[-1]['nodes'], 6)
+
+
+def test_names_are_escaped() -> None:
+    with corral() as server, tree(server.hosts):
+        cli = Cli(server.hosts)
+        equal(json.loads(cli('--json', 'find', '/app', '--name', '\u00e4*'))[
+            'path'], '/app/\u00e4 "')
+
+
+def test_wrong_usage() -> None:
+    with corral() as server:
+        cli = Cli(server.hosts)
+        for line in ('find --larger 1x', 'find --kind odd', 'find --owner x',
+                     'find --older soon', 'find -n 0', 'find a', 'find / /',
+                     'du -d -1', 'du --name', 'du -0', 'find --children x'):
+            code, out, err = cli.result(*line.split())
+            assert (code, out) == (2, b'') and err, (line, code, out, err)
+
+
+def test_while_nodes_come_and_go() -> None:
+    """Those that stay are found once."""
+    with corral() as server, tree(server.hosts) as client:
+        cli = Cli(server.hosts)
+        end = time.monotonic() + 3
+        wanted: Dict[str, int] = {
+            '/many/%04d/in' % i: 1 for i in range(PAIRS)}
+        pending: List[Any] = []
+        while time.monotonic() < end:
+            for i in range(50):
+                pending.append(client.create_async('/many/new%d' % i))
+                pending.append(client.delete_async('/many/new%d' % i))
+            seen: Dict[str, int] = {}
+            for path in found(cli, '/many', '--name', 'in'):
+                seen[path] = seen.get(path, 0) + 1
+            equal(seen, wanted)
+        for one in pending:
+            one.get(30)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,486 @@
+#!/usr/bin/python3
+"""The feed: corral follow, GET /v1/changes and examples/follow.c, against
+servers that die, forget and hide. LONG=yes: a follower is away for a minute.
+"""
+
+import contextlib
+import http.client
+import itertools
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from typing import Any, Dict, Iterator, List, Tuple
+
+import kazoo.exceptions
+from kazoo.client import KazooClient
+
+from harness import apache_server
+from harness import dropin
+from harness import named_tests
+from harness import zkwire
+from harness.corral_cli import CONFIG, Cli, Follower, equal
+from harness.corral_server import CorralServer, wait_for
+from harness.corral_web import Api, Web
+from harness.ensemble import Ensemble
+from harness.fenced import SHOP, SHOP_ACL, SUPER, SUPER_CONFIG, basic
+from harness.proxy import Proxy
+
+LONG = bool(os.environ.get('LONG'))
+UNKNOWN = 11  # the exit status
+PAGE = 256 << 10
+Event = Dict[str, Any]
+
+
+def server(config: str = '') -> CorralServer:
+    return CorralServer(CONFIG + SUPER_CONFIG + 'maxSessionTimeout=30000\n' +
+                        config)
+
+
+def operator(hosts: str) -> Cli:
+    return Cli(hosts, CORRAL_AUTH='digest:' + SUPER)
+
+
+@contextlib.contextmanager
+def writer(hosts: str) -> Iterator[KazooClient]:
+    zk = KazooClient(hosts, timeout=30, command_retry={'max_tries': -1})
+    zk.start(30)
+    try:
+        yield zk
+    finally:
+        zk.stop()
+        zk.close()
+
+
+def until(follower: Follower, **wanted: Any) -> List[Event]:
+    """Its events, up to one with these fields."""
+    events: List[Event] = []
+    while not events or not wanted.items() <= events[-1].items():
+        events.append(json.loads(follower.line()))
+    return events
+
+
+def changes(events: List[Event]) -> List[Tuple[str, str, Any]]:
+    return [(e['type'], e['path'], e.get('data')) for e in events
+            if 'type' in e]
+
+
+def last_id(events: List[Event]) -> str:
+    return [str(e['id']) for e in events if 'id' in e][-1]
+
+
+def once(cli: Cli, *words: str) -> List[Event]:
+    return list(cli.json('follow', '--once', *words))
+
+
+def end_sessions(hosts: str, but: KazooClient) -> None:
+    """Of the clients that have no login."""
+    root = operator(hosts)
+    ids = [row['session'] for row in root.json('sessions')
+           if 'super' not in json.dumps(row) and
+           int(row['session'], 16) != but.client_id[0]]
+    assert ids
+    root.result('session', 'end', *ids)
+
+
+def test_a_follower_that_was_away_gets_exactly_what_it_missed() -> None:
+    wanted: List[Tuple[str, str, Any]] = []
+
+    def write(count: int) -> str:
+        for _ in range(count):
+            path = '/app/%d' % len(wanted)
+            with contextlib.suppress(kazoo.exceptions.NodeExistsError):
+                zk.retry(zk.create, path, path.encode())
+            wanted.append(('created', path, path))
+        return path
+
+    with Ensemble(config=SUPER_CONFIG) as servers:
+        servers.start().wait_serving()
+        cli = Cli(servers.hosts)
+        with writer(servers.hosts) as zk:
+            zk.create('/app')
+            follower = Follower(cli, '--json', 'follow', '/app', '--from',
+                                last_id(once(Cli(servers.leader().hosts))))
+            got = until(follower, path=write(20))
+            follower.end(signal.SIGKILL)
+            back = time.monotonic() + (60 if LONG else 0)
+            write(20)
+            while time.monotonic() < back:
+                zk.set('/', b'not of the subtree')
+                write(1)
+            follower = Follower(cli, '--json', 'follow', '/app', '--from',
+                                last_id(got))
+            # One of them is its server.
+            leader = servers.leader()
+            for victim in sorted(servers.servers,
+                                 key=lambda one: one is not leader):
+                got += until(follower, path=write(10))
+                write(5)
+                victim.kill()
+                write(10)
+                victim.start().wait_serving()
+            got += until(follower, path=write(1))
+            end_sessions(servers.hosts, zk)
+            got += until(follower, path=write(10))
+            equal(changes(got), wanted)
+            assert [e for e in got if e['event'] == 'stale']
+            equal(follower.end()[0], 0)
+    print('        %d changes' % len(wanted))
+
+
+def large_multi(zk: KazooClient) -> List[Tuple[str, str, Any]]:
+    request = zk.transaction()
+    made = [('created', '/m/%04d' % i, 'x' * 150) for i in range(4000)]
+    for _, path, data in made:
+        request.create(path, data.encode())
+    request.commit()
+    return made
+
+
+def test_a_multi_of_several_pages_survives_breaks_and_has_one_id() -> None:
+    with server() as own, writer(own.hosts) as zk, \
+            contextlib.closing(Proxy(own.address)) as proxy:
+        zk.create('/m')
+        place = last_id(once(Cli(own.hosts)))
+        wanted = large_multi(zk)
+        proxy.cut_after(PAGE * 3 // 2, 'down', again=PAGE * 3 // 2)
+        follower = Follower(Cli(proxy.hosts), '--json', 'follow', '/m',
+                            '--from', place)
+        # Its pipe takes less than a page: it waits inside the transaction.
+        got = until(follower, path='/m/0000')
+        end_sessions(own.hosts, zk)
+        got += until(follower, event='current')
+        equal(changes(got), wanted)
+        equal([e['path'] for e in got if 'path' in e and 'id' in e],
+              ['/m/3999'])
+        assert proxy.cuts > 1, proxy.cuts
+        follower.end()
+
+
+def fill(zk: KazooClient, path: str, count: int) -> None:
+    zk.ensure_path(path)
+    for number in range(count):
+        zk.set(path, b'%d ' % number + b'x' * 100000)
+
+
+def test_a_follower_that_does_not_read_is_not_sent_more() -> None:
+    with server() as own, writer(own.hosts) as zk, \
+            contextlib.closing(Proxy(own.address)) as proxy:
+        slow = Follower(Cli(proxy.hosts), '--json', 'follow', '/big')
+        got = until(slow, event='current')
+        fill(zk, '/big', 50)
+        equal(len(changes(once(Cli(own.hosts), '--from', last_id(got)))), 51)
+        assert proxy.bytes['down'] < 3 * PAGE, proxy.bytes
+        zk.delete('/big')
+        equal(len(changes(until(slow, type='deleted'))), 52)
+        slow.end()
+
+
+def is_too_old(cli: Cli, place: str) -> bool:
+    status, out, error = cli.result('--json', 'follow', '--once', '/none',
+                                    '--from', place)
+    if status != 0:
+        equal((status, json.loads(out.splitlines()[-1])['event']),
+              (UNKNOWN, 'too-old'))
+        assert b'too old' in error and b'--state' in error, error
+    return bool(status != 0)
+
+
+def test_too_old_after_a_restore() -> None:
+    with server() as own, tempfile.TemporaryDirectory() as place:
+        root, cli = operator(own.hosts), Cli(own.hosts)
+        root('create', '/app', 'then')
+        root('backup', place + '/backup')
+        root('set', '/app', 'later')
+        follower = Follower(cli, '--json', 'follow', '/app')
+        old = last_id(until(follower, event='current'))
+
+        def example() -> List[str]:
+            return subprocess.check_output(
+                [os.environ['CLIENT_BIN'] + '/../examples/follow', own.hosts,
+                 '/app', place + '/id'], text=True, timeout=60).splitlines()
+
+        equal(example(), ['node /app later'])
+        root('set', '/app', 'last')
+        equal(example(), ['set /app last'])
+        equal(example(), [])
+        root('restore', '--yes', place + '/backup')
+        until(follower, event='too-old')
+        equal(follower.process.wait(20), UNKNOWN)
+        assert is_too_old(cli, old)
+        equal(example(), ['too old: all nodes follow', 'node /app then'])
+
+
+def test_too_old_for_a_small_history() -> None:
+    with server('historyBytes=4194304\npreAllocSize=256\n') as own, \
+            writer(own.hosts) as zk:
+        cli = Cli(own.hosts)
+        place = last_id(once(cli))
+        assert not is_too_old(cli, place)
+
+        def has_fallen_out() -> bool:
+            fill(zk, '/big', 10)
+            return is_too_old(cli, place)
+
+        wait_for(has_fallen_out, 'the place to be too old', 120)
+        equal(once(cli, '--state', '/big')[0]['type'], 'node')
+
+
+def test_a_gap_of_one_server_is_left_to_another() -> None:
+    with Ensemble() as servers:
+        servers.start().wait_serving()
+        leader, copied = servers.leader(), servers.followers()[0]
+        whole = Cli(leader.hosts)
+        whole('create', '/app')
+        place = last_id(once(whole))
+        whole('set', '/app', 'missed')
+
+        def takes_a_copy() -> bool:
+            copied.kill()
+            with contextlib.closing(zkwire.Conn(leader.address)) as link:
+                assert link.handshake()
+                for _ in range(21):  # so far behind the leader's checkpoint
+                    link.send(zkwire.request(1, 'setData', path='/') * 1000)
+                    assert all(link.read_frame() for _ in range(1000))
+                link.call(2, 'setData', path='/', data=b'x' * 300000)
+            copied.start().wait_serving()
+            return is_too_old(Cli(copied.hosts), place)
+
+        wait_for(takes_a_copy, 'a gap', 60)
+        # The client shuffles them.
+        both = Cli('%s,%s/app' % (copied.hosts, leader.hosts))
+        for _ in range(8):
+            equal(changes(once(both, '--from', place)),
+                  [('set', '/', 'missed')])
+        assert is_too_old(both, '0' * 32 + place[32:])
+
+
+def test_a_subtree_goes_and_appears() -> None:
+    with server() as own, writer(own.hosts) as zk:
+        root = operator(own.hosts)
+        zk.create('/m')
+        many = [('appeared', path, data) for _, path, data in large_multi(zk)]
+        follower = Follower(Cli(own.hosts), '--json', 'follow')
+        until(follower, event='current')
+        for number, (close, reopen) in enumerate((
+                (('setacl', '/m', SHOP_ACL), ('setacl', '/m', 'open')),
+                (('fence', 'set', '/m', SHOP_ACL),
+                 ('fence', 'remove', '/m')))):
+            root(*close)
+            equal(changes(until(follower, type='gone'))[-1][:2],
+                  ('gone', '/m'))
+            root('set', '/m', 'secret')
+            root('set', '/m', str(number))
+            root(*reopen)
+            root('set', '/', 'done')
+            got = [e for e in until(follower, path='/')
+                   if not e.get('path', '').startswith('/zookeeper')]
+            equal(changes(got)[:-1], [('appeared', '/m', str(number))] + many)
+            appeared = [e for e in got if e.get('type') == 'appeared']
+            equal({(e['zxid'], e.get('id')) for e in appeared},
+                  {(appeared[0]['zxid'], None)})
+            assert 'id' in got[got.index(appeared[-1]) + 1]
+        follower.end()
+
+
+def test_a_cursor_needs_the_credentials_that_it_was_issued_for() -> None:
+    """The parent is open, so no event would reveal the missed deletion."""
+    with server() as own:
+        old = Cli(own.hosts, CORRAL_AUTH='digest:' + SHOP)
+        new = Cli(own.hosts, CORRAL_AUTH='digest:shop:new')
+        old('create', '/s')
+        old('create', '/s/a')
+        old('setacl', '/s/a', SHOP_ACL)
+        cursor = last_id(once(old, '--state', '/s'))
+        anonymous = last_id(once(Cli(own.hosts), '/s'))
+        old('delete', '/s/a')
+        for other in new, Cli(own.hosts):
+            status, _, error = other.result('follow', '--once', '--from',
+                                            cursor, '/s')
+            equal(status, UNKNOWN)
+            assert b'other credentials' in error, error
+        both = ('-a', 'digest:shop:new', '-a', 'digest:' + SHOP)
+        for events in (once(old, '--from', cursor, '/s'),
+                       once(old, '--from', anonymous, '/s'),
+                       Cli(own.hosts).json(*both, 'follow', '--once', '--from',
+                                           cursor, '/s')):
+            equal([change[:2] for change in changes(events)],
+                  [('deleted', '/s/a')])
+
+
+def test_additional_credentials_are_accepted_in_any_position() -> None:
+    def logins(users: str) -> List[str]:
+        return [word for user in users
+                for word in ('-a', 'digest:%s:secret' % user)]
+
+    with server() as own:
+        cli = Cli(own.hosts)
+        cursor = last_id(cli.json(*logins('ab'), 'follow', '--once'))
+        cli('create', '/a', 'new')
+        resume = ('follow', '--once', '--from', cursor, '/a')
+        for users in 'xab', 'axb', 'bxya':
+            equal(changes(cli.json(*logins(users), *resume)),
+                  [('created', '/a', 'new')])
+        equal(cli.result(*logins('axy'), *resume)[0], UNKNOWN)
+
+
+def test_the_operators_cursor_survives_a_new_operator_password() -> None:
+    with server() as own:
+        login = ('--auth-file', own.data_dir + '/operator.auth')
+        cursor = last_id(Cli(own.hosts).json(*login, 'follow', '--once'))
+        cli = Cli(own.restart().hosts)
+        cli('create', '/a', 'new')
+        equal(changes(cli.json(*login, 'follow', '--once', '--from', cursor,
+                               '/a')), [('created', '/a', 'new')])
+
+
+def test_where_it_begins() -> None:
+    with server() as own, writer(own.hosts) as zk:
+        cli = Cli(own.hosts)
+        first = zk.create('/a', b'1', include_data=True)[1]
+        wait_for(lambda: time.time() * 1000 > first.mtime + 1, 'the clock')
+        zk.create('/a/b', b'2\n')
+        zk.delete('/a/b')
+        every = [('created', '/a', '1'), ('created', '/a/b', '2\n'),
+                 ('deleted', '/a/b', '2\n')]
+        state = [('node', '/a', '1')]
+        for words, wanted in (
+                ((), []), (('--state',), state),
+                (('--from', 'start'), every),
+                (('--from', 'start', '--state'), every),
+                (('--from', 'start', '-n', '2'), every[:2]),
+                (('--from', hex(first.czxid), '--state'), state + every[1:]),
+                (('--from', time.strftime(
+                    '%Y-%m-%dT%H:%M:%S', time.gmtime(first.mtime // 1000)) +
+                  '.%03dZ' % (first.mtime % 1000)), every[1:])):
+            equal(changes(once(cli, '/a', *words)), wanted)
+        equal(changes(once(Cli(own.hosts + '/a'), '--from', 'start'))[1][1],
+              '/b')
+        status, out, error = cli.result('follow', '/a', '--once', '--from',
+                                        hex(first.czxid))
+        equal(out.decode().splitlines(),
+              ['0x%x created /a/b 2\\n' % (first.czxid + 1),
+               '0x%x deleted /a/b' % (first.czxid + 2)])
+        place = error.decode().split()[-1]
+        equal(changes(once(cli, '--from', place)), [])
+        assert is_too_old(cli, hex(first.czxid + 1000))
+        for wrong in ('', place[:-1], place + '0', 'never'):
+            cli('follow', '--from', wrong, status=2)
+
+
+def test_servers_without_a_feed_say_so() -> None:
+    with server('historyBytes=0\n') as own:
+        status, _, error = Cli(own.hosts).result('follow')
+        assert status == 1 and b'historyBytes' in error, error
+        with Web('--servers', own.hosts) as api:
+            answer = api('GET', '/v1/changes')
+            equal((answer.status, answer.json['error']), (501, 'HISTORY_OFF'))
+    if not apache_server.available():
+        raise named_tests.Skip('Apache ZooKeeper is not installed')
+    with apache_server.ApacheServer() as theirs:
+        status, _, error = Cli('127.0.0.1:%d' % theirs.port).result('follow')
+        assert status == 1 and b'has no history' in error, error
+
+
+# ---- HTTP
+
+def read_until(stream: http.client.HTTPResponse, name: str) -> List[Event]:
+    """As a browser reads them, with the id of the line `id:`."""
+    events: List[Event] = []
+    fields: Event = {}
+    while not events or events[-1]['event'] != name:
+        line = stream.readline().decode()
+        assert line, events[-3:]
+        key, _, value = line.rstrip('\n').partition(':')
+        if key:
+            fields[key] = value.strip()
+        elif line == '\n' and fields:
+            data = json.loads(fields.pop('data'))
+            equal(data.get('id', ''), fields.get('id', ''))
+            events.append(dict(data, **fields))
+            fields = {}
+    return events
+
+
+def streams_resume(api: Api, root: Cli, path: str) -> None:
+    url = '/v1/changes%s?state' % path
+    root('create', path, '1', SHOP_ACL)
+    equal(api('GET', url).status, 403)
+    with api.open('GET', url, **basic(SHOP)) as stream:
+        equal(stream.getheader('Content-Type'), 'text/event-stream')
+        equal([e['event'] for e in read_until(stream, 'current')],
+              ['state', 'change', 'mark', 'current'])
+        root('set', path, '2')
+        got = read_until(stream, 'change')
+    root('set', path, '3')
+    with api.open('GET', url, Last_Event_ID=last_id(got),
+                  **basic(SHOP)) as stream:
+        equal(changes(got + read_until(stream, 'current')),
+              [('set', path, '2'), ('set', path, '3')])
+    other = '0' * 31 + '1-' + last_id(got).partition('-')[2]
+    with api.open('GET', url, Last_Event_ID=other) as stream:
+        event, = read_until(stream, 'too-old')
+        equal((event['id'], event['error'], stream.read()),
+              ('', 'HISTORY_UNKNOWN', b''))
+    equal(api('GET', url + '&from=' + other).status, 410)
+    equal(api('GET', url + '&from=never').status, 400)
+    equal(api('GET', url, Last_Event_ID='7').status, 400)
+    equal(api('HEAD', '/v1/changes').status, 200)
+
+
+def test_http_streams_resume_and_end_with_their_server() -> None:
+    port = apache_server.free_port()
+    config = 'admin.enableServer=true\nadmin.serverPort=%d\n' % port
+    with server(config) as own, Web('--servers', own.hosts) as web:
+        inside = Api('127.0.0.1', port)
+        streams_resume(inside, operator(own.hosts), '/inside')
+        streams_resume(web, operator(own.hosts), '/web')
+        with inside.open('GET', '/v1/changes') as first, \
+                web.open('GET', '/v1/changes') as second:
+            read_until(first, 'current')
+            read_until(second, 'current')
+            if LONG:
+                read_until(second, 'mark')
+            equal(own.stop(), 0)
+            read_until(second, 'stale')
+            own.start()
+            Cli(own.hosts)('create', '/later')
+            equal(changes(read_until(second, 'change')),
+                  [('created', '/later', None)])
+            equal(web.stop(), 0)
+
+
+def rss(pid: int) -> int:
+    with open('/proc/%d/statm' % pid) as file:
+        return int(file.read().split()[1]) * os.sysconf('SC_PAGESIZE')
+
+
+def test_http_clients_that_never_read_cost_little_and_delay_nobody() -> None:
+    count = 200 if LONG else 10
+    with server() as own, writer(own.hosts) as zk, \
+            Web('--servers', own.hosts) as api, \
+            contextlib.ExitStack() as links:
+        fill(zk, '/big', 200)
+        before = rss(api.process.pid)
+        for _ in range(count):
+            link = links.enter_context(socket.socket())
+            link.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            link.connect((api.host, api.port))
+            link.sendall(b'GET /v1/changes/big?from=start HTTP/1.1\r\n'
+                         b'Host: localhost\r\n\r\n')
+        # All have one session, whose pages come in turn.
+        events = api.events('/v1/changes/big?from=start')
+        equal(sum(name == 'change' for name, _ in itertools.takewhile(
+            lambda event: event[0] != 'current', events)), 201)
+        each = (rss(api.process.pid) - before) // count
+        print('        %d kB for each, of 20,000' % (each >> 10))
+        assert each < 3 << 20 or dropin.sanitized(), each
+        equal(api.stop(), 0)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

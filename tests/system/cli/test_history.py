@@ -1,0 +1,629 @@
+#!/usr/bin/python3
+"""corral log, --at, diff, undo, revert and log --forget, on real servers.
+kazoo makes the changes."""
+
+import contextlib
+import os
+import re
+import shutil
+import sys
+import time
+from typing import Any, Dict, Generator, List, NamedTuple, Tuple
+
+from kazoo.client import KazooClient  # type: ignore
+from kazoo.security import make_acl, make_digest_acl  # type: ignore
+
+import harness
+
+sys.path.insert(0, os.path.join(harness.SOURCE, 'tests', 'chaos'))
+from harness import named_tests  # noqa: E402
+from harness.corral_cli import (  # noqa: E402
+    CONFIG, SOURCE, Cli, Terminal, equal)
+from harness.corral_server import CorralServer, wait_for  # noqa: E402
+from harness.ensemble import Ensemble  # noqa: E402
+from shim_disk import ShimDisk  # noqa: E402
+
+BOB = ('--auth', 'digest:bob:secret')
+BOB_ALL = make_digest_acl('bob', 'secret', all=True)
+ANYONE_READS = make_acl('world', 'anyone', read=True)
+UNKNOWN = 11  # the exit status
+
+
+class World(NamedTuple):
+    server: CorralServer
+    zk: KazooClient  # logged in as bob
+    cli: Cli  # without a login
+    operator: Tuple[str, str]  # options
+
+
+@contextlib.contextmanager
+def bob(hosts: str) -> Generator[KazooClient, None, None]:
+    zk = KazooClient(hosts, auth_data=[('digest', 'bob:secret')])
+    zk.start(30)
+    try:
+        yield zk
+    finally:
+        zk.stop()
+        zk.close()
+
+
+def operator_of(data_dir: str) -> Tuple[str, str]:
+    return '--auth-file', os.path.join(data_dir, 'operator.auth')
+
+
+@contextlib.contextmanager
+def world(config: str = '') -> Generator[World, None, None]:
+    with CorralServer(CONFIG + 'administrators=ip:192.0.2.1\n' +
+                      config) as server, bob(server.hosts) as zk:
+        yield World(server, zk, Cli(server.hosts),
+                    operator_of(server.data_dir))
+
+
+def last(zk: KazooClient) -> str:
+    zk.sync('/')
+    return hex(zk.last_zxid)
+
+
+def said(cli: Cli, *words: str, status: int) -> str:
+    """stderr"""
+    code, out, err = cli.result(*words)
+    assert code == status, (words, code, out, err)
+    return str(err.decode())
+
+
+def steps(cli: Cli, *words: str, status: int = 0) -> List[str]:
+    plan, = cli.json(*words, status=status)
+    return [' '.join(filter(None, (step['action'], step['path'], step['why'])))
+            for step in plan['steps']]
+
+
+def nodes(zk: KazooClient, path: str) -> Dict[str, Any]:
+    found = {path: (zk.get(path)[0], zk.get_acls(path)[0])}
+    for name in zk.get_children(path):
+        found.update(nodes(zk, path + '/' + name))
+    return found
+
+
+def create_many(zk: KazooClient, parent: str, count: int, data: bytes) -> None:
+    zk.create(parent)
+    batch = 50000 // (len(data) + 100)
+    for first in range(0, count, batch):
+        request = zk.transaction()
+        for i in range(first, min(count, first + batch)):
+            request.create('%s/n%d' % (parent, i), data)
+        request.commit()
+
+
+# ---- reading ---------------------------------------------------------------
+
+def test_the_log_says_what_and_who() -> None:
+    with world() as (_, zk, cli, operator):
+        zk.create('/app', b'a\nb\nc\nd\ne\nf\n')
+        zk.create('/app/x', b'1')
+        middle = last(zk)
+        zk.set('/app', b'a\nb\nc\nd\ne\nF\n')
+        cli('delete', '/app/x')
+        zk.set_acls('/app', [BOB_ALL, ANYONE_READS])
+
+        def log(*words: str) -> List[str]:
+            return [entry['type'] + ' ' + entry['path']
+                    for entry in cli.json(*operator, 'log', *words)]
+
+        whole = ['acl-set /app', 'deleted /app/x', 'set /app',
+                 'created /app/x', 'created /app']
+        equal(log(), whole)
+        equal(log('-R', '/app', '--since', '1h'), whole)
+        equal(log('/app'), whole[::2])
+        equal(log('-n', '2'), whole[:2])
+        equal(log('--since', middle), whole[:3])
+        equal(log('--at', middle), whole[3:])
+        equal(log('--deleted'), whole[1:2])
+        equal(log('--user', 'bob'), whole[:1] + whole[2:])
+        assert re.fullmatch(
+            r'\S+Z  0x\w+  created  /app/x  by digest:bob  from 127\.0\.0\.1'
+            r'  session %s\n' % hex(zk.client_id[0]),
+            cli(*operator, 'log', '/app/x', '--at', middle))
+        assert 'bob' not in cli('log')
+        assert 'administrators see who' in said(cli, 'log', status=0)
+        assert 'administrators' in said(cli, 'log', '--user', 'bob', status=6)
+        equal([line for line in cli('log', '-p', '-n', '3').splitlines()
+               if line[0] == ' '],
+              ['    - (ACL) world:anyone:cdrwa',
+               '    + (ACL) digest:bob:x:cdrwa', '    + (ACL) world:anyone:r',
+               '    - 1', '    ...', '      d', '      e', '    - f',
+               '    + F'])
+        change, = cli.json('log', '-p', '/app', '--since', middle)[1:]
+        equal((change['before']['data'][-2], change['data'][-2]), ('f', 'F'))
+
+
+def test_reads_at_a_moment_give_what_they_gave_then() -> None:
+    with world() as (_, zk, cli, _):
+        create_many(zk, '/app', 700, b'x' * 500)  # several pages
+        zk.create('/app/n1/a b', None)
+        zk.create('/app/n1-2', b'\xff\0')
+        reads = [('get', '/app/n1-2', '--hex'), ('get', '-s', '/app/n2'),
+                 ('stat', '/app'), ('ls', '-s', '/app'), ('ls', '-R', '/app'),
+                 ('tree', '/app'), ('--json', 'tree', '/app')]
+        zxid, stat = last(zk), zk.exists('/app/n1-2')
+        wait_for(lambda: time.time() * 1000 > stat.ctime + 1, 'a later time')
+        then = [cli(*words) for words in reads]
+        export = sorted(cli('export', '/app').splitlines())
+        cli('deleteall', '/app')
+        equal([cli(*words, '--at', zxid) for words in reads], then)
+        equal(sorted(cli('export', '/app', '--at', zxid).splitlines()), export)
+
+        moment = time.strftime('%Y-%m-%d %H:%M:%S', time.gmtime(
+            stat.ctime // 1000 + 7200)) + '.%03d' % (stat.ctime % 1000)
+        for words, zone in (([moment + '+02:00'], 'UTC'), ([moment], 'EET-2')):
+            got, = cli.json('get', '/app/n2', '--at', *words, env={'TZ': zone})
+            equal((got['zxid'], got['clock_went_back']), (zxid, False))
+        assert 'Z is %s\n' % zxid in said(
+            cli, 'stat', '/app/none', '--at', moment + '+02', status=3)
+        assert 'in the future' in said(cli, 'ls', '--at', '2999-01-01',
+                                       status=0)
+        equal(cli(stdin=b'get --at %s /app/n2\n' % zxid.encode()), 'x' * 500)
+
+
+def test_diff() -> None:
+    with world() as (_, zk, cli, _):
+        for name in ('again', 'data', 'empty', 'gone', 'line', 'same', 'shut'):
+            zk.create('/d/' + name, b'1', makepath=True)
+        zk.create('/d/shut/inner')
+        zk.set('/d/empty', None)
+        before = last(zk)
+        for name in ('again', 'gone'):
+            zk.delete('/d/' + name)
+        zk.create('/d/again', b'1')
+        for name, data in (('data', b'\0'), ('empty', b''), ('line', b'1\n'),
+                           ('same', b'1')):
+            zk.set('/d/' + name, data)
+        zk.set_acls('/d/shut', [BOB_ALL])
+        after = last(zk)
+        zk.create('/d/new', b'n')
+        equal([(item['path'], item['differs']) for item in
+               cli.json(*BOB, 'diff', '/d', '--at', before)[0]['differences']],
+              [('/d/again', ['replaced']), ('/d/data', ['data']),
+               ('/d/empty', ['data']), ('/d/gone', ['deleted']),
+               ('/d/line', ['data']), ('/d/new', ['created']),
+               ('/d/shut', ['acl'])])
+        text = cli('diff', '/d', '--at', before, '--to', after)
+        assert re.fullmatch(
+            r'replaced  /d/again\nchanged   /d/data\n'
+            r'    - 00000000  31 .*\n    \+ 00000000  00 .*\n'
+            r'changed   /d/empty\n    \(no data before, empty data after\)\n'
+            r'deleted   /d/gone\n    - 1\n'
+            r'changed   /d/line\n    - 1\n    \+ 1\\n\n'
+            r'unknown   /d/shut  \(you may not read it\)\n', text), text
+        assert BOB_ALL.id.id not in cli(*BOB, '--json', 'diff', '/d', '--at',
+                                        before)
+        cli('diff', '/never', '--at', before, status=3)
+        for command in ('tree', 'export'):
+            assert '/d/shut' in said(cli, command, '/d', '--at', before,
+                                     status=6)
+
+
+def test_text_of_users_stays_text() -> None:
+    evil = '\x1b]0;x\x07\r\x9b\u202e'
+    with world() as (server, zk, cli, operator):
+        zk.create('/t')
+        before = last(zk)
+        zk.add_auth('digest', evil + ':p')
+        zk.create('/t/\u202ename', evil.encode(), acl=[
+            ANYONE_READS, make_digest_acl(evil, 'p', all=True)])
+        for words in (['log', '-p'], ['diff', '/t', '--at', before],
+                      ['undo', last(zk), '-p', '--dry-run'],
+                      ['--json', 'log', '-p']):
+            code, out, err = cli.result(*operator, *words)
+            text = (out + err).decode()
+            assert code == 0 and 'name' in text, (words, text)
+            assert not set(text) & set(evil) - set(']0;x'), (words, text)
+
+
+def test_wrong_words_are_explained() -> None:
+    with world() as (_, _, cli, _):
+        for line, wanted in (
+                ('get / --at 17', 'ambiguous'), ('ls --at soon', 'a moment'),
+                ('stat / -w --at 1h', '-w not'), ('diff /', '--at names'),
+                ('diff / --at 1h --to 12:00CET', 'zone'),
+                ('log --since 2026-02-30', 'no such date'),
+                ('log --user=', 'empty'), ('log app', 'not a path'),
+                ('log --forget', 'needs a path'),
+                ('log --forget app', 'absolute'),
+                ('log --forget / --since 1h', '--since not'),
+                ('undo 17', 'not a zxid'), ('undo 0x0', 'zxid'),
+                ('revert /a --at 1h --at 2h', 'given twice'),
+                ('log --since 1h --since 2h', 'given twice'),
+                ('follow --once --from 1h --from 2h', 'given twice'),
+                ('revert / --at 0x900000000', 'the last is'),
+                ('revert / --deleted --at 0x900000000', 'the last is'),
+                ('revert / --at 2100-01-01', 'in the future'),
+                ('revert /a', '--deleted')):
+            assert wanted in said(cli, *line.split(), status=2), line
+        assert 'the last is' in said(cli, 'undo', '0x900000000', status=3)
+        assert 'follow: too old or unknown' in said(
+            cli, 'follow', '--once', '--from', '0x900000000', status=UNKNOWN)
+        assert 'no deletion' in said(cli, 'revert', '--deleted', '/', status=3)
+        equal(cli('_complete', 'revert', '--d'), '--deleted\n--dry-run\n')
+
+
+# ---- undo and revert -------------------------------------------------------
+
+def test_the_commands_of_the_docs_bring_a_subtree_back() -> None:
+    with open(os.path.join(SOURCE, 'docs', 'history.md')) as file:
+        section = file.read().split('## A subtree was deleted')[1]
+    commands = re.findall(r'^    \$ corral (.*)', section.split('\n## ')[0],
+                          re.M)
+    with world() as (server, zk, cli, operator):
+        zk.create('/app/old', makepath=True)
+        zk.delete('/app/old')  # on purpose
+        create_many(zk, '/app/many', 100, b'x')
+        zk.create('/app/none', None)
+        zk.create('/app/secret', b's', acl=[BOB_ALL])
+        cli('create', '-t', '1h', '/app/ttl', 't')
+        cli('create', '-c', '/app/box')
+        zk.create('/app/box/kept')
+        before = nodes(zk, '/app')
+        zk.create('/app/held', ephemeral=True)
+        cli(*BOB, 'deleteall', '/app')
+        assert 'revert --deleted /app' in said(
+            cli, 'undo', '--dry-run',
+            cli.json('log', '/app')[0]['zxid'], status=0)
+
+        equal(len(commands), 2)
+        assert 'by digest:bob' in cli(*operator, *commands[0].split())
+        shell = Terminal(cli, *operator, *commands[1].split(),
+                         home=server.directory)
+        plan = shell.see('Type yes to go on: ')
+        assert '/app/held  (it was ephemeral' in plan
+        assert 'by digest:bob' in plan and not zk.exists('/app')
+        shell.type('yes\n')
+        equal(shell.end(), 0)
+        equal(nodes(zk, '/app'), before)
+        made = {entry['path']: entry for entry in cli.json(
+            *operator, 'log', '-n', str(len(before)))}
+        equal({entry['zxid'] for entry in made.values()},
+              {hex(zk.exists('/app').czxid)})
+        equal((made['/app/box']['kind'], made['/app/ttl']['ttl_ms']),
+              ('container', 3600000))
+
+
+def test_a_revert_to_before_its_path_deletes_nothing() -> None:
+    with world() as (_, zk, cli, _):
+        zk.create('/app/a', makepath=True)
+        assert 'was not there at 0x' in said(
+            cli, 'revert', '-R', '/app', '--at', '1d', '--yes', status=3)
+        for path in ('/app', '/'):
+            assert 'there was no transaction' in said(
+                cli, 'revert', '-R', path, '--at',
+                last(zk).replace('00', '0', 1), '--yes', status=3)
+        assert zk.exists('/app/a')
+
+
+def test_a_long_plan_ends_with_what_stays() -> None:
+    with world() as (server, zk, cli, operator):
+        zk.create('/p/app', makepath=True)
+        zk.create('/p/app/a', acl=[BOB_ALL])
+        zk.create('/p/app/b', ephemeral=True)
+        create_many(zk, '/p/app/many', 30, b'x')
+        zk.delete('/p/app/b')
+        zk.delete('/p', recursive=True)
+        code, out, err = cli.result('revert', '--deleted', '/p')
+        equal((code, out.decode().splitlines()[-2:]), (2, [
+            '1 to leave: it was ephemeral, and belonged to its session',
+            '1 to leave: you may not read it']))
+        assert b'operator.auth' in err and b'nothing was changed' in err, err
+        zk.create('/q')
+        zk.create('/q/hidden', acl=[BOB_ALL])
+        zk.delete('/q', recursive=True)
+        assert 'operator.auth' in said(cli, 'revert', '--deleted', '/q',
+                                       '--dry-run', status=0)
+        assert 'without the chroot' in said(
+            Cli(server.hosts + '/p/app'), *operator, 'revert', '--deleted',
+            '/', status=3)
+
+
+def test_forget_warns_of_a_path_without_changes() -> None:
+    with world() as (_, zk, cli, operator):
+        zk.create('/app/password', b'secret', makepath=True)
+        zk.delete('/app/password')
+        for words, warns in ((['/app/pasword'], True), (['-R', '/ap'], True),
+                             (['/app/password'], False), (['-R', '/'], False)):
+            equal('misspelt' in said(cli, *operator, 'log', '--forget', *words,
+                                     status=0), warns)
+
+
+def test_undo_leaves_what_has_changed_since() -> None:
+    with world() as (_, zk, cli, _):
+        for name in ('set', 'set2', 'del', 'del2', 'twice', 'dir/del'):
+            zk.create('/u/' + name, b'old', makepath=True)
+        request = zk.transaction()
+        for name in ('set', 'set2'):
+            request.set_data('/u/' + name, b'new')
+        for name in ('del', 'del2', 'twice', 'dir/del'):
+            request.delete('/u/' + name)
+        for name in ('twice', 'new', 'new/in', 'new2', 'new3', 'passing'):
+            request.create('/u/' + name, b'new')
+        request.delete('/u/passing')
+        request.create('/u/held', ephemeral=True)
+        request.commit()
+        zxid = last(zk)
+        zk.set('/u/set2', b'later')
+        later = last(zk)
+        zk.create('/u/del2', b'later')
+        zk.delete('/u/new2')
+        zk.create('/u/new2', b'new')  # version 0 again
+        zk.create('/u/new3/later')
+        zk.delete('/u/dir')
+        before = nodes(zk, '/u')
+        assert '--yes' in said(cli, 'undo', zxid, status=2)
+        cli('undo', zxid, '--dry-run', '--yes')
+        equal(nodes(zk, '/u'), before)
+        equal(steps(cli, 'undo', zxid, '--yes'), [
+            'create /u/del', 'stays /u/del2 changed', 'create /u/dir parent',
+            'create /u/dir/del', 'stays /u/held held', 'delete /u/new',
+            'delete /u/new/in', 'stays /u/new2 changed',
+            'stays /u/new3 children', 'set /u/set', 'stays /u/set2 changed',
+            'set /u/twice'])
+        equal({path[3:]: data for path, (data, _) in nodes(zk, '/u').items()
+               if data}, {'del': b'old', 'del2': b'later', 'dir/del': b'old',
+                          'new2': b'new', 'new3': b'new', 'set': b'old',
+                          'set2': b'later', 'twice': b'old'})
+        cli('undo', zxid, '--yes', status=5)
+        cli('undo', later, '--yes')
+        equal(steps(cli, 'undo', zxid, '/u/set2', '--yes'), ['set /u/set2'])
+        equal(steps(cli, 'undo', zxid, '/u/set2', '--yes'), [])
+
+
+def test_revert_with_a_chroot_and_acls() -> None:
+    with world() as (server, zk, _, _):
+        cli = Cli(server.hosts + '/root')
+        for name in ('zookeeper', 'gone/deep', 'acl'):
+            zk.create('/root/' + name, b'old', makepath=True)
+        before, zxid = nodes(zk, '/root'), last(zk)
+        zk.set('/root', b'new')
+        zk.set('/root/zookeeper', b'new')
+        zk.delete('/root/gone', recursive=True)
+        zk.create('/root/new/deep', makepath=True)
+        zk.set_acls('/root/acl', [BOB_ALL, ANYONE_READS])
+        words = ['revert', '/', '--at', zxid, '--dry-run']
+        equal(steps(cli, *words), ['set /'])
+        equal(steps(cli, *words, '--deleted'),
+              ['create /gone', 'create /gone/deep'])
+        assert 'cannot set ACLs: 1 to set after it' in cli(*words, '-R')
+        words = ['revert', '/', '--at', zxid, '--yes', '-R']
+        assert 'the transaction is done, but the ACL of /acl' in said(
+            cli, *words, status=6)
+        equal(steps(cli, *BOB, *words), ['set-acl /acl'])
+        equal(nodes(zk, '/root'), before)
+
+
+def test_what_is_not_known_is_named() -> None:
+    with world() as (_, zk, cli, operator):
+        zk.create('/k')
+        zk.create('/k/masked', acl=[BOB_ALL, ANYONE_READS])
+        zk.create('/k/masked/below')
+        zk.create('/k/shut', acl=[BOB_ALL])
+        zk.create('/k/erased', b'password')
+        zk.create('/k/queue/n-', sequence=True, makepath=True)
+        zk.create('/k/queue/n-', sequence=True)
+        zk.delete('/k/queue/n-0000000000')
+        zxid = last(zk)
+        zk.delete('/k', recursive=True)
+        cli(*operator, 'log', '--forget', '/k/erased')
+        equal(steps(cli, 'revert', '/k', '-R', '--at', zxid, '--yes'), [
+            'create /k', 'stays /k/erased forgotten',
+            'stays /k/masked acl-masked', 'stays /k/masked/below no-parent',
+            'create /k/queue counter', 'create /k/queue/n-0000000001',
+            'stays /k/shut unreadable'])
+        assert 'forgotten' in said(cli, 'get', '/k/erased', '--at', zxid,
+                                   status=UNKNOWN)
+        code, out, err = cli.result(*BOB, 'export', '/k', '--at', zxid)
+        assert code == 0 and b'erased' in err and b'erased' not in out
+        zxid = last(zk)
+        cli(*operator, 'quota', 'set', '/k', '-n', '50')
+        found = steps(cli, *operator, 'revert', '/', '-R', '--at', zxid, '-y',
+                      status=1)
+        assert found and all(step.endswith(' system') for step in found)
+
+
+def copy_as_told(cli: Cli, error: str) -> None:
+    export, load = re.findall(
+        r'corral (export --at \S+ /\S*) \| corral (import.*)', error)[0]
+    cli(*load.split(), stdin=cli(*export.split()).encode())
+
+
+def test_a_refusal_names_a_way_that_works() -> None:
+    with world('jute.maxbuffer=100000\n') as (_, zk, cli, _):
+        create_many(zk, '/large', 30, b'x' * 4000)
+        zk.create('/closed/child', makepath=True)
+        zk.set_acls('/closed', [make_acl('world', 'anyone', read=True,
+                                         delete=True, admin=True)])
+        for path, status, wanted in (
+                ('/large', 1, 'do not fit into one transaction'),
+                ('/closed', 6, 'does not let you create its children')):
+            before = nodes(zk, path)
+            cli('deleteall', path)
+            error = said(cli, 'revert', '--deleted', path, '-y', status=status)
+            assert wanted in error and not zk.exists(path), error
+            copy_as_told(cli, error)
+            equal(nodes(zk, path), before)
+
+
+def test_too_many_operations_are_refused() -> None:
+    with world() as (_, zk, cli, _):
+        zxid = last(zk)
+        create_many(zk, '/many', 5000, b'')
+        error = said(cli, 'revert', '/', '-R', '--at', zxid, '-y',
+                     status=1)
+        assert '10002 operations' in error and 'deleteall' in error, error
+        assert 'import' not in error, error
+
+
+def test_undo_below_an_unreadable_root() -> None:
+    with world() as (_, zk, cli, _):
+        zk.create('/open', b'old')
+        zk.set_acls('/', [BOB_ALL])
+        zk.set('/open', b'new')
+        zxid = last(zk)
+        assert 'name a path' in said(cli, 'undo', zxid, '-y', status=6)
+        equal(steps(cli, 'undo', zxid, '/open', '-y'), ['set /open'])
+
+
+@contextlib.contextmanager
+def shifting() -> Generator[Tuple[ShimDisk, KazooClient, Cli], None, None]:
+    """A server whose clock the test sets."""
+    with CorralServer(CONFIG, start=False) as server:
+        disk = ShimDisk(os.environ['SHIM'], server.data_dir, power=False)
+        server.env.update(disk.env)
+        server.start()
+        with contextlib.closing(disk), bob(server.hosts) as zk:
+            yield disk, zk, Cli(server.hosts)
+
+
+def test_a_slow_deletion_is_one_and_an_earlier_one_is_not_in_it() -> None:
+    with shifting() as (clock, zk, cli):
+        names = ['/a/%d' % i for i in range(9)]
+        for name in names + ['/a/earlier']:
+            zk.create(name, makepath=True)
+        zk.delete('/a/earlier')
+        for i, name in enumerate(names + ['/a']):
+            clock.shift_clock(60000 + 1000 * i)
+            zk.delete(name)
+        zk.create('/a', b'by an application')
+        equal(steps(cli, 'revert', '--deleted', '/a', '-y'),
+              ['create ' + name for name in names])
+        equal(cli('get', '/a'), 'by an application')
+
+
+def test_a_clock_that_went_back_is_named() -> None:
+    with shifting() as (clock, zk, cli):
+        zk.create('/c')
+        times = []
+        for minutes in (0, 20, 5, 30):
+            clock.shift_clock(minutes * 60000)
+            times.append(zk.set('/c', b'%d' % minutes).mtime // 1000)
+        words = ('get', '/c', '--at', '@%d' % (times[0] + 600))
+        got, = cli.json(*words)
+        equal((got['data'], got['clock_went_back']), ('0', True))
+        assert 'clock went back' in said(cli, *words, status=0)
+
+
+def test_a_change_between_plan_and_multi_stops_all_of_it() -> None:
+    with world() as (server, zk, cli, _):
+        def again(path: str, data: bytes) -> None:
+            zk.delete(path)
+            zk.create(path, data)
+
+        races = [
+            ('set', lambda path: zk.set(path, b'theirs')),
+            ('set', lambda path: again(path, b'new')),
+            ('new', lambda path: again(path, b'new')),
+            ('new', lambda path: zk.set_acls(path, [ANYONE_READS])),
+            ('new', lambda path: zk.create(path + '/child')),
+            ('new', zk.delete),
+            ('dir/gone', zk.create),
+            ('dir', lambda path: again(path, b''))]
+        for number, (name, race) in enumerate(races):
+            top = '/r%d' % number
+            zk.create(top + '/dir/gone', makepath=True)
+            zk.create(top + '/set', b'old')
+            zxid = last(zk)
+            again(top + '/set', b'new')
+            zk.create(top + '/new', b'new')
+            zk.delete(top + '/dir/gone')
+            shell = Terminal(cli, 'revert', top, '-R', '--at', zxid,
+                             home=server.directory)
+            shell.see('Type yes to go on: ')
+            race(top + '/' + name)
+            before = nodes(zk, top)
+            shell.type('yes\n')
+            shell.see('nothing was changed: %s/%s has changed' % (top, name))
+            equal(shell.end(), 5)
+            equal(nodes(zk, top), before)
+
+
+# ---- ensembles -------------------------------------------------------------
+
+class NamedPorts(Ensemble):
+    """Its members know where clients connect to the others."""
+
+    def server_lines(self) -> str:
+        return ''.join('server.%d=%s:%d:%d;%s\n' % (
+            member.id, member.host, member.quorum_port, member.election_port,
+            member.hosts) for member in self.servers)
+
+
+def test_other_members_are_asked_and_forget() -> None:
+    with NamedPorts(config='tickTime=200\n') as ensemble:
+        ensemble.start()
+        ensemble.wait_serving()
+        leader, (new, other) = ensemble.leader(), ensemble.followers()
+        with bob(leader.hosts) as zk:
+            zk.create('/s', b'password')
+            zxid = last(zk)
+            zk.set('/s', b'better')
+            zk.create('/t', b'old')
+            zk.delete('/t')
+        new.stop()
+        new.config += 'historyBytes=0\n'
+        new.start()
+        new.wait_serving()
+        cli, operator = Cli(new.hosts), operator_of(leader.data_dir)
+        code, out, err = cli.result('get', '/s', '--at', zxid)
+        assert (code, out) == (0, b'password') and b' answers' in err, err
+        cli('revert', '--deleted', '/t', '--yes')
+        equal(cli('get', '/t'), 'old')
+
+        assert 'administrators' in said(cli, 'log', '--forget', '/s', status=6)
+        code, out, err = cli.result(*operator, 'log', '--forget', '/s')
+        text = out.decode()
+        assert code == 1 and new.hosts in err.decode(), (code, out, err)
+        assert new.hosts + ': NOT forgotten' in text and 'backups' in text
+        assert 'the tree still has a value' in text
+        for member in (leader, other):
+            assert member.hosts + ': forgotten' in text
+            patch = Cli(member.hosts)('log', '-p', '/s')
+            assert 'password' not in patch and 'better' in patch, patch
+
+
+def test_a_follower_of_an_older_leader_refuses_the_plan() -> None:
+    with Ensemble(config='peerProtocolVersion=4\n') as ensemble:
+        ensemble.start()
+        ensemble.wait_serving()
+        cli = Cli(ensemble.followers()[0].hosts)
+        zxid = hex(cli.json('create', '/a')[0]['stat']['czxid'])
+        assert 'cannot check nodes by czxid' in said(cli, 'undo', zxid, '-y',
+                                                     status=1)
+        cli('exists', '/a')
+
+
+def test_unknown_says_how_far_the_history_reaches() -> None:
+    with CorralServer(CONFIG) as server:
+        cli, operator = Cli(server.hosts), operator_of(server.data_dir)
+        backup = os.path.join(server.directory, 'backup')
+        cli(*operator, 'backup', backup)
+        created, = cli.json('create', '/a', 'lost by the restore')
+        zxid = hex(created['stat']['czxid'])
+        cli(*operator, 'restore', '--yes', backup)
+        assert 'does not know the changes up to here' in cli('log')
+        assert 'operator.auth' in said(cli, 'get', '/a', '--at', zxid,
+                                       status=6)
+        assert '--at ZXID' in said(cli, *operator, 'revert', '--deleted', '/a',
+                                   status=UNKNOWN)
+        cli(*operator, 'revert', '/a', '--at', zxid, '--yes')
+        equal(cli('get', '/a'), 'lost by the restore')
+
+        server.stop()
+        shutil.rmtree(os.path.join(server.data_dir, 'history'))
+        server.start()
+        for words in (['get', '/a', '--at', zxid], ['undo', zxid],
+                      ['diff', '/a', '--at', '1d'],
+                      ['revert', '/a', '--at', zxid],
+                      ['revert', '/b', '--deleted']):
+            error = said(cli, *words, status=UNKNOWN)
+            assert re.search(r'unknown.*%s has 0x\w+ \(20.*Z\) to 0x' %
+                             server.hosts, error), error
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

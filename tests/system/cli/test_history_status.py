@@ -1,0 +1,113 @@
+#!/usr/bin/python3
+"""How far back the history reaches, how large it is, and its gaps: in corral
+status, mntr and /metrics."""
+
+import json
+import os
+import re
+import sys
+from typing import Any, Dict
+
+from harness import named_tests
+from harness.corral_cli import Cli, equal
+from harness.corral_server import wait_for
+from harness.corral_web import Api
+from harness.ensemble import Ensemble, Member
+from harness.fenced import SUPER, SUPER_CONFIG
+from harness.history_wire import LOG, Wire
+
+CONFIG = SUPER_CONFIG + '4lw.commands.whitelist=*\n'
+
+
+def history_of(member: Member) -> Any:
+    out = Cli(member.hosts).result('--json', 'status')[1]
+    return json.loads(out)['servers'][0]['history']
+
+
+def metrics_of(member: Member) -> Dict[str, int]:
+    return {name: int(value) for name, value in re.findall(
+        r'zk_corral_history_(\w+)\t(\d+)', member.word('mntr'))}
+
+
+def test_a_gap_is_shown_also_without_a_quorum() -> None:
+    with Ensemble(2, config=CONFIG + 'historyBytes=100M\n') as ensemble:
+        first, second = ensemble.servers
+        api = Api(first.host, ensemble.ports.take())
+        first.config += 'admin.serverPort=%d\n' % api.port
+        ensemble.start().wait_serving()
+        root = Cli(ensemble.hosts, CORRAL_AUTH='digest:' + SUPER)
+        root('create', '/a')
+        equal(metrics_of(first)['gaps'], 0)
+        root('backup', ensemble.directory + '/backup')
+        root('restore', '--yes', ensemble.directory + '/backup')
+        ensemble.wait_serving()
+        wait_for(lambda: metrics_of(first).get('gaps') == 1, 'the gap')
+        root('create', '/b')
+        before, after = wait_for(
+            lambda: api('GET', '/v1/history').json.get('chapters'), 'chapters')
+        metrics = metrics_of(first)
+        equal((metrics['paused'], metrics['max_bytes']), (0, 100 << 20))
+        assert metrics['bytes'] > 0, metrics
+        assert metrics['unbroken_seconds'] <= metrics['reach_seconds'], metrics
+        scraped = api('GET', '/metrics').body.decode()
+        assert '\ncorral_history_gaps 1\n' in scraped
+        assert re.search(r'corral_requests_total\{op="history"\} [1-9]',
+                         scraped)
+        second.kill()
+        wait_for(lambda: 'not currently' in first.word('srvr'), 'no quorum')
+        history = history_of(first)
+        equal((history['state'], history['since'], history['first']),
+              ('on', before['began'], '0x0'))
+        equal(history['gaps'], [{'from': before['last'], 'to': after['first'],
+                                 'ended': after['began']}])
+        status, out, _ = root.result('status')
+        equal(status, 7)
+        assert re.search(
+            r'\nHistory of 1: .* back, .* of 100.0M; a gap until .* ago '
+            r'\(%s to %s\)\n' % (before['last'], after['first']),
+            out.decode()), out
+
+
+def test_paused_and_off_are_notes_of_healthy_servers() -> None:
+    with Ensemble(2, config=CONFIG) as ensemble:
+        small, bare = ensemble.servers
+        small.config += 'historyBytes=1M\n'
+        bare.config += 'historyBytes=0\n'
+        ensemble.start().wait_serving()
+        cli = Cli(ensemble.hosts)
+        for name in 'abc':
+            cli('create', '/' + name, '-', stdin=os.urandom(900000))
+        wait_for(lambda: metrics_of(small)['paused'] == 1, 'the pause', 60)
+        equal((metrics_of(bare)['paused'], metrics_of(bare)['max_bytes']),
+              (0, 0))
+        out = cli('status')  # with the exit status 0
+        assert 'History of 1: paused: the tree needs more than' in out, out
+        assert 'History of 2: off: historyBytes is 0' in out, out
+        state, = cli.json('status')
+        equal([(one['problem'], one['warning'], one['history']['state'])
+               for one in state['servers']],
+              [(None, None, 'paused'), (None, None, 'off')])
+
+
+def test_a_new_member_knows_who_has_an_old_session() -> None:
+    with Ensemble(3, config=CONFIG) as ensemble:
+        ensemble.start().wait_serving()
+        leader = ensemble.leader()
+        new = next(one for one in ensemble.servers if one is not leader)
+        new.kill()
+        bob = Wire(leader.address, 'bob:secret')
+        bob.must('create', path='/a')
+        for _ in range(80):  # so many that a copy is shorter
+            bob.each([('setData', {'path': '/a', 'data': b''})] * 500)
+        new.start()
+        ensemble.wait_serving()
+        wait_for(lambda: 'event=copy_taken' in new.log_text(), 'the copy')
+        bob.must('setData', path='/a', data=b'new')
+        root = Wire(new.address, SUPER)
+        root.must('sync', path='/')
+        last = root.page(LOG, '/a', limit=1)['entries'][0]
+        equal(last['who'], b'127.0.0.1 digest:bob')
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

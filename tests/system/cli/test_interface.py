@@ -1,0 +1,52 @@
+#!/usr/bin/python3
+"""Checks that every public name of a release still exists. Additions are
+allowed. The names are in tests/released/VERSION/interface.txt."""
+
+import collections
+import glob
+import os
+import sys
+from typing import Dict, Set
+
+from harness import SOURCE
+from harness import interface
+from harness import named_tests
+
+# Near misses of real names, which show that each check can fail.
+NEVER_EXISTED = {
+    'command': {'lockx', 'queue putx', 'lock putx'},
+    'option': {'corral lock --waitx', 'corral lock -Z', 'corral --jsonx',
+               'corrald --portx', 'corral-dump --onlyx', 'corral-bench -Z'},
+    'status': {'no-node 4'},
+    'json': {'corral stat .pathx'},
+    'route': {'GET /v1/nodex', 'PUT /v1/count', 'GET /v1/node?rawx',
+              'GET /commands/ruokx', 'GET /metricsx'},
+    'word': {'ruoq'},
+    'key': {'tickTimex'},
+    'metric': {'zk_uptimex'},
+    'event': {'disk_lowx', 'isk_low'},
+    'constant': {'czxidx', 'phemeral_owner'},
+    'symbol': {'libcorral.so.0 corral_openx@@CORRAL_0'}}
+
+
+def test_released_names_still_exist() -> None:
+    recorded: Dict[str, Set[str]] = collections.defaultdict(set)
+    for path in glob.glob(SOURCE + '/tests/released/*/interface.txt'):
+        with open(path) as file:
+            for line in file:
+                kind, name = line.rstrip('\n').split(' ', 1)
+                recorded[kind].add(name)
+    assert set(recorded) == set(interface.KINDS), set(recorded)
+    wrong = []
+    with interface.running_build() as build:
+        for kind in interface.KINDS:
+            found = getattr(build, kind)(recorded[kind] | NEVER_EXISTED[kind])
+            wrong += ['missing: %s %s' % (kind, name)
+                      for name in sorted(recorded[kind] - found)]
+            wrong += ['the check cannot tell that there is no %s %s'
+                      % (kind, name) for name in NEVER_EXISTED[kind] & found]
+    assert not wrong, '\n' + '\n'.join(wrong)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,95 @@
+#!/usr/bin/python3
+"""Letters that nobody sees, in names of nodes: the terminal and the console
+show the same ones, and these are Unicode's."""
+
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from typing import List, Set
+
+from harness import named_tests
+from harness.corral_cli import SOURCE, Cli, Terminal, corral, equal
+
+# visible() of each letter, and what the properties say.
+SCRIPT = r"""
+import { visible } from "%s";
+const wanted = /[\p{Default_Ignorable_Code_Point}\p{Cc}\p{White_Space}]/u;
+const shown = [], unicode = [];
+for (let code = 0; code < 0x110000; code++) {
+    const letter = String.fromCodePoint(code);
+
+    if (visible(`a${letter}b`) !== `a${letter}b`) {
+        shown.push(code);
+    }
+    if (wanted.test(letter) && letter !== " ") {
+        unicode.push(code);
+    }
+}
+console.log(shown.join(" "));
+console.log(unicode.join(" "));
+"""
+NAMES = ['ab', 'a\u00adb', 'a\u061cb', 'a\u180eb', 'a\u200bb', 'a\u202eb',
+         'ab\ufe0f', 'ab\u2800', 'ab\u3164', 'a b', 'a\u00a0b', 'a\u3000b',
+         'ab ', 'ab  ']
+
+
+def letters_of_the_terminal() -> Set[int]:
+    with open(os.path.join(SOURCE, 'tools/corral/text.c'),
+              encoding='utf-8') as file:
+        table = file.read().partition('unseen[] = {')[2].partition('};')[0]
+    ranges = re.findall(r'\{(\w+), (\w+), (?:true|false)\}', table)
+    return {code for first, last in ranges
+            for code in range(int(first, 0), int(last, 0) + 1)}
+
+
+def test_one_list() -> None:
+    module = os.path.join(SOURCE, 'http/console/text.js')
+    with tempfile.TemporaryDirectory() as place:
+        # Outside of a package only this name tells that it is a module.
+        copy = os.path.join(place, 'text.mjs')
+        with open(module, encoding='utf-8') as file, \
+                open(copy, 'w', encoding='utf-8') as out:
+            out.write(file.read())
+        done = subprocess.run(
+            ['node', '--input-type=module', '-e', SCRIPT % copy],
+            stdout=subprocess.PIPE, check=True, text=True, timeout=60)
+    console, unicode = [set(map(int, line.split()))
+                        for line in done.stdout.splitlines()]
+    ours = letters_of_the_terminal()
+    equal(sorted(map(hex, console ^ ours)), [])
+    equal(sorted(map(hex, unicode - ours)), [])
+
+
+def shown(cli: Cli, *args: str) -> List[str]:
+    with tempfile.TemporaryDirectory() as home:
+        terminal = Terminal(cli, '--no-color', '-q', *args, home=home)
+        terminal.end()
+        lines: List[str] = terminal.text.split('\r\n')
+        return lines[:-1]
+
+
+def test_names_look_different() -> None:
+    with corral() as server:
+        cli = Cli(server.hosts)
+        for name in NAMES:
+            cli('create', '/' + name, 'Où\u00a0? \u2764\ufe0f \u3000')
+        lines = [line for line in shown(cli, 'ls', '/')
+                 if line != 'zookeeper']
+        equal(len(set(lines)), len(NAMES))
+        for line in lines:
+            assert re.fullmatch(r'a[!-~ ]*[!-~]', line), line
+        with tempfile.NamedTemporaryFile('w') as file:
+            file.write('ls /\n')
+            file.flush()
+            line = shown(cli, 'multi', file.name)[0]
+            assert line.endswith(r'\x20') or r'\x20 ' in line, line
+        # In data they are usual, and programs get the names as they are.
+        equal(shown(cli, 'get', '/ab'), ['Où\u00a0? \u2764\ufe0f \u3000'])
+        listed = cli('ls', '/')
+        assert 'a\u3000b\n' in listed and 'ab \n' in listed, listed
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,336 @@
+#!/usr/bin/python3
+"""Which sessions there are, and the end of one: corral sessions, its HTTP
+calls, and the two operations on the wire, on an ensemble of three."""
+
+import base64
+import http.client
+import json
+import os
+import re
+import sys
+from typing import Any, Dict, List
+
+from kazoo.client import KazooClient, KazooState
+
+from harness import apache_server
+from harness import named_tests
+from harness import zkwire
+from harness.corral_cli import Cli, equal
+from harness.corral_web import Api, Web
+from harness.ensemble import Ensemble, Member, NamedPorts, wait_for
+
+NO_AUTH = -102
+
+# Of all tests.
+ENSEMBLE: Ensemble
+ADMIN_PORT = 0  # of its first server
+
+
+def operator(hosts: str, member: int = 0) -> Cli:
+    """By the password on one machine, at any server."""
+    path = os.path.join(ENSEMBLE.servers[member].data_dir, 'operator.auth')
+    with open(path) as file:
+        return Cli(hosts, CORRAL_AUTH=file.read().strip())
+
+
+def client(member: Member, name: str = '') -> KazooClient:
+    zk = KazooClient(hosts=member.hosts, timeout=10.0,
+                     auth_data=[('digest', name + ':secret')] if name else [])
+    zk.start(timeout=30)
+    return zk
+
+
+def close(zk: KazooClient) -> None:
+    zk.stop()
+    zk.close()
+
+
+def id_of(zk: KazooClient) -> str:
+    return '0x%x' % (zk.client_id[0] & (2 ** 64 - 1))
+
+
+def find(lines: List[Dict[str, Any]], session: str) -> Dict[str, Any]:
+    return next(line for line in lines if line['session'] == session)
+
+
+def test_all_are_there_once() -> None:
+    clients = [client(member, 'user%d' % i)
+               for i, member in enumerate(ENSEMBLE.servers)]
+    for i, zk in enumerate(clients):
+        for k in range(i + 1):
+            zk.create('/mine%d-%d' % (i, k), ephemeral=True)
+            zk.exists('/x%d' % k, watch=lambda event: None)
+    for known in range(3):  # any server finds the others
+        lines = operator(ENSEMBLE.servers[known].hosts, known).json('sessions')
+        equal(len(lines), 3)
+        for i, zk in enumerate(clients):
+            line = find(lines, id_of(zk))
+            equal((line['server'], line['ephemerals'], line['watches'],
+                   line['address'], line['connected'], line['ends_ms']),
+                  (ENSEMBLE.servers[i].hosts, i + 1, i + 1, '127.0.0.1', True,
+                   None))
+            equal(line['port'], zk._connection._socket.getsockname()[1])
+            equal(line['ids'], [{'scheme': 'digest', 'id': 'user%d' % i}])
+            assert 0 <= line['heard_ms'] < 10000 and line['connected_ms'] >= 0
+    cli = operator(ENSEMBLE.hosts)
+    text = cli('sessions')
+    equal([line.split()[0] for line in text.splitlines()[1:]],
+          [id_of(zk) for zk in reversed(clients)])  # most ephemerals first
+    assert all(len(line) <= 110 for line in text.splitlines()), text
+    equal([line['session'] for line in cli.json('sessions', '--who', 'user1')],
+          [id_of(clients[1])])
+    equal(len(cli.json('sessions', '--ephemerals', '2')), 2)
+    equal(len(cli.json('sessions', '-n', '1')), 1)
+    equal(len(cli.json('sessions', id_of(clients[0]))), 1)
+    equal(cli.json('sessions', '--address', '10.'), [])
+    equal(cli.json('sessions', '--by', 'address'),
+          [{'address': '127.0.0.1', 'sessions': 3, 'ephemerals': 6,
+            'watches': 6}])
+    for zk in clients:
+        close(zk)
+
+
+def test_without_a_connection() -> None:
+    member = ENSEMBLE.followers()[0]
+    link = zkwire.Conn(member.address)
+    assert link.handshake(timeout=8000)
+    session = '0x%x' % link.session
+    link.sock.close()
+
+    def left() -> Any:
+        line = find(operator(ENSEMBLE.hosts).json('sessions'), session)
+        return None if line['connected'] else line
+
+    line = wait_for(left, 'the lost connection')
+    assert line['server'] is None and 0 < line['ends_ms'] <= 12000, line
+    assert 'not connected, ends in' in operator(ENSEMBLE.hosts)('sessions')
+    wait_for(lambda: not operator(ENSEMBLE.hosts).json('sessions', session),
+             'its end')
+
+
+def test_the_end_of_a_session() -> None:
+    zk = client(ENSEMBLE.servers[2])
+    zk.create('/held', ephemeral=True)
+    states: List[str] = []
+    zk.add_listener(states.append)
+    session = id_of(zk)
+    for member in range(3):  # the leader, and learners
+        cli = operator(ENSEMBLE.servers[member].hosts, member)
+        cli('session', 'end', '0x123', status=3)
+    equal(Cli(ENSEMBLE.hosts).result('session', 'end', session)[0], 6)
+    follower = ENSEMBLE.followers()[0]
+    operator(follower.hosts)('session', 'end', session)
+    wait_for(lambda: KazooState.LOST in states, 'the client to hear of it')
+    other = client(ENSEMBLE.servers[0])
+    other.sync('/')
+    equal(other.exists('/held'), None)
+    close(other)
+    close(zk)
+    audit = follower.log_text()
+    assert 'operation=endSession' in audit and 'ended=' + session in audit
+
+
+def test_who_may_not() -> None:
+    status, out, error = Cli(ENSEMBLE.hosts).result('sessions')
+    equal((status, out.count(b'\n')), (6, 0))
+    assert b'operator.auth' in error, error
+    # As from a server that was restarted since, or of an old release.
+    status, _, error = Cli(
+        ENSEMBLE.hosts, CORRAL_AUTH='digest:super:old').result('sessions')
+    assert status == 6 and b'Each start of a server' in error, error
+    link = zkwire.Conn(ENSEMBLE.servers[0].address)
+    assert link.handshake()
+    for xid, op in enumerate(('sessions', 'endSession')):
+        link.send_request(xid, op, session=1)
+        equal(link.read_reply()[2], NO_AUTH)
+    link.sock.close()
+
+
+def test_a_server_is_down() -> None:
+    gone = ENSEMBLE.followers()[0]
+    zk = client(gone)
+    keeper = client(ENSEMBLE.leader())
+    ids = id_of(zk), id_of(keeper)
+    gone.kill()
+    cli = operator(ENSEMBLE.hosts)
+    status, out, error = cli.result('--json', '--timeout', '3s', 'sessions')
+    lines = [json.loads(line) for line in out.splitlines()]
+    equal(status, 1)
+    assert gone.hosts.encode() in error, error
+    equal([find(lines, session)['connected'] for session in ids],
+          [None, True])
+    gone.start()
+    ENSEMBLE.wait_serving()
+    close(zk)
+    close(keeper)
+
+
+def test_many() -> None:
+    """More than fit into a page, while others come and go."""
+    links = [zkwire.Conn(ENSEMBLE.servers[i % 3].address) for i in range(900)]
+    for link in links:
+        assert link.handshake(timeout=30000)
+    zk = client(ENSEMBLE.servers[0])
+    lines = operator(ENSEMBLE.hosts).json('sessions')
+    listed = [line['session'] for line in lines]
+    equal(len(set(listed)), len(listed))
+    equal({'0x%x' % link.session for link in links} - set(listed), set())
+    text = operator(ENSEMBLE.hosts)('sessions')
+    equal(len(text.splitlines()), 21)
+    close(zk)
+    for link in links:
+        link.send_request(1, 'closeSession')
+        link.read_reply()
+        link.sock.close()
+
+
+def check_api(api: Api, **login: str) -> None:
+    zk = client(ENSEMBLE.servers[1])
+    session = id_of(zk)
+    answer = api('GET', '/v1/sessions', **login)
+    equal(answer.status, 200)
+    line = find(answer.json['sessions'], session)
+    equal((line['server'], answer.json['whole'],
+           [server['problem'] for server in answer.json['servers']]),
+          (ENSEMBLE.servers[1].hosts, True, [None] * 3))
+    zk.ensure_path('/held')
+    lock = zk.Lock('/held', 'k')
+    lock.acquire()
+    for answer, address in (
+            (api('GET', '/v1/lock/held'), None),
+            (api('GET', '/v1/lock/held?addresses'), None),
+            (api('GET', '/v1/lock/held?addresses', **login), '127.0.0.1')):
+        node, = answer.json['line']
+        equal((node['data'], node['holds'], node['session'], node['address']),
+              ('k', True, session, address))
+    equal(api('DELETE', '/v1/sessions/' + session).status, 403)
+    equal(api('DELETE', '/v1/sessions/' + session, **login).status, 204)
+    equal(api('DELETE', '/v1/sessions/' + session, **login).status, 404)
+    equal(api('GET', '/v1/sessions').status, 403)
+    close(zk)
+
+
+def test_by_http() -> None:
+    with open(os.path.join(ENSEMBLE.servers[0].data_dir,
+                           'operator.auth')) as file:
+        password = file.read().strip().partition(':')[2]
+    basic = 'Basic ' + base64.b64encode(password.encode()).decode()
+    with Web('--servers', ENSEMBLE.hosts) as web:
+        check_api(web, Authorization=basic)
+    check_api(Api('127.0.0.1', ADMIN_PORT), Authorization=basic)
+
+
+def test_a_restore_by_any_operator() -> None:
+    """The leader, which alone takes it, accepts a follower's."""
+    follower = ENSEMBLE.followers()[0]
+    file = os.path.join(ENSEMBLE.directory, 'backup')
+    cli = operator(follower.hosts, follower.id - 1)
+    cli('backup', file)
+    cli('restore', '--yes', file)
+
+
+def test_local_sessions() -> None:
+    """Only their server knows them, and any ends them."""
+    with NamedPorts(kind='corral', config='administrators=ip:127.0.0.1\n'
+                    'localSessionsEnabled=true\n') as e:
+        e.start()
+        e.wait_serving()
+        link = zkwire.Conn(e.servers[2].address)
+        assert link.handshake(timeout=30000)
+        session = '0x%x' % (link.session & (2 ** 64 - 1))
+        cli = Cli(e.servers[0].hosts)
+        line = find(cli.json('sessions'), session)
+        equal((line['local'], line['server']), (True, e.servers[2].hosts))
+        cli('session', 'end', session)
+        equal(link.read_frame(), None)
+        cli('session', 'end', session, status=3)
+
+
+def asked_from(address: str, port: int, path: str, **headers: str) -> Any:
+    """The answer of the HTTP API to somebody at this address."""
+    link = http.client.HTTPConnection('127.0.0.1', port, timeout=60,
+                                      source_address=(address, 0))
+    link.request('GET', path, headers=headers)
+    with link.getresponse() as answer:
+        return json.loads(answer.read())
+
+
+def test_who_may_not_log_in_learns_no_members() -> None:
+    """Whoever has asked before."""
+    port = apache_server.free_port()
+    with NamedPorts(kind='corral', config='enforce.auth.enabled=true\n'
+                    'enforce.auth.schemes=digest\n') as e:
+        e.servers[0].config += 'admin.serverPort=%d\n' % port
+        e.start()
+        e.wait_serving()
+        known = {'Authorization':
+                 'Basic ' + base64.b64encode(b'bob:pw').decode()}
+        nobody: Dict[str, str] = {}
+        with Web('--servers', e.servers[0].hosts) as web:
+            for at in port, web.port:
+                for quorum in True, False:
+                    if not quorum:
+                        e.servers[1].pause()
+                        e.servers[2].pause()
+                        wait_for(lambda: not asked_from(
+                            '127.0.0.1', at, '/v1/ensemble')['serves'],
+                                 'the loss of the quorum')
+                    for headers, count in ((known, 3), (nobody, 1),
+                                           (known, 3)):
+                        answer = asked_from('127.0.0.1', at, '/v1/ensemble',
+                                            **headers)
+                        equal((len(answer['servers']), answer['missing'],
+                               answer['serves']),
+                              (count, 3 - count if quorum else 0, quorum))
+                e.servers[1].resume()
+                e.servers[2].resume()
+                e.wait_serving()
+
+
+def test_a_server_asks_others_but_not_for_everybody() -> None:
+    """It is an administrator to them by its address, the caller is not."""
+    port = apache_server.free_port()
+    with NamedPorts(kind='corral',
+                    config='administrators=ip:127.0.0.1\n') as e:
+        e.servers[0].config += 'admin.serverPort=%d\n' % port
+        e.start()
+        e.wait_serving()
+        zk = client(e.servers[1], 'bobby')
+        zk.create('/secret')
+        for _ in range(100):
+            zk.get('/secret')
+        seen = asked_from('127.0.0.1', port, '/v1/load')
+        assert 'secret' in str(seen['loudest']), seen
+        assert 'secret' in str(seen['slowest']), seen
+        unseen = asked_from('127.0.0.2', port, '/v1/load')
+        equal((unseen['loudest'], len(unseen['slowest']) > 0), (None, True))
+        assert not re.search('secret|bobby|127.0.0.1[^:]|0x', str(unseen)), \
+            unseen
+        close(zk)
+
+
+def test_apaches_servers() -> None:
+    if not apache_server.available():
+        print('skipped: Apache ZooKeeper is not installed')
+        return
+    with apache_server.ApacheServer() as apache:
+        hosts = '127.0.0.1:%d' % apache.port
+        status, _, error = Cli(hosts).result('sessions')
+        equal(status, 7)
+        assert b'Apache' in error, error
+        status, _, error = Cli(hosts).result('session', 'end', '0x1')
+        equal(status, 1)
+        assert b'Apache' in error, error
+
+
+if __name__ == '__main__':
+    ADMIN_PORT = apache_server.free_port()
+    with NamedPorts(servers=3, kind='corral',
+                    config='audit.enable=true\n') as ENSEMBLE:
+        ENSEMBLE.servers[0].config += 'admin.serverPort=%d\n' % ADMIN_PORT
+        ENSEMBLE.start()
+        ENSEMBLE.wait_serving()
+        STATUS = named_tests.main(globals())
+        if STATUS != 0:
+            print(ENSEMBLE.log_tails())
+    sys.exit(STATUS)

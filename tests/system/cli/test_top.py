@@ -1,0 +1,162 @@
+#!/usr/bin/python3
+"""What the servers do, how long it takes and who asks most: corral top and
+GET /v1/load on an ensemble with a loud client."""
+
+import atexit
+import base64
+import fcntl
+import json
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import termios
+from typing import Any
+
+from harness import apache_server
+from harness import named_tests
+from harness import zkwire
+from harness.corral_cli import CORRAL, Cli, Terminal, equal
+from harness.corral_server import wait_for
+from harness.corral_web import Api, Web
+from harness.ensemble import Ensemble
+
+SUPER = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='  # of "super:test"
+LOUD = '127.0.0.7'
+
+servers = Ensemble(servers=3, config='4lw.commands.whitelist=*\n'
+                   'DigestAuthenticationProvider.superDigest=%s\n' % SUPER)
+atexit.register(servers.close)
+PORT = servers.ports.take()
+servers.servers[0].config += 'admin.serverPort=%d\n' % PORT
+servers.start().wait_serving()
+cli = Cli(servers.hosts)
+administrator = Cli(servers.hosts, CORRAL_AUTH='digest:super:test')
+
+
+class From(zkwire.Conn):  # type: ignore[misc]
+    """A connection from another address of this machine."""
+
+    def __init__(self, address: Any, source: str) -> None:
+        super().__init__(address)
+        self.sock.close()
+        self.sock = socket.create_connection(address, 20, (source, 0))
+        assert self.handshake()
+
+
+def make_noise() -> None:
+    """Nine of ten requests, all to a follower."""
+    loud = From(servers.followers()[0].address, LOUD)
+    quiet = From(servers.leader().address, '127.0.0.1')
+    quiet.call(1, 'create', path='/app', data=b'')
+    quiet.call(2, 'create', path='/app/jobs', data=b'')
+    quiet.call(3, 'create', path='/app/jobs/1', data=b'x' * 100)
+    loud.call(1, 'sync', path='/')
+    for xid in range(10, 9010):
+        loud.call(xid, 'getData', path='/app/jobs/1')
+        if xid % 9 == 0:
+            quiet.call(xid, 'exists', path='/other')
+    loud.close()
+    quiet.close()
+
+
+def test_the_loud_client_is_named() -> None:
+    make_noise()
+    load = administrator.json('top')[0]
+    equal(load['whole'], True)
+    equal(sorted(server['server'] for server in load['servers']),
+          sorted(servers.hosts.split(',')))
+    first = load['loudest']['addresses'][0]
+    equal(first['address'], LOUD)
+    assert 0.8 < first['share'] < 0.95, first
+    equal(load['loudest']['subtrees'][0]['path'], '/app/jobs')
+    assert load['summary'].startswith('%s makes ' % LOUD), load['summary']
+    assert load['operations_per_second']['getData'] > 50, load
+
+
+def test_a_page_is_readable_at_80_columns() -> None:
+    lines = administrator('top', '--once').splitlines()
+    assert LOUD in ''.join(lines), lines
+    assert all(len(line) <= 80 for line in lines), lines
+
+
+def test_others_see_no_names() -> None:
+    text = cli('top')
+    assert LOUD not in text and '/app' not in text, text
+    load = cli.json('top')[0]
+    equal(load['loudest'], None)
+    assert load['requests_per_second'] > 50, load
+    for request in load['slowest']:
+        equal((request['path'], request['address'], request['session']),
+              (None, None, None))
+
+
+def test_a_screen_renews_itself_and_fits() -> None:
+    with tempfile.TemporaryDirectory() as home:
+        terminal = Terminal(administrator, 'top', home=home)
+        terminal.see('REQ/S')
+        for rows, columns in ((24, 80), (12, 40), (50, 200)):
+            fcntl.ioctl(terminal.fd, termios.TIOCSWINSZ,
+                        struct.pack('HHHH', rows, columns, 0, 0))
+            terminal.see('\x1b\\[H')
+            page = terminal.see('\x1b\\[\\?7h')
+            assert page.count('\n') < rows, (rows, page)
+            assert 'requests' in page, page
+        terminal.type('\x03')
+        equal(terminal.end(), 0)
+
+
+def test_a_server_that_is_down_is_named() -> None:
+    lost = servers.followers()[1]
+    lost.kill()
+    try:
+        load = json.loads(administrator.result('--json', 'top')[1])
+        equal(load['whole'], False)
+        assert lost.hosts in load['summary'], load['summary']
+        equal([server['server'] for server in load['servers']
+               if server['problem']], [lost.hosts])
+    finally:
+        lost.start()
+        lost.wait_serving()
+
+
+def test_the_http_api_has_the_last_hour() -> None:
+    with Web('--servers', servers.hosts) as web:
+        load = web('GET', '/v1/load').json
+        assert 'history' not in load['servers'][0], load
+        wait_for(lambda: all(
+            server['history'] for server in
+            web('GET', '/v1/load?history').json['servers']), 'a point')
+        for server in web('GET', '/v1/load?history').json['servers']:
+            point = server['history'][0]
+            assert 9000 < point['period_ms'] < 20000, point
+            equal(sorted(point), ['connections', 'period_ms', 'reads',
+                                  'requests', 'time', 'writes'])
+            equal(sorted(point['reads']), ['count', 'p50_ms', 'p99_ms'])
+
+
+def test_the_servers_own_api_asks_the_others() -> None:
+    api = Api('127.0.0.1', PORT)
+    load = api('GET', '/v1/load').json
+    equal((load['whole'], load['loudest']), (True, None))
+    login = base64.b64encode(b'super:test').decode()
+    load = api('GET', '/v1/load', Authorization='Basic ' + login).json
+    equal(load['whole'], True)
+    assert load['loudest']['addresses'], load
+
+
+def test_other_servers_say_that_they_cannot() -> None:
+    if not apache_server.available():
+        raise named_tests.Skip('no Apache ZooKeeper')
+    with apache_server.ApacheServer() as apache:
+        done = subprocess.run(
+            [CORRAL, '-s', '%s:%d' % apache.address, '--json', 'top'],
+            stdout=subprocess.PIPE, timeout=60, check=False)
+        load = json.loads(done.stdout)
+        equal(load['whole'], False)
+        assert 'Apache' in load['servers'][0]['problem'], load
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,209 @@
+#!/usr/bin/python3
+"""Barriers and double barriers of the C client, beside kazoo's, with
+connections cut in the middle."""
+
+import threading
+from typing import Iterable, List
+
+from kazoo.client import KazooClient
+
+from harness.corral_server import wait_for
+from harness.recipe_agent import Agent, Call
+from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
+                                    agent, check, children, cut_everywhere,
+                                    main, on_each, proxied, same)
+
+
+@on_each
+def test_barrier_with_kazoo(address: Address, zk: KazooClient,
+                            path: str) -> None:
+    theirs = zk.Barrier(path + '/b')
+    with agent(address) as a:
+        a.ok('barrier', path + '/b', 0)
+        a.ok('raise', path + '/b')
+        a.ok('raise', path + '/b')
+        check(not theirs.wait(0.1), 'kazoo does not see it')
+        same(a.call('barrier', path + '/b', 0)[0], TIMEOUT)
+        same(a.call('barrier', path + '/b', 200)[0], TIMEOUT)
+        waiting = a.start('barrier', path + '/b', -1)
+        check(theirs.remove(), 'kazoo could not remove it')
+        same(waiting.result()[0], OK)
+        theirs.create()
+        waiting = a.start('barrier', path + '/b', 20000)
+        zk.set(path + '/b', b'changed')
+        a.ok('lift', path + '/b')
+        same(waiting.result()[0], OK)
+        a.ok('lift', path + '/b')
+        check(theirs.wait(5), 'kazoo does not see it lifted')
+
+
+@on_each
+def test_barrier_survives_a_cut(address: Address, zk: KazooClient,
+                                path: str) -> None:
+    zk.ensure_path(path)
+    with proxied(address) as (a, proxy):
+        waiting = a.start('barrier', path, 20000)
+        a.wait_for(lambda: a.states and a.states[-1] == 'connected', 'up')
+        proxy.refuse()
+        zk.delete(path)
+        proxy.allow()
+        same(waiting.result()[0], OK)
+
+
+def enter_all(agents: Iterable[Agent], barriers: List[str]) -> List[Call]:
+    return [a.start('enter', b, 20000) for a, b in zip(agents, barriers)]
+
+
+@on_each
+def test_double_barrier(address: Address, zk: KazooClient, path: str) -> None:
+    with agent(address) as a, agent(address) as b, agent(address) as c:
+        agents = (a, b, c)
+        doubles = [x.make('double', path, 3) for x in agents]
+        for _ in range(3):
+            first = enter_all(agents[:2], doubles)
+            wait_for(lambda: len(children(zk, path)) == 2, 'two')
+            check(all(call.pending() for call in first), 'two were let in')
+            same(c.call('enter', doubles[2], 20000)[0], OK)
+            for call in first:
+                same(call.result()[0], OK)
+            first = [x.start('leave', d, 20000)
+                     for x, d in zip(agents[:2], doubles)]
+            check(all(call.pending() for call in first), 'two were let out')
+            same(c.call('leave', doubles[2], 20000)[0], OK)
+            for call in first:
+                same(call.result()[0], OK)
+            check(not children(zk, path), 'something is left')
+
+
+@on_each
+def test_double_barrier_times_out(address: Address, zk: KazooClient,
+                                  path: str) -> None:
+    with agent(address) as a, agent(address) as b:
+        da, db = a.make('double', path, 2), b.make('double', path, 2)
+        same(a.call('enter', da, 0)[0], TIMEOUT)
+        same(a.call('enter', da, 200)[0], TIMEOUT)
+        same(a.call('leave', da, 200)[0], 'CORRAL_INVALID_STATE')
+        check(not children(zk, path), 'something is left')
+        waiting = a.start('enter', da, 20000)
+        same(b.call('enter', db, 20000)[0], OK)
+        same(waiting.result()[0], OK)
+        same(a.call('leave', da, 200)[0], TIMEOUT)
+        same(b.call('leave', db, 20000)[0], OK)
+        check(not children(zk, path), 'something is left')
+
+
+@on_each
+def test_double_barrier_lets_in_all_or_none(address: Address, zk: KazooClient,
+                                            path: str) -> None:
+    """Three whose times run out about when the last comes."""
+    outcomes = set()
+    with agent(address) as a, agent(address) as b, agent(address) as c:
+        agents = (a, b, c)
+        doubles = [x.make('double', path, 3) for x in agents]
+        for run in range(60):
+            calls = [a.start('enter', doubles[0], 3 + run % 20),
+                     b.start('enter', doubles[1], 3 + run % 17),
+                     c.start('enter', doubles[2], 3 + run % 13)]
+            codes = [call.result()[0] for call in calls]
+            outcomes.update(codes)
+            check(len(set(codes)) == 1, 'some in, some out: %r' % codes)
+            if codes[0] == OK:
+                for call in [x.start('leave', d, 20000)
+                             for x, d in zip(agents, doubles)]:
+                    same(call.result()[0], OK, 'leave')
+            wait_for(lambda: not children(zk, path), 'an empty barrier')
+    print('        %s' % ' '.join(sorted(outcomes)))
+
+
+@on_each
+def test_double_barrier_with_kazoo(address: Address, zk: KazooClient,
+                                   path: str) -> None:
+    with agent(address) as a:
+        ours = a.make('double', path, 2)
+        for kazoo_first in (True, False):
+            theirs = zk.DoubleBarrier(path, 2)
+            entering = threading.Thread(target=theirs.enter, daemon=True)
+            if kazoo_first:
+                entering.start()
+                wait_for(lambda: len(children(zk, path)) == 1, 'kazoo')
+            call = a.start('enter', ours, 20000)
+            if not kazoo_first:
+                wait_for(lambda: len(children(zk, path)) == 1, 'ours')
+                entering.start()
+            same(call.result()[0], OK)
+            entering.join(20)
+            check(theirs.participating, 'kazoo is not in')
+            leaving = threading.Thread(target=theirs.leave, daemon=True)
+            if kazoo_first:
+                leaving.start()
+            call = a.start('leave', ours, 20000)
+            if not kazoo_first:
+                leaving.start()
+            same(call.result()[0], OK)
+            leaving.join(20)
+            check(not leaving.is_alive(), 'kazoo did not leave')
+            check(not children(zk, path), 'something is left')
+
+
+@on_each
+def test_double_barrier_forgets_a_dead_ready(address: Address, zk: KazooClient,
+                                             path: str) -> None:
+    zk.ensure_path(path + '/ready')
+    with agent(address) as a, agent(address) as b:
+        da, db = a.make('double', path, 2), b.make('double', path, 2)
+        same(a.call('enter', da, 300)[0], TIMEOUT)
+        waiting = a.start('enter', da, 20000)
+        same(b.call('enter', db, 20000)[0], OK)
+        same(waiting.result()[0], OK)
+
+
+@on_each
+def test_double_barrier_missed_while_away(address: Address, zk: KazooClient,
+                                          path: str) -> None:
+    """`ready` came and went while one had no connection: it was let in."""
+    with proxied(address, 20000) as (a, proxy), agent(address) as b:
+        da, db = a.make('double', path, 2), b.make('double', path, 2)
+        waiting = a.start('enter', da, 20000)
+        wait_for(lambda: children(zk, path), 'one to wait')
+        a.ok('barrier', path + '/none', 0)  # it has looked
+        proxy.refuse()
+        same(b.call('enter', db, 20000)[0], OK)
+        zk.delete(path + '/ready')  # as kazoo does first when it leaves
+        same(b.call('leave', db, 0)[0], TIMEOUT)
+        proxy.allow()
+        same(waiting.result(10)[0], OK)  # not at the end of its time only
+
+
+@on_each
+def test_double_barrier_cut_while_entering(address: Address, zk: KazooClient,
+                                           path: str) -> None:
+    with agent(address) as b:
+        db = b.make('double', path, 2)
+
+        def do(a: Agent, arm: Arm) -> None:
+            da = a.make('double', path, 2)
+            arm()
+            calls = [a.start('enter', da, 20000), b.start('enter', db, 20000)]
+            same([call.result()[0] for call in calls], [OK, OK])
+            calls = [a.start('leave', da, 20000), b.start('leave', db, 20000)]
+            same([call.result()[0] for call in calls], [OK, OK])
+            check(not children(zk, path), 'something is left')
+
+        cut_everywhere(address, do, step=37)
+
+
+@on_each
+def test_double_barrier_lost(address: Address, zk: KazooClient,
+                             path: str) -> None:
+    with proxied(address, TIMEOUT_MS) as (a, proxy):
+        double = a.make('double', path, 2)
+        waiting = a.start('enter', double, -1)
+        wait_for(lambda: children(zk, path), 'one to wait')
+        proxy.refuse()
+        same(waiting.result()[0], 'CORRAL_LOST')
+        proxy.allow()
+        wait_for(lambda: not children(zk, path), 'nothing to be left')
+
+
+if __name__ == '__main__':
+    main(globals())

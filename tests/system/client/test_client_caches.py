@@ -1,0 +1,231 @@
+#!/usr/bin/python3
+"""Caches of the C client: they follow a tree through changes and lost
+connections."""
+
+import contextlib
+import socket
+import struct
+import threading
+from typing import Dict, List, Optional
+
+import kazoo.exceptions
+from kazoo.client import KazooClient
+
+from harness.recipe_agent import Agent
+from harness.recipe_servers import (TIMEOUT_MS, Address, agent, check,
+                                    children, kazoo_client, main, on_each,
+                                    pressed, proxied, same)
+
+
+def tree(zk: KazooClient, path: str) -> Dict[str, str]:
+    """{path: data} of all there is."""
+    try:
+        found = {path: zk.get(path)[0].decode()}
+    except kazoo.exceptions.NoNodeError:
+        return {}
+    for name in children(zk, path):
+        found.update(tree(zk, path + '/' + name))
+    return found
+
+
+def picture(told: List[List[str]]) -> Dict[str, str]:
+    """What a user who believes what it is told has in mind; checks the
+    order."""
+    nodes: Dict[str, str] = {}
+    for change, path, *data in told:
+        if change == 'added':
+            check(path not in nodes, '%s is added twice' % path)
+            parent = path.rpartition('/')[0]
+            check(not nodes or parent in nodes, '%s has no parent' % path)
+            nodes[path] = ''.join(data)
+        elif change == 'changed':
+            check(path in nodes, '%s was not there' % path)
+            nodes[path] = ''.join(data)
+        elif change == 'removed':
+            check(path in nodes, '%s was not there' % path)
+            check(not any(p.startswith(path + '/') for p in nodes),
+                  '%s has children' % path)
+            del nodes[path]
+    return nodes
+
+
+@on_each
+def test_cache_follows(address: Address, zk: KazooClient, path: str) -> None:
+    zk.create(path + '/a/b', b'1', makepath=True)
+    with agent(address) as a:
+        cache = a.make('cache', path)
+        a.ok('cache-wait', cache, 10000)
+        same(a.ok('cache-count', cache), ['3'])
+        same(a.ok('cache-get', cache, path + '/a'), ['data=', 'b='])
+        zk.set(path + '/a/b', b'2')
+        zk.create(path + '/a/c', b'3')
+        zk.create(path + '/a/c/d', b'4')
+        zk.delete(path + '/a/b')
+        a.wait_for(lambda: picture(a.told(cache)) == tree(zk, path),
+                   'the tree')
+        same(a.call('cache-get', cache, path + '/a/b')[0], 'CORRAL_NO_NODE')
+        same(a.ok('cache-get', cache, path + '/a/c/d'), ['data=4'])
+        zk.delete(path, recursive=True)
+        a.wait_for(lambda: picture(a.told(cache)) == {}, 'nothing')
+        zk.create(path + '/x', b'5', makepath=True)
+        a.wait_for(lambda: len(picture(a.told(cache))) == 2, 'the new tree')
+        a.ok('drop-cache', cache)
+        told = len(a.told(cache))
+        zk.set(path + '/x', b'6')
+        a.ok('members', path)
+        same(len(a.told(cache)), told)
+
+
+@on_each
+def test_cache_of_nothing(address: Address, zk: KazooClient,
+                          path: str) -> None:
+    with agent(address) as a:
+        cache = a.make('cache', path + '/deep/er')
+        a.ok('cache-wait', cache, 10000)
+        same(a.ok('cache-count', cache), ['0'])
+        zk.create(path + '/deep/er', b'1', makepath=True)
+        a.wait_for(lambda: a.told(cache)[-1][0] == 'added', 'the root')
+
+
+@on_each
+def test_cache_reads_again_after_a_cut(address: Address, zk: KazooClient,
+                                       path: str) -> None:
+    for i in range(5):
+        for j in range(4):
+            zk.create('%s/%d/%d' % (path, i, j), b'x', makepath=True)
+    with proxied(address, 20000) as (a, proxy):
+        cache = a.make('cache', path)
+        a.ok('cache-wait', cache, 10000)
+        proxy.refuse()
+        a.wait_for(lambda: a.told(cache)[-1] == ['stale', '-'], 'stale')
+        same(a.ok('cache-get', cache, path + '/0/0'), ['data=x'])
+        zk.delete(path + '/1', recursive=True)
+        zk.delete(path + '/2/0')
+        zk.create(path + '/2/0', b'another')
+        zk.set(path + '/3', b'changed')
+        zk.create(path + '/4/9/9', b'new', makepath=True)
+        proxy.allow()
+        a.ok('cache-wait', cache, 20000)
+        same(picture(a.told(cache)), tree(zk, path))
+        same(a.ok('cache-count', cache), [str(len(tree(zk, path)))])
+        check(['removed', path + '/2/0', 'x'] in a.told(cache),
+              'one was replaced')
+
+
+@on_each
+def test_cache_under_changes(address: Address, zk: KazooClient,
+                             path: str) -> None:
+    """Changes while it reads for the first time, and while the connection is
+    cut again and again."""
+    for i in range(40):
+        zk.create_async('%s/%d' % (path, i), b'', makepath=True).get()
+    stop = threading.Event()
+
+    def change(number: int) -> None:
+        with kazoo_client(address) as other:
+            n = 0
+            while not stop.is_set():
+                n += 1
+                where = '%s/%d/n%d' % (path, (n * 7 + number) % 40, number)
+                with contextlib.suppress(kazoo.exceptions.KazooException):
+                    other.create(where, b'%d' % n)
+                    other.create(where + '/below', b'')
+                    other.set(where, b'again%d' % n)
+                with contextlib.suppress(kazoo.exceptions.KazooException):
+                    if n % 3:
+                        other.delete(where, recursive=True)
+
+    threads = [threading.Thread(target=change, args=(i,), daemon=True)
+               for i in range(2)]
+    for thread in threads:
+        thread.start()
+    try:
+        with proxied(address, 20000) as (a, proxy):
+            caches = []
+            for run in range(12):
+                caches.append(a.make('cache', path))
+                a.ok('cache-wait', caches[-1], 20000)
+                proxy.cut_after(1000 + 997 * run, 'down')
+            stop.set()
+            for thread in threads:
+                thread.join(60)
+                check(not thread.is_alive(), 'a change has no answer')
+            last = tree(zk, path)
+            for cache in caches:
+                a.ok('cache-wait', cache, 20000)
+                a.wait_for(lambda c=cache: picture(a.told(c)) == last,
+                           'the tree as it is')
+            print('        %d nodes, %d cuts' % (len(last), proxy.cuts))
+    finally:
+        stop.set()
+
+
+def test_cache_without_add_watch() -> None:
+    """A server before 3.6: it says -6 and closes."""
+    server = OldServer()
+    try:
+        with Agent('127.0.0.1:%d' % server.port, TIMEOUT_MS) as a:
+            cache = a.make('cache', '/x')
+            same(a.call('cache-wait', cache, 20000)[0], 'CORRAL_UNIMPLEMENTED')
+            same(a.call('cache-get', cache, '/x')[0], 'CORRAL_INVALID_STATE')
+    finally:
+        server.close()
+
+
+class OldServer:
+    """Knows sessions and pings, and no other request."""
+
+    def __init__(self) -> None:
+        self.listener = socket.create_server(('127.0.0.1', 0))
+        self.port = self.listener.getsockname()[1]
+        threading.Thread(target=self.run, daemon=True).start()
+
+    def run(self) -> None:
+        while True:
+            try:
+                client, _ = self.listener.accept()
+            except OSError:
+                return
+            threading.Thread(target=self.serve, args=(client,),
+                             daemon=True).start()
+
+    def serve(self, client: socket.socket) -> None:
+        stream = client.makefile('rwb')
+
+        def frame() -> Optional[bytes]:
+            head = stream.read(4)
+            return stream.read(struct.unpack('>i', head)[0]) if head else None
+
+        def send(body: bytes) -> None:
+            stream.write(struct.pack('>i', len(body)) + body)
+            stream.flush()
+
+        if frame() is not None:
+            send(struct.pack('>iiqi', 0, TIMEOUT_MS, 0x1234, 16) + b'p' * 16 +
+                 b'\0')
+        while True:
+            body = frame()
+            if body is None:
+                break
+            xid, op = struct.unpack('>ii', body[:8])
+            if op == 11:
+                send(struct.pack('>iqi', -2, 1, 0))
+            elif op == -11:
+                send(struct.pack('>iqi', xid, 1, 0))
+                break
+            else:
+                send(struct.pack('>iqi', xid, -1, -6))
+                break
+        client.close()
+
+    def close(self) -> None:
+        self.listener.shutdown(socket.SHUT_RDWR)  # ends accept()
+        self.listener.close()
+
+
+test_of_what_is_being_written = pressed('busy-cache')
+test_with_few_requests_at_once = pressed('narrow-cache')
+
+
+if __name__ == '__main__':
+    main(globals())

@@ -1,0 +1,370 @@
+#!/usr/bin/python3
+"""The programs of examples/, as their readers would try them: each against
+corrald and, where it is installed, against Apache ZooKeeper. There they are as
+each release compiled them, with today's library.
+
+Run with CORRALD=path CLIENT_BIN=BUILD/tests
+/usr/bin/python3 tests/system/client/test_examples.py [name...]"""
+
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import sys
+import threading
+import time
+
+from kazoo.client import KazooClient
+
+from harness import apache_server
+from harness import named_tests
+from harness.corral_server import CorralServer, wait_for
+
+EXAMPLES = os.path.join(os.environ['CLIENT_BIN'], '..', 'examples')
+RELEASED = os.path.join(os.environ['CLIENT_BIN'], 'released')
+# Each release, and the scenarios whose programs it did not have yet.
+RELEASES = {'0.1.0': {'shares_go_to_the_members'}, '0.2.0': set(),
+            '0.3.0': set()}
+# Sessions end soon after their owner was killed.
+SHORT = 'tickTime=500\nmaxSessionTimeout=4000\n'
+
+
+class Program:
+    """One example: its lines, each with the time at which it came."""
+
+    folder = EXAMPLES
+
+    def __init__(self, name, *arguments):
+        self.process = subprocess.Popen(
+            [os.path.join(self.folder, name)] + [str(a) for a in arguments],
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE)
+        self.lines, self.errors = [], []
+        self.readers = [
+            threading.Thread(target=self._read, args=pair, daemon=True)
+            for pair in ((self.process.stdout, self.lines),
+                         (self.process.stderr, self.errors))]
+        for reader in self.readers:
+            reader.start()
+
+    @staticmethod
+    def _read(stream, lines):
+        for line in stream:
+            lines.append((time.monotonic(), line.decode().rstrip('\n')))
+
+    def texts(self):
+        return [text for _, text in list(self.lines)]
+
+    def when(self, pattern, deadline_s=30.0):
+        """Waits for a line; when it came."""
+        def found():
+            for at, text in list(self.lines):
+                if re.search(pattern, text):
+                    return at
+            assert self.process.poll() is None or \
+                self.readers[0].is_alive(), 'ended: %s' % self
+            return None
+
+        return wait_for(found, '%r of %s' % (pattern, self), deadline_s)
+
+    def end(self, number=None, deadline_s=30.0):
+        """Its exit status, after the signal."""
+        if number is not None:
+            self.process.send_signal(number)
+        status = self.process.wait(deadline_s)
+        for reader in self.readers:
+            reader.join(deadline_s)
+        return status
+
+    def __str__(self):
+        return '%s: %s %s' % (self.process.args, self.texts(), self.errors)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        if self.process.poll() is None:
+            self.process.kill()
+        self.end()
+        self.process.stdout.close()
+        self.process.stderr.close()
+
+
+@contextlib.contextmanager
+def kazoo(hosts):
+    client = KazooClient(hosts, timeout=10)
+    client.start(timeout=30)
+    try:
+        yield client
+    finally:
+        client.stop()
+        client.close()
+
+
+def one_after_the_other(hosts, _):
+    """lock: two processes, tokens that grow, and the death of a holder."""
+    tokens = []
+    with Program('lock', hosts, '/locks/a') as a, \
+            Program('lock', hosts, '/locks/a') as b:
+        assert a.end() == 0 and b.end() == 0, '%s %s' % (a, b)
+        first, second = sorted((a, b), key=lambda p: p.when('^held'))
+        assert first.when('^step 4') <= second.when('^held'), (
+            first.lines, second.lines)
+        for p in first, second:
+            steps = [re.fullmatch(r'step (\d) with token 0x([0-9a-f]+)', t)
+                     for t in p.texts()[1:5]]
+            assert [int(s.group(1)) for s in steps] == [1, 2, 3, 4], str(p)
+            assert p.texts()[5:] == ['released'] and not p.errors, str(p)
+            tokens.append({int(s.group(2), 16) for s in steps})
+    assert len(tokens[0]) == len(tokens[1]) == 1, tokens
+    assert min(tokens[0]) < min(tokens[1]), tokens
+    with Program('lock', hosts, '/locks/a', 1000) as a:
+        a.when('^held')
+        with Program('lock', hosts, '/locks/a', 1) as b:
+            assert a.end(signal.SIGKILL) == -signal.SIGKILL
+            killed = time.monotonic()
+            assert b.when('^held') > killed, str(b)
+            assert b.end() == 0, str(b)
+
+
+def loss_is_noticed(hosts, server):
+    """lock: the servers are silent; the work stops before anybody else may
+    begin with it."""
+    with Program('lock', hosts, '/locks/b', 1000) as a:
+        a.when('^step 2')
+        os.kill(server.pid, signal.SIGSTOP)
+        stopped = time.monotonic()
+        try:
+            lost = a.when('^lost before step')
+            status = a.end()  # nothing hangs because nobody answers
+        finally:
+            os.kill(server.pid, signal.SIGCONT)
+        # Two thirds of 4 s from the last ping, and a step of work.
+        assert lost - stopped < 4.0, lost - stopped
+        assert status == 1, str(a)
+        assert any(text.startswith('the lock: lost')
+                   for _, text in a.errors), str(a)
+
+
+def members_come_and_go(hosts, _):
+    with Program('membership', hosts, '/workers', 'alpha', 'on 1') as a:
+        a.when('^we are in$')
+        a.when('^joined: alpha: on 1$')
+        a.when('^that is everybody$')
+        with Program('membership', hosts, '/workers', 'beta', 'on 2') as b:
+            b.when('^that is everybody$')
+            assert sorted(t for t in b.texts() if t.startswith('joined')) == \
+                ['joined: alpha: on 1', 'joined: beta: on 2'], str(b)
+            a.when('^joined: beta: on 2$')
+            assert b.end(signal.SIGTERM) == 0, str(b)
+            a.when('^left: beta')
+        with Program('membership', hosts, '/workers', 'gamma', '3') as c:
+            a.when('^joined: gamma')
+            c.end(signal.SIGKILL)
+            a.when('^left: gamma')
+        assert a.end(signal.SIGINT) == 0, str(a)
+
+
+def items_are_worked_on_once(hosts, _):
+    with Program('queue', hosts, '/jobs', 'put', 'one', 'two', 'three') as p:
+        assert p.end() == 0 and p.texts() == ['3 put'], str(p)
+    with Program('queue', hosts, '/jobs', 'work') as w:
+        assert w.end() == 0, str(w)
+        assert w.texts() == ['working on one', 'finished', 'working on two',
+                             'finished', 'working on three', 'finished'], w
+    numbers = [str(n) for n in range(20)]
+    with Program('queue', hosts, '/jobs', 'put', *numbers) as p, \
+            Program('queue', hosts, '/jobs', 'work') as a, \
+            Program('queue', hosts, '/jobs', 'work') as b:
+        assert [q.end() for q in (p, a, b)] == [0, 0, 0], (str(a), str(b))
+        worked = [t.split()[-1] for q in (a, b) for t in q.texts()
+                  if t.startswith('working')]
+        assert sorted(worked, key=int) == numbers, (str(a), str(b))
+
+
+def all_in_all_out(hosts, _):
+    with Program('barrier', hosts, '/steps/1', 3) as a, \
+            Program('barrier', hosts, '/steps/1', 3) as b:
+        for p in a, b:
+            p.when('^waiting for 3')
+        with kazoo(hosts) as kz:  # both stand there
+            wait_for(lambda: kz.exists('/steps/1') and
+                     len(kz.get_children('/steps/1')) == 2, 'two to wait')
+        assert 'all are in' not in a.texts() + b.texts()
+        started = time.monotonic()
+        with Program('barrier', hosts, '/steps/1', 3) as c:
+            for p in a, b, c:
+                assert p.end() == 0, str(p)
+                assert p.texts()[1:] == ['all are in', 'all are out'], str(p)
+                assert p.when('all are in') > started
+
+
+def another_leads(hosts, server):
+    with Program('election', hosts, '/leader', 'alpha') as a:
+        a.when('^leading$')
+        with Program('election', hosts, '/leader', 'beta') as b:
+            with kazoo(hosts) as kz:
+                wait_for(lambda: len(kz.get_children('/leader')) == 2,
+                         'two in line')
+            assert b.texts() == [], str(b)
+            assert a.end(signal.SIGTERM) == 0, str(a)
+            b.when('^leading$')
+            # Cut off it leads no more; found again it leads anew, unless its
+            # session is over.
+            os.kill(server.pid, signal.SIGSTOP)
+            try:
+                b.when('^not leading any more$')
+            finally:
+                os.kill(server.pid, signal.SIGCONT)
+            wait_for(lambda: b.texts().count('leading') == 2 or
+                     b.process.poll() is not None, 'beta to go on')
+            if b.process.poll() is None:
+                assert b.end(signal.SIGTERM) == 0, str(b)
+            else:
+                assert b.end() == 1 and b.errors, str(b)
+
+
+def every_change_is_shown(hosts, _):
+    with Program('config', hosts, '/config/web') as c, kazoo(hosts) as kz:
+        c.when('^nothing there yet$')
+        kz.create('/config/web', b'port=1', makepath=True)
+        c.when('^version 0: port=1$')
+        kz.set('/config/web', b'port=2')
+        c.when('^version 1: port=2$')
+        kz.delete('/config/web')
+        wait_for(lambda: c.texts().count('nothing there yet') == 2, str(c))
+        kz.create('/config/web', b'port=3')
+        c.when('^version 0: port=3$')
+        assert c.end(signal.SIGINT) == 0 and not c.errors, str(c)
+
+
+def a_switch_is_in_memory(hosts, server):
+    with kazoo(hosts) as kz:
+        kz.create('/switches/new', b'off', makepath=True)
+        with Program('cache', hosts, '/switches', 'new') as c:
+            c.when('^all of it is in memory$')
+            c.when('^from now on with /switches/new off$')
+            kz.set('/switches/new', b'on')
+            c.when('^from now on with /switches/new on$')
+            os.kill(server.pid, signal.SIGSTOP)
+            try:
+                c.when('^no connection: what is in memory may be old$')
+            finally:
+                os.kill(server.pid, signal.SIGCONT)
+            wait_for(lambda: c.texts().count('all of it is in memory') == 2,
+                     'the server again')
+            assert c.end(signal.SIGTERM) == 0, str(c)
+
+
+def one_loop_for_all(hosts, _):
+    for total in b'4', b'8':
+        with Program('loop', hosts, '/counter') as p:
+            assert p.end() == 0, str(p)
+            assert p.texts() == ['added'] * 4, str(p)
+        with kazoo(hosts) as kz:
+            assert kz.get('/counter')[0] == total
+
+
+def shares_go_to_the_members(hosts, _):
+    with Program('partition', hosts, '/jobs') as a:
+        a.when('^share 7: ours$')
+        with Program('partition', hosts, '/jobs') as b:
+            wait_for(lambda: sum(text.endswith('ours')
+                                 for text in b.texts()) == 4, str(b))
+            assert sum(text.endswith('asked for')
+                       for text in a.texts()) == 4, str(a)
+            b.when('^working on 7 with token')
+            b.end(signal.SIGKILL)
+        wait_for(lambda: sum(text.endswith('ours')
+                             for text in a.texts()) == 12, str(a))
+        assert a.end(signal.SIGTERM) == 0 and not a.errors, str(a)
+
+
+def no_server(_, __):
+    """Each says so, and ends."""
+    hosts = '127.0.0.1:%d' % apache_server.free_port()
+    programs = [Program('lock', hosts), Program('queue', hosts, '/q', 'work'),
+                Program('barrier', hosts, '/b', 2),
+                Program('election', hosts, '/e', 'a'),
+                Program('cache', hosts, '/c', 'x'),
+                Program('config', hosts), Program('partition', hosts, '/p'),
+                Program('membership', hosts, '/m', 'a', '1')]
+    with contextlib.ExitStack() as stack:
+        for program in programs:
+            stack.enter_context(program)
+        for program in programs:
+            assert program.end() == 1, str(program)
+            assert program.errors and not program.lines, str(program)
+
+
+def on_corral(scenario):
+    def test():
+        with CorralServer(SHORT) as server:
+            scenario(server.hosts, server)
+    return test
+
+
+def on_apache(scenario):
+    def test():
+        if not apache_server.available():
+            raise named_tests.Skip('Apache ZooKeeper is not installed')
+        with apache_server.ApacheServer(
+                tick_ms=500, config=['maxSessionTimeout=4000']) as server:
+            hosts = '127.0.0.1:%d' % server.port
+            having = [release for release, missing in RELEASES.items()
+                      if scenario.__name__ not in missing]
+            # They are in turn, a day each.
+            if not os.environ.get('LONG'):
+                having = [having[int(time.time()) // 86400 % len(having)]]
+            for release in having:
+                with kazoo(hosts) as client:
+                    client.create('/' + release)
+                Program.folder = os.path.join(RELEASED, release)
+                try:
+                    scenario('%s/%s' % (hosts, release), server)
+                finally:
+                    Program.folder = EXAMPLES
+    return test
+
+
+def test_structs_that_a_released_program_fills() -> None:
+    for release in RELEASES:
+        with CorralServer() as server:
+            done = subprocess.run(
+                [os.path.join(RELEASED, release, 'structs'), server.hosts],
+                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=90)
+        assert done.returncode == 0, done.stdout.decode()
+
+
+def test_released_programs_that_need_corral() -> None:
+    """Release 0.3.0 added these, and Apache's server has no history."""
+    Program.folder = os.path.join(RELEASED, '0.3.0')
+    try:
+        with CorralServer(SHORT) as server, kazoo(server.hosts) as client:
+            a_switch_is_in_memory(server.hosts, server)
+            with Program('mirror', server.hosts, '/switches') as mirror:
+                mirror.when('^known')
+                client.set('/switches/new', b'again')
+                mirror.when('^changed /switches/new again$')
+            with Program('follow', server.hosts, '/switches/new',
+                         os.path.join(server.directory, 'cursor')) as follow:
+                follow.when('^node /switches/new again$')
+                assert follow.end() == 0, str(follow)
+    finally:
+        Program.folder = EXAMPLES
+
+
+for _scenario in (one_after_the_other, loss_is_noticed, members_come_and_go,
+                  items_are_worked_on_once, all_in_all_out, another_leads,
+                  every_change_is_shown, one_loop_for_all,
+                  shares_go_to_the_members):
+    globals()['test_' + _scenario.__name__] = on_corral(_scenario)
+    globals()['test_' + _scenario.__name__ + '_on_apache'] = \
+        on_apache(_scenario)
+globals()['test_a_switch_is_in_memory'] = on_corral(a_switch_is_in_memory)
+globals()['test_no_server'] = lambda: no_server(None, None)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

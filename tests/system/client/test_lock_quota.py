@@ -1,0 +1,44 @@
+#!/usr/bin/python3
+"""Checks that the default description of a lock's owner never makes the lock
+fail under a byte quota."""
+
+import atexit
+import sys
+
+from harness import named_tests
+from harness.corral_cli import CORRAL, Cli, corral, equal
+from harness.corral_web import Web
+
+server = corral()
+atexit.register(server.close)
+cli = Cli(server.hosts)
+cli('create', '/full', '')
+cli('quota', 'set', '/full', '-B', '5')
+
+
+def test_commands_omit_the_description() -> None:
+    for index, words in enumerate((
+            ('lock',), ('lock', '-r'), ('lock', '--layout', 'curator'),
+            ('elect',), ('semaphore', '-n', '2'))):
+        path = '/full/%d' % index
+        assert 'holds' in cli(*words, path, '--', CORRAL, 'line', path)
+
+
+def test_explicit_data_is_not_omitted() -> None:
+    cli('lock', '--data', 'too long', '/full/lock', '--', 'true', status=9)
+
+
+def test_the_description_is_kept_when_it_fits() -> None:
+    assert ' pid ' in cli('lock', '/free', '--', CORRAL, 'line', '/free')
+
+
+def test_the_http_api_omits_the_description() -> None:
+    with Web('--servers', server.hosts) as web:
+        token = web('POST', '/v1/session').json['session']
+        for rest, status in (('a', 200), ('b?data=too+long', 507)):
+            equal(web('POST', '/v1/lock/full/' + rest,
+                      Corral_Session=token).status, status)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,675 @@
+#!/usr/bin/python3
+"""Runs every recipe, in libcorral and on the command line, into an ACL, a
+subtree ACL, a hard quota, a full disk and the end of its session. Each must
+report the real cause, and none may hang."""
+
+import concurrent.futures
+import contextlib
+import ctypes
+import os
+import queue
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional
+
+import harness
+
+sys.path.insert(0, os.path.join(harness.SOURCE, 'tests', 'chaos'))
+from harness import libcorral  # noqa: E402
+from harness import named_tests  # noqa: E402
+from harness.corral_cli import CONFIG, SOURCE, Cli, equal  # noqa: E402
+from harness.corral_server import (  # noqa: E402
+    CorralServer, RawClient, wait_for)
+from harness.fenced import SUPER, SUPER_CONFIG  # noqa: E402
+from harness.libcorral import (  # noqa: E402
+    EXPIRED, LOST, NO_AUTH, OK, QUOTA, Client, call, check, create, reason)
+from shim_disk import ShimDisk  # noqa: E402
+
+from kazoo.client import KazooClient  # noqa: E402
+
+DEADLINE_S = 30
+CLOSED = 'digest:other:secret:cdrwa'
+SEMAPHORE, LEADER = 3, 4
+CREATE, DELETE, EPHEMERAL = 0, 1, 1
+
+
+class World:
+    """One server with a disk that can be filled, and its superuser."""
+
+    def __init__(self, stack: contextlib.ExitStack, config: str) -> None:
+        directory = stack.enter_context(tempfile.TemporaryDirectory())
+        self.disk = ShimDisk(os.environ['SHIM'], directory + '/data', False)
+        self.server = stack.enter_context(CorralServer(
+            CONFIG + SUPER_CONFIG + config +
+            'maxSessionTimeout=30000\nforceSync=no\n',
+            directory=directory, env=self.disk.env))
+        self.stack = stack
+        self.hosts = self.server.hosts
+        self.root = Cli(self.hosts, CORRAL_AUTH='digest:' + SUPER)
+        self.admin = self.client(SUPER)
+        self.root('create', '/t')
+
+    def client(self, credentials: str = '') -> Client:
+        return self.stack.enter_context(Client(self.hosts, credentials))
+
+    def count(self, path: str) -> int:
+        """Returns the number of children of path."""
+        code, out, _ = self.root.result('ls', path)
+        return len(out.split()) if code == 0 else 0
+
+    def wait_for_watches(self, count: int) -> None:
+        """Waits until that many connections have a watch."""
+        def watching() -> bool:
+            return sum(line.get('watches', 0) > 0 for line in
+                       self.root.json('sessions', '-n', '0')) >= count
+        wait_for(watching, '%d watching clients' % count)
+
+    def fill_disk(self) -> None:
+        self.disk.free_bytes(4 << 20)
+        wait_for(lambda: 'zk_disk_low\t1' in self.server.word('mntr'),
+                 'a full disk')
+
+    def fill_quota(self) -> None:
+        self.root('quota', 'set', '/t', '-N', '1', '-B', '1')
+
+
+@contextlib.contextmanager
+def new_world(config: str = '') -> Iterator[World]:
+    with contextlib.ExitStack() as stack:
+        yield World(stack, config)
+
+
+def start(function: Callable[..., None], *args: Any) -> Any:
+    """Returns a future for the code. A hanging thread does not keep the
+    process from exiting."""
+    future: Any = concurrent.futures.Future()
+
+    def run() -> None:
+        try:
+            function(*args)
+            future.set_result(OK)
+        except libcorral.Failed as error:
+            future.set_result(error.code)
+        except Exception as error:
+            future.set_exception(error)
+    threading.Thread(target=run, daemon=True).start()
+    return future
+
+
+# Each function uses a recipe, and raises Failed if that reports an error.
+
+def acquire(kind: int, leases: int = 0) -> Callable[[Client, str], None]:
+    def use(client: Client, path: str) -> None:
+        check('claim_acquire_wait', client.claim(path, kind, leases, 1), -1)
+    return use
+
+
+def put(client: Client, path: str) -> None:
+    check('queue_put_wait', client.queue(path), 'item', 4, 100)
+
+
+def take(client: Client, path: str) -> None:
+    check('item_finish_wait',
+          create('queue_take_wait', client.queue(path), -1))
+
+
+def enter(client: Client, path: str) -> None:
+    check('double_barrier_enter_wait', client.recipe(
+        'double_barrier_create', 'double_barrier_destroy', path, 2), -1)
+
+
+def join(client: Client, path: str) -> None:
+    check('member_wait', client.recipe(
+        'member_join', 'member_leave', path, 'name', '', 0, None, None), -1)
+
+
+def first_outcome(outcomes: 'queue.Queue[int]') -> None:
+    code = outcomes.get()
+    if code != OK:
+        raise libcorral.Failed(code)
+
+
+def watch_group(client: Client, path: str) -> None:
+    """Waits for the first member."""
+    outcomes: 'queue.Queue[int]' = queue.Queue()
+    client.recipe(
+        'group_subscribe', 'group_destroy', path,
+        libcorral.ChangeFn(
+            lambda _, kind: outcomes.put(OK) if kind == 0 else None),
+        libcorral.CodeFn(lambda _, code: outcomes.put(code)), None)
+    first_outcome(outcomes)
+
+
+def partition(client: Client, path: str) -> None:
+    """Waits for the only share."""
+    outcomes: 'queue.Queue[int]' = queue.Queue()
+    client.recipe('partition_join', 'partition_leave', path, ctypes.byref(
+        libcorral.PartitionOptions(
+            count=1,
+            changed=libcorral.ChangeFn(lambda _, kind: outcomes.put(OK)),
+            ended=libcorral.CodeFn(lambda _, code: outcomes.put(code)))))
+    first_outcome(outcomes)
+
+
+def cache(client: Client, path: str) -> None:
+    check('cache_wait',
+          client.recipe('cache_create', 'cache_destroy', path, None, None), -1)
+
+
+def direct(name: str, *args: Any) -> Callable[[Client, str], None]:
+    return lambda client, path: check(name, client.handle, path, *args)
+
+
+def nothing(client: Client, path: str) -> None:
+    pass
+
+
+class Recipe(NamedTuple):
+    functions: str  # the functions of recipes.h that the row stands for
+    use: Callable[[Client, str], None]
+    command: str  # the same on the command line, or ''
+    writes: bool  # it creates a znode below a new path
+    # Makes `use` wait. None: it never waits.
+    block: Optional[Callable[[Client, str], None]] = None
+    # Ends the wait, together with the end of the blocking session.
+    unblock: Callable[[Client, str], None] = nothing
+
+
+RECIPES = {
+    'lock': Recipe('claim|lock|unlock', acquire(0), 'lock PATH -- true', True,
+                   acquire(0)),
+    'leader': Recipe('claim', acquire(LEADER), 'elect PATH -- true', True,
+                     acquire(LEADER)),
+    'semaphore': Recipe('claim', acquire(SEMAPHORE, 1),
+                        'semaphore -n 1 --layout curator PATH -- true', True,
+                        acquire(SEMAPHORE, 1)),
+    'line': Recipe('claim', direct('claim_line_wait', None), 'line PATH',
+                   False),
+    'put': Recipe('queue', put, 'queue put PATH item', True),
+    'take': Recipe('queue|item', take, 'queue take PATH', True, nothing, put),
+    'raise': Recipe('barrier', lambda client, path: check(
+        'barrier_raise_wait', client.handle, path + '/b'),
+        'barrier raise PATH/b', True),
+    'barrier': Recipe('barrier', direct('barrier_wait', -1),
+                      'barrier wait PATH', False, direct('barrier_raise_wait'),
+                      direct('barrier_lift_wait')),
+    'enter': Recipe('double', enter, 'barrier enter PATH 2', True, nothing,
+                    enter),
+    'join': Recipe('member', join, 'member join PATH name -- true', True,
+                   join),
+    'members': Recipe('members', direct('members_wait', None),
+                      'member list PATH', False),
+    'group': Recipe('group', watch_group, 'member watch PATH', False,
+                    direct('make_path_wait'), join),
+    'partition': Recipe('partition', partition, 'partition PATH 1', True,
+                        partition),
+    'counter': Recipe('counter', direct('counter_add_wait', 0, 1, None),
+                      'counter PATH 1', True),
+    'cache': Recipe('cache', cache, '', False)}
+WAITING = {name: row for name, row in RECIPES.items() if row.block}
+STATUS = {NO_AUTH: (6, 'not authorised'), QUOTA: (9, 'quota|disk'),
+          EXPIRED: (7, 'session')}
+
+
+def test_every_recipe_has_a_row() -> None:
+    with open(os.path.join(SOURCE, 'client-lib/corral/recipes.h')) as header:
+        declared = set(re.findall(
+            r'CORRAL_(?:API|SIZED)[^;(]*\bcorral_([a-z]+)\w*\(',
+            header.read()))
+    equal(declared, {word for row in RECIPES.values()
+                     for word in row.functions.split('|')})
+
+
+class Runs:
+    """Runs recipes at the same time, each by the library below /t/lib and by
+    its command below /t/cli."""
+
+    def __init__(self, world: World, rows: Dict[str, Recipe],
+                 block: bool = False) -> None:
+        self.world = world
+        self.blockers = {}
+        self.clients: List[Client] = []
+        self.futures, self.commands = {}, {}
+        for name, row in rows.items():
+            for path in '/t/lib-' + name, '/t/cli-' + name:
+                if block and row.block:
+                    self.blockers[path] = row, world.client(SUPER)
+                    row.block(self.blockers[path][1], path)
+        for name, row in rows.items():
+            self.clients.append(world.client())
+            self.futures[name] = start(row.use, self.clients[-1],
+                                       '/t/lib-' + name)
+            if row.command:
+                self.commands[name] = Cli(world.hosts).start(
+                    *row.command.replace('PATH', '/t/cli-' + name).split(),
+                    stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                    stderr=subprocess.PIPE, text=True)
+
+    def unblock(self) -> None:
+        for path, (row, blocker) in self.blockers.items():
+            self.world.root('session', 'end', blocker.session)
+            start(row.unblock, self.world.client(SUPER), path)
+
+    def expect(self, code: int, text: str = '') -> None:
+        status, pattern = STATUS[code]
+        for name, future in self.futures.items():
+            equal((name, future.result(DEADLINE_S)), (name, code))
+        for name, command in self.commands.items():
+            said = command.communicate(timeout=DEADLINE_S)[1]
+            assert command.returncode == status and \
+                re.search(text or pattern, said), \
+                (name, command.returncode, said)
+
+
+def waiting_runs(world: World) -> Runs:
+    runs = Runs(world, WAITING, block=True)
+    holders = sum(row.unblock is nothing for row in WAITING.values())
+    world.wait_for_watches(2 * (len(WAITING) + holders))
+    return runs
+
+
+def test_acl() -> None:
+    with new_world() as world:
+        for name in RECIPES:
+            for path in '/t/lib-' + name, '/t/cli-' + name:
+                world.root('create', path, '', CLOSED)
+        Runs(world, RECIPES).expect(NO_AUTH)
+
+
+def test_subtree_acl() -> None:
+    with new_world() as world:
+        world.root('fence', 'set', '/t', CLOSED)
+        Runs(world, RECIPES).expect(NO_AUTH)
+
+
+def writers() -> Dict[str, Recipe]:
+    return {name: row for name, row in RECIPES.items() if row.writes}
+
+
+def test_hard_quota() -> None:
+    with new_world() as world:
+        world.fill_quota()
+        Runs(world, writers()).expect(QUOTA, 'quota exceeded')
+        equal(call('barrier_raise_wait', world.admin.handle, '/t/b'), QUOTA)
+        assert 'quota' in reason(), reason()
+
+
+def test_full_disk() -> None:
+    with new_world() as world:
+        check('barrier_raise_wait', world.admin.handle, '/t/up')
+        world.fill_disk()
+        Runs(world, writers()).expect(QUOTA, 'disk of .* is full')
+        check('barrier_raise_wait', world.admin.handle, '/t/up')
+
+
+def test_expiry_while_waiting() -> None:
+    with new_world() as world:
+        runs = waiting_runs(world)
+        spared = {world.admin.session} | {
+            blocker.session for _, blocker in runs.blockers.values()}
+        for line in world.root.json('sessions', '-n', '0'):
+            if hex(int(line['session'], 16)) not in spared:
+                world.root.result('session', 'end', line['session'])
+        runs.expect(EXPIRED)
+        for name, row in RECIPES.items():
+            equal((name, start(row.use, runs.clients[0], '/t/late')
+                   .result(DEADLINE_S)), (name, EXPIRED))
+
+
+def test_subtree_acl_that_stays_while_waiting() -> None:
+    """The waiters give up. They remove their znodes when they are allowed to,
+    although their sessions continue."""
+    with new_world() as world:
+        runs = waiting_runs(world)
+        world.root('fence', 'set', '/t', CLOSED)
+        runs.expect(NO_AUTH)
+        world.root('fence', 'remove', '/t')
+        for path, count in (('lock', 1), ('semaphore/locks', 0), ('enter', 0),
+                            ('partition/members', 1), ('take/waiting', 0)):
+            wait_for(lambda: world.count('/t/lib-' + path) == count, path)
+
+
+def test_subtree_acl_that_comes_and_goes() -> None:
+    """What the waiters wait for happens while they may not see it."""
+    with new_world() as world:
+        runs = waiting_runs(world)
+        world.root('fence', 'set', '/t', CLOSED)
+        runs.unblock()
+        wait_for(lambda: world.count('/t/cli-take/entries') == 1, 'the item')
+        world.root('fence', 'remove', '/t')
+        for name, future in runs.futures.items():
+            assert future.result(DEADLINE_S) in (OK, NO_AUTH), name
+        for name in 'lock', 'leader', 'semaphore', 'take', 'barrier', 'join':
+            assert runs.commands[name].wait(DEADLINE_S) in (0, 6), name
+
+
+def start_kazoo(world: World) -> Any:
+    kazoo = KazooClient(world.hosts, timeout=30)
+    kazoo.start()
+    world.stack.callback(kazoo.stop)
+    return kazoo
+
+
+def test_other_clients_get_withheld_events() -> None:
+    """kazoo does not check its watches, so only the server can help it."""
+    with new_world() as world:
+        kazoo = start_kazoo(world)
+        events: List[Any] = []
+        for name in 'data', 'gone', 'parent', 'inner':
+            world.root('create', '/t/' + name)
+        for name in 'data', 'gone', 'new', 'inner':
+            kazoo.exists('/t/' + name, events.append)
+        kazoo.get_children('/t/parent', events.append)
+        kazoo.exists('/outside', events.append)
+        world.root('fence', 'set', '/t', CLOSED)
+        world.root('fence', 'set', '/t/inner', CLOSED)
+        world.root('multi', stdin=b'set /t/data x\ndelete /t/gone\n'
+                   b'create /t/new\ncreate /t/parent/child\nset /t/inner x\n')
+        world.root('fence', 'set', '/t', 'digest:third:secret:r')
+        world.root('create', '/outside')
+        wait_for(lambda: events, 'the event outside')
+        equal([event.path for event in events], ['/outside'])
+        world.root('fence', 'remove', '/t')
+        wait_for(lambda: len(events) >= 5, 'the withheld events')
+        kazoo.sync('/')
+        equal([(event.type, event.path) for event in events[1:]],
+              [('CHANGED', '/t/data'), ('DELETED', '/t/gone'),
+               ('CREATED', '/t/new'), ('CHILD', '/t/parent')])
+        kazoo.add_auth('digest', 'other:secret')
+        wait_for(lambda: events[-1].path == '/t/inner', 'the last event')
+
+
+def test_withheld_event_precedes_the_next_read() -> None:
+    """A late event would trigger the new watch, and open a raised barrier."""
+    with new_world() as world:
+        for number in range(3):
+            client, path = world.client(), '/t/b%d' % number
+            check('barrier_raise_wait', world.admin.handle, path)
+            start(direct('barrier_wait', -1), client, path)
+            world.wait_for_watches(1)
+            world.root('fence', 'set', '/t', CLOSED)
+            check('barrier_lift_wait', world.admin.handle, path)
+            check('barrier_raise_wait', world.admin.handle, path)
+            check('add_auth_wait', client.handle, 'digest', 'other:secret', 12)
+            equal(call('barrier_wait', client.handle, path, 200),
+                  libcorral.TIMEOUT)
+            world.root('session', 'end', client.session)
+            world.root('fence', 'remove', '/t')
+
+
+def test_watches_that_are_set_again_behind_a_subtree_acl() -> None:
+    with new_world() as world, RawClient(world.server.address) as client:
+        world.root('fence', 'set', '/t', CLOSED)
+        client.connect(30000)
+        client.watch_new([b'/t/during', b'/t/after'])
+        world.root('create', '/t/during')
+        world.root('fence', 'remove', '/t')
+        assert client.reply()[3].endswith(b'/t/during')
+        world.root('create', '/t/after')
+        assert client.reply()[3].endswith(b'/t/after')
+
+
+def test_too_many_withheld_watches_close_the_connection() -> None:
+    with new_world() as world, RawClient(world.server.address) as client:
+        world.root('fence', 'set', '/t', CLOSED)
+        client.connect(30000)
+        client.watch_new([b'/t/%d' % i for i in range(5000)])
+        world.root('fence', 'remove', '/t')
+        assert client.closed()
+
+
+def test_cache_catches_up_after_a_subtree_acl() -> None:
+    with new_world() as world:
+        handle = world.client().recipe('cache_create', 'cache_destroy', '/t',
+                                       None, None)
+        check('cache_wait', handle, -1)
+        world.root('fence', 'set', '/t', CLOSED)
+        world.root('create', '/t/during')
+        world.root('fence', 'remove', '/t')
+        wait_for(lambda: call('cache_count', handle) == 2, 'the new znode')
+
+
+def test_release_that_is_refused_is_repeated() -> None:
+    with new_world() as world:
+        client = world.client()
+        lock, jobs = client.claim('/t/lock'), client.queue('/t/jobs')
+        check('claim_acquire_wait', lock, -1)
+        put(client, '/t/jobs')
+        item = create('queue_take_wait', jobs, -1)
+        world.root('fence', 'set', '/t', 'world:anyone:r')
+        equal(call('claim_release_wait', lock), NO_AUTH)
+        equal(call('item_finish_wait', item), NO_AUTH)
+        world.root('fence', 'remove', '/t')
+        world.root('lock', '--wait', '30', '/t/lock', '--', 'true')
+        equal(world.root('queue', 'take', '--wait', '30', '/t/jobs'), 'item')
+
+
+def test_member_joins_again_after_a_refused_leave() -> None:
+    """The repeated deletion must not remove the znode of the new member."""
+    with new_world() as world:
+        client = world.client()
+        member = create('member_join', client.handle, '/t/g', 'name', '', 0,
+                        None, None)
+        check('member_wait', member, -1)
+        lock = create('lock', client.handle, '/t/lock')
+        before = world.root.json('stat', '/t/g/name')[0]['stat']['czxid']
+        world.root('fence', 'set', '/t', 'world:anyone:crw')
+        call('member_leave', member)
+        equal(call('unlock', lock), NO_AUTH)
+        join(client, '/t/g')
+        world.root('fence', 'remove', '/t')
+        # The lock was refused later, so its deletion is repeated later.
+        wait_for(lambda: world.count('/t/lock') == 0, 'the repeated deletion')
+        equal(world.root.json('stat', '/t/g/name')[0]['stat']['czxid'], before)
+
+
+def test_acl_of_a_znode_hides_its_deletion() -> None:
+    """Apache's servers drop this event, too."""
+    with new_world() as world:
+        world.root('barrier', 'raise', '/t/b')
+        waiter = start(direct('barrier_wait', -1), world.client(), '/t/b')
+        world.wait_for_watches(1)
+        world.root('setacl', '/t/b', CLOSED)
+        world.root('barrier', 'lift', '/t/b')
+        assert waiter.result(DEADLINE_S) in (OK, NO_AUTH)
+
+
+def test_group_watch_without_error_callback() -> None:
+    """Its callback never gets a kind of change that older programs lack."""
+    with new_world() as world:
+        client = world.client()
+        changes: List[int] = []
+        callback = libcorral.ChangeFn(lambda _, kind: changes.append(kind))
+        world.root('create', '/t/closed', '', CLOSED)
+        equal(call('group_watch', client.handle, '/t/closed', callback, None,
+                   ctypes.byref(libcorral.Handle())), NO_AUTH)
+        world.root('create', '/t/g')
+        client.recipe('group_watch', 'group_destroy', '/t/g', callback, None)
+        wait_for(lambda: changes == [3], 'MEMBERS_KNOWN')
+        world.root('fence', 'set', '/t', CLOSED)
+        wait_for(lambda: 'path="/t/g"' in world.server.log_text() or
+                 'path=/t/g' in world.server.log_text(), 'a refused read')
+        world.root('create', '/t/g/first')
+        world.root('fence', 'remove', '/t')
+        wait_for(lambda: changes == [3, 0], 'MEMBER_JOINED')
+        world.root('session', 'end', client.session)
+        wait_for(lambda: call('sync_wait', client.handle, '/') == EXPIRED,
+                 'the end of the session')
+        equal(changes, [3, 0])
+
+
+def test_group_watch_under_a_lock_that_its_callback_needs() -> None:
+    """The client's thread is blocked meanwhile and sends no pings."""
+    with new_world() as world, Client(world.hosts, timeout_ms=4000) as client:
+        lock = client.claim('/t/lock')
+        check('claim_acquire_wait', lock, -1)
+        mutex, called = threading.Lock(), threading.Event()
+
+        def changed(_: Any, kind: int) -> None:
+            called.set()
+            with mutex:
+                pass
+        callback = libcorral.ChangeFn(changed)
+        with mutex:
+            for number in range(8):
+                client.recipe('group_watch', 'group_destroy',
+                              '/t/g%d' % number, callback, None)
+                assert called.wait(DEADLINE_S)
+        assert call('claim_held', lock), reason()
+        check('sync_wait', client.handle, '/')
+
+
+def test_single_try_of_a_semaphore() -> None:
+    """All clients arrive together, and exactly as many succeed as there are
+    leases."""
+    with new_world() as world:
+        clients = [world.client() for _ in range(8)]
+        for layout, leases in (0, 8), (1, 8), (0, 3), (1, 1):
+            path = '/t/s-%d-%d' % (layout, leases)
+            codes: 'queue.Queue[int]' = queue.Queue()
+            done = libcorral.CodeFn(lambda _, code: codes.put(code))
+            claims = [one.claim(path, SEMAPHORE, leases, layout)
+                      for one in clients]
+            world.server.process.send_signal(signal.SIGSTOP)
+            for claim in claims:
+                check('claim_acquire', claim, 0, done, None)
+            world.server.process.send_signal(signal.SIGCONT)
+            # A try that waited for a lease would take the 30 s of the session.
+            equal(sorted(codes.get(timeout=20) for _ in claims),
+                  [libcorral.TIMEOUT] * (8 - leases) + [OK] * leases)
+
+
+def test_reasons_name_the_cause() -> None:
+    with new_world() as world:
+        client = world.client()
+        lock = create('lock', client.handle, '/t/lock')
+        put(client, '/t/jobs')
+        item = create('queue_take_wait', client.queue('/t/jobs'), -1)
+        holder = Cli(world.hosts).start('lock', '/t/cli', text=True,
+                                        stdout=subprocess.PIPE,
+                                        stderr=subprocess.PIPE)
+        assert holder.stdout and 'held' in holder.stdout.readline()
+        for path in '/t/lock', '/t/jobs/taken', '/t/cli':
+            world.root('delete', path + '/' + world.root('ls', path).strip())
+        wait_for(lambda: not call('claim_held', lock), 'the loss')
+        for name, handle in ('unlock', lock), ('item_finish_wait', item):
+            equal(call(name, handle), LOST)
+            assert 'znode was deleted' in reason(), reason()
+        assert 'deleted' in holder.communicate(timeout=DEADLINE_S)[1]
+        equal(holder.returncode, 120)
+
+        checks = (libcorral.Operation * 10001)(
+            *[libcorral.Operation(3, b'/', version=-1)] * 10001)
+        equal(call('multi_wait', client.handle, checks, 10001, None),
+              libcorral.MARSHALLING_ERROR)
+        assert 'at most 10000' in reason(), reason()
+
+        other = ctypes.byref(libcorral.Handle())
+        equal(call('connect', world.hosts, -1, other), libcorral.BAD_ARGUMENTS)
+        assert 'timeout' in reason(), reason()
+        call('add_auth_wait', client.handle, 'unknown', 'x', 1)
+        wait_for(lambda: call('sync_wait', client.handle, '/') == -115 and
+                 'credentials' in reason(), 'the reason of AUTH_FAILED')
+        world.server.stop()
+        equal(call('connect', world.hosts, 500, other),
+              libcorral.CONNECTION_LOSS)
+        assert 'refused' in reason(), reason()
+
+
+def test_command_reports_an_expired_session() -> None:
+    with new_world() as world:
+        holder = Cli(world.hosts).start(
+            'lock', '/t/lock', '--', 'sh', '-c', 'echo; exec sleep 60',
+            text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        assert holder.stdout and holder.stdout.readline()
+        backup = os.path.join(world.server.directory, 'backup')
+        world.root('backup', backup)
+        world.root('restore', '--yes', backup)
+        assert 'lost because the session has expired;' in \
+            holder.communicate(timeout=DEADLINE_S)[1]
+        equal(holder.returncode, 120)
+
+
+def fill_queues(world: World) -> Any:
+    kazoo = start_kazoo(world)
+    for _ in range(3):
+        put(world.admin, '/t/ours')
+        kazoo.LockingQueue('/t/theirs').put(b'item')
+    return kazoo
+
+
+def drain_queues(world: World, kazoo: Any) -> None:
+    equal(call('queue_put_wait', world.admin.queue('/t/ours'), 'x', 1, 1),
+          QUOTA)
+    for path in '/t/ours', '/t/theirs':
+        # Only the mark of an existing item is exempt from the limit.
+        world.root('create', '-e', path + '/taken/entry-100-9', 'x', status=9)
+        world.root('create', '-e', path + '/taken/entry-100-0000000000',
+                   'x' * 33, status=9)
+        take(world.client(), path)
+        equal(world.root('queue', 'take', path), 'item')
+        theirs = kazoo.LockingQueue(path)
+        theirs.ensured_path = True
+        equal(theirs.get(DEADLINE_S), b'item')
+        assert theirs.consume()
+        equal(world.root('queue', 'count', path), '0\n')
+
+
+def test_queue_drains_at_its_quota() -> None:
+    with new_world() as world:
+        kazoo = fill_queues(world)
+        world.fill_quota()
+        drain_queues(world, kazoo)
+
+
+def test_queue_drains_on_a_full_disk() -> None:
+    with new_world() as world:
+        kazoo = fill_queues(world)
+        world.fill_disk()
+        drain_queues(world, kazoo)
+
+
+def test_marks_cannot_exceed_a_quota_without_bound() -> None:
+    """A multi that replaces a mark does not grow, so it always passes."""
+    with new_world() as world:
+        client = world.client().handle
+        for path in '/t/entries/item', '/t/taken':
+            check('make_path_wait', client, path)
+        world.root('quota', 'set', '/t', '-N', '10')
+        mark = libcorral.Operation(CREATE, b'/t/taken/item',
+                                   create=(EPHEMERAL, 0, 0))
+        for number in range(1100):
+            code = call('create_wait', client, mark.path, '', 0, mark.create,
+                        None)
+            if code != OK:
+                break
+            check('multi_wait', client, (libcorral.Operation * 2)(
+                libcorral.Operation(DELETE, mark.path),
+                libcorral.Operation(CREATE, b'/t/kept-%d' % number)), 2, None)
+        equal(code, QUOTA)
+        equal(world.root('count', '/t'), '1019\n')
+
+
+def test_marks_do_not_reveal_hidden_items() -> None:
+    with new_world() as world:
+        put(world.admin, '/t/jobs')
+        world.root('fence', 'set', '/t/jobs/entries', CLOSED)
+        world.fill_quota()
+        for name in 'entry-100-0000000000', 'entry-100-0000000001':
+            Cli(world.hosts)('create', '-e', '/t/jobs/taken/' + name, 'x',
+                             status=9)
+
+
+def test_key_that_limits_queue_marks() -> None:
+    with new_world('limitQueueMarks=true\n') as world:
+        put(world.admin, '/t/jobs')
+        world.fill_quota()
+        world.root('queue', 'take', '/t/jobs', status=9)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

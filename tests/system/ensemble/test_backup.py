@@ -1,0 +1,380 @@
+#!/usr/bin/python3
+"""corral backup, its file, and corral restore: on ensembles of one and of
+three, under writes, and with servers that die in the middle."""
+
+import os
+import random
+import re
+import sys
+import tempfile
+import threading
+import time
+from typing import Dict, List, Tuple
+
+from kazoo.client import KazooClient
+
+from harness import named_tests
+from harness.corral_cli import Cli, equal
+from harness.ensemble import Ensemble, wait_for
+from harness.proxy import Proxy
+
+# The superuser's password is "test".
+SUPER = 'DigestAuthenticationProvider.superDigest=' \
+    'super:D/InIHSb7yEEbrWz8b9l71RjZJU=\n'
+Tree = Dict[str, Tuple[bytes, int, int, int, int]]
+OUTSIDE = '/zookeeper'
+DICE = random.Random(18)
+# Of all tests.
+ENSEMBLE: Ensemble
+CLI: Cli
+DIRECTORY = ARCHIVE = ''
+
+
+def operator(hosts: str) -> Cli:
+    return Cli(hosts, CORRAL_AUTH='digest:super:test')
+
+
+def client(hosts: str) -> KazooClient:
+    zk = KazooClient(hosts=hosts, timeout=4.0)
+    zk.start(timeout=30)
+    return zk
+
+
+def close(zk: KazooClient) -> None:
+    zk.stop()
+    zk.close()
+
+
+def tree(hosts: str) -> Tree:
+    """Of each znode data, czxid, mzxid, version and cversion."""
+    zk = client(hosts)
+    zk.sync('/')  # its server may be behind the one that took a write
+    found: Tree = {}
+    todo = ['/']
+    while todo:
+        path = todo.pop()
+        data, stat = zk.get(path)
+        found[path] = (data, stat.czxid, stat.mzxid, stat.version,
+                       stat.cversion)
+        todo += [path.rstrip('/') + '/' + name
+                 for name in zk.get_children(path)
+                 if path != '/' or '/' + name != OUTSIDE]
+    close(zk)
+    return found
+
+
+class Writer:
+    """Two counters, always set in one transaction."""
+
+    def __init__(self, hosts: str) -> None:
+        self.zk = client(hosts)
+        self.count = 0
+        self.ended = False
+        self.thread = threading.Thread(target=self.run, daemon=True)
+        for path in ('/pair', '/pair/a', '/pair/b'):
+            self.zk.create(path, b'0')
+        self.thread.start()
+
+    def run(self) -> None:
+        while not self.ended:
+            value = b'%d' % (self.count + 1)
+            transaction = self.zk.transaction()
+            transaction.set_data('/pair/a', value)
+            transaction.create('/pair/n%d' % self.count, b'x' * 1000)
+            transaction.set_data('/pair/b', value)
+            transaction.commit()
+            self.count += 1
+
+    def end(self) -> None:
+        self.ended = True
+        self.thread.join(60)
+        assert not self.thread.is_alive(), 'a transaction has no answer'
+        close(self.zk)
+
+
+def test_one_moment() -> None:
+    """What was taken under writes is a state that there was, and has all that
+    was written before."""
+    name = os.path.join(DIRECTORY, 'moment')
+    writer = Writer(ENSEMBLE.hosts)
+    wait_for(lambda: writer.count > 200, 'writes')
+    before = writer.count
+    CLI('backup', '--rate', '1', name)
+    after = writer.count
+    writer.end()
+    assert after > before
+    facts = CLI.json('backup', 'verify', name)[0]
+    CLI('restore', '--yes', name)
+    found = tree(ENSEMBLE.hosts)
+    count = int(found['/pair/a'][0])
+    equal(found['/pair/b'][0], b'%d' % count)
+    equal(len(found), 4 + count)
+    assert before <= count <= after, (before, count, after)
+    equal(max(entry[2] for entry in found.values()) <= int(facts['zxid'], 16),
+          True)
+
+
+def test_same_again() -> None:
+    """Every field comes back, but ephemerals and sessions; zxids go on."""
+    name = os.path.join(DIRECTORY, 'same')
+    zk = client(ENSEMBLE.hosts)
+    reader = client(ENSEMBLE.servers[0].hosts)  # who alone knows its session
+    session = reader.client_id[0]
+    zk.create('/kept', b'')
+    for _ in range(3):
+        zk.create('/kept/n-', b'data', sequence=True)
+    zk.set('/kept', b'twice')
+    wanted = tree(ENSEMBLE.hosts)
+    members, stat = zk.get('/zookeeper/config')
+    zk.create('/mine', ephemeral=True)
+    CLI('backup', name)
+    zk.delete('/kept', recursive=True)
+    last = zk.create('/later', include_data=True)[1].czxid
+    CLI('restore', '--yes', name)
+    found = tree(ENSEMBLE.hosts)
+    # The root has had one more child, the ephemeral.
+    assert found.pop('/')[4] > wanted.pop('/')[4]
+    equal(found, wanted)
+    wait_for(lambda: zk.client_state != 'CONNECTED' or
+             not zk.exists('/mine'), 'the end of the old session')
+    wait_for(lambda: reader.connected and reader.client_id[0] != session,
+             'the end of the other one')
+    close(reader)
+    close(zk)
+    zk = client(ENSEMBLE.hosts)
+    equal(zk.create('/kept/n-', sequence=True), '/kept/n-0000000003')
+    assert zk.get('/kept')[1].pzxid > last
+    found_members, found_stat = zk.get('/zookeeper/config')
+    equal((found_members, found_stat.version), (members, stat.version))
+    close(zk)
+
+
+def test_a_subtree_comes_back() -> None:
+    """What a backup has of it is what an export had."""
+    name = os.path.join(DIRECTORY, 'subtree')
+    zk = client(ENSEMBLE.hosts)
+    for path in ('/lost', '/lost/a', '/lost/a/b', '/lost/a-b', '/lost.not'):
+        zk.create(path, path.encode())
+    zk.create('/lost/bytes', b'\0\xff"')
+    zk.create('/lost/n-', sequence=True)
+    zk.create('/lost/mine', ephemeral=True)
+    CLI('setacl', '/lost/a', 'digest:ada:secret:cdrwa')
+    wanted = CLI.result('export', '/lost')[1]
+    CLI('backup', name)
+    CLI('delete', '/lost/a/b')
+    found = CLI.result('backup', 'export', name, '/lost')[1]
+    equal(sorted(found.splitlines()), sorted(wanted.splitlines()))
+    CLI('import', '--skip-existing', stdin=found)
+    equal(CLI('get', '/lost/a/b'), '/lost/a/b')
+    equal(CLI.result('backup', 'export', name, '/los')[0], 3)
+    equal(CLI.result('backup', 'export', name, '/lost/a/b')[1].count(b'\n'), 3)
+    CLI('deleteall', '/lost')
+    CLI('delete', '/lost.not')
+    close(zk)
+
+
+def test_two_at_once() -> None:
+    """Both write the same file: it is whole, and nobody else can read it."""
+    name = os.path.join(DIRECTORY, 'twice')
+    zk = client(ENSEMBLE.hosts)
+    for i in range(8):
+        zk.create('/twice%d' % i, b'x' * 100000)
+    both = [CLI.start('backup', '--rate', '2', name) for _ in range(2)]
+    equal([each.wait(60) for each in both], [0, 0])
+    CLI('backup', 'verify', name)
+    equal(os.stat(name).st_mode & 0o777, 0o600)
+    equal([each for each in os.listdir(DIRECTORY) if 'part' in each], [])
+    for i in range(8):
+        zk.delete('/twice%d' % i)
+    close(zk)
+
+
+def test_refused() -> None:
+    """A flipped bit and a file that was cut, with their place; who may not."""
+    name = os.path.join(DIRECTORY, 'whole')
+    wrong = os.path.join(DIRECTORY, 'wrong')
+    CLI('backup', name)
+    wanted = tree(ENSEMBLE.hosts)
+    with open(name, 'rb') as file:
+        whole = file.read()
+    at = DICE.randrange(64, len(whole))
+    flipped = bytearray(whole)
+    flipped[at] ^= 1 << DICE.randrange(8)
+    for content, place in ((bytes(flipped), True), (whole[:-1], False),
+                           (b'#!/bin/sh\n' * 10, False), (whole * 2, False)):
+        with open(wrong, 'wb') as file:
+            file.write(content)
+        for command in (('backup', 'verify'), ('restore', '--yes')):
+            status, _, error = CLI.result(*command, wrong)
+            assert status in (1, 2), error
+            if place:
+                found = re.search(rb'between the bytes (\d+) and (\d+)',
+                                  error) or re.search(rb'byte ()(\d+)', error)
+                assert found and int(found[1] or 0) <= at <= int(found[2]), \
+                    (at, error)
+    CLI('restore', name, status=2)  # without --yes
+    for words in (['backup', wrong], ['restore', '--yes', name]):
+        status, _, error = Cli(ENSEMBLE.hosts).result(*words)
+        equal((status, b'operator.auth' in error), (6, True))
+    found_tree = tree(ENSEMBLE.hosts)
+    found_tree.pop('/')
+    wanted.pop('/')
+    equal(found_tree, wanted)
+
+
+def test_deaths() -> None:
+    """Whoever dies in the middle: the one tree or the other, everywhere."""
+    name = os.path.join(DIRECTORY, 'old')
+    zk = client(ENSEMBLE.hosts)
+    for i in range(40):
+        zk.create('/old%d' % i, b'x' * 50000)
+    CLI('backup', '--rate', '0', name)
+    for i in range(40):
+        zk.delete('/old%d' % i)
+    zk.create('/new')
+    close(zk)
+    for number, server in enumerate(ENSEMBLE.servers):
+        lines = 'event=restore ' if number % 2 else 'event=restore_begins'
+        seen = sum(each.log_text().count(lines) for each in ENSEMBLE.servers)
+        restore = CLI.start('restore', '--yes', name)
+        wait_for(lambda: sum(each.log_text().count(lines)
+                             for each in ENSEMBLE.servers) > seen or
+                 restore.poll() is not None, 'the restore')
+        server.kill()
+        restore.wait(60)
+        server.start()
+        ENSEMBLE.wait_serving()
+        states: List[Tree] = []
+        for each in ENSEMBLE.servers:
+            Cli(each.hosts)('ls', '/')
+            zk = client(each.hosts)
+            zk.sync('/')
+            close(zk)
+            states.append(tree(each.hosts))
+        equal(states[0], states[1])
+        equal(states[0], states[2])
+        names = {path for path in states[0] if path[:4] in ('/old', '/new')}
+        replaced = '/new' not in names
+        equal(names, {'/old%d' % i for i in range(40)} if replaced
+              else {'/new'})
+        if restore.returncode == 0:
+            assert replaced
+        if replaced:
+            zk = client(ENSEMBLE.hosts)
+            for i in range(40):
+                zk.delete('/old%d' % i)
+            zk.create('/new')
+            close(zk)
+
+
+def test_connection_lost() -> None:
+    """Wherever the connection breaks, the command is right about the tree."""
+    name = os.path.join(DIRECTORY, 'small')
+    said = set()
+    with Ensemble(servers=1, kind='corral', config=SUPER) as e:
+        e.start()
+        e.wait_serving()
+        direct = operator(e.hosts)
+        proxy = Proxy(('127.0.0.1', e.servers[0].port))
+        through = operator(proxy.hosts)
+        direct('create', '/old')
+        direct('backup', name)
+        through('restore', '--yes', name)
+        whole = dict(proxy.bytes)
+        # A new connection's first request ends behind 55 bytes.
+        for way, again in (('up', None), ('down', None), ('up', 55)):
+            for part in range(60, 270, 50):  # where it is decided
+                direct('create', '/new')
+                proxy.cut_after(whole[way] - part, way, again)
+                status, _, error = through.result('restore', '--yes', name)
+                proxy.cut_after(None, way)
+                kept = direct.result('exists', '/new')[0] == 0
+                old = b'nothing was replaced' in error
+                equal((way, part, again, status == 0, old),
+                      (way, part, again, not kept, kept))
+                if kept:
+                    direct('delete', '/new')
+                said.add(status)
+        proxy.close()
+    assert 0 in said and len(said) > 1, said
+
+
+def test_point_in_time() -> None:
+    """Up to a zxid or a time, and not the next; also back over a restore."""
+    name = os.path.join(DIRECTORY, 'before')
+    zk = client(ENSEMBLE.hosts)
+    CLI('backup', name)
+    first = zk.create('/pit', b'1', include_data=True)[1]
+    time.sleep(0.002)  # so that the next has another ms
+    second = zk.set('/pit', b'2')
+    zk.create('/pit/gone')
+    zk.delete('/pit/gone')
+    last = zk.get('/pit')[1].pzxid
+    archived(zk, last)
+    for at, data in (('0x%x' % first.mzxid, b'1'),
+                     ('0x%x' % second.mzxid, b'2'),
+                     (stamp(first.mtime), b'1'),
+                     ('0x%x' % last, b'2')):
+        CLI('restore', '--yes', '--archive', ARCHIVE, '--at', at, name)
+        close(zk)
+        zk = client(ENSEMBLE.hosts)
+        found, stat = zk.get('/pit')
+        equal((at, found), (at, data))
+        equal(stat.children_count, 0)
+    close(zk)
+    # Before the backup, and later than all that there is.
+    for at in ('0x1', '2001-01-01T00:00:00Z', '2999-01-01T00:00:00Z'):
+        CLI('restore', '--yes', '--archive', ARCHIVE, '--at', at, name,
+            status=2 if at[0] != '2' or at[1] == '0' else 1)
+
+
+def stamp(ms: int) -> str:
+    return '%s.%03dZ' % (time.strftime('%Y-%m-%dT%H:%M:%S',
+                                       time.gmtime(ms // 1000)), ms % 1000)
+
+
+def archived(zk: KazooClient, zxid: int) -> None:
+    """Until the archive has it; segments end by writes."""
+    def has() -> bool:
+        zk.set('/', b'')
+        return any(int(name.split('-')[1], 16) > zxid
+                   for name in os.listdir(ARCHIVE) if name[:4] == 'log.')
+
+    wait_for(has, 'the archive', 30.0)
+
+
+def test_disaster() -> None:
+    """All machines are gone: a new ensemble, which has seen fewer epochs."""
+    name = os.path.join(DIRECTORY, 'last')
+    CLI('backup', name)
+    wanted = tree(ENSEMBLE.hosts)
+    with Ensemble(servers=1, kind='corral', config=SUPER) as e:
+        e.start()
+        e.wait_serving()
+        operator(e.hosts)('restore', '--yes', name)
+        equal(tree(e.hosts), wanted)
+        newest = max(entry[2] for entry in wanted.values())
+        zk = client(e.hosts)
+        assert zk.create('/next', include_data=True)[1].czxid > newest
+        close(zk)
+        e.servers[0].stop()
+        e.servers[0].start()
+        e.wait_serving()
+        equal(Cli(e.hosts)('exists', '/next'), 'yes\n')
+
+
+if __name__ == '__main__':
+    with tempfile.TemporaryDirectory() as DIRECTORY, \
+            tempfile.TemporaryDirectory() as ARCHIVE, \
+            Ensemble(servers=3, kind='corral',
+                     config='archiveSeconds=1\narchiveDir=%s\n'
+                     'localSessionsEnabled=true\n'
+                     'localSessionsUpgradingEnabled=true\n%s' %
+                     (ARCHIVE, SUPER)) as ENSEMBLE:
+        ENSEMBLE.start()
+        ENSEMBLE.wait_serving()
+        CLI = operator(ENSEMBLE.hosts)
+        STATUS = named_tests.main(globals())
+        if STATUS != 0:
+            print(ENSEMBLE.log_tails())
+    sys.exit(STATUS)

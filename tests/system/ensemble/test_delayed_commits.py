@@ -1,0 +1,159 @@
+"""What clients see while COMMITs wait, and disk threads send ACKs: at each
+kind of server, with slow disks, and beside servers of an older release.
+
+    [CORRALD_RELEASED=PATH] test_commits.py
+
+Needs CORRALD and SHIM. CORRALD_RELEASED is an older release's corrald; without
+it, servers of this release that speak the protocol of 0.1.0 stand in."""
+
+import contextlib
+import itertools
+import os
+import sys
+from typing import Any, Dict, List
+
+from harness import SOURCE
+from harness import named_tests
+from harness import zkwire
+from harness.ensemble import Ensemble, Member, wait_for
+
+sys.path.insert(0, os.path.join(SOURCE, 'tests', 'chaos'))
+from shim_disk import ShimDisk  # noqa: E402
+
+RELEASED = os.environ.get('CORRALD_RELEASED')
+BURST = 5
+NODE_EXISTS = -110
+xids = itertools.count(1)
+
+
+def call(conn: zkwire.Conn, op: str, err: int = 0,
+         **fields: Any) -> Dict[str, Any]:
+    reply, events = conn.call(next(xids), op, **fields)
+    assert reply is not None and reply[2] == err and not events, (
+        op, reply, events)
+    return dict(reply[3])
+
+
+def burst(conn: zkwire.Conn) -> int:
+    """Writes that come so close together that the last COMMIT waits. Gives the
+    version that they leave."""
+    for _ in range(BURST):
+        conn.send_request(next(xids), 'setData', path='/a')
+    replies = [conn.read_reply() for _ in range(BURST)]
+    assert all(reply and reply[2] == 0 for reply in replies), replies
+    return int(replies[-1][3]['stat']['version'])
+
+
+def version(conn: zkwire.Conn, watch: bool = False) -> int:
+    return int(call(conn, 'exists', path='/a', watch=watch)['stat']['version'])
+
+
+def check_reads(writer: zkwire.Conn, reader: zkwire.Conn) -> None:
+    last = burst(writer)
+    assert version(writer) == last, 'its own write'
+    call(reader, 'sync', path='/')
+    assert version(reader) == last, 'after a sync'
+    last = burst(writer)
+    call(reader, 'create', NODE_EXISTS, path='/a')
+    assert version(reader) == last, 'after a refused write'
+    last = burst(writer)
+    wait_for(lambda: version(reader) == last, 'the last COMMIT')
+
+
+def check_watch(writer: zkwire.Conn, reader: zkwire.Conn) -> None:
+    """The server's first watch is set while a COMMIT may wait."""
+    last = burst(writer)
+    if version(reader, watch=True) == last:
+        last = burst(writer)
+    event = reader.read_reply()
+    assert event is not None and event[3].get('path') == b'/a', event
+    wait_for(lambda: version(reader) == last, 'the last COMMIT')
+
+
+def check(e: Ensemble) -> None:
+    """Each server reads what each writes. Watches come last: a server that has
+    had one gets its COMMITs at once."""
+    before = [m.log_text().count('peer_down') for m in e.servers]
+    with contextlib.ExitStack() as stack:
+        conns: List[zkwire.Conn] = []
+        for member in e.servers:
+            conn = zkwire.Conn(member.address)
+            stack.callback(conn.close)
+            assert conn.handshake(), member
+            conns.append(conn)
+        call(conns[0], 'create', path='/a')
+        for writer, reader in itertools.permutations(conns, 2):
+            check_reads(writer, reader)
+        for writer, reader in zip(conns, conns[1:] + conns[:1]):
+            check_watch(writer, reader)
+        call(conns[0], 'delete', path='/a')
+    assert before == [m.log_text().count('peer_down') for m in e.servers]
+
+
+def serve(e: Ensemble) -> None:
+    e.start()
+    e.wait_serving()
+
+
+def set_release(member: Member, older: bool) -> None:
+    if RELEASED:
+        member.binary = os.path.abspath(RELEASED) if older else None
+    else:
+        member.config = 'peerProtocolVersion=2\n' if older else ''
+
+
+def check_mixed(older_leads: bool) -> None:
+    """In the middle of an upgrade: the leader has a follower and an observer
+    of each release."""
+    with Ensemble(observers=2) as e:
+        for member in e.servers:
+            set_release(member, older=True)
+        serve(e)
+        for member in e.servers:
+            member.stop()
+        first = e.voters[:2] + e.observers[:1]
+        rest = [m for m in e.servers if m not in first]
+        for members, older in (first, older_leads), (rest, not older_leads):
+            for member in members:
+                set_release(member, older)
+                member.start()
+            for member in members:
+                member.wait_serving()
+        assert e.leader() in first
+        check(e)
+
+
+def test_followers_and_observers() -> None:
+    with Ensemble(observers=1) as e:
+        serve(e)
+        check(e)
+
+
+def test_an_older_release_leads() -> None:
+    check_mixed(older_leads=True)
+
+
+def test_an_older_release_follows() -> None:
+    check_mixed(older_leads=False)
+
+
+def test_slow_disks() -> None:
+    """Behind a slow leader the ACKs come before its own disk's result; a slow
+    follower gets COMMITs of what it has not stored."""
+    with contextlib.ExitStack() as stack:
+        e = stack.enter_context(Ensemble(observers=1))
+        disks = {}
+        for member in e.servers:
+            disk = ShimDisk(os.environ['SHIM'], member.data_dir, power=False)
+            stack.callback(disk.close)
+            member.env.update(disk.env)
+            disks[member] = disk
+        serve(e)
+        for member in (e.leader(), e.followers()[0]):
+            disks[member].delay_syncs(5000)
+            check(e)
+            disks[member].heal()
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

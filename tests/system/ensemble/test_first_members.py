@@ -1,0 +1,100 @@
+#!/usr/bin/python3
+"""Three servers that ran alone, as packages start them, become one ensemble:
+by themselves if nobody made a znode, else by the commands that they name.
+
+    ./runtests tests/system/ensemble/test_first_members.py"""
+
+import os
+import subprocess
+import sys
+from typing import List
+
+from harness import named_tests
+from harness.corral_server import wait_for
+from harness.ensemble import Ensemble, Member, corral, corrald
+
+
+def shell(*command: str) -> str:
+    done = subprocess.run(command, stdout=subprocess.PIPE, text=True,
+                          stderr=subprocess.STDOUT, timeout=60)
+    assert done.returncode == 0, (command, done.stdout)
+    return done.stdout
+
+
+def alone(member: Member, *commands: List[str]) -> None:
+    """It runs without others, and gets these commands."""
+    member.write_files()
+    with subprocess.Popen(
+            [corrald(), '--data-dir', member.data_dir, '--port',
+             str(member.port)], stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL, cwd=member.directory) as process:
+        assert process.stdout and process.stdout.readline()
+        for command in commands:
+            shell(corral(), '-s', member.hosts, *command)
+        process.terminate()
+        assert process.wait(60) == 0
+
+
+def test_who_was_only_looked_at_joins() -> None:
+    with Ensemble(servers=3) as e:
+        for member in e.servers:
+            alone(member, ['ls', '/'], ['status'], ['whoami'])
+        e.start()
+        e.wait_serving()
+        shell(corral(), '-s', e.servers[0].hosts, 'create', '/x', 'y')
+        for member in e.servers:
+            member.corral('sync')
+            assert member.corral('get', '/x') == 'y'
+            assert 'event=own_data_left' in member.log_text()
+            assert not [name for name in os.listdir(member.data_dir)
+                        if name.startswith(('left', 'damaged'))]
+        one = e.servers[0]
+        one.stop()
+        one.start().wait_serving()
+        assert one.log_text().count('event=own_data_left') == 1
+
+
+def test_znodes_stay_until_somebody_says_whose_count() -> None:
+    with Ensemble(servers=3) as e:
+        one, two, three = e.servers
+        for member in e.servers:
+            alone(member, ['create', '/of-%d' % member.id])
+        e.start()
+        for member in e.servers:
+            others = ', '.join(str(m.id) for m in e.servers if m != member)
+            wait_for(lambda: 'data of another ensemble: %s (see corrald '
+                     '--set-aside)' % others in member.log_text(),
+                     '%r to say why' % member)
+        for member in two, three:
+            member.stop()
+            said = shell(corrald(), '--set-aside', member.config_path)
+            assert member.data_dir + '/left.1 now' in said, said
+            assert 'no room for both, remove left.1 before' in said, said
+            member.start()
+        wait_for(lambda: 'only this server has data' in
+                 one.log_text(), 'it to say what helps')
+        one.stop()
+        said = shell(corrald(), '--new-ensemble', one.config_path)
+        one.start().wait_serving()
+        for member in two, three:
+            words = 'member promote %d\n' % member.id
+            assert '/operator.auth ' + words in said, said
+            one.corral(*words.split())
+        for member in e.servers:
+            member.wait_serving()
+            member.corral('sync')
+            assert member.corral('ls') == 'of-1\nzookeeper\n'
+
+
+def test_alone_there_is_nobody_to_copy_from() -> None:
+    with Ensemble(servers=1) as e:
+        alone(e.servers[0], ['create', '/a'])
+        done = subprocess.run(
+            [corrald(), '--set-aside', e.servers[0].config_path],
+            stderr=subprocess.PIPE, text=True, timeout=60)
+        assert (done.returncode, 'names no other servers' in done.stderr) == \
+            (1, True), done
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,283 @@
+#!/usr/bin/python3
+"""Servers on machines as they are installed: the own name in /etc/hosts, the
+own address 0.0.0.0 in the own line, names that need the search list, name
+servers that fail or are silent. In a network of its own, where each server
+has an address and an /etc/hosts.
+
+    test_names.py [NAME...]
+
+Exit status 77 where no networks can be made."""
+
+import os
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+from typing import Any, Dict, List
+
+from harness import SOURCE
+
+sys.path.insert(0, os.path.join(SOURCE, 'tests', 'bench'))
+from harness import named_tests  # noqa: E402
+import names  # noqa: E402
+from harness.ensemble import Ensemble, wait_for  # noqa: E402
+
+NAME = 'z%d.example'
+DEADLINE_S = 30.0
+
+
+def address(number: int) -> str:
+    return '10.99.0.%d' % number
+
+
+class Machines(Ensemble):  # type: ignore[misc]
+    """Each server reads the /etc/hosts that hosts(its number) returns."""
+
+    def __init__(self, hosts: Any, **options: Any) -> None:
+        super().__init__(kind='corral', names=NAME, **options)
+        for member in self.servers:
+            path = os.path.join(member.directory, 'hosts')
+            with open(path, 'w') as out:
+                out.write('127.0.0.1 localhost\n' + ''.join(
+                    '%s %s\n' % line for line in hosts(member.id).items()))
+            member.prefix = ['unshare', '-m', 'sh', '-c',
+                             'mount --bind "$0" /etc/hosts && exec "$@"', path]
+
+
+class AnyAddress(Ensemble):  # type: ignore[misc]
+    """Each server calls itself 0.0.0.0, as in compose files."""
+
+    def config_text(self, member: Any) -> str:
+        text: str = super().config_text(member)
+        return text.replace('server.%d=%s:' % (member.id, member.host),
+                            'server.%d=0.0.0.0:' % member.id)
+
+
+def answers(host: str, port: int) -> bool:
+    try:
+        socket.create_connection((host, port), 1).close()
+        return True
+    except OSError:
+        return False
+
+
+def test_own_name_of_debian() -> None:
+    """The installer's line "127.0.1.1 NAME", while others know the address."""
+    def hosts(own: int) -> Dict[str, str]:
+        found = {address(n): NAME % n for n in (1, 2, 3) if n != own}
+        found['127.0.1.1'] = NAME % own
+        return found
+
+    with Machines(hosts) as e:
+        for member in e.servers:
+            member.host = '127.0.1.1'
+            member.config = 'clientPortAddress=%s\n' % (NAME % member.id)
+        e.start()
+        e.wait_serving(DEADLINE_S)
+        for member in e.servers:
+            log = member.log_text()
+            assert 'listening on all addresses' in log, member
+            assert 'clients on other machines cannot connect' in log, member
+            assert answers(address(member.id), member.quorum_port), member
+
+
+def test_nobody_knows_one_of_them() -> None:
+    with Machines(lambda _: {'127.0.0.1': '%s %s' % (NAME % 1, NAME % 3)},
+                  args=['--bootstrap']) as e:
+        there = [e.servers[0], e.servers[2]]
+        for member in there:
+            member.start()
+        for member in there:
+            member.wait_serving(DEADLINE_S)
+        wait_for(lambda: 'event=peer_unreachable link=election id=2 ' in
+                 there[1].log_text(), 'the reason', DEADLINE_S)
+
+
+def test_one_machine_stays_on_loopback() -> None:
+    with Machines(lambda _: {'127.0.1.1': ' '.join(
+            NAME % n for n in (1, 2, 3))}) as e:
+        e.start()
+        e.wait_serving(DEADLINE_S)
+        for member in e.servers:
+            assert answers('127.0.1.1', member.quorum_port), member
+            assert not answers(address(member.id), member.quorum_port), member
+            assert 'own_name_local' not in member.log_text(), member
+
+
+def test_loopback_in_the_own_line_is_told() -> None:
+    """Somebody meant it, so it stays; but no other machine gets there."""
+    with Ensemble(kind='corral') as e:
+        e.servers[1].host, e.servers[2].host = address(2), address(3)
+        e.servers[0].start()
+        wait_for(lambda: 'event=own_name_local host=127.0.0.1' in
+                 e.servers[0].log_text(), 'the warning', DEADLINE_S)
+        assert not answers(address(1), e.servers[0].quorum_port)
+
+
+def test_any_address_never_becomes_the_others() -> None:
+    with AnyAddress(servers=4, kind='corral') as e:
+        for member in e.servers:
+            member.host = address(member.id)
+        *old, new = e.servers
+        new.config = 'joinEnsemble=true\n'
+        e.servers = old
+        e.start()
+        e.wait_serving(DEADLINE_S)
+        leader = e.leader()
+        assert '=0.0.0.0:' not in leader.corral('config')
+        e.servers = old + [new]
+        new.start()
+        line = '4=%s:%d:%d;%d' % (new.host, new.quorum_port,
+                                  new.election_port, new.port)
+        said = leader.corral('member', 'add', '--wait', '20s',
+                             line.replace(new.host, '0.0.0.0'), status=1)
+        assert '0.0.0.0' in said, said
+        leader.corral('member', 'add', '--wait', '20s', line)
+        config = leader.corral('config')
+        for member in e.servers:
+            assert 'server.%d=%s:' % (member.id, member.host) in config, config
+        # Its ports stay open on all addresses: it may not have the one by
+        # which others know it.
+        follower = next(m for m in old if m is not leader)
+        wait_for(lambda: 'event=members_written' in follower.log_text(),
+                 'its zoo.cfg', DEADLINE_S)
+        follower.stop()
+        with open(follower.config_path) as file:
+            assert 'quorumListenOnAllIPs=true' in file.read()
+        follower.write_files = lambda: None
+        follower.start().wait_serving(DEADLINE_S)
+        assert answers('127.0.0.1', follower.quorum_port)
+
+
+def test_addresses_of_ipv4_are_no_others() -> None:
+    """Sockets for both families give them as ::ffff:10.99.0.1, which machines
+    without IPv6 cannot use."""
+    with AnyAddress(servers=3, kind='corral') as e:
+        e.start()
+        e.wait_serving(DEADLINE_S)
+        stranger = socket.create_connection(
+            (address(1), e.servers[0].quorum_port), DEADLINE_S)
+        stranger.sendall(b'GET / HTTP/1.1\r\n\r\n')
+        wait_for(lambda: 'event=peer_refused' in e.servers[0].log_text(),
+                 'the refusal', DEADLINE_S)
+        assert ' address=%s:' % address(1) in e.servers[0].log_text(), \
+            e.servers[0].log_text()
+        stranger.close()
+
+
+def test_one_with_any_address_becomes_two() -> None:
+    with AnyAddress(servers=2, kind='corral') as e:
+        for member in e.servers:
+            member.host = address(member.id)
+        one, two = e.servers
+        two.config = 'joinEnsemble=true\n'
+        e.servers = [one]
+        one.start().wait_serving(DEADLINE_S)
+        e.servers = [one, two]
+        two.start()
+        lines = ['%d=%s:%d:%d;%d' % (m.id, m.host, m.quorum_port,
+                                     m.election_port, m.port)
+                 for m in e.servers]
+        said = one.corral('member', 'add', lines[1], status=1)
+        assert 'name it, too' in said, said
+        one.corral('member', 'add', '--wait', '20s', *lines)
+        two.wait_serving(DEADLINE_S)
+        assert '=0.0.0.0:' not in two.corral('config')
+
+
+def test_migrate_runs_commands_on_the_right_machine() -> None:
+    """Each of ours knows the ZooKeeper beside it as 0.0.0.0."""
+    with Ensemble(servers=2, kind='corral') as e:
+        pages = []
+        for member in e.servers:
+            port = e.ports.take()
+            pages.append('127.0.0.1:%d' % port)
+            member.config = 'admin.serverPort=%d\n' % port + ''.join(
+                'migrateFrom.server.%d=%s:2888:3888\n' % (
+                    n, '0.0.0.0' if n == member.id else NAME % n)
+                for n in (1, 2))
+            member.start()
+        asked = os.path.join(e.directory, 'asked')
+        for page in pages:
+            wait_for(lambda: answers('127.0.0.1', int(page.split(':')[1])),
+                     'its page', DEADLINE_S)
+        abort = ['migrate', 'abort', '--run', 'echo {host} >>%s; false' %
+                 asked]
+        said = e.servers[0].corral(*abort, pages[0], status=1)
+        assert 'migrateFrom.server.1' in said, said
+        assert not os.path.exists(asked)
+        said = e.servers[0].corral(*abort, ','.join(pages), status=1)
+        with open(asked) as file:
+            assert sorted(file.read().split()) == [NAME % 1, NAME % 2], said
+
+
+class Domains(names.NameServer):
+    """The names need no search list, but have fewer dots than ndots; one
+    domain of the list is broken. Nobody answers for z2.example."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        with open('/etc/resolv.conf', 'w') as out:
+            out.write('nameserver 127.0.0.1\nsearch svc.test corp.test\n'
+                      'options ndots:5\n')
+
+    @staticmethod
+    def answer(at: socket.socket) -> None:
+        while True:
+            question, asker = at.recvfrom(512)
+            if not question:
+                at.close()
+                return
+            labels: List[str] = []
+            end = 12
+            while question[end]:
+                size = question[end]
+                labels.append(question[end + 1:end + 1 + size].decode())
+                end += size + 1
+            kind, = struct.unpack('>H', question[end + 1:end + 3])
+            name = '.'.join(labels).lower()
+            known = name in (NAME % 1, NAME % 3)
+            if name == NAME % 2:
+                continue
+            data = b''
+            if known and kind == names.ADDRESS:
+                data = b'\xc0\x0c' + struct.pack(
+                    '>HHIH', kind, 1, 0, 4) + socket.inet_aton('127.0.0.1')
+            code = 2 if name.endswith('corp.test') else 0 if known else 3
+            at.sendto(question[:2] + bytes([0x81, 0x80 | code]) + struct.pack(
+                '>HHHH', 1, bool(data), 0, 0) + question[12:end + 5] + data,
+                asker)
+
+
+def test_a_search_domain_fails() -> None:
+    """resolv.conf(5): each component is tried until there is a match."""
+    with Domains(), Ensemble(kind='corral', names=NAME,
+                             args=['--bootstrap']) as e:
+        there = [e.servers[0], e.servers[2]]
+        for member in there:
+            member.start()
+        for member in there:
+            member.wait_serving(DEADLINE_S)
+
+
+def main() -> int:
+    if not names.enter():
+        print('skipped: no namespaces here')
+        return 77
+    subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True, timeout=60)
+    for number in range(1, 5):
+        subprocess.run(['ip', 'addr', 'add', address(number) + '/32',
+                        'dev', 'lo'], check=True, timeout=60)
+    with tempfile.NamedTemporaryFile('w') as switch:
+        switch.write('hosts: files dns\n')
+        switch.flush()
+        for source, path in ((switch.name, '/etc/nsswitch.conf'),
+                             ('/dev/null', '/etc/resolv.conf')):
+            subprocess.run(['mount', '--bind', source, path], check=True,
+                           timeout=60)
+        return named_tests.main(globals())
+
+
+if __name__ == '__main__':
+    sys.exit(main())

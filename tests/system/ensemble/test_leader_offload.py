@@ -1,0 +1,169 @@
+"""What takes work off the leader, as kazoo sees it: sessions that only their
+server knows, a leader without clients, observers behind followers.
+
+Run with ./runtests tests/system/ensemble/test_leader_offload.py"""
+
+import re
+import socket
+import sys
+import urllib.request
+from typing import List, Tuple
+
+from kazoo.client import KazooClient, KazooState
+
+from harness import named_tests
+from harness import zkwire
+from harness.ensemble import Ensemble, Member, wait_for
+
+DEADLINE = 60.0
+EPHEMERAL_ON_LOCAL_SESSION = -120
+CONFIG = 'localSessionsEnabled=true\nadmin.serverPort=0\n'
+
+
+def client(hosts: str) -> Tuple[KazooClient, List[str]]:
+    """A client and the states that it has been in."""
+    kz = KazooClient(hosts=hosts, timeout=10, randomize_hosts=False)
+    states: List[str] = []
+    kz.add_listener(states.append)
+    kz.start(timeout=DEADLINE)
+    return kz, states
+
+
+def counts(member: Member) -> Tuple[int, int]:
+    """Local and global sessions."""
+    numbers = member.metrics()
+    return (int(numbers['zk_local_sessions']),
+            int(numbers['zk_global_sessions']))
+
+
+def test_sessions_of_one_server() -> None:
+    with Ensemble(config=CONFIG + 'localSessionsUpgradingEnabled=true\n') as e:
+        e.start()
+        e.wait_serving()
+        first = e.followers()[0]
+        others = [m for m in e.servers if m is not first]
+        hosts = ','.join(m.hosts for m in [first] + others)
+        reader, reader_states = client(hosts)
+        owner, owner_states = client(hosts)
+        assert counts(first) == (2, 0), counts(first)
+        assert counts(others[0]) == (0, 0), counts(others[0])
+
+        reader.add_auth('digest', 'a:b')
+        reader.create('/a', b'1')
+        events: List[str] = []
+        reader.get('/a', watch=lambda event: events.append(event.type))
+        several = owner.transaction()
+        several.check('/a', 0)
+        several.set_data('/a', b'2')
+        assert len(several.commit()) == 2
+        wait_for(lambda: events == ['CHANGED'], 'the event', DEADLINE)
+        reader.sync('/')
+        assert counts(first) == (2, 0), counts(first)
+
+        # The first ephemeral makes its session known to all.
+        path = owner.create('/e-', ephemeral=True, sequence=True)
+        session = owner.client_id[0]
+        assert owner.exists(path).owner_session_id == session
+        assert counts(first) == (1, 1), counts(first)
+        first.kill()
+        wait_for(lambda: reader_states[-1] == KazooState.CONNECTED and
+                 KazooState.LOST in reader_states, 'a new session', DEADLINE)
+        wait_for(lambda: owner.connected, 'the owner', DEADLINE)
+        assert owner.retry(owner.exists, path).owner_session_id == session
+        assert KazooState.LOST not in owner_states
+        for kz in (reader, owner):
+            kz.stop()
+            kz.close()
+
+
+def test_leaders_without_clients() -> None:
+    with Ensemble(config=CONFIG + 'leaderServes=no\n') as e:
+        e.start()
+        e.wait_serving()
+        leader = e.leader()
+        conn = zkwire.Conn(leader.address)
+        conn.send(zkwire.connect(timeout=10000))
+        assert conn.read_frame(DEADLINE) is None
+        conn.close()
+        assert leader.word('ruok') == 'imok'
+        port = re.findall(r'event=http_open .*port=(\d+)', leader.log_text())
+        with urllib.request.urlopen('http://127.0.0.1:%s/v1/node/?raw' %
+                                    port[0], timeout=DEADLINE) as answer:
+            assert answer.status == 200
+        conn = zkwire.Conn(e.followers()[0].address)
+        assert conn.handshake(timeout=10000)
+        reply, _ = conn.call(1, 'create', path='/e', data=b'', flags=1,
+                             acl=zkwire.OPEN_ACL)
+        assert reply[2] == EPHEMERAL_ON_LOCAL_SESSION, reply
+        conn.close()
+
+        # Who leads next sends its clients away; they find another server.
+        kz, _ = client(e.hosts)
+        kz.create('/a', b'')
+        assert leader.stop() == 0
+        wait_for(lambda: e.leader() is not leader, 'the next one', DEADLINE)
+        kz.retry(kz.set, '/a', b'1')
+        assert counts(e.leader())[0] == 0
+        kz.stop()
+        kz.close()
+
+
+def feeder_of(observer: Member) -> int:
+    """Whom an observer follows."""
+    return int(re.findall(r'event=observing leader=(\d+)',
+                          observer.log_text())[-1])
+
+
+def feed_observers(e: Ensemble) -> None:
+    with socket.socket() as free:
+        free.bind(('127.0.0.1', 0))
+        port = free.getsockname()[1]
+    for member in e.servers:  # one port, so each has its own address
+        member.config += 'observerMasterPort=%d\n' % port
+        member.host = '127.0.0.%d' % (10 + member.id)
+    e.start()
+    e.wait_serving()
+
+
+def test_members_change_beside_fed_observers() -> None:
+    """Each command is done at once: the leader has no link to them."""
+    with Ensemble(observers=1) as e:
+        feed_observers(e)
+        observer = e.observers[0]
+        leader = e.leader()
+        leader.corral('upgrade', 'finish')
+        for action in 'promote', 'demote':
+            leader.corral('member', action, '--wait', '30s', str(observer.id))
+        observer.corral('exists', '/')
+
+
+def test_observers_behind_followers() -> None:
+    with Ensemble(observers=2) as e:
+        feed_observers(e)
+        leader = e.leader()
+        assert leader.metrics()['zk_synced_observers'] == '0'
+        observer = e.observers[0]
+        kz, states = client(observer.hosts)
+        other, _ = client(e.observers[1].hosts)
+        path = kz.create('/e-', b'1', ephemeral=True, sequence=True)
+        other.sync('/')
+        assert other.get(path)[0] == b'1'
+        first = feeder_of(observer)
+        assert first != leader.id
+        fed = [int(m.metrics()['zk_synced_observers']) for m in e.followers()]
+        assert sum(fed) == 2, fed
+
+        # Its follower dies; it goes to the other one with its clients.
+        member = e.servers[first - 1]
+        member.kill()
+        wait_for(lambda: feeder_of(observer) not in (first, leader.id),
+                 'another follower', DEADLINE)
+        kz.retry(kz.set, path, b'2')
+        assert KazooState.LOST not in states
+        for each in (kz, other):
+            each.stop()
+            each.close()
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

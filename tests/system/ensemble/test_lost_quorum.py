@@ -1,0 +1,159 @@
+#!/usr/bin/python3
+"""Two of three servers are lost: a new ensemble is made of the third one. When
+the two come back with their data, a quorum of the old ensemble, they serve
+nobody: they stop, take a copy, and get their votes again. A backup and the
+archive still have what was lost.
+
+    test_lost_quorum.py
+
+Exit status 77 without kazoo."""
+
+import glob
+import os
+import subprocess
+import sys
+import time
+from typing import List, Union
+
+from harness.ensemble import Ensemble, Member, corrald, wait_for
+
+try:
+    import logging
+
+    from kazoo.client import KazooClient
+    logging.getLogger('kazoo').setLevel(logging.CRITICAL)
+except ImportError:
+    print('skipped: no kazoo')
+    sys.exit(77)
+
+
+def run(member: Member, *words: str, answer: str = '') -> str:
+    """Of the stopped server; gives what it prints, and its exit status."""
+    done = subprocess.run(
+        [corrald(), '--new-ensemble', *words, member.config_path],
+        input=answer, capture_output=True, text=True, timeout=60)
+    return '%s%s= %d' % (done.stdout, done.stderr, done.returncode)
+
+
+def names(member: Member) -> List[str]:
+    zk = KazooClient(member.hosts)
+    zk.start(60)
+    found: List[str] = zk.get_children('/')
+    zk.stop()
+    zk.close()
+    return sorted(found)
+
+
+def write(e: Union[Ensemble, Member], name: str) -> int:
+    """Gives the zxid."""
+    zk = KazooClient(e.hosts)
+    zk.start(60)
+    zxid: int = zk.create(name, include_data=True)[1].czxid
+    zk.stop()
+    zk.close()
+    return zxid
+
+
+def archive_of(e: Ensemble) -> str:
+    return os.path.join(e.directory, 'archive')
+
+
+def wait_archived(e: Ensemble, member: Member, zxid: int) -> None:
+    """Segments end by writes."""
+    def has() -> bool:
+        member.corral('set', '/', '')
+        return any(int(name.split('-')[1], 16) > zxid
+                   for name in os.listdir(archive_of(e)) if '-' in name)
+
+    wait_for(has, 'the archive', 60)
+
+
+def lose(e: Ensemble) -> int:
+    """Gives the zxid of a write that is lost."""
+    one, two, three = e.servers
+    one.write_files()
+    assert 'has no data' in run(one)
+    e.start()
+    e.wait_serving()
+    write(e, '/kept')
+    one.corral('backup', os.path.join(e.directory, 'backup'))
+    wait_for(lambda: 'kept' in names(one), 'it to be everywhere')
+    one.stop()
+    for _ in range(2):  # epochs that the first server never hears of
+        two.stop()
+        three.stop()
+        for member in (two, three):
+            member.start()
+        for member in (two, three):
+            member.wait_serving()
+    late = write(e, '/late')
+    wait_archived(e, two, late)
+    two.kill()
+
+    # Who must be off is looked for, and nothing happens unasked.
+    said = run(one, '--yes')
+    assert 'server 2 (127.0.0.1, voter)\n' in said, said
+    assert 'server 3 (127.0.0.1, voter): IT IS ON\n' in said, said
+    assert said.endswith('= 1'), said
+    three.kill()
+    said = run(one, answer='no\n')
+    assert 'not confirmed' in said and said.endswith('= 1'), said
+    said = run(one, '--yes')
+    assert ' UTC.\n' in said and said.endswith('= 0'), said
+    assert 'member promote 3\n' in said, said
+    one.start()
+    one.wait_serving()
+    assert names(one) == ['kept', 'zookeeper']
+    new = write(one, '/new')
+    assert new > late, 'zxids begin again'
+    wait_archived(e, one, new)
+    return late
+
+
+def come_back(e: Ensemble) -> None:
+    one, two, three = e.servers
+    for member in (two, three):
+        member.start()
+    for member in (two, three):
+        assert member.wait_exit(60) != 0
+        assert 'event=replaced by=1 ' in member.log_text()
+        member.start()
+    for member in (two, three):
+        wait_for(lambda: member.mode() == 'observer', 'a copy', 60)
+        assert glob.glob(os.path.join(member.data_dir, 'damaged.1', 'log.*'))
+        log = member.corral('log')
+        assert '/late' not in log and 'administrators' not in log, log
+        one.corral('member', 'promote', str(member.id))
+    one.stop()
+    wait_for(lambda: 'leader' in (two.mode(), three.mode()), 'a leader', 60)
+    assert names(two) == names(three) == ['kept', 'new', 'zookeeper']
+
+
+def restore_lost(e: Ensemble, zxid: int) -> None:
+    """The archive has files of both ensembles."""
+    two = e.servers[1]
+    two.corral('restore', '--yes', '--archive', archive_of(e), '--at',
+               hex(zxid), os.path.join(e.directory, 'backup'))
+    assert names(two) == ['kept', 'late', 'zookeeper']
+
+
+def main() -> int:
+    began = time.monotonic()
+    with Ensemble(servers=3) as e:
+        secret = os.path.join(e.directory, 'secret')
+        with open(secret, 'w') as out:
+            out.write('the secret of this ensemble\n')
+        os.chmod(secret, 0o600)
+        for member in e.servers:
+            member.config += ('quorumSecretFile=%s\narchiveSeconds=1\n'
+                              'archiveDir=%s\n' % (secret, archive_of(e)))
+        os.mkdir(archive_of(e))
+        late = lose(e)
+        come_back(e)
+        restore_lost(e, late)
+    print('lost quorum: ok, %.1f s' % (time.monotonic() - began))
+    return 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

@@ -1,0 +1,440 @@
+#!/usr/bin/python3
+"""Members that change while servers run, by `corral member` and by ZooKeeper's
+reconfig: nothing written is lost, no session ends, no server restarts.
+
+    test_members.py
+
+Exit status 77 without kazoo."""
+
+import glob
+import os
+import re
+import subprocess
+import sys
+import threading
+import time
+import unittest
+from typing import List, Optional
+from unittest import mock
+
+from harness import apache_server
+from harness import ensemble
+from harness.ensemble import Ensemble, Member, wait_for
+
+try:
+    import logging
+
+    from kazoo import exceptions
+    from kazoo.client import KazooClient
+    from kazoo.retry import KazooRetry
+    logging.getLogger('kazoo').setLevel(logging.CRITICAL)
+except ImportError:
+    print('skipped: no kazoo')
+    sys.exit(77)
+
+SUPER = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='  # of "super:test"
+
+
+class Growing(Ensemble):
+    """The first server is alone at first. Others name it and themselves."""
+
+    alone = True
+
+    def line(self, member: Member, role: str = '') -> str:
+        return '%d=127.0.0.1:%d:%d%s;%d' % (
+            member.id, member.quorum_port, member.election_port, role,
+            member.port)
+
+    def server_lines(self) -> str:
+        return ''
+
+    def config_text(self, member: Member) -> str:
+        text = super().config_text(member).replace('peerType=observer\n', '')
+        if self.alone and member is self.servers[0]:
+            return re.sub('(init|sync)Limit=.*\n', '', text)
+        other = self.servers[1 if member is self.servers[0] else 0]
+        return text + 'joinEnsemble=true\nserver.%s\nserver.%s\n' % (
+            self.line(other), self.line(member))
+
+
+class Writer:
+    """Counts up in one session, which must stay the same."""
+
+    def __init__(self, hosts: str) -> None:
+        self.zk = KazooClient(hosts, timeout=20, connection_retry=KazooRetry(
+            max_tries=-1, delay=0.01, max_delay=0.1))
+        self.zk.start(20)
+        self.session = self.zk.client_id[0]
+        self.zk.create('/here', ephemeral=True)
+        self.zk.create('/count', b'0')
+        self.stop = threading.Event()
+        self.count = 0
+        self.error = ''
+        self.thread = threading.Thread(target=self.run, daemon=True)
+        self.thread.start()
+
+    def run(self) -> None:
+        while not self.stop.is_set() and not self.error:
+            try:
+                self.zk.set('/count', b'%d' % (self.count + 1))
+                self.count += 1
+            except (exceptions.ConnectionLoss,
+                    exceptions.ConnectionClosedError,
+                    exceptions.SessionMovedError):
+                pass  # the same number again
+            except Exception as e:
+                self.error = repr(e)
+            self.stop.wait(0.002)  # the rate of the load
+
+    def moves(self) -> None:
+        """Until it has written since now."""
+        before = self.count
+        wait_for(lambda: self.count > before or self.error, 'a write', 30)
+        assert not self.error, self.error
+
+    def end(self) -> None:
+        self.stop.set()
+        self.thread.join(30)
+        assert not self.error, self.error
+        assert self.zk.client_id[0] == self.session
+        assert self.zk.exists('/here')
+        data = int(self.zk.get('/count')[0])
+        assert data in (self.count, self.count + 1), (data, self.count)
+        self.zk.stop()
+        self.zk.close()
+
+
+def modes(e: Growing) -> List[Optional[str]]:
+    return [m.mode() for m in e.servers]
+
+
+def one_to_three_and_back(e: Growing) -> None:
+    one, two, three, four = e.servers
+    one.start()
+    one.wait_serving()
+    os.unlink(os.path.join(one.data_dir, 'myid'))  # alone it needs none
+    writer = Writer(','.join(m.hosts for m in e.servers))
+    assert 'its own address' in one.corral(
+        'member', 'add', e.line(two), status=1)
+    two.start()
+    three.start()
+    wait_for(lambda: 'no member yet' in two.log_text(), 'a reason')
+    one.corral('member', 'add', e.line(one), e.line(two), e.line(three))
+    assert sorted(map(str, modes(e)[:3])) == ['follower', 'follower', 'leader']
+    writer.moves()
+    assert 'server.3=' in one.corral('config')
+
+    # It starts again on the files that it has written itself.
+    one.stop()
+    with mock.patch.object(one, 'write_files'):
+        one.start()
+    one.wait_serving()
+    writer.moves()
+
+    # The leader itself leaves, and says so.
+    two.corral('member', 'remove', '1')
+    wait_for(lambda: 'leader' in modes(e)[1:3], 'another leader')
+    writer.moves()
+    assert one.mode() is None, one.mode()
+    wait_for(lambda: 'no member: it was removed' in one.log_text(), 'a reason')
+    one.stop()
+    links = one.log_text().count('event=peer_up')
+    one.start()  # it is no member, and still starts
+    wait_for(lambda: one.log_text().count('event=peer_up') > links, 'links')
+    one.stop()
+
+    # A new machine with its number takes its place.
+    e.alone = False
+    one.wipe()
+    one.start()
+    two.corral('member', 'add', e.line(one))
+    writer.moves()
+
+    # So does one with another address, whoever dials whom.
+    for member in (one, three):
+        member.stop()
+        member.wipe()
+        member.quorum_port = e.ports.take()
+        member.election_port = e.ports.take()
+        member.start()
+        two.corral('member', 'replace', e.line(member))
+        wait_for(lambda: member.mode() == 'follower', 'it to follow')
+    writer.moves()
+
+    # Leadership goes where it is wanted.
+    for member in (one, two):
+        two.corral('leader', 'move', str(member.id))
+        wait_for(lambda: member.mode() == 'leader', 'it to lead')
+    writer.moves()
+
+    # An observer, promoted and demoted.
+    four.start()
+    wait_for(lambda: 'no member yet' in four.log_text(), 'a reason')
+    told = four.corral('status', status=1)  # of all, and of itself
+    assert 'no member yet: waiting to be added' in told, told
+    assert 'leader' in told and ': corral member add' in told, told
+    one.corral('member', 'add', e.line(four, ':observer'))
+    wait_for(lambda: four.mode() == 'observer', 'an observer')
+    assert 'no vote' in one.corral('leader', 'move', '4', status=1)
+    one.corral('member', 'promote', '4')
+    wait_for(lambda: four.mode() == 'follower', 'a voter')
+    one.corral('member', 'demote', '4')
+    wait_for(lambda: four.mode() == 'observer', 'an observer')
+
+    # What the data say counts, also after a restart of all.
+    for member in e.servers:
+        member.stop()
+    for member in e.servers:
+        member.start()
+    writer.moves()
+    assert 'nobody would vote' in one.corral(
+        'member', 'remove', '1', '2', '3', '4', status=1)
+    one.corral('leader', 'move', '1')
+    wait_for(lambda: one.mode() == 'leader', 'it to lead')
+    two.corral('member', 'remove', '4', '2')  # the one that is asked, too
+    assert 'server 3 is removed' in one.corral('member', 'remove', '3')
+    wait_for(lambda: one.mode() == 'standalone', 'one that is alone')
+    assert 'server 33 is no member' in one.corral('member', 'remove', '33')
+    writer.moves()
+    writer.end()
+
+
+def code_of(zk: KazooClient, **change: object) -> str:
+    try:
+        zk.reconfig(**dict({'joining': None, 'leaving': None,
+                            'new_members': None}, **change))
+        return ''
+    except exceptions.ZookeeperError as e:
+        return type(e).__name__
+
+
+def kazoos_own(hosts: str) -> None:
+    """What kazoo tests of reconfig itself. Of pytest it needs raises()."""
+    pytest = mock.MagicMock()
+    pytest.raises = unittest.TestCase().assertRaises
+    sys.modules.setdefault('mock', mock)
+    sys.modules.setdefault('pytest', pytest)
+    from kazoo.tests.test_client import TestReconfig
+
+    class Own(TestReconfig):  # type: ignore[misc]
+        def setUp(self) -> None:
+            self.clients: List[KazooClient] = []
+            self.client = self._get_client()
+            self.client.start(20)
+
+        def _get_client(self, **options: object) -> KazooClient:
+            self.clients.append(KazooClient(hosts, **options))
+            return self.clients[-1]
+
+        def tearDown(self) -> None:
+            for client in self.clients:
+                client.stop()
+                client.close()
+
+    suite = unittest.defaultTestLoader.loadTestsFromTestCase(Own)
+    result = unittest.TextTestRunner(stream=sys.stdout).run(suite)
+    assert result.wasSuccessful() and result.testsRun == 3, result
+
+
+def zkcli(hosts: str) -> None:
+    """Java's ZooKeeperAdmin, as zkCli calls it."""
+    if not apache_server.available():
+        return
+    done = subprocess.run(
+        ['java', '-cp', apache_server.class_path(),
+         'org.apache.zookeeper.ZooKeeperMain', '-server', hosts],
+        input='addauth digest super:test\nreconfig -remove 3\nconfig\nquit\n',
+        capture_output=True, text=True, timeout=120)
+    assert 'Committed new configuration' in done.stdout, done
+    assert 'server.3=' not in done.stdout.rpartition('Committed')[2], done
+
+
+def reconfig() -> None:
+    """ZooKeeper's way, with its codes in its order."""
+    with Ensemble(servers=3, config='reconfigEnabled=true\n'
+                  'DigestAuthenticationProvider.superDigest=%s\n' % SUPER
+                  ) as e:
+        e.start()
+        e.wait_serving()
+        first_change(e)
+        kazoos_own(e.hosts)
+        anybody = KazooClient(e.hosts)
+        admin = KazooClient(e.hosts, auth_data=[('digest', 'super:test')])
+        anybody.start(20)
+        admin.start(20)
+        ports = [e.ports.take() for _ in range(3)]
+        joining = 'server.100=127.0.0.1:%d:%d:observer;0.0.0.0:%d' % (
+            ports[0], ports[1], ports[2])
+        seen = threading.Event()
+        data, _ = anybody.get('/zookeeper/config', lambda event: seen.set())
+        version = int(data.rsplit(b'=', 1)[1], 16)
+        assert code_of(anybody, joining='some thing') == 'BadArgumentsError'
+        assert code_of(anybody, joining='server.5=a:1:2') == \
+            'BadArgumentsError'
+        assert code_of(anybody, joining=joining, from_config=version + 1) == \
+            'BadVersionError'
+        assert code_of(anybody, leaving='1,2') == 'BadArgumentsError'
+        assert code_of(anybody, joining=joining.replace(
+            ':observer', ''), leaving='1,2') == 'NewConfigNoQuorumError'
+        assert code_of(anybody, joining=joining) == 'NoAuthError'
+        data, stat = admin.reconfig(joining=joining, leaving=None,
+                                    new_members=None)
+        assert joining.encode() in data.split(b'\n')
+        assert stat.version == -1
+        assert int(data.rsplit(b'=', 1)[1], 16) == stat.mzxid > version
+        assert seen.wait(20)
+        data, _ = admin.reconfig(joining=None, leaving='100',
+                                 new_members=None)
+        assert joining.encode() not in data
+        whole = ','.join(line for line in data.decode().split('\n')
+                         if line.startswith('server.'))
+        zkcli(e.servers[0].hosts)
+        data, _ = admin.reconfig(joining=None, leaving=None,
+                                 new_members=whole)
+        assert data.count(b'server.') == 3
+        slips(e, whole)
+        groups(e, admin, whole, joining.replace(':observer', ''))
+        for zk in (anybody, admin):
+            zk.stop()
+            zk.close()
+
+
+def change(e: Ensemble, *words: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(
+        [ensemble.corral(), '-s', e.hosts, '--auth', 'digest:super:test',
+         'member'] + list(words), capture_output=True, text=True, timeout=60)
+
+
+def first_change(e: Ensemble) -> None:
+    """It needs all who stay: one that is down may be of a release that could
+    not read it. A dead one can be removed, and come back on a new machine."""
+    last = e.servers[-1]
+    last.stop()
+    assert 'needs all members' in change(e, 'demote', '1').stderr
+    line = '%d=127.0.0.1:%d:%d;%d' % (
+        last.id, last.quorum_port, last.election_port, last.port)
+    for words in ('remove', str(last.id)), ('add', line):
+        done = change(e, *words)
+        assert done.returncode == 0, done
+        if not last.alive():
+            last.wipe()
+            last.start()
+
+
+def damaged_beside_a_fixed_zoo_cfg(e: Growing) -> None:
+    """Its zoo.cfg says that it is alone, and cannot be written: no file beside
+    it could have so long a name. Its disk fails when it is not."""
+    one, two, three = e.servers
+    one.config_path = os.path.join(one.directory, 'z' * 250)
+    for member in e.servers:
+        member.start()
+    one.wait_serving()
+    one.corral('member', 'add', *map(e.line, e.servers))
+    wait_for(lambda: 'event=members_not_written' in one.log_text(), 'it')
+    one.stop()
+    logs = glob.glob(os.path.join(one.data_dir, 'log.*'))
+    for path in logs:
+        with open(path, 'r+b') as file:
+            file.write(b'damage' * 100)
+    one.start()
+    one.wait_serving()
+    assert os.path.isdir(os.path.join(one.data_dir, 'damaged.1'))
+
+
+class Joining(Ensemble):
+    """The last server has the others and itself in its zoo.cfg; they do not
+    know it. So ZooKeeper's guide says."""
+
+    def config_text(self, member: Member) -> str:
+        text = super().config_text(member)
+        last = self.servers[-1]
+        if member is not last:
+            text = re.sub('server.%d=.*\n' % last.id, '', text)
+        return text
+
+
+def add_joiner(present: int) -> None:
+    with Joining(servers=present + 1,
+                 config='reconfigEnabled=true\nstandaloneEnabled=false\n'
+                 'DigestAuthenticationProvider.superDigest=%s\n' % SUPER
+                 ) as e:
+        e.start()
+        new = e.servers[-1]
+        admin = KazooClient(e.servers[0].hosts,
+                            auth_data=[('digest', 'super:test')])
+        admin.start(20)
+        line = 'server.%d=127.0.0.1:%d:%d:participant;127.0.0.1:%d' % (
+            new.id, new.quorum_port, new.election_port, new.port)
+        wait_for(lambda: not code_of(admin, joining=line),
+                 'the new server to be added', 30)
+        data, _ = admin.get('/zookeeper/config')
+        assert line.encode() in data
+        new.corral('create', '/by-the-new-one')
+        admin.sync('/')
+        assert admin.exists('/by-the-new-one')
+        # From now on an edited line has no effect, and the log says so.
+        first = e.servers[0]
+        first.stop()
+        first.config += 'server.9=127.0.0.1:1:2;3\n'
+        first.start()
+        wait_for(lambda: re.search(
+            'level=warn event=members_not_in_force lines=server.9 ',
+            first.log_text()), 'a warning', 30)
+        admin.stop()
+        admin.close()
+
+
+def slips(e: Ensemble, whole: str) -> None:
+    """The servers answer with a code; the command names what is wrong."""
+    many = ','.join('server.%d=h%d:1:2;3' % (n, n) for n in range(1, 66))
+    for option, value, named in (
+            ('--remove', '2,256', "256: not a server's number"),
+            ('--remove', '1x', "1x: not a server's number"),
+            ('--add', '7=h:1:2', '7=h:1:2: the client port is missing'),
+            ('--add', 'server.7=h:1', 'server.7=h:1: the election port'),
+            ('--members', whole + ',server.7=h', 'server.7=h: '),
+            ('--members', whole + ',group.1=7', 'a group has a server'),
+            ('--members', whole + ',sever.7=h:1:2', 'a line is neither'),
+            ('--members', many, 'has 62 at most'),
+            ('--add', 'server.7=a:1:2;3,7=b:1:2;3', 'have one number'),
+            ('--members', ' ', 'no server is named'),
+            ('--add', '', 'no server is named'),
+            ('--remove', ',', 'no server is named')):
+        done = subprocess.run(
+            [ensemble.corral(), '-s', e.hosts, '--auth', 'digest:super:test',
+             'reconfig', option, value],
+            capture_output=True, text=True, timeout=60)
+        assert done.returncode != 0 and named in done.stderr, (value, done)
+
+
+def groups(e: Ensemble, admin: KazooClient, whole: str, new: str) -> None:
+    """Members keep theirs, and nobody votes without one. A new machine has
+    the weight of the old one, too."""
+    def corral(*words: str) -> int:
+        return change(e, *words).returncode
+
+    admin.reconfig(joining=None, leaving=None, new_members=whole + (
+        ',group.1=1,group.2=2,group.3=3,weight.3=2'))
+    assert corral('replace', '3') == 0
+    assert b'\nweight.3=2\n' in admin.get('/zookeeper/config')[0]
+    assert corral('add', new.partition('.')[2]) == 1
+    assert corral('demote', '3') == corral('promote', '3') == 0
+    assert corral('remove', '100') == corral('list') == 0
+    assert b'\ngroup.3=3\n' in admin.get('/zookeeper/config')[0]
+
+
+def main() -> int:
+    began = time.monotonic()
+    with Growing(servers=4) as e:
+        one_to_three_and_back(e)
+    with Growing(servers=3) as e:
+        damaged_beside_a_fixed_zoo_cfg(e)
+    reconfig()
+    add_joiner(1)
+    add_joiner(3)
+    print('members: ok, %.1f s' % (time.monotonic() - began))
+    return 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

@@ -1,0 +1,410 @@
+#!/usr/bin/python3
+"""Corral follows a running ZooKeeper ensemble and takes its place, while
+clients hold locks and ephemerals, watch and write. Needs Debian's zookeeper.
+"""
+
+import http.server
+import json
+import os
+import shutil
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import urllib.request
+from typing import Any, Dict, List
+
+from harness import apache_server
+from harness.certificates import Authority
+from harness.corral_server import CorralServer
+from harness.migration import Migration, wait_for
+
+try:
+    from kazoo.client import KazooClient
+    from kazoo.exceptions import KazooException
+except ImportError:
+    print('SKIP: no kazoo')
+    sys.exit(77)
+
+SESSION_S = 15.0
+CLIENTS = 6
+
+
+class Client:
+    """Holds an ephemeral and a place at a lock, watches a node and writes.
+    acked: what its servers have acknowledged."""
+
+    # Whoever has the lock in the ensemble takes the one here.
+    held: Dict[str, threading.Lock] = {}
+    turns = 0
+
+    def __init__(self, number: int, hosts: str,
+                 lock: str = '/lock') -> None:
+        retry = {'max_tries': -1, 'delay': 0.02, 'backoff': 1,
+                 'max_delay': 0.1}
+        self.number, self.lock = number, lock
+        Client.held.setdefault(lock, threading.Lock())
+        self.zk = KazooClient(hosts, timeout=SESSION_S, connection_retry=retry,
+                              command_retry=dict(retry))
+        self.zk.start(60)
+        self.session = self.zk.client_id
+        self.acked: List[str] = []
+        self.events: List[Any] = []
+        self.stopping = False
+        self.error = ''
+        self.zk.create('/ephemerals/%d' % number, b'', ephemeral=True)
+        self.thread = threading.Thread(target=self.run, daemon=True)
+        self.thread.start()
+
+    def run(self) -> None:
+        lock = self.zk.Lock(self.lock, str(self.number))
+        held = Client.held[self.lock]
+        try:
+            while not self.stopping:
+                with lock:
+                    if not held.acquire(blocking=False):
+                        self.error = 'the lock was held twice'
+                        return
+                    Client.turns += 1
+                    self.write()
+                    held.release()
+        except (KazooException, AssertionError) as e:
+            self.error = repr(e)
+
+    def write(self) -> None:
+        """Creates a node; one whose answer was lost may be there."""
+        path = '/writes/%d-%d' % (self.number, len(self.acked))
+        self.zk.retry(self.create, path)
+        self.acked.append(path)
+
+    def create(self, path: str) -> None:
+        if not self.zk.exists(path):
+            self.zk.create(path, path.encode())
+
+    def watch(self) -> None:
+        assert self.zk.retry(self.zk.get, '/watched',
+                             watch=self.events.append)
+
+    def end(self) -> None:
+        self.stopping = True
+        self.thread.join(60)
+        assert not self.thread.is_alive(), self.number
+        assert not self.error, self.error
+        assert self.zk.client_id == self.session, 'another session'
+
+
+def fill(zk: Any) -> None:
+    """What is there before Corral comes."""
+    for path in ('/ephemerals', '/writes', '/lock', '/kinds'):
+        zk.create(path, b'')
+    zk.create('/watched', b'old')
+    zk.create('/kinds/null', None)
+    zk.create('/kinds/sequence-', b'x' * 5000, sequence=True)
+    zk.create('/kinds/deleted', b'')
+    zk.delete('/kinds/deleted')
+    for version in range(3):
+        zk.set('/kinds/null', b'%d' % version)
+
+
+def dump(zk: Any, path: str = '/kinds') -> Dict[str, Any]:
+    """Data and stat of all nodes below."""
+    data, stat = zk.get(path)
+    found = {path: (data, tuple(stat))}
+    for name in zk.get_children(path):
+        found.update(dump(zk, path + '/' + name))
+    return found
+
+
+def connect(hosts: str) -> Any:
+    zk = KazooClient(hosts, timeout=SESSION_S)
+    zk.start(60)
+    return zk
+
+
+def restarts(m: Migration) -> None:
+    """ZooKeeper's leader changes, and one of ours starts again."""
+    leader, ours = m.old.leader(), m.new.servers[0]
+    leader.kill()
+    assert ours.stop() == 0
+    ours.start()
+    m.old.leader(60)
+    m.wait_following()
+    text = ours.log_text().rpartition('event=starting')[2]
+    assert 'from=0x0' not in text, 'it took a copy again:\n' + text
+    leader.start().wait_serving()
+
+
+def refuses_without_majority(m: Migration) -> None:
+    """Only one of ZooKeeper's machines is within reach: all stays as it is."""
+    m.write_pids()
+    done = m.corral('finish', *m.by_shell('[ {id} = 1 ] && sh'))
+    assert done.returncode == 1 and 'nothing was changed' in done.stdout, \
+        done.stdout
+    assert all(member.mode() for member in m.old.servers)
+
+
+def gives_back(m: Migration, zk: Any) -> None:
+    """All of ZooKeeper's servers stop, but then their logs cannot be read: the
+    operator aborts, and has what there was."""
+    m.write_pids()
+    place = os.path.join(m.old.directory, '{id}')
+    broken = os.path.join(m.old.directory, 'broken')
+    options = m.by_shell('[ ! -e %s ] && sh' % broken)
+    options[options.index('--stop') + 1] = \
+        'kill $(cat %s/pid); touch %s' % (place, broken)
+    done = m.corral('finish', *options)
+    assert done.returncode == 1, done.stdout
+    os.unlink(broken)
+    adds_what_was_not_acknowledged(m, m.new.servers[0])
+    confuses(m, m.new.servers[1])
+    joins_alone(m, m.new.servers[2])
+    done = m.corral('abort', *m.by_shell(), pages=m.pages.split(',')[0])
+    assert done.returncode == 1 and 'nothing was changed' in done.stdout, \
+        done.stdout
+    done = m.corral('abort', *m.by_shell())
+    assert done.returncode == 0, done.stdout
+    for member in m.old.servers:
+        assert os.path.exists(os.path.join(member.directory, 'wanted'))
+        with open(os.path.join(member.data_dir, 'myid')) as file:
+            assert int(file.read()) == member.id
+        assert not member.alive() or member.wait_exit() is not None
+        member.start()
+    m.old.wait_serving()
+    zk.retry(zk.set, '/watched', b'old')
+    m.wait_following()
+    assert 'event=migrate_behind' in m.new.servers[0].log_text()
+
+
+def joins_alone(m: Migration, member: Any) -> None:
+    """The others lost their power when they were told to take over. After an
+    abort it follows again. Release 0.2.0 orders without an attempt, also after
+    an abort of this one."""
+    order(m, member, b'abort 5')
+    wait_for(lambda: m.state(member).get('attempt') == 5, 'another attempt')
+    order(m, member, b'join 0 %032x' % 1)
+    wait_for(lambda: m.state(member).get('stage') == 'moved', 'it to join')
+
+
+def finishes_the_rest(m: Migration, late: Any) -> None:
+    """What was out of reach on either side is told when it is back."""
+    late.start()
+    wait_for(lambda: m.state(late).get('stage') == 'looking', 'it to look')
+    m.finish()
+    wait_for(lambda: m.state(late).get('serving'), 'it to join the others')
+    with open(os.path.join(m.old.servers[2].data_dir, 'myid')) as file:
+        assert file.read() == 'moved to Corral\n'
+
+
+def needs_its_lines(member: Any) -> None:
+    """A copy of ZooKeeper's data is never served by itself, unless somebody
+    makes an ensemble of it."""
+    assert member.stop() == 0
+    kept = os.path.join(member.directory, 'kept')
+    shutil.copytree(member.data_dir, os.path.join(kept, 'data'))
+    done = subprocess.run(
+        [os.path.abspath(os.environ['CORRALD']), '--port', '0', '--data-dir',
+         member.data_dir], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+        text=True, timeout=60)
+    assert done.returncode == 1 and 'migrateFrom' in done.stderr, done
+    assert 'corrald --new-ensemble' in done.stderr, done
+    alone = os.path.join(kept, 'alone.cfg')
+    lines = ('standaloneEnabled=false\ninitLimit=5\nsyncLimit=5\n'
+             'server.%d=127.0.0.1:%d:%d\n' %
+             (member.id, member.quorum_port, member.election_port))
+    with open(alone, 'w') as out:
+        out.write('dataDir=%s/data\nclientPort=0\n%s' % (kept, lines))
+    subprocess.run([os.path.abspath(os.environ['CORRALD']), '--new-ensemble',
+                    '--yes', alone], check=True, timeout=60,
+                   stdout=subprocess.DEVNULL)
+    with CorralServer(lines, directory=kept) as server:
+        zk = connect(server.hosts)
+        assert zk.exists('/kinds')
+        zk.stop()
+    member.start()
+
+
+def append(m: Migration, member: Any, epoch: int, txn: bytes) -> None:
+    order(m, member,
+          b'append %d\n' % epoch + struct.pack('>i', len(txn)) + txn)
+
+
+def order(m: Migration, member: Any, text: bytes) -> None:
+    request = urllib.request.Request(
+        'http://127.0.0.1:%d/commands/migrate_order' % m.admin[member.id],
+        text, {'Authorization': 'ip'})
+    with urllib.request.urlopen(request, timeout=20) as answer:
+        assert json.load(answer)['error'] is None
+
+
+def nothing(zxid: int) -> bytes:
+    """An error, which has a zxid, too."""
+    return struct.pack('>qiqqii', 1, 1, zxid, 0, -1, -1)
+
+
+def create(zxid: int, path: bytes, data: bytes) -> bytes:
+    return struct.pack('>qiqqii%dsi%dsi?i' % (len(path), len(data)), 1, 1,
+                       zxid, 0, 1, len(path), path, len(data), data, -1,
+                       False, 1)
+
+
+def adds_what_was_not_acknowledged(m: Migration, member: Any) -> None:
+    """The end of a log whose server is not among those that start again, in
+    orders that do not wait for the disk."""
+    state = m.state(member)
+    zxid = int(state['zxid'], 16)
+    for _ in range(20):
+        zxid += 1
+        append(m, member, state['epoch'], nothing(zxid))
+    zxid += 1  # ZooKeeper's jute.maxbuffer can be raised
+    append(m, member, state['epoch'], create(zxid, b'/big', b'x' * (3 << 20)))
+    wait_for(lambda: int(m.state(member)['zxid'], 16) == zxid,
+             'it to be there')
+
+
+def confuses(m: Migration, member: Any) -> None:
+    """Orders of two epochs at once: the server may take neither, but must
+    follow ZooKeeper again."""
+    state = m.state(member)
+    epoch = state['epoch'] + 1
+    append(m, member, epoch - 1, nothing(int(state['zxid'], 16) + 1))
+    append(m, member, epoch, nothing((epoch << 32) + 1))
+
+
+JAAS = """%s {
+    org.apache.zookeeper.server.auth.DigestLoginModule required %s;
+};
+"""
+
+
+def by_hand_with_tls_and_sasl() -> None:
+    """A single server that wants TLS and a password of its learners, stopped
+    by hand."""
+    with tempfile.TemporaryDirectory() as place:
+        authority = Authority(place)
+        tls = ('sslQuorum=true\nssl.quorum.keyStore.location=%s\n'
+               'ssl.quorum.trustStore.location=%s\n' % (
+                   authority.issue('member'), authority.file))
+        jaas, password = (os.path.join(place, name)
+                          for name in ('jaas.conf', 'password'))
+        with open(jaas, 'w', encoding='utf-8') as file:
+            file.write(JAAS % ('QuorumServer', 'user_jürgen="ein käse"') +
+                       JAAS % ('QuorumLearner',
+                               'username="jürgen" password="ein käse"'))
+        with open(password, 'w', encoding='utf-8') as file:
+            file.write('jürgen:ein käse\n')
+        with Migration(tls + 'standaloneEnabled=false\n'
+                       'ssl.quorum.trustStore.type=PEM\n'
+                       'quorum.auth.enableSasl=true\n'
+                       'quorum.auth.learnerRequireSasl=true\n'
+                       'quorum.auth.serverRequireSasl=true\n',
+                       tls + 'migrateFrom.passwordFile=%s\n' % password,
+                       ['-Djava.security.auth.login.config=' + jaas],
+                       servers=1, clients_move=False) as m:
+            m.old.start().wait_serving()
+            zk = connect(m.hosts)
+            fill(zk)
+            before, session = dump(zk), zk.client_id
+            m.follow()
+            print(m.finish_by_hand())
+            assert zk.retry(dump, zk) == before
+            assert zk.client_id == session
+            zk.create('/after', b'')
+            keeps_its_tree(m.new.servers[0])
+            assert zk.retry(dump, zk) == before
+            zk.stop()
+
+
+def keeps_its_tree(member: Any) -> None:
+    """It did not read the tree again when it took over, and what it writes of
+    that tree is whole."""
+    text = member.log_text().rpartition('event=observing')[2]
+    assert 'event=leading' in text and 'event=loaded' not in text, text
+    wait_for(lambda: member.metrics().get('zk_checkpoints', '0') != '0',
+             'a checkpoint')
+    assert member.stop() == 0
+    member.start().wait_serving()
+
+
+def is_known_by_any_name() -> None:
+    """A listener refuses names that it does not know, for browsers' sake."""
+    hosts = []
+
+    class Listener(http.server.BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            hosts.append(self.headers['Host'])
+            self.send_response(421)
+            self.end_headers()
+            self.wfile.write(b'{"error":"HOST","message":"another name"}')
+
+        def log_message(self, *_: Any) -> None:
+            pass
+
+    with http.server.HTTPServer(('127.0.0.1', 0), Listener) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        done = subprocess.run(
+            [os.path.abspath(os.environ['CORRAL']), 'migrate', 'status',
+             '127.0.0.1:%d' % server.server_port], stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT, text=True, timeout=60)
+        server.shutdown()
+    assert hosts == ['localhost'], hosts
+    assert done.returncode != 0 and 'another name' in done.stdout, done.stdout
+
+
+def main() -> int:
+    is_known_by_any_name()
+    if not apache_server.available():
+        print('SKIP: no ZooKeeper')
+        return 77
+    by_hand_with_tls_and_sasl()
+    with Migration() as m:
+        m.old.start().wait_serving()
+        zk = connect(m.old.hosts)
+        fill(zk)
+        before = dump(zk)
+        m.follow()
+        restarts(m)
+        refuses_without_majority(m)
+        gives_back(m, zk)
+        needs_its_lines(m.new.servers[0])
+        m.wait_following()
+        clients = [Client(i, m.hosts) for i in range(CLIENTS)]
+        for client in clients:
+            client.watch()
+        turns = Client.turns
+        wait_for(lambda: Client.turns > turns + 10, 'the lock to go round')
+        late = m.new.servers[1]
+        late.kill()
+        began = time.monotonic()
+        print(m.finish('[ {id} != 3 ] && bash'))  # 3 is out of reach
+        print('finish took %.1f s' % (time.monotonic() - began))
+        ids = []
+        for old in m.old.servers:
+            with open(os.path.join(old.data_dir, 'myid')) as file:
+                ids.append(file.read().strip())
+        assert ids == ['moved to Corral', 'moved to Corral', '3']
+        finishes_the_rest(m, late)
+        turns = Client.turns
+        wait_for(lambda: Client.turns > turns + 10, 'the lock to go round',
+                 60)
+        after = connect(m.new.hosts)
+        assert dump(after) == before
+        after.set('/watched', b'new')
+        for client in clients:
+            wait_for(lambda: client.events, 'an event of the watch')
+            client.end()
+            for path in client.acked:
+                assert after.get(path)[0] == path.encode(), path
+            owner = after.exists('/ephemerals/%d' % client.number)
+            assert owner.ephemeralOwner == client.session[0]
+        print('%d clients, %d turns of the lock' % (CLIENTS, Client.turns))
+        for one in [client.zk for client in clients] + [zk, after]:
+            one.stop()
+        for member in m.new.servers:
+            assert member.stop() == 0, member.log_text()[-2000:]
+    return 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

@@ -1,0 +1,211 @@
+#!/usr/bin/python3
+"""ZooKeeper's reconfig by the C client: by difference, as a whole list, of the
+server that the client is connected to, and refused to who may not.
+
+    test_reconfig.py [--upstream DIRECTORY]
+
+--upstream: runs upstream's own TestReconfigServer instead, with corrald in the
+place of its servers. DIRECTORY has that file, as zookeeper-client-c/tests of
+ZooKeeper's source; libcppunit-dev must be installed.
+
+Exit status 77 without a compiler, or what --upstream needs."""
+
+import os
+import subprocess
+import sys
+from typing import List, Tuple
+
+from harness import SOURCE
+
+sys.path.insert(0, os.path.join(SOURCE, 'tests', 'bench'))
+from harness import dropin  # noqa: E402
+from harness import named_tests  # noqa: E402
+import names  # noqa: E402
+from harness.corral_server import next_line, wait_for  # noqa: E402
+from harness.ensemble import Ensemble, Member, corrald  # noqa: E402
+
+OK, NO_AUTH = 0, -102
+RECONFIG = 'reconfigEnabled=true\n'
+SUPER = 'DigestAuthenticationProvider.superDigest=' \
+    'super:D/InIHSb7yEEbrWz8b9l71RjZJU=\n'  # of "super:test"
+
+
+class Client:
+    """tests/client/reconfig.c"""
+
+    def __init__(self, program: dropin.Program, servers: List[Member]) -> None:
+        self.process = subprocess.Popen(
+            [program.path, ','.join(m.hosts for m in servers)], text=True,
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            env=dropin.environment('ours'))
+
+    def ask(self, *words: str) -> Tuple[int, List[str]]:
+        assert self.process.stdin and self.process.stdout
+        self.process.stdin.write(' '.join(words) + '\n')
+        self.process.stdin.flush()
+        code, *answer = next_line(self.process, words[0]).split()
+        return int(code), answer
+
+    def ok(self, *words: str) -> List[str]:
+        code, answer = self.ask(*words)
+        assert code == OK, (words, code)
+        return answer
+
+    def __enter__(self) -> 'Client':
+        return self
+
+    def __exit__(self, kind: object, *_: object) -> None:
+        if kind is None:
+            self.process.communicate(timeout=60)
+            assert self.process.returncode == 0, self.process
+        self.process.kill()
+        self.process.wait()
+
+
+def lines(servers: List[Member]) -> List[str]:
+    return ['server.%d=%s:%d:%d:participant;%s:%d' % (
+        m.id, m.host, m.quorum_port, m.election_port, m.host, m.port)
+        for m in servers]
+
+
+class Listed(Ensemble):
+    """With the clients' ports in the lines, which the members then show."""
+
+    def server_lines(self) -> str:
+        return ''.join(line + '\n' for line in lines(self.servers))
+
+
+def check(config: List[str], servers: List[Member]) -> int:
+    """Exactly these; the version."""
+    assert config[:-1] == lines(servers), (config, lines(servers))
+    return int(config[-1].partition('version=')[2], 16)
+
+
+def leave_and_return(client: Client, e: Ensemble) -> None:
+    """By difference, then by the whole list."""
+    gone = e.followers()[0]
+    rest = [m for m in e.servers if m is not gone]
+    version = check(client.ok('config'), e.servers)
+    for out, back in (
+            (['-', str(gone.id), '-'], [lines([gone])[0], '-', '-']),
+            (['-', '-', ','.join(lines(rest))],
+             ['-', '-', ','.join(lines(e.servers))])):
+        without = check(client.ok('reconfig', *out), rest)
+        assert without > version
+        version = check(client.ok('reconfig', *back), e.servers)
+        assert version > without
+        wait_for(lambda: gone.mode() == 'follower', 'it to follow again')
+
+
+def test_members_change() -> None:
+    with dropin.Program(['reconfig.c'], dropin.OUR_HEADERS,
+                        link='ours') as program, \
+            Listed(servers=3, config=RECONFIG + SUPER) as e:
+        e.start()
+        e.wait_serving()
+        with Client(program, [e.leader()]) as client:
+            client.ok('auth', 'super:test')
+            leave_and_return(client, e)
+
+        # Of the server that the client is connected to, after refusals.
+        first, second = e.followers()
+        with Client(program, [first, second, e.leader()]) as client:
+            assert client.ok('server') == [first.hosts]
+            out = ('reconfig', '-', str(first.id), '-')
+            assert client.ask(*out)[0] == NO_AUTH
+            client.ok('auth', 'super:wrong')
+            assert client.ask(*out)[0] == NO_AUTH
+            client.ok('auth', 'super:test')
+            client.ok(*out)
+            code, config = client.ask('config')
+            if code != OK:  # the machine stood still: it is closed by now
+                config = client.ok('config')
+            check(config, [m for m in e.servers if m != first])
+
+
+def test_nobody_is_superuser() -> None:
+    with dropin.Program(['reconfig.c'], dropin.OUR_HEADERS,
+                        link='ours') as program, \
+            Listed(servers=3, config=RECONFIG) as e:
+        e.start()
+        e.wait_serving()
+        with Client(program, e.servers) as client:
+            for user in ('x:y', 'super:', 'super:test'):
+                client.ok('auth', user)
+                assert client.ask('reconfig', '-', '1', '-')[0] == NO_AUTH
+
+
+# ---- upstream's own --------------------------------------------------------
+
+MAIN = '''
+#include <cppunit/extensions/TestFactoryRegistry.h>
+#include <cppunit/ui/text/TestRunner.h>
+int main() {
+    CppUnit::TextUi::TestRunner runner;
+    runner.addTest(CppUnit::TestFactoryRegistry::getRegistry().makeTest());
+    return !runner.run();
+}
+'''
+
+
+SERVER = r'''#!/bin/bash
+# zkServer.sh start|stop|status CONFIG, with a corrald.
+data=$(sed -n 's/^dataDir=//p' "$2")
+case $1 in
+    start)
+        echo "${SERVER_JVMFLAGS#-Dzookeeper.}" >>"$2"
+        "$CORRALD" "$2" >"$data/log" 2>&1 </dev/null &
+        echo $! >"$data/pid"
+        ;;
+    stop)
+        kill "$(cat "$data/pid")"
+        tail --pid="$(cat "$data/pid")" -f /dev/null
+        ;;
+    status)
+        port=$(sed -n 's/^clientPort=//p' "$2")
+        exec 3<>"/dev/tcp/localhost/$port" && echo srvr >&3 && cat <&3
+        ;;
+esac
+'''
+
+
+def upstream(source: str) -> int:
+    """Their servers have fixed ports, so it runs in a network of its own."""
+    for needed in (source + '/TestReconfigServer.cc', '/usr/include/cppunit'):
+        if not os.path.exists(needed):
+            print('skipped: %s is not there' % needed)
+            return 77
+    if not names.enter():
+        print('skipped: no networks')
+        return 77
+    subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True, timeout=60)
+    with dropin.Scratch() as root:
+        os.mkdir(os.path.join(root, 'bin'))
+        script = os.path.join(root, 'bin', 'zkServer.sh')
+        with open(os.path.join(source, 'TestReconfigServer.cc')) as theirs:
+            tests = theirs.read()
+        # The version is the zxid of the change. Showing the first members
+        # takes one here, and a change takes two.
+        tests = tests.replace('"100000002"', '"100000004"')
+        for path, text in ((script, SERVER), (root + '/main.cc', MAIN),
+                           (root + '/tests.cc', tests)):
+            with open(path, 'w') as out:
+                out.write(text)
+        os.chmod(script, 0o755)
+        subprocess.run(
+            [dropin.compiler('c++'), '-DTHREADED', '-include', 'time.h',
+             '-I' + source, '-I' + dropin.OUR_HEADERS + '/zookeeper',
+             '-o', 'tests', 'main.cc', 'tests.cc',
+             source + '/ZooKeeperQuorumServer.cc', source + '/Util.cc',
+             dropin.library('ours', 'mt'), '-lcppunit', '-lpthread'],
+            cwd=root, check=True, timeout=300)
+        return subprocess.run(
+            ['./tests'], cwd=root, env=dict(
+                dropin.environment('ours'), ZKROOT=root, CORRALD=corrald()),
+            timeout=300).returncode
+
+
+if __name__ == '__main__':
+    if sys.argv[1:2] == ['--upstream']:
+        sys.exit(upstream(os.path.abspath(sys.argv[2])))
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,267 @@
+#!/usr/bin/python3
+"""Locks stay exclusive after a recovery from older data: fencing tokens do not
+go backward, sessions do not resume, and change feed cursors are rejected."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from typing import Any, Union
+
+from harness import named_tests
+from harness import zkwire
+from harness.corral_server import CorralServer, wait_for
+from harness.ensemble import Ensemble, Member, corral, corrald
+
+Server = Union[CorralServer, Member]
+
+TOO_OLD = 11  # the exit status of corral follow
+
+
+def run(server: Server, *words: str, status: int = 0) -> str:
+    done = subprocess.run(
+        [corral(), '-s', server.hosts, '--auth-file',
+         os.path.join(server.data_dir, 'operator.auth'), *words],
+        capture_output=True, text=True, timeout=120)
+    assert done.returncode == status, done
+    return done.stdout + done.stderr
+
+
+def recover(server: Server, *words: str, status: int = 0) -> str:
+    done = subprocess.run(
+        [corrald(), '--new-ensemble', '--yes', *words,
+         os.path.join(server.directory, 'zoo.cfg')],
+        capture_output=True, text=True, timeout=60)
+    assert done.returncode == status, done
+    return done.stdout + done.stderr
+
+
+def token(server: Server) -> int:
+    return int(run(server, 'lock', '/lock', '--', 'printenv', 'CORRAL_TOKEN'))
+
+
+def cursor(server: Server) -> str:
+    """Returns the id with which a subscriber would resume."""
+    return run(server, 'follow', '--once', '/').split()[-1]
+
+
+def session(server: Server) -> zkwire.Conn:
+    conn = zkwire.Conn(server.address)
+    assert conn.handshake(timeout=40000)
+    return conn
+
+
+def resume(server: Server, old: zkwire.Conn) -> Any:
+    """Returns the new connection, or None if the session has expired. The
+    client reports no zxid, so the server cannot tell what it has seen."""
+    conn = zkwire.Conn(server.address)
+    resumed = conn.handshake(timeout=40000, session=old.session,
+                             password=old.password)
+    return conn if resumed else None
+
+
+def hold(conn: zkwire.Conn, path: str) -> int:
+    """Creates an ephemeral znode and returns its zxid."""
+    reply, _ = conn.call(1, 'create', path=path, flags=1)
+    assert reply[2] == 0, reply
+    return reply[1]
+
+
+def copy_data(server: CorralServer) -> str:
+    copy = os.path.join(server.directory, 'copy')
+    server.stop()
+    shutil.copytree(server.data_dir, copy, symlinks=True)
+    server.start()
+    return copy
+
+
+def put_back(server: CorralServer, copy: str) -> None:
+    server.stop()
+    shutil.rmtree(server.data_dir)
+    shutil.copytree(copy, server.data_dir, symlinks=True)
+
+
+def test_a_new_ensemble_closes_all_sessions() -> None:
+    with Ensemble(config='checkpointMs=50\n') as e:
+        e.start()
+        one, two, three = e.servers
+        holder, bystander = session(one), session(three)
+        hold(bystander, '/kept')
+        run(three, 'backup', os.path.join(e.directory, 'backup'))
+        late = session(three)  # it is in the log, after the checkpoint
+        three.kill()
+        e.leader()
+        lost = hold(resume(one, holder), '/lost')
+        old_cursor = cursor(one)
+        one.kill()
+        two.kill()
+        assert 'Sessions closed: 3.' in recover(three)
+        # An interrupted run is completed by running the command again.
+        assert 'Sessions closed: 0.' in recover(three)
+        three.start().wait_serving()
+        for old in (holder, bystander, late):
+            assert resume(three, old) is None
+        assert hold(session(three), '/kept') > lost
+        for place in (old_cursor, hex(lost)):
+            run(three, 'follow', '--once', '--from', place, '/',
+                status=TOO_OLD)
+
+
+def test_a_waiting_server_logs_its_last_zxid() -> None:
+    """An operator compares these to choose the server to recover from."""
+    def logged_zxid(server: Member) -> int:
+        start = len(server.log_text())
+        server.start()
+
+        def find() -> Any:
+            return re.search(r'event=waiting .* zxid=(\w+)',
+                             server.log_text()[start:])
+
+        wait_for(find, 'the zxid of a waiting server')
+        server.kill()
+        return int(find()[1], 16)
+
+    with Ensemble() as e:
+        e.start().wait_serving()
+        one, two, three = e.servers
+        three.kill()
+        e.leader()
+        written = hold(session(one), '/late')
+        one.kill()
+        two.kill()
+        assert logged_zxid(three) < written == logged_zxid(two)
+        assert 'zxid 0x%x' % written in recover(two)
+
+
+def test_a_removed_server_can_start_a_new_ensemble() -> None:
+    with Ensemble() as e:
+        e.start()
+        one, two, three = e.servers
+        run(one, 'create', '/kept', 'value')
+        run(one, 'member', 'remove', '3')
+        wait_for(lambda: 'it was removed' in three.log_text(), 'the removal')
+        for server in e.servers:
+            server.kill()
+        recover(three)
+        three.start().wait_serving()
+        assert run(three, 'get', '/kept') == 'value'
+        # The former members remain as observers and can be promoted.
+        two.wipe()
+        two.start()
+        run(three, 'member', 'promote', '--wait', '60s', '2')
+        assert run(two, 'get', '/kept') == 'value'
+
+
+def test_sessions_can_be_kept_if_nothing_was_lost() -> None:
+    with CorralServer() as server:
+        holder = session(server)
+        hold(holder, '/held')
+        server.stop()
+        recover(server, '--keep-sessions')
+        server.start()
+        assert resume(server, holder) is not None
+        run(server, 'stat', '/held')
+
+
+def test_an_older_copy_of_a_standalone_server() -> None:
+    with CorralServer() as server:
+        holder = session(server)
+        copy = copy_data(server)
+        hold(resume(server, holder), '/lost')
+        for _ in range(3):
+            server.restart()
+        before, old_cursor = token(server), cursor(server)
+        put_back(server, copy)
+        recover(server)
+        server.start()
+        first = token(server)
+        assert first > before
+        assert resume(server, holder) is None
+        run(server, 'follow', '--once', '--from', old_cursor, '/',
+            status=TOO_OLD)
+
+        # The copy knows nothing about the first recovery.
+        put_back(server, copy)
+        recover(server, '--min-zxid', str(first))
+        server.start()
+        assert token(server) > first
+
+
+def test_a_lost_cursor_is_rejected_even_without_the_command() -> None:
+    with CorralServer() as server:
+        run(server, 'create', '/kept')
+        server.stop()
+        copy = os.path.join(server.directory, 'copy')
+        shutil.copytree(server.data_dir, copy, symlinks=True)
+        server.start()
+        lost = hold(session(server), '/lost')
+        put_back(server, copy)
+        server.start()
+        server.restart()  # the lost epoch stays without transactions
+        run(server, 'create', '/new')
+        assert 'no transaction has that zxid' in run(
+            server, 'follow', '--once', '--from', hex(lost), '/',
+            status=TOO_OLD)
+
+
+def test_a_restore_into_another_ensemble() -> None:
+    with CorralServer() as old, CorralServer() as new, \
+            CorralServer() as newer:
+        backup = os.path.join(old.directory, 'backup')
+        # The backup is many epochs later than all of its znodes.
+        run(old, 'create', '/early')
+        old.stop()
+        recover(old)
+        old.start()
+        run(old, 'backup', backup)
+        for _ in range(3):
+            old.restart()
+        before, old_cursor = token(old), cursor(old)
+        run(new, 'restore', '--yes', backup)
+        first = token(new)
+        assert first > before
+        run(new, 'follow', '--once', '--from', old_cursor, '/', status=TOO_OLD)
+        run(newer, 'restore', '--yes', '--min-zxid', hex(first), backup)
+        assert token(newer) > first
+
+
+def test_refusals_name_the_next_step() -> None:
+    with CorralServer() as server:
+        assert 'stop that server first' in recover(server, status=1)
+        server.stop()
+        unconfirmed = subprocess.run(
+            [corrald(), '--new-ensemble',
+             os.path.join(server.directory, 'zoo.cfg')],
+            input='', capture_output=True, text=True, timeout=60)
+        assert 'use --yes' in unconfirmed.stderr, unconfirmed
+        shutil.rmtree(server.data_dir)
+        assert server.data_dir + ' has no data; pass the zoo.cfg' in recover(
+            server, status=1)
+
+
+def test_a_restore_through_a_follower_names_the_next_step() -> None:
+    with Ensemble() as e:
+        e.start().wait_serving()
+        follower, backup = e.followers()[0], os.path.join(e.directory, 'copy')
+        run(follower, 'backup', backup)
+        assert 'list all servers' in run(follower, 'restore', '--yes', backup,
+                                         status=7)
+
+
+def test_an_invalid_zxid_changes_nothing() -> None:
+    with CorralServer() as server:
+        backup = os.path.join(server.directory, 'backup')
+        run(server, 'backup', backup)
+        run(server, 'create', '/later')
+        for text in ('', '0x', '-1', '12a', '1 ', str(1 << 62), '9' * 30):
+            assert '--min-zxid expects' in run(
+                server, 'restore', '--yes', '--min-zxid', text, backup,
+                status=2)
+            assert '--min-zxid expects' in recover(server, '--min-zxid', text,
+                                                   status=2)
+        run(server, 'stat', '/later')
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

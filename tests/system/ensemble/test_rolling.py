@@ -1,0 +1,335 @@
+#!/usr/bin/python3
+"""All servers of an ensemble are upgraded one after the other, put back to the
+last release, and upgraded again, under load from kazoo and corral-bench
+clients: no session is lost, and no operation fails other than by a lost
+connection that a retry mends. Then the upgrade is finished, and a server of
+release 0.1.0 is refused, while a later one comes back.
+
+    [CORRALD_RELEASED=PATH] test_rolling.py [--full] [--kind apache]
+                                            [--release VERSION]
+
+CORRALD_RELEASED is an older release's corrald. Without it a server of this
+release that speaks the protocol of --release (0.1.0) stands in for it. From
+0.3.0 on, a subtree ACL and the history must also survive every step. In CI 10
+kazoo and 10 bench clients and one round; --full: 50 of each, three rounds.
+Apache's servers are only restarted. Exit status 77 without kazoo."""
+
+import argparse
+import json
+import os
+import subprocess
+import sys
+import threading
+import time
+from typing import Callable, List
+
+from harness.corral_cli import Cli
+from harness.corral_server import binary as corrald
+from harness.corral_server import next_line
+from harness.ensemble import Ensemble, Member, wait_for
+
+try:
+    import logging
+
+    from kazoo import exceptions
+    from kazoo.client import KazooClient, KazooState
+    from kazoo.retry import KazooRetry
+    logging.getLogger('kazoo').setLevel(logging.CRITICAL)
+except ImportError:
+    print('skipped: no kazoo')
+    sys.exit(77)
+
+BENCH = os.path.abspath(os.environ['CORRAL_BENCH'])
+RELEASED = os.environ.get('CORRALD_RELEASED')
+PEER_VERSIONS = {'0.1.0': 2, '0.2.0': 3, '0.3.0': 5}
+TIMEOUT_S = 20
+
+parser = argparse.ArgumentParser()
+parser.add_argument('--full', action='store_true')
+parser.add_argument('--kind', default='corral')
+parser.add_argument('--release', default='0.1.0', choices=PEER_VERSIONS)
+args = parser.parse_args()
+RELEASE = args.release if RELEASED is None else subprocess.run(
+    [RELEASED, '--version'], stdout=subprocess.PIPE, text=True,
+    check=True, timeout=60).stdout.split()[1]
+# Since 0.2.0 servers read what this release writes.
+READS_ALL = RELEASE != '0.1.0'
+HAS_HISTORY = args.kind == 'corral' and RELEASE not in ('0.1.0', '0.2.0')
+
+
+class Client:
+    """One kazoo session with an ephemeral node and a counter, at work until
+    stopped."""
+
+    def __init__(self, hosts, number, stop):
+        self.number = number
+        self.stop = stop
+        self.states = []
+        self.errors = []
+        self.done = self.retried = self.counter = 0
+        self.zk = KazooClient(
+            hosts, timeout=TIMEOUT_S,
+            connection_retry=KazooRetry(max_tries=-1, delay=0.01,
+                                        max_delay=0.2))
+        self.zk.add_listener(self.states.append)
+        self.thread = threading.Thread(target=self.run, daemon=True)
+
+    def open(self):
+        self.zk.start(TIMEOUT_S)
+        self.session = self.zk.client_id[0]
+        self.zk.ensure_path('/rolling')
+        self.zk.create(self.path('here'), ephemeral=True)
+        self.zk.create(self.path('count'), b'0')
+
+    def path(self, name):
+        return '/rolling/%s-%02d' % (name, self.number)
+
+    def run(self):
+        try:
+            while not self.stop.is_set():
+                self.step()
+        except Exception as e:
+            self.errors.append('%s: %s' % (type(e).__name__, e))
+
+    def step(self):
+        """A write and a read: each mended by a retry, if at all."""
+        self.counter += 1
+        self.mended(lambda: self.zk.set(self.path('count'),
+                                        b'%d' % self.counter))
+        data, _ = self.mended(lambda: self.zk.get(self.path('count')))
+        if int(data) != self.counter:
+            self.errors.append('%s: %r after %d' % (self.path('count'), data,
+                                                    self.counter))
+        if self.mended(lambda: self.zk.exists(self.path('here'))) is None:
+            self.errors.append('%s is gone' % self.path('here'))
+        self.done += 3
+        self.stop.wait(0.02)  # the rate of the load
+
+    def mended(self, operation):
+        deadline = time.monotonic() + TIMEOUT_S
+        while True:
+            try:
+                return operation()
+            except (exceptions.ConnectionLoss,
+                    exceptions.ConnectionClosedError,
+                    exceptions.SessionMovedError):
+                if time.monotonic() > deadline:
+                    raise
+                self.retried += 1
+                time.sleep(0.01)  # the next try finds a server or waits
+
+    def close(self):
+        """What became of it, as texts of what is wrong."""
+        self.thread.join(3 * TIMEOUT_S)
+        if self.thread.is_alive():
+            self.errors.append('hangs')
+        elif self.zk.client_id is None or \
+                self.zk.client_id[0] != self.session:
+            self.errors.append('another session than at first')
+        if KazooState.LOST in self.states:
+            self.errors.append('state LOST')
+        self.zk.stop()
+        self.zk.close()
+        return ['client %d: %s' % (self.number, e) for e in self.errors]
+
+
+def older(member: Member) -> None:
+    """Its next start is of the last release."""
+    if RELEASED:
+        member.binary = os.path.abspath(RELEASED)
+    else:
+        member.config = 'peerProtocolVersion=%d\n' % PEER_VERSIONS[RELEASE]
+
+
+def put_back(member: Member) -> None:
+    """The same on the data of this release."""
+    if READS_ALL:
+        older(member)
+        return
+    said = subprocess.run([corrald(), '--downgrade', member.config_path],
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True, timeout=120)
+    assert said.returncode == 0 and 'may start now' in said.stdout, said
+    older(member)
+
+
+def newer(member: Member) -> None:
+    member.binary = None
+    member.config = ''
+
+
+def all_work(clients: List[Client]) -> None:
+    before = [c.done for c in clients]
+    wait_for(lambda: all(c.done > b or c.errors
+                         for c, b in zip(clients, before)),
+             'all clients to be at work', 60)
+
+
+def restart(member: Member, release: Callable[[Member], None]) -> None:
+    status = member.stop()
+    # A JVM that is asked to end says so.
+    assert status == (0 if member.ensemble.kind == 'corral' else 143), \
+        (member, status, member.log_text()[-2000:])
+    release(member)
+    member.start()
+
+
+def roll(e: Ensemble, release: Callable[[Member], None],
+         clients: List[Client]) -> None:
+    """Followers first, the leader last, as operators do; each is back in sync
+    and everybody at work before the next one goes."""
+    leader = e.leader()
+    for member in [m for m in e.servers if m is not leader] + [leader]:
+        restart(member, release)
+        member.wait_serving()
+        all_work(clients)
+
+
+def change_private_value(e: Ensemble, values: List[str]) -> None:
+    """Writes a value behind a subtree ACL. Then each server must refuse other
+    clients, and have all earlier values in its history."""
+    owner = 'digest:shop:secret'
+    leader = e.leader()
+    if not values:
+        leader.corral('create', '/private')
+        leader.corral('fence', 'set', '/private', owner + ':cdrwa')
+    values.append('value %d' % len(values))
+    Cli(leader.hosts, CORRAL_AUTH=owner)('set', '/private', values[-1])
+    for member in e.servers:
+        cli = Cli(member.hosts, CORRAL_AUTH=owner)
+        cli('sync')
+        Cli(member.hosts)('get', '/private', status=6)
+        changes = cli.json('log', '-p', '/private')
+        assert [change['data'] for change in reversed(changes)
+                if change['type'] == 'set'] == values, (member, changes)
+
+
+class Since:
+    """What a server logs from here on."""
+
+    def __init__(self, member: Member) -> None:
+        self.member = member
+        self.begin = len(member.log_text())
+
+    def refusals(self, of: Member) -> List[str]:
+        return [line for line in
+                self.member.log_text()[self.begin:].splitlines()
+                if 'event=peer_refused id=%d ' % of.id in line]
+
+
+def comes_back(e: Ensemble, clients: List[Client]) -> None:
+    """The members change while an older server is among them, which starts
+    again on what was written since."""
+    one, last = e.servers[0], e.servers[-1]
+    restart(last, put_back)
+    last.wait_serving()
+    one.corral('upgrade', 'finish')
+    for change in 'promote', 'demote':
+        one.corral('member', change, str(last.id))
+        restart(last, put_back)
+        last.wait_serving()
+        all_work(clients)
+    restart(last, newer)
+    last.wait_serving()
+    all_work(clients)
+
+
+def finish(e: Ensemble, clients: List[Client]) -> None:
+    """From here on no older server may come back. One that tries is told so,
+    and disturbs nobody."""
+    one, last = e.servers[0], e.servers[-1]
+    restart(last, put_back)
+    last.wait_serving()
+    assert 'open' in one.corral('upgrade', 'status')
+    one.corral('upgrade', 'finish', '--wait', '1s', status=1)
+    restart(last, newer)
+    last.wait_serving()
+    one.corral('upgrade', 'finish')
+    assert 'finished' in one.corral('upgrade', 'status')
+    one.corral('member', 'promote', str(last.id))
+    one.corral('member', 'demote', str(last.id))
+    leader = e.leader()
+    if RELEASED:  # on data that it cannot read, and leaves alone
+        restart(last, older)
+        assert last.wait_exit() != 0
+        assert 'by a newer version of Corral' in last.log_text()[-1000:]
+        newer(last)
+        last.start()
+        last.wait_serving()
+
+    assert last.stop() == 0
+    last.wipe()
+    older(last)
+    its, ours = Since(last), Since(leader)
+    last.start()
+    wait_for(lambda: its.refusals(leader), 'it to be told', 30)
+    wait_for(lambda: ours.refusals(last), 'the leader to refuse it', 30)
+    assert 'its release is too old' in ours.refusals(last)[0]
+    all_work(clients)
+    assert last.mode() is None and e.leader() is leader
+    restart(last, newer)
+    last.wait_serving()
+    all_work(clients)
+
+
+def main():
+    count, rounds = (50, 3) if args.full else (10, 1)
+    wrong = []
+    with Ensemble(servers=3, observers=1, kind=args.kind) as e:
+        steps = [newer] * rounds
+        if args.kind == 'corral':
+            steps = [newer, put_back] * rounds + [newer]
+            for member in e.servers:
+                older(member)
+        e.start()
+        e.wait_serving()
+        stop = threading.Event()
+        clients = [Client(e.hosts, i, stop) for i in range(count)]
+        for client in clients:
+            client.open()
+        load = subprocess.Popen(
+            [BENCH, '-s', e.hosts, '-c', str(count), '-r', '500', '--timeout',
+             str(TIMEOUT_S * 1000), '--json', '--no-progress', '--marks',
+             'gap'], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        try:
+            assert next_line(load, 'the load') == 'running\n'
+            for client in clients:
+                client.thread.start()
+            began = time.monotonic()
+            values: List[str] = []
+            for release in steps:
+                if HAS_HISTORY:
+                    change_private_value(e, values)
+                roll(e, release, clients)
+            if HAS_HISTORY:
+                change_private_value(e, values)
+            if args.kind == 'corral':
+                (comes_back if READS_ALL else finish)(e, clients)
+            seconds = time.monotonic() - began
+            stop.set()
+            out, _ = load.communicate(timeout=120)
+            result = json.loads(out)
+        finally:
+            stop.set()
+            load.kill()
+            load.wait()
+            for client in clients:
+                wrong += client.close()
+        for name in ('expired', 'lost', 'twice', 'zxids_back', 'refused',
+                     'unverified', 'unanswered'):
+            if result[name]:
+                wrong.append('bench: %s: %d' % (name, result[name]))
+        assert result['operations'] > 0 and result['resumed'] >= count
+        assert not wrong, '\n'.join(wrong)
+        print('rolling: %d restarts in %.1f s, %d sessions kept; kazoo: %d '
+              'operations, %d tried again; bench: %d writes, %d sent again, '
+              'longest gap %.0f ms' % (
+                  len(steps) * len(e.servers), seconds, 2 * count,
+                  sum(c.done for c in clients),
+                  sum(c.retried for c in clients), result['operations'],
+                  result['retried'], result['longest_gap_ms']))
+    return 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

@@ -1,0 +1,611 @@
+#!/usr/bin/python3
+"""corral guard: a dead program's sessions end at once, those of a living one
+never. On Corral and on Apache ZooKeeper.
+
+    CORRALD=... CORRAL=... test_guard.py [NAME...]"""
+
+import os
+import re
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import uuid
+from typing import Any
+
+from harness import named_tests
+from harness.apache_server import free_port
+from harness.claim_servers import KINDS, Server, each_server, main, servers
+from harness.corral_cli import CORRAL, Cli, equal
+from harness.corral_server import RawClient, next_line, wait_for
+from harness.ensemble import Ensemble
+from harness.guard_support import (HOLDER, Guard, holder, process_ids, saved,
+                                   state_file, stop, wait_gone)
+from kazoo.client import KazooClient
+from harness.proxy import Proxy
+
+CPU = min(os.sched_getaffinity(0))
+PING = b'\xff\xff\xff\xfe\0\0\0\x0b'
+
+
+# ---- deaths -----------------------------------------------------------------
+
+@each_server
+def test_killed_kazoo(s: Any) -> None:
+    path = s.path()
+    with state_file() as state, holder(s, state, path) as guard:
+        pid = guard.held()
+        assert s.zk.exists(path)
+        os.kill(pid, signal.SIGKILL)
+        wait_gone(s, path, 'kazoo')
+        equal(guard.wait(), 128 + signal.SIGKILL)
+        assert 'session' not in saved(state)
+
+
+@each_server
+def test_killed_c_client(s: Any) -> None:
+    path = s.path()
+    with state_file() as state, Guard(
+            s.hosts, state, CORRAL, '-t', '40s', 'member', 'join', path,
+            'alpha') as guard:
+        equal(guard.line(), 'joined alpha')
+        os.kill(process_ids(state)[1], signal.SIGKILL)
+        wait_gone(s, path + '/alpha', "Corral's client in C")
+        equal(guard.wait(), 128 + signal.SIGKILL)
+
+
+def leave_ghost(s: Any, state: str, path: str) -> None:
+    """Of a run of which nobody is left."""
+    with holder(s, state, path) as guard:
+        guard.held()
+        keeper, _ = process_ids(state)
+        for pid in (guard.process.pid, keeper, guard.others[0]):
+            os.kill(pid, signal.SIGKILL)
+        guard.wait()
+    assert s.zk.exists(path)
+
+
+@each_server
+def test_the_next_start_ends_ghosts(s: Any) -> None:
+    path = s.path()
+    with state_file() as state:
+        leave_ghost(s, state, path)
+        with holder(s, state, path) as guard:
+            guard.held()  # it would say "exists"
+            guard.ask()
+
+
+@each_server
+def test_a_silent_server_does_not_keep_ghosts(s: Any) -> None:
+    path = s.path()
+    silent = Proxy(s.address)
+    silent.hold()
+    with state_file() as state:
+        for _ in range(4):  # with which one it begins is random
+            leave_ghost(s, state, path)
+            with Guard('%s,%s' % (silent.hosts, s.hosts), state,
+                       'echo') as guard:
+                guard.line()
+                equal(s.zk.exists(path), None)
+                equal(guard.wait(), 0)
+    silent.close()
+
+
+def test_servers_that_come_back_have_no_ghosts() -> None:
+    """The command starts before them, and its connection waits."""
+    with Server('corral') as s, state_file() as state:
+        leave_ghost(s, state, '/ghost')
+        s.server.kill()
+        with holder(s, state, '/ghost') as guard:
+            assert guard.process.stderr is not None
+            for wanted in b'no server can be reached', b'wait for that':
+                assert wanted in next_line(guard.process, 'a notice',
+                                           stream=guard.process.stderr)
+            s.server.start()
+            guard.held()
+
+
+@each_server
+def test_killed_container(s: Any) -> None:
+    """All processes of one end with its first, which is the guard."""
+    inside = ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc']
+    if subprocess.run(inside + ['true'], stderr=subprocess.DEVNULL
+                      ).returncode != 0:
+        raise named_tests.Skip('no PID namespaces here')
+    path = s.path()
+    with state_file() as state:
+        for _ in range(2):  # the second time there is a ghost
+            with holder(s, state, path, prefix=inside) as guard:
+                equal(guard.held() < 10, True)
+                guard.others.clear()  # numbers of the container
+                guard.ask()
+            assert s.zk.exists(path)
+        # Its first process collects what others leave, and passes signals on.
+        with Guard(s.hosts, state, 'sh', '-c',
+                   '(sleep 0.1 & ) ; echo; read end', prefix=inside) as guard:
+            guard.line()
+            guard.tell('end')
+            equal(guard.wait(), 0)
+
+
+@each_server
+def test_killed_keeper(s: Any) -> None:
+    """The guard is the parent then."""
+    path = s.path()
+    with state_file() as state, holder(s, state, path) as guard:
+        pid = guard.held()
+        os.kill(process_ids(state)[0], signal.SIGKILL)
+        guard.ask()
+        assert guard.process.poll() is None
+        os.kill(pid, signal.SIGKILL)
+        wait_gone(s, path, 'without the keeper')
+        equal(guard.wait(), 128 + signal.SIGKILL)
+
+
+def test_keeper_killed_at_the_start() -> None:
+    """Often before it has said that the command runs."""
+    with state_file() as state:
+        for _ in range(30):
+            with Guard('127.0.0.1:1', state, 'sh', '-c', 'kill -9 $PPID',
+                       prefix=('taskset', '-c', str(CPU))) as guard:
+                equal((guard.wait(), guard.errors()),
+                      (128 + signal.SIGKILL, ''))
+
+
+@each_server
+def test_release_delay(s: Any) -> None:
+    path = s.path()
+    with state_file() as state, holder(
+            s, state, path, options=('--release-delay', '1s')) as guard:
+        pid = guard.held()
+        began = time.monotonic()
+        os.kill(pid, signal.SIGKILL)
+        wait_gone(s, path, 'with a delay of 1 s')
+        assert time.monotonic() - began >= 1
+
+
+# Each with an ephemeral node of its own: create "/hang-up-N".
+HANG_UP = """
+import os, sys
+sys.path.insert(0, sys.argv[2])
+from harness.corral_server import RawClient
+host, port = os.environ['CORRAL_SERVERS'].split(',')[0].split(':')
+for i in range(int(sys.argv[1])):
+    with RawClient((host, int(port))) as client:
+        assert client.connect(40000)
+        path = b'/hang-up-%02d' % i
+        client.send(b'\\0\\0\\0\\1\\0\\0\\0\\1\\0\\0\\0\\x0b' + path +
+                    bytes(4) + b'\\0\\0\\0\\1\\0\\0\\0\\x1f\\0\\0\\0\\5world'
+                    b'\\0\\0\\0\\6anyone\\0\\0\\0\\1')
+        assert client.reply()[2] == 0
+print('done', flush=True)
+sys.stdin.readline()
+"""
+
+
+# ---- the living -------------------------------------------------------------
+
+@each_server
+def test_changes_of_servers(s: Any) -> None:
+    path = s.path()
+    proxies = [Proxy(s.address) for _ in range(3)]
+    hosts = ','.join(proxy.hosts for proxy in proxies)
+    with state_file() as state, holder(s, state, path, hosts) as guard:
+        pid = guard.held()
+        owner = s.zk.exists(path).ephemeralOwner
+        equal(owner, guard.session)
+        for _ in range(10):
+            for proxy in proxies:
+                proxy.cut()
+            guard.ask()
+        os.kill(pid, signal.SIGKILL)
+        wait_gone(s, path, 'after ten changes of servers')
+    for proxy in proxies:
+        proxy.close()
+
+
+@each_server
+def test_many_that_hang_up(s: Any) -> None:
+    """Servers take 60 connections from one machine. None of the sessions is
+    ended while their program lives, and all are when it is gone."""
+    count = 70
+    before = len(s.zk.get_children('/'))
+    with state_file() as state, Guard(
+            s.hosts, state, sys.executable, '-c', HANG_UP, str(count),
+            os.path.dirname(HOLDER)) as guard:
+        equal(guard.line(), 'done')
+        equal(len(s.zk.get_children('/')), before + count)
+        guard.tell('end')
+        equal(guard.wait(), 0)
+        equal(len(s.zk.get_children('/')), before)
+
+
+@each_server
+def test_stopped(s: Any) -> None:
+    path = s.path()
+    with state_file() as state, holder(s, state, path) as guard:
+        pid = guard.held()
+        stop(pid)
+        assert s.zk.exists(path)
+        os.kill(pid, signal.SIGCONT)
+        guard.ask()
+
+
+@each_server
+def test_exec_and_daemon(s: Any) -> None:
+    path = s.path()
+    with state_file() as state, holder(s, state, path) as guard:
+        pid = guard.held()
+        session = guard.session
+        guard.tell('exec')
+        equal(guard.held(), pid)
+        equal(guard.session, session)
+        guard.ask()
+        guard.tell('daemon')
+        daemon = guard.held()
+        assert daemon != pid
+        equal(guard.session, session)
+        wait_for(lambda: not os.path.exists('/proc/%d' % pid),
+                 'the end of its parent')
+        guard.ask()
+        assert guard.process.poll() is None
+        os.kill(daemon, signal.SIGKILL)
+        wait_gone(s, path, 'a daemon')
+        equal(guard.wait(), 0)  # as the command ended
+
+
+@each_server
+def test_killed_guard(s: Any) -> None:
+    """Its command lives on, and another guard relays for that one."""
+    path = s.path()
+    with state_file() as state, holder(s, state, path) as guard:
+        pid = guard.held()
+        port = saved(state)['port']
+        guard.process.kill()
+        guard.process.wait()
+        with holder(s, state, path) as second:
+            guard.ask()
+            equal(saved(state)['port'], port)
+            assert process_ids(state)[1] == pid
+            os.kill(pid, signal.SIGKILL)
+            wait_gone(s, path, 'with another guard')
+            equal(second.wait(), 1)
+            # Its command would have said something.
+            equal(second.rest(), b'')
+            assert 'still runs' in second.errors()
+
+
+@each_server
+def test_taken_over(s: Any) -> None:
+    """By another program, while the first one cannot take it back."""
+    path = s.path()
+    with state_file() as state, holder(s, state, path) as guard, \
+            RawClient(s.address) as other:
+        pid = guard.held()
+        _, password, _ = saved(state)['session'][0].split()
+        stop(pid)
+        given = other.connect(40000, guard.session, bytes.fromhex(password))
+        equal(given[1], guard.session)
+        os.kill(pid, signal.SIGKILL)
+        equal(guard.wait(), 128 + signal.SIGKILL)
+        assert 'session' not in saved(state)
+        equal(s.zk.exists(path).ephemeralOwner, guard.session)
+        other.send(PING)
+        equal(other.reply()[2], 0)
+
+
+def test_taken_over_at_another_server() -> None:
+    """ZooKeeper's server leaves the old connection open then."""
+    for kind in KINDS:
+        with Ensemble(kind=kind) as e, state_file() as state:
+            e.start()
+            e.wait_serving()
+            zk = KazooClient(e.leader().hosts, timeout=10)
+            zk.start(30)
+            here, there = e.followers()
+            with Guard(here.hosts, state, sys.executable, HOLDER,
+                       '/taken') as guard, RawClient(there.address) as other:
+                pid = guard.held()
+                _, password, _ = saved(state)['session'][0].split()
+                stop(pid)
+                given = other.connect(40000, guard.session,
+                                      bytes.fromhex(password))
+                equal(given[1], guard.session)
+                os.kill(pid, signal.SIGKILL)
+                equal(guard.wait(), 128 + signal.SIGKILL)
+                other.send(PING)
+                equal(other.reply()[2], 0)
+                equal(zk.exists('/taken').ephemeralOwner, guard.session)
+            zk.stop()
+            zk.close()
+
+
+# ---- the relay --------------------------------------------------------------
+
+@each_server
+def test_words(s: Any) -> None:
+    """And the chroot."""
+    with state_file() as state, Guard(
+            s.hosts + '/' + 'app', state, 'sh', '-c',
+            'echo $CORRAL_SERVERS; read end') as guard:
+        line = guard.line()
+        found = re.fullmatch(r'127\.0\.0\.1:(\d+),localhost:\1/app', line)
+        assert found, line
+        cli = Cli('127.0.0.1:' + found[1])
+        equal(cli('word', 'ruok').strip()[-4:], 'imok')
+        for word, wanted in ((b'isro', b'rw'), (b'srvr', b'Mode: ')):
+            with socket.create_connection(('127.0.0.1', int(found[1]))) as one:
+                one.sendall(word)
+                one.shutdown(socket.SHUT_WR)
+                assert wanted in one.makefile('rb').read()
+        guard.tell('end')
+        equal(guard.wait(), 0)
+
+
+class Deaf:
+    """A server that takes what a client says only when it is told to."""
+
+    def __init__(self) -> None:
+        self.listener = socket.create_server(('127.0.0.1', 0))
+        self.hosts = '127.0.0.1:%d' % self.listener.getsockname()[1]
+
+    def accept(self) -> socket.socket:
+        conn, _ = self.listener.accept()
+        conn.settimeout(60)
+        return conn
+
+    def __enter__(self) -> 'Deaf':
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.listener.close()
+
+
+def test_stalled_server() -> None:
+    """It stalls the client, too, and nothing is lost. Frames may be large."""
+    size = 256 << 20
+    sent = [0]
+    piece = bytes(range(256)) * 4096
+
+    def send(client: socket.socket) -> None:
+        client.sendall((size - 4).to_bytes(4, 'big') + piece[4:])
+        sent[0] = len(piece)
+        while sent[0] < size:
+            client.sendall(piece)
+            sent[0] += len(piece)
+
+    with Deaf() as deaf, state_file() as state, Guard(
+            deaf.hosts, state, 'sh', '-c', 'echo; read end') as guard:
+        guard.line()
+        port = int(saved(state)['port'][0])
+        with RawClient(('127.0.0.1', port), 60) as client:
+            client.send(bytes(24) + b'\0\0\0\x10' + bytes(17))
+            server = deaf.accept()
+            sender = threading.Thread(target=send, args=(client.socket,),
+                                      daemon=True)
+            sender.start()
+            before = -1
+            while before != sent[0]:
+                before = sent[0]
+                time.sleep(0.3)  # it stands still if nothing moves for so long
+            assert sent[0] < size // 2, sent[0]
+            stream = server.makefile('rb')
+            equal(stream.read(4), b'\0\0\0\x2d')
+            stream.read(45)
+            stream.read(len(piece))
+            for _ in range(size // len(piece) - 1):
+                assert stream.read(len(piece)) == piece
+            sender.join(60)
+            with open('/proc/%d/status' % guard.process.pid) as status:
+                found = re.search(r'VmHWM:\s+(\d+) kB', status.read())
+            assert found and int(found[1]) < 64 << 10, found
+        guard.tell('end')
+
+
+@each_server
+def test_other_users(s: Any) -> None:
+    if os.getuid() != 0:
+        raise named_tests.Skip('only root can be two users')
+    ask = ('import os, socket, sys; os.setuid(65534); '
+           's = socket.create_connection(("127.0.0.1", int(sys.argv[1]))); '
+           's.sendall(b"ruok"); print(s.makefile().read())')
+
+    for options, wanted in ((), b'\n'), (('--user', 'nobody'), b'imok\n'):
+        with state_file() as state, Guard(
+                s.hosts, state, 'sh', '-c', 'echo; read end',
+                options=options) as guard:
+            guard.line()
+            done = subprocess.run(
+                [sys.executable, '-c', ask, saved(state)['port'][0]],
+                stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=30)
+            if wanted == b'imok\n':
+                equal(done.stdout, wanted)
+            else:
+                assert b'imok' not in done.stdout
+            guard.tell('end')
+            equal(guard.wait(), 0)
+
+
+def test_other_users_that_hang_up() -> None:
+    """Some kernels say root of their sockets."""
+    if os.getuid() != 0:
+        raise named_tests.Skip('only root can be two users')
+    hit = ('import os, socket, sys; os.setuid(65534); '
+           's = socket.create_connection(("127.0.0.1", int(sys.argv[1]))); '
+           's.sendall(b"ruok")')
+
+    with Deaf() as deaf, state_file() as state, Guard(
+            deaf.hosts, state, 'sh', '-c', 'echo; read end') as guard:
+        guard.line()
+        port = int(saved(state)['port'][0])
+        # So that it sees the connection only after its end.
+        stop(guard.process.pid)
+        subprocess.run([sys.executable, '-c', hit, str(port)], check=True)
+        guard.process.send_signal(signal.SIGCONT)
+        with socket.create_connection(('127.0.0.1', port)) as ours:
+            ours.sendall(b'srvr')
+            with deaf.accept() as first:
+                equal(first.recv(4), b'srvr')
+        guard.tell('end')
+        equal(guard.wait(), 0)
+        equal(guard.errors(), '')
+
+
+# ---- the command line -------------------------------------------------------
+
+SIGNALLED = """
+import signal, sys
+signal.signal(signal.SIGUSR1, lambda *_: print('usr1', flush=True))
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(5))
+print('ready', flush=True)
+while True:
+    signal.pause()
+"""
+
+
+def test_statuses_and_signals() -> None:
+    nobody = '127.0.0.1:1'
+    with state_file() as state:
+        for command, wanted in ((('sh', '-c', 'exit 7'), 7),
+                                (('sh', '-c', 'kill -9 $$'), 137),
+                                (('/no/such/program',), 127),
+                                (('/',), 126)):
+            with Guard(nobody, state, *command) as guard:
+                equal(guard.wait(), wanted)
+                errors = guard.errors()
+                equal(command[0] in errors, wanted in (126, 127))
+        with Guard(nobody, state, sys.executable, '-c', SIGNALLED) as guard:
+            equal(guard.line(), 'ready')
+            guard.process.send_signal(signal.SIGUSR1)
+            equal(guard.line(), 'usr1')
+            guard.process.send_signal(signal.SIGTERM)
+            equal(guard.wait(), 5)
+
+
+def test_standard_descriptors() -> None:
+    """Notices that nobody reads end nothing, and go to no socket."""
+    s = servers('corral')
+    path = s.path()
+    with state_file() as state:
+        leave_ghost(s, state, path)
+        with holder(s, state, path) as guard:
+            assert guard.process.stderr is not None
+            guard.process.stderr.close()
+            guard.held()
+            guard.ask()
+            os.kill(guard.others[0], signal.SIGKILL)
+            equal(guard.wait(), 128 + signal.SIGKILL)
+        with Guard(s.hosts, state, 'sh', '-c',
+                   'test -e /proc/$$/fd/0 -o -e /proc/$$/fd/2 || echo closed;'
+                   'exec sleep 1000',
+                   prefix=('sh', '-c', 'exec "$@" <&- 2>&-', 'sh')) as guard:
+            equal(guard.line(), 'closed')
+            equal([os.readlink('/proc/%d/fd/%d' % (guard.process.pid, fd))
+                   for fd in (0, 2)], ['/dev/null'] * 2)
+            guard.process.terminate()
+            equal(guard.wait(), 128 + signal.SIGTERM)
+
+
+def test_processes_of_another_boot() -> None:
+    """One with the same number and start lives: the test itself."""
+    with open('/proc/self/stat') as stat, \
+            open('/proc/sys/kernel/random/boot_id') as boot:
+        start = stat.read().rpartition(')')[2].split()[19]
+        this = boot.read().strip()
+    for boot_id, wanted in (this, 1), (str(uuid.uuid4()), 0):
+        with state_file() as state:
+            with open(state, 'w') as file:
+                file.write('corral sessions 1\nboot %s\nprocess %d %s\n' % (
+                    boot_id, os.getpid(), start))
+            with Guard('127.0.0.1:1', state, 'true') as guard:
+                equal(guard.wait(), wanted)
+
+
+def test_servers_that_cannot_be_reached() -> None:
+    """The guard says why, once. 127.1 is another way to write its address."""
+    port = free_port()
+    for hosts, wanted in (('127.0.0.1:1', 'Connection refused'),
+                          ('no..name:1', 'its name has no address'),
+                          ('127.1:%d' % port, 'that is the relay itself')):
+        with state_file() as state, Guard(
+                hosts, state, 'sh', '-c', 'echo; read end',
+                options=('--listen', str(port))) as guard:
+            guard.line()
+            for _ in range(3):
+                with RawClient(('127.0.0.1', port)) as client:
+                    equal(client.connect(), None)
+            guard.tell('end')
+            equal(guard.errors(), 'corral: guard: no server can be reached '
+                  '(%s: %s)\n' % (hosts, wanted))
+
+
+def test_the_proc_of_another_namespace() -> None:
+    inside = ('unshare', '--pid', '--fork')
+    if subprocess.run(inside + ('true',), capture_output=True).returncode != 0:
+        raise named_tests.Skip('no PID namespaces here')
+    with state_file() as state:
+        for _ in range(2):
+            with Guard('127.0.0.1:1', state, 'echo', 'started',
+                       prefix=inside) as guard:
+                equal((guard.line(), guard.wait()), ('started', 0))
+
+
+def test_the_default_file() -> None:
+    with tempfile.TemporaryDirectory() as home:
+        for env, command, status, wanted in (
+                (home, '', 127, b'No such file'),
+                (home, '/tmp/', 126, b'/tmp/: Permission denied'),
+                ('/dev/null', 'true', 1, b'--state FILE says where')):
+            code, _, err = Cli('127.0.0.1:1').result(
+                'guard', '--', command,
+                env={'HOME': env, 'XDG_STATE_HOME': ''})
+            equal((code, wanted in err), (status, True))
+
+
+def test_refusals() -> None:
+    """Before the command starts."""
+    taken = socket.create_server(('127.0.0.1', 0))
+    port = '127.0.0.1:%d' % taken.getsockname()[1]
+    with state_file() as state:
+        other = state + '-other'
+        with open(other, 'w') as file:
+            file.write('precious\n')
+        for path, options, wanted in (
+                (state, ('--listen', port), 'in use'),
+                (state, ('--listen', '0.0.0.0:2181'), '127.0.0.1:PORT'),
+                (state, ('--user', 'no-such-user'), 'no-such-user'),
+                (state, ('--tls-ca', '/no/such'), '/no/such'),
+                (state, ('--sasl', 'DIGEST-MD5:bob'), 'a password'),
+                (state, ('--listen', '1'), 'its own server'),
+                (state, ('--user', 'root', '--user', 'nobody'), 'twice'),
+                (state, ('--user', 'root, nobody'), "' nobody'"),
+                (state, ('--release-delay', 'soon'), 'soon'),
+                (other, (), 'another kind of file')):
+            with Guard('127.0.0.1:1', path, 'echo', 'started',
+                       options=options) as guard:
+                assert guard.wait() in (1, 2)
+                equal(guard.rest(), b'')
+                errors = guard.errors()
+                assert wanted in errors, errors
+        with open(other) as file:
+            equal(file.read(), 'precious\n')
+        with Guard('127.0.0.1:1', state, 'true',
+                   prefix=('prlimit', '--nofile=8')) as guard:
+            equal((guard.wait(), 'ulimit' in guard.errors()), (1, True))
+        with Guard('127.0.0.1:1', state, 'sh', '-c', 'echo; read end') as one:
+            one.line()
+            for command, wanted in (('true',), 'another command'), (
+                    ('sh', '-c', 'echo; read end'), 'still'):
+                with Guard('127.0.0.1:1', state, *command) as guard:
+                    equal(guard.wait(), 1)
+                    errors = guard.errors()
+                    assert wanted in errors, errors
+            one.tell('end')
+            equal(one.wait(), 0)
+
+
+if __name__ == '__main__':
+    sys.exit(main(globals()))

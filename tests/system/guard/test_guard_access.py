@@ -1,0 +1,332 @@
+#!/usr/bin/python3
+"""TLS and logins: corral guard adds them for a program that has none, and
+whoever ends a dead program's session uses them. On servers of both kinds that
+want a client certificate and a login.
+
+    CORRALD=... CORRAL=... CLIENT_BIN=... test_guard_access.py [NAME...]"""
+
+import contextlib
+import functools
+import os
+import shutil
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+from typing import Any, Dict, Iterator, List, Tuple
+
+from harness import apache_server
+from harness import kerberos
+from harness import named_tests
+from harness.certificates import Authority
+from harness.corral_cli import CORRAL, equal
+from harness.corral_server import CorralServer, RawClient, next_line, wait_for
+from harness.guard_support import (Client, Guard, Program, holder, process_ids,
+                                   saved, state_file, wait_gone)
+from kazoo.client import KazooClient
+from harness.proxy import Proxy
+
+STACK = contextlib.ExitStack()
+AUTH = ('--auth', 'digest:alice:hers')
+WHOAMI = (CORRAL, '--quiet', 'whoami')
+
+
+class Place:
+    """Certificates and passwords."""
+
+    def __init__(self) -> None:
+        self.dir = STACK.enter_context(tempfile.TemporaryDirectory())
+        self.authority = Authority(self.dir)
+        self.server = self.authority.issue('server', san='IP:127.0.0.1')
+        # ZooKeeper knows the kind of a file by its name.
+        self.trusted = shutil.copy(self.authority.file, self.dir + '/ca.pem')
+        self.cert = self.authority.issue('me')
+        self.tls = ('--tls-ca', self.authority.file, '--tls-cert', self.cert)
+        self.sasl = ('--sasl', 'DIGEST-MD5:bob', '--sasl-password-file',
+                     self.write('password', 'secret\n'))
+        self.jaas = self.write('jaas.conf', 'Server { org.apache.zookeeper.'
+                               'server.auth.DigestLoginModule required '
+                               'user_bob="secret"; };\n')
+
+    def write(self, name: str, text: str) -> str:
+        with open(os.path.join(self.dir, name), 'w') as out:
+            out.write(text)
+        return out.name
+
+
+@functools.lru_cache(maxsize=None)
+def place() -> Place:
+    return Place()
+
+
+class Strict:
+    """A server that closes no session without a login. Its shortest time-out
+    is the longest, so that only a close ends one in time."""
+
+    def __init__(self, kind: str) -> None:
+        self.kind = kind
+        self.paths = 0
+        self.port = apache_server.free_port()
+        self.hosts = '127.0.0.1:%d' % self.port
+        config = [
+            'secureClientPort=%d' % self.port, 'minSessionTimeout=40000',
+            'maxSessionTimeout=40000', 'enforce.auth.enabled=true',
+            'enforce.auth.schemes=sasl,digest']
+        stores = [
+            'ssl.keyStore.location=' + place().server,
+            'ssl.trustStore.location=' + place().trusted]
+        jaas = 'java.security.auth.login.config=' + place().jaas
+        if kind == 'corral':
+            server = STACK.enter_context(CorralServer('\n'.join(
+                config + stores + [jaas, 'tickTime=2000'])))
+        else:
+            server = apache_server.ApacheServer(properties=[
+                jaas, *('zookeeper.' + line for line in stores)], config=[
+                *config, 'serverCnxnFactory=org.apache.zookeeper.server.'
+                'NettyServerCnxnFactory', 'authProvider.sasl=org.apache.'
+                'zookeeper.server.auth.SASLAuthenticationProvider']).start()
+            STACK.callback(server.stop)
+        self.plain = '%s:%d' % server.address
+        self.zk = KazooClient(self.plain, auth_data=[('digest', 'looks:on')])
+        self.zk.start(30)
+        STACK.callback(self.zk.stop)
+
+    def path(self) -> str:
+        self.paths += 1
+        return '/access-%d' % self.paths
+
+
+@functools.lru_cache(maxsize=None)
+def strict(kind: str) -> Strict:
+    return Strict(kind)
+
+
+def both() -> Iterator[Strict]:
+    yield strict('corral')
+    if apache_server.available():
+        yield strict('apache')
+
+
+def ids(hosts: str, options: Any = (), **more: Any) -> List[str]:
+    """Who a command without TLS and login is under the guard."""
+    with state_file() as state, Guard(hosts, state, *WHOAMI, options=options,
+                                      **more) as guard:
+        equal((guard.wait(), guard.errors()), (0, ''))
+        return sorted(guard.rest().decode().split())
+
+
+# ---- the relay --------------------------------------------------------------
+
+def test_the_relay_adds_them() -> None:
+    for s in both():
+        equal(ids(s.hosts, place().tls + place().sasl + AUTH + (
+            '--auth', 'digest:carol:hers')),
+            ['digest:alice', 'digest:carol', 'ip:127.0.0.1', 'sasl:bob',
+             'x509:CN=me'])
+        equal(ids(s.plain, place().sasl), ['ip:127.0.0.1', 'sasl:bob'])
+
+
+def test_by_the_environment() -> None:
+    """The command gets none of it."""
+    env = {'CORRAL_TLS': 'on', 'CORRAL_TLS_CA': place().authority.file,
+           'CORRAL_TLS_CERT': place().cert, 'CORRAL_SASL': 'DIGEST-MD5:bob',
+           'CORRAL_SASL_PASSWORD': 'secret', 'CORRAL_AUTH': 'digest:alice:x'}
+    hosts = strict('corral').hosts
+    equal(ids(hosts, env=env),
+          ['digest:alice', 'ip:127.0.0.1', 'sasl:bob', 'x509:CN=me'])
+    with state_file() as state, Guard(hosts, state, 'env', env=env) as guard:
+        equal([line.split('=')[0] for line in guard.rest().decode().split('\n')
+               if line.startswith('CORRAL_')], ['CORRAL_SERVERS'])
+
+
+def test_deaths_and_ghosts() -> None:
+    options = place().tls + place().sasl
+    for s in both():
+        path = s.path()
+        proxy = Proxy(('127.0.0.1', s.port))
+        with state_file() as state:
+            with holder(s, state, path, options=options) as guard:
+                guard.held()
+                for pid in (guard.process.pid, *process_ids(state)):
+                    os.kill(pid, signal.SIGKILL)
+            with holder(s, state, path, proxy.hosts, options=options) as guard:
+                pid = guard.held()  # it would say "exists"
+                for _ in range(3):  # each connection logs in
+                    proxy.cut()
+                    guard.ask()
+                os.kill(pid, signal.SIGKILL)
+                wait_gone(s, path, 'by TLS and SASL')
+                equal(guard.wait(), 128 + signal.SIGKILL)
+        proxy.close()
+
+
+@contextlib.contextmanager
+def relay(hosts: str, options: Any) -> Iterator[Tuple[Guard, int]]:
+    with state_file() as state, Guard(hosts, state, 'sh', '-c',
+                                      'echo; read end',
+                                      options=options) as guard:
+        guard.line()
+        yield guard, int(saved(state)['port'][0])
+        guard.tell('end')
+        equal(guard.wait(), 0)
+
+
+def test_what_passes() -> None:
+    """Large frames to a reader that is late, words, and requests that come
+    with the handshake."""
+    data = os.urandom(1000000)
+    for s in both():
+        path = s.path()
+        get = struct.pack('>ii', 4, len(path)) + path.encode() + b'\0'
+        with relay(s.hosts, place().tls + AUTH) as (_, port):
+            zk = KazooClient('127.0.0.1:%d' % port)
+            zk.start(30)
+            zk.create(path)
+            for result in [zk.set_async(path, data) for _ in range(5)]:
+                result.get()
+            zk.stop()
+            zk.close()
+            with RawClient(('127.0.0.1', port)) as client:
+                client.send_bytes(b''.join(
+                    struct.pack('>i', len(body)) + body for body in [
+                        struct.pack('>iqiqi', 0, 0, 40000, 0, 16) + bytes(17),
+                        *(struct.pack('>i', xid) + get
+                          for xid in range(1, 21))]))
+                assert client.receive()
+                for xid in range(1, 21):
+                    reply = client.reply()
+                    equal((reply[0], reply[2]), (xid, 0))
+                    assert reply[3][4:4 + len(data)] == data
+            with socket.create_connection(('127.0.0.1', port), 30) as one:
+                one.sendall(b'srvr')
+                one.shutdown(socket.SHUT_WR)
+                assert b'Mode: ' in one.makefile('rb').read()
+
+
+def test_failures_are_named() -> None:
+    """Once, however often the program tries; and it gets no session."""
+    here = place()
+    os.mkdir(os.path.join(here.dir, 'other'))
+    other = Authority(os.path.join(here.dir, 'other'))
+    wrong = here.sasl[:3] + (here.write('wrong', 'guess\n'),)
+    for s in both():
+        for hosts, options, wanted in (
+                (s.hosts, ('--tls-ca', other.file), 'TLS: '),
+                (s.hosts.replace('127.0.0.1', 'localhost'), here.tls,
+                 'TLS: hostname mismatch'),
+                (s.hosts, here.tls[:2], 'TLS: '),
+                (s.plain, here.tls, 'TLS: '),
+                (s.plain, wrong, 'cannot log in'),
+                (s.plain, ('--auth', 'none:such'), 'cannot log in')):
+            with relay(hosts, options) as (guard, port):
+                for _ in range(3):
+                    with RawClient(('127.0.0.1', port)) as client:
+                        equal(client.connect(), None)
+                line = next_line(guard.process, wanted,
+                                 stream=guard.process.stderr).decode()
+                assert hosts in line and wanted in line, line
+            assert line not in guard.errors()
+
+
+def test_past_a_server_with_a_wrong_certificate() -> None:
+    hosts = strict('corral').hosts
+    with relay(hosts.replace('127.0.0.1', 'localhost') + ',' + hosts,
+               place().tls + AUTH) as (_, port):
+        for _ in range(2):
+            with RawClient(('127.0.0.1', port)) as client:
+                assert client.connect()
+
+
+def test_past_a_server_that_is_silent_in_tls() -> None:
+    """The client gives it up long before the relay would."""
+    s = strict('corral')
+    proxies = [Proxy(('127.0.0.1', s.port)) for _ in range(3)]
+    with relay(','.join(proxy.hosts for proxy in proxies),
+               place().tls + AUTH) as (_, port):
+        with RawClient(('127.0.0.1', port)) as first:
+            _, session, password = first.connect(40000)
+        used, = [i for i, proxy in enumerate(proxies) if proxy.bytes['up']]
+        silent = proxies[(used + 1) % 3]
+        silent.hold()
+        with RawClient(('127.0.0.1', port)) as second:
+            second.send(struct.pack('>iqiqi', 0, 0, 40000, session, 16) +
+                        password + b'\0')
+            wait_for(lambda: silent.bytes['up'], 'its TLS')
+        sent = silent.bytes['up']
+        with RawClient(('127.0.0.1', port)) as third:
+            equal(third.connect(40000, session, password)[1], session)
+        equal(silent.bytes['up'], sent)
+    for proxy in proxies:
+        proxy.close()
+
+
+def test_only_for_its_users() -> None:
+    if os.getuid() != 0:
+        raise named_tests.Skip('only root can be two users')
+    ask = ('import os, socket, sys; os.setuid(65534); '
+           's = socket.create_connection(("127.0.0.1", int(sys.argv[1]))); '
+           's.sendall(b"\\0\\0\\0\\x2d" + bytes(27) + b"\\x10" + bytes(17)); '
+           'print(len(s.recv(4)))')
+    for more, served in ((), False), (('--user', 'nobody'), True):
+        with relay(strict('corral').hosts,
+                   place().tls + AUTH + more) as (_, port):
+            done = subprocess.run([sys.executable, '-c', ask, str(port)],
+                                  capture_output=True, timeout=30)
+            equal(done.stdout == b'4\n', served)
+
+
+def test_kerberos() -> None:
+    if not kerberos.available():
+        raise named_tests.Skip('no KDC here')
+    with kerberos.Realm() as realm:
+        jaas = place().write(
+            'kerberos.conf', 'Server { com.sun.security.auth.module.'
+            'Krb5LoginModule required useKeyTab=true storeKey=true '
+            'keyTab="%s" principal="zookeeper/localhost@%s"; };\n' % (
+                realm.keytab('zookeeper/localhost'), kerberos.REALM))
+        with CorralServer('java.security.auth.login.config=' + jaas,
+                          env=realm.env) as server:
+            found = ids('localhost:%d' % server.port,
+                        ('--sasl', 'GSSAPI', '--sasl-keytab',
+                         realm.keytab('app')), env=realm.env)
+            assert any(one.startswith('sasl:app') for one in found), found
+
+
+# ---- helpers ----------------------------------------------------------------
+
+def test_a_killed_lock() -> None:
+    for s in both():
+        for login in (place().sasl, AUTH):
+            path = s.path()
+            with Program(CORRAL, '-s', s.hosts, *place().tls, *login, 'lock',
+                         path, '--', 'sh', '-c',
+                         'echo $CORRAL_NODE; exec sleep 1000') as lock:
+                node = path + '/' + lock.line()
+                assert s.zk.exists(node)
+                lock.process.kill()
+                wait_gone(s, node, 'corral lock ' + login[0])
+
+
+def test_a_killed_program_in_c() -> None:
+    logins: List[Dict[str, str]] = [
+        {'sasl': 'DIGEST-MD5', 'sasl_user': 'bob', 'sasl_password': 'secret'},
+        {'auth': 'alice:hers'}]
+    for s in both():
+        for login in logins:
+            path = s.path()
+            with state_file() as state:
+                options = dict(login, state_file=state, tls_cert=place().cert,
+                               tls_ca=place().authority.file)
+                with Client(s.hosts, path, helper='', **options) as client:
+                    client.held()
+                with Client(s.hosts, path, **options) as client:
+                    client.held()  # it would say "exists"
+                wait_gone(s, path, 'C with ' + next(iter(login)))
+
+
+if __name__ == '__main__':
+    with STACK:
+        status = named_tests.main(globals())
+    sys.exit(status)

@@ -1,0 +1,221 @@
+#!/usr/bin/python3
+"""libcorral's state_file and helper: the sessions of a dead C program end at
+once or at its next start, those of a living one never. On Corral and on Apache
+ZooKeeper.
+
+    CORRALD=... CORRAL=... CLIENT_BIN=... test_guard_library.py [NAME...]"""
+
+import os
+import signal
+import sys
+from typing import Any, List
+
+from harness.claim_servers import Server, each_server, main, servers
+from harness.corral_cli import CORRAL, Cli, equal
+from harness.corral_server import RawClient, wait_for
+from harness.guard_support import (Client, Guard, lives, saved, state_file,
+                                   wait_gone)
+from harness.proxy import Proxy
+
+
+def helpers(client: Client) -> List[int]:
+    """They are not its children, but have its environment."""
+    def environment(pid: Any) -> bytes:
+        with open('/proc/%s/environ' % pid, 'rb') as file:
+            return file.read()
+
+    found = []
+    for pid in filter(str.isdigit, os.listdir('/proc')):
+        try:
+            with open('/proc/%s/comm' % pid) as comm:
+                if comm.read() == 'lock-helper\n' and \
+                        client.mark.encode() + b'\0' in environment(pid):
+                    found.append(int(pid))
+        except OSError:
+            pass
+    assert found
+    return found
+
+
+def wait_ended(pids: List[int]) -> None:
+    wait_for(lambda: not any(map(lives, pids)), 'the end of the helpers')
+
+
+def leave_ghosts(s: Any, state: str, *paths: str) -> None:
+    with Client(s.hosts, paths[0], state_file=state, helper='') as client:
+        client.held()
+        for path in paths[1:]:
+            client.tell('open ' + path)
+            client.held()
+    assert all(s.zk.exists(path) for path in paths)
+
+
+@each_server
+def test_killed(s: Any) -> None:
+    """With two clients in one file."""
+    path, other = s.path(), s.path()
+    with state_file() as state, \
+            Client(s.hosts, path, state_file=state) as client:
+        pid = client.held()
+        client.tell('open ' + other)
+        client.held()
+        equal(len(saved(state)['session']), 2)
+        equal(os.stat(state).st_mode & 0o777, 0o600)
+        equal(client.answer('wait'), 'no children')
+        ours = helpers(client)
+        os.kill(pid, signal.SIGKILL)
+        wait_gone(s, path, 'a program in C')
+        wait_gone(s, other, 'its second client')
+        wait_ended(ours)
+        equal(client.errors(), '')
+
+
+def test_a_helper_without_a_file() -> None:
+    """And a program that just exits, after it was given other servers."""
+    s = servers('corral')
+    path = s.path()
+    proxy = Proxy(s.address)
+    with Client(proxy.hosts, path, helper=CORRAL) as client:
+        client.held()
+        equal(client.answer('hosts ' + s.hosts), 'ok')
+        proxy.close()
+        assert client.process.stdin is not None
+        client.process.stdin.close()
+        equal(client.wait(), 0)
+        wait_gone(s, path, 'after exit()')
+
+
+@each_server
+def test_the_next_start_ends_ghosts(s: Any) -> None:
+    path, other = s.path(), s.path()
+    refusing = Proxy(s.address)
+    refusing.refuse()
+    with state_file() as state:
+        leave_ghosts(s, state, other, path)
+        with Client(refusing.hosts + ',' + s.hosts, path,
+                    state_file=state) as client:
+            client.held()  # it would say "exists"
+            equal(s.zk.exists(other), None)
+            equal(len(saved(state)['session']), 1)
+        # At once, while the helper does the same.
+        for _ in range(5):
+            with Client(s.hosts, path, state_file=state) as client:
+                client.held()
+    refusing.close()
+
+
+def test_servers_that_come_back_have_no_ghosts() -> None:
+    """Also those of a client that was closed while they were away."""
+    with Server('corral') as s, state_file() as state:
+        with Client(s.hosts, '/ghost', state_file=state) as client:
+            client.held()
+            s.server.kill()
+            equal(client.answer('close'), 'closed')
+        with Client(s.hosts, '/ghost', state_file=state) as client:
+            s.server.start()
+            client.held()
+
+
+def test_the_guard_reads_the_same_file() -> None:
+    s = servers('corral')
+    path = s.path()
+    with state_file() as state:
+        leave_ghosts(s, state, path)
+        with Guard(s.hosts, state, 'true') as guard:
+            equal(guard.wait(), 0)
+        equal(s.zk.exists(path), None)
+
+
+def test_children_count() -> None:
+    """And they do not keep the next run from starting."""
+    s = servers('corral')
+    path = s.path()
+    with state_file() as state, \
+            Client(s.hosts, path, state_file=state) as client:
+        client.held()
+        child = int(client.answer('child'))
+        client.others.append(child)
+        client.process.kill()
+        client.wait()
+        with Client(s.hosts, path, state_file=state) as second:
+            equal(second.line(), 'exists')
+            second.kill()
+            assert 'another process has it' in second.errors()
+        os.kill(child, signal.SIGKILL)
+        wait_gone(s, path, 'after its child')
+
+
+def test_closed_clients_leave_nothing() -> None:
+    """Even if children have the descriptors."""
+    s = servers('corral')
+    path = s.path()
+    with state_file() as state, \
+            Client(s.hosts, path, state_file=state) as client:
+        client.held()
+        client.others.append(int(client.answer('child')))
+        ours = helpers(client)
+        equal(client.answer('close'), 'closed')
+        wait_ended(ours)
+        assert not {'session', 'process'} & set(saved(state))
+        client.tell('open ' + path)
+        client.held()
+        equal(len(saved(state)['session']), 1)
+
+
+def test_a_session_that_is_left_is_not_ended() -> None:
+    """Also after an exec in place, whose first helper does not hear of it."""
+    s = servers('corral')
+    for execs in (False, True):
+        path = s.path()
+        with state_file() as state, RawClient(s.address) as other, \
+                Client(s.hosts, path, state_file=state) as client:
+            pid = client.held()
+            session = client.session
+            if execs:
+                client.tell('exec')
+                equal((client.held(), client.session), (pid, session))
+            ours = helpers(client)
+            _, password = client.answer('leave').split()
+            client.kill()
+            wait_ended(ours)
+            equal(client.errors(), '')
+            with Client(s.hosts, path, state_file=state) as second:
+                equal(second.line(), 'exists')
+            given = other.connect(40000, session, bytes.fromhex(password))
+            equal(given[1], session)
+
+
+def test_killed_after_an_exec() -> None:
+    s = servers('corral')
+    path = s.path()
+    with state_file() as state, \
+            Client(s.hosts, path, state_file=state) as client:
+        client.held()
+        client.tell('exec')
+        client.held()
+        client.kill()
+        wait_gone(s, path, 'after an exec')
+
+
+def test_refusals() -> None:
+    s = servers('corral')
+    with state_file() as state:
+        other = state + '-other'
+        with open(other, 'w') as file:
+            file.write('precious\n')
+        for options, wanted in (
+                ({'state_file': other}, 'BAD_ARGUMENTS: state_file: another'),
+                ({'state_file': '/no/such'}, 'No such file'),
+                ({'state_file': ''}, 'No such file'),
+                ({'helper': '/no/such'}, 'SYSTEM_ERROR: helper: No such'),
+                ({'helper': 'true'}, 'it is no corral')):
+            with Client(s.hosts, '/refused', **options) as client:
+                line = client.line()
+                assert wanted in line, line
+        with open(other) as file:
+            equal(file.read(), 'precious\n')
+    equal(Cli(s.hosts).result('_keep')[0], 2)
+
+
+if __name__ == '__main__':
+    sys.exit(main(globals()))

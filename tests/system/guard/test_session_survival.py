@@ -1,0 +1,263 @@
+#!/usr/bin/python3
+"""Under corral guard a living client never loses its session: the cases that
+need an ensemble or many rounds. test_guard.py has the others.
+
+    CORRALD=... CORRAL=... [LONG=yes] test_living.py [NAME...]
+
+Clients change servers 12 times, with LONG 1,000 times and on Apache's
+ensembles, too."""
+
+import contextlib
+import logging
+import os
+import signal
+import sys
+from typing import Any, Iterator, List, Tuple
+
+from harness import zkwire
+from harness.claim_servers import KINDS, each_server, main
+from harness.corral_cli import equal
+from harness.corral_server import wait_for
+from harness.ensemble import Ensemble
+from harness.guard_support import (HOLDER, Guard, holder, process_ids, saved,
+                                   state_file, stop, wait_gone)
+from kazoo.client import KazooClient
+from harness.proxy import Proxy
+
+LONG = bool(os.environ.get('LONG'))
+CHANGES = 1000 if LONG else 12
+EPHEMERAL = 1
+WAITS = ('sh', '-c', 'echo; read end')
+# kazoo's line for each lost connection would fill the pipe of its errors.
+QUIET = ('sh', '-c', 'exec "$@" 2>/dev/null', 'quiet')
+logging.getLogger('kazoo').setLevel(logging.CRITICAL)
+
+
+def ensembles() -> Iterator[Tuple[Ensemble, KazooClient]]:
+    """Each with a client to look with, at its leader."""
+    for kind in KINDS if LONG else ['corral']:
+        with Ensemble(kind=kind, config='tickTime=2000') as e:
+            e.start().wait_serving()
+            zk = KazooClient(e.leader().hosts, timeout=40)
+            zk.start(30)
+            try:
+                yield e, zk
+            finally:
+                zk.stop()
+
+
+def owner(zk: KazooClient, path: str) -> int:
+    zk.retry(zk.sync, path)
+    stat = zk.retry(zk.exists, path)
+    return 0 if stat is None else int(stat.ephemeralOwner)
+
+
+def relay_of(state: str) -> Tuple[str, int]:
+    return '127.0.0.1', int(saved(state)['port'][0])
+
+
+def with_node(address: Tuple[str, int], path: str,
+              timeout_ms: int = 40000) -> Any:
+    conn = zkwire.Conn(address)
+    assert conn.handshake(timeout=timeout_ms)
+    equal(conn.call(1, 'create', path=path, flags=EPHEMERAL)[0][2], 0)
+    return conn
+
+
+def resumed(address: Tuple[str, int], old: Any) -> Any:
+    conn = zkwire.Conn(address)
+    assert conn.handshake(timeout=old.timeout, session=old.session,
+                          password=old.password)
+    equal(conn.session, old.session)
+    return conn
+
+
+def test_servers_hang_up() -> None:
+    """On kazoo, which connects again by itself."""
+    def in_use() -> List[Proxy]:
+        busy = [proxy for proxy in proxies if proxy.pairs]
+        return busy if len(busy) == 1 else []
+
+    for e, zk in ensembles():
+        proxies = [Proxy(member.address) for member in e.servers]
+        hosts = ','.join(proxy.hosts for proxy in proxies)
+        with state_file() as state, holder(e, state, '/held', hosts,
+                                           prefix=QUIET) as guard:
+            pid = guard.held()
+            changes = 0
+            while changes < CHANGES:
+                before, = wait_for(in_use, 'one connection')
+                before.cut()
+                guard.ask()
+                changes += wait_for(in_use, 'one connection') != [before]
+            equal(owner(zk, '/held'), guard.session)
+            os.kill(pid, signal.SIGKILL)
+            equal(guard.wait(), 128 + signal.SIGKILL)
+            equal(owner(zk, '/held'), 0)
+        for proxy in proxies:
+            proxy.close()
+        print('        %s: %d changes' % (e.kind, changes))
+
+
+def test_clients_hang_up() -> None:
+    """Before they connect again, afterwards, and within a request."""
+    for e, zk in ensembles():
+        with state_file() as state, Guard(e.hosts, state, *WAITS) as guard:
+            guard.line()
+            conn = with_node(relay_of(state), '/held')
+            for change in range(CHANGES):
+                old = conn
+                if change % 3 == 0:
+                    old.send(zkwire.request(2, 'exists', path='/held')[:9])
+                if change % 3 != 1:
+                    old.close()
+                conn = resumed(relay_of(state), old)
+                old.close()
+                equal(conn.call(1, 'setData', path='/held')[0][2], 0)
+            equal(owner(zk, '/held'), conn.session)
+            conn.close()
+            guard.tell('end')
+            equal(guard.wait(), 0)
+            equal(owner(zk, '/held'), 0)
+        print('        %s: %d changes' % (e.kind, CHANGES))
+
+
+def test_servers_are_killed() -> None:
+    """Each in turn, and then all at once."""
+    for e, zk in ensembles():
+        with state_file() as state, holder(e, state, '/held') as guard:
+            pid = guard.held()
+            for victims in [[member] for member in e.servers] + [e.servers]:
+                for member in victims:
+                    member.kill()
+                for member in victims:
+                    member.start()
+                e.wait_serving()
+                guard.ask()
+            equal(owner(zk, '/held'), guard.session)
+            os.kill(pid, signal.SIGKILL)
+            equal(guard.wait(), 128 + signal.SIGKILL)
+            equal(owner(zk, '/held'), 0)
+
+
+def test_stalled_server_is_left() -> None:
+    """A client gives a silent server up after two thirds of its time-out, and
+    has no time for a second try there. Its next connection must lead to
+    another one, however many connections its program has made meanwhile."""
+    for e, _ in ensembles():
+        proxies = [Proxy(member.address) for member in e.servers]
+        hosts = ','.join(proxy.hosts for proxy in proxies)
+        with state_file() as state, Guard(hosts, state, *WAITS) as guard:
+            guard.line()
+            for others in range(len(proxies)):
+                before = [proxy.bytes['up'] for proxy in proxies]
+                conn = with_node(relay_of(state), '/held-%d' % others)
+                stalled, = [proxy for proxy, sent in zip(proxies, before)
+                            if proxy.bytes['up'] != sent]
+                for other in range(others):
+                    with_node(relay_of(state),
+                              '/other-%d-%d' % (others, other)).close()
+                stalled.hold()
+                conn.close()
+                resumed(relay_of(state), conn).close()
+                stalled.allow()
+        for proxy in proxies:
+            proxy.close()
+
+
+@each_server
+def test_stopped_for_long(s: Any) -> None:
+    """The program, and then its guard and keeper, too: each time for as long
+    as the shortest session takes to expire."""
+    def outlast_a_session() -> None:
+        path = s.path()
+        with_node(s.address, path, timeout_ms=1).close()
+        wait_for(lambda: not s.zk.exists(path), 'the end of a session')
+
+    path = s.path()
+    with state_file() as state, holder(s, state, path) as guard:
+        pid = guard.held()
+        for pids in [pid], [guard.process.pid] + process_ids(state):
+            for one in pids:
+                stop(one)
+            outlast_a_session()
+            for one in pids:
+                os.kill(one, signal.SIGCONT)
+            guard.ask()
+        equal(owner(s.zk, path), guard.session)
+
+
+# Three workers with sessions of their own, and one that goes on with the
+# connection of its parent, which exits.
+FORKS = """
+import os, signal, sys
+sys.path.insert(0, sys.argv[2])
+from harness import zkwire
+host, port = os.environ['CORRAL_SERVERS'].split(',')[0].split(':')
+
+def hold(name):
+    conn = zkwire.Conn((host, int(port)))
+    conn.handshake(timeout=40000)
+    conn.call(1, 'create', path=sys.argv[1] + '/' + name, flags=1)
+    return conn
+
+inherited = hold('parent')
+for worker in '123':
+    if os.fork() == 0:
+        own = hold(worker)
+        os.write(1, b'%d\\n' % os.getpid())
+        signal.pause()
+if os.fork() == 0:
+    for line in sys.stdin:
+        print(inherited.call(2, 'setData', path=sys.argv[1])[0][2], flush=True)
+"""
+
+
+@each_server
+def test_forked_workers(s: Any) -> None:
+    path = s.path()
+    s.zk.create(path)
+    with state_file() as state, Guard(s.hosts, state, sys.executable, '-c',
+                                      FORKS, path,
+                                      os.path.dirname(HOLDER)) as guard:
+        guard.others += [int(guard.line()) for _ in range(3)]
+        for pid in guard.others:
+            os.kill(pid, signal.SIGKILL)
+            wait_for(lambda: not os.path.exists('/proc/%d' % pid),
+                     "a worker's end")
+            guard.tell('ask')
+            equal(guard.line(), '0')
+            equal(sorted(s.children(path)), ['1', '2', '3', 'parent'])
+        assert guard.process.stdin is not None
+        guard.process.stdin.close()
+        equal(guard.wait(), 0)
+        equal(s.children(path), [])
+
+
+# As daemons do. The lock on the file of sessions is among them.
+CLOSES_ALL = ('import os, sys; os.closerange(3, 65536); '
+              'os.execv(sys.executable, [sys.executable] + sys.argv[1:])')
+
+
+@each_server
+def test_guards_are_killed_again_and_again(s: Any) -> None:
+    """Then the keeper, too, so that nobody has the lock on the file."""
+    path = s.path()
+    command = sys.executable, '-c', CLOSES_ALL, HOLDER, path
+    with state_file() as state, contextlib.ExitStack() as stack:
+        first = last = stack.enter_context(Guard(s.hosts, state, *command))
+        pid = first.held()
+        for turn in range(20 if LONG else 2):
+            last.process.kill()
+            last.process.wait()
+            if turn == 1:
+                os.kill(process_ids(state)[0], signal.SIGKILL)
+            last = stack.enter_context(Guard(s.hosts, state, *command))
+            first.ask()
+        equal(owner(s.zk, path), first.session)
+        os.kill(pid, signal.SIGKILL)
+        wait_gone(s, path, 'with the last of the guards')
+
+
+if __name__ == '__main__':
+    sys.exit(main(globals()))

@@ -1,0 +1,343 @@
+#!/usr/bin/python3
+"""The console as a person uses it, on an ensemble of Corral's and on one of
+Apache's: looks around, changes things, meets somebody else who does."""
+
+import atexit
+import base64
+import hashlib
+import json
+import os
+import sys
+import tempfile
+from typing import Any
+from urllib.parse import quote
+
+from harness import SOURCE
+
+sys.path.insert(0, os.path.join(SOURCE, 'tests', 'chaos'))
+from harness import apache_server  # noqa: E402
+from harness import named_tests  # noqa: E402
+from harness.browser import Browser  # noqa: E402
+from harness.corral_cli import equal  # noqa: E402
+from harness.corral_server import CorralServer  # noqa: E402
+from harness.corral_web import Web  # noqa: E402
+from harness.ensemble import Ensemble  # noqa: E402
+from shim_disk import ShimDisk  # noqa: E402
+from harness.web_proxy import WebProxy  # noqa: E402
+from selenium.webdriver.common.keys import Keys  # noqa: E402
+
+MANY = 10000
+# Progress may be gone before anybody looks: the page keeps what it showed.
+RECORD = """window.shown = [];
+new MutationObserver(() => window.shown.push(
+    document.querySelector("dialog")?.textContent ?? ""))
+    .observe(document.body, { childList: true, subtree: true });"""
+# Whether a text is still selected, for a copy, when the page has asked again.
+SELECT = """const [selector, done] = arguments;
+import("./health.js").then(async ({ health }) => {
+    const text = document.querySelector(selector);
+
+    getSelection().selectAllChildren(text);
+    health.say(health.verdict);
+    done(text.isConnected && getSelection().toString() !== "");
+});"""
+ODD = '<img src=x onerror=alert(1)>"\u202e\u0007'
+
+
+class Desk:
+    """An ensemble, its console, a browser behind a proxy, and somebody else
+    with curl."""
+
+    def __init__(self, kind: str) -> None:
+        self.ensemble: Any = Ensemble(3, kind=kind,
+                                      config='4lw.commands.whitelist=*')
+        atexit.register(self.ensemble.close)
+        self.ensemble.start()
+        for member in self.ensemble.servers:
+            member.wait_serving()
+        self.web = Web('--servers', self.ensemble.hosts).__enter__()
+        atexit.register(self.web.__exit__, None, None, None)
+        proxy = WebProxy(self.web.host, self.web.port)
+        atexit.register(proxy.close)
+        self.browser = Browser(proxy.url)
+        atexit.register(self.browser.close)
+
+    def other(self, method: str, call: str, body: Any = b'') -> Any:
+        answer = self.web(method, '/v1' + call, body)
+        assert answer.status < 300, answer
+        return answer
+
+
+def fill(desk: Desk) -> None:
+    desk.other('POST', '/node/many')
+    for first in range(0, MANY, 500):
+        desk.other('POST', '/multi', '[%s]' % ','.join(
+            '{"op":"create","path":"/many/n%05d","data":"x"}' % i
+            for i in range(first, first + 500)))
+
+
+def look_around(desk: Desk) -> None:
+    page = desk.browser
+    desk.other('POST', '/node/app', b'{"limit": 100}')
+    page.click('.tree .row', 'app')  # it was not there when the page came
+    page.see(r'"limit": 100', 'pre')
+    page.click('button', 'Hex')
+    page.see(r'000000 +7b 22 6c 69', '.hex')
+    page.click('button', 'Text')
+
+
+def create_copy_move(desk: Desk) -> None:
+    page = desk.browser
+    page.click('#new')
+    page.type('dialog input[name=name]', 'first')
+    page.type('dialog textarea', 'one')
+    page.click('dialog button.primary')
+    page.see('first', '.node h1')
+    page.see('one', 'pre')
+    page.choose('Copy')
+    page.type('dialog input[name=target]', '/app/second')
+    page.click('dialog button.primary')
+    page.see('second', '.node h1')
+    page.choose('Move')
+    page.type('dialog input[name=target]', '/app/third')
+    page.click('dialog button.primary')
+    page.see('third', '.node h1')
+    names = desk.other('GET', '/children/app').json['children']
+    assert names == ['first', 'third'], names
+
+
+def edit_with_a_conflict(desk: Desk) -> None:
+    page = desk.browser
+    page.go('/app/first')
+    page.see('one', 'pre')
+    page.click('#edit')
+    page.type('.data textarea', 'mine')
+    desk.other('PUT', '/node/app/first', b'theirs')
+    page.click('#save')
+    page.see('theirs', 'dialog .old')
+    assert desk.other('GET', '/node/app/first?raw').body == b'theirs'
+    page.click('dialog button.primary')
+    page.see('mine', 'pre')
+    assert desk.other('GET', '/node/app/first?raw').body == b'mine'
+
+
+def see_what_others_do(desk: Desk) -> None:
+    page = desk.browser
+    desk.other('PUT', '/node/app/first', b'from elsewhere')
+    page.see('from elsewhere', 'pre')
+    desk.other('POST', '/node/app/news')
+    page.find('.tree .row', 'news')
+    desk.other('DELETE', '/node/app/news')
+    page.until(lambda: 'news' not in page.text(page.find('.tree')), 'its end')
+
+
+def keep_what_is_typed(desk: Desk) -> None:
+    page = desk.browser
+    page.go('/app/first')
+    page.see('first', '.node h1')
+    page.click('.tabs button', 'Access')
+    page.type('.access td:nth-child(2) input', 'someone')
+    desk.other('POST', '/node/app/first/child')
+    page.see('Children 1', '.tabs')
+    desk.other('DELETE', '/node/app/first/child')
+    page.until(lambda: 'Children' not in page.text(page.find('.tabs')),
+               'no children')
+    typed = page.find('.access td:nth-child(2) input')
+    assert typed.get_attribute('value') == 'someone'
+    assert page.driver.switch_to.active_element == typed
+    page.click('.access button', 'Cancel')
+    page.until(lambda: not page.find(
+        '.access td:nth-child(2) input').get_attribute('value') == 'someone',
+        'the saved identity')
+    page.click('.tabs button', 'Data')
+
+
+def text_stays_text(desk: Desk) -> None:
+    page = desk.browser
+    desk.other('POST', '/node/app/' + quote('<b>x\u202egnp'), ODD.encode())
+    page.click('.tree .row', '<b>x\\u202egnp')
+    page.see(r'3c 69 6d 67 20 73 72 63', '.hex')  # a control character
+    desk.other('PUT', '/node/app/first', ODD[:-1].encode())
+    page.go('/app/first')
+    page.see('<img src=x onerror=alert', 'pre')
+    desk.other('PUT', '/node/app/first', 'שלום " <b>'.encode() +
+               b'y' * 1000000)
+    page.see('שלום " <b>yyy', 'pre')
+
+
+def delete_many(desk: Desk) -> None:
+    page = desk.browser
+    page.go('/many')
+    page.see('Children 10,000', '.tabs')
+    page.click('.tree .row.selected .twist')
+    page.find('.tree .row', 'n00000')
+    shown = page.driver.execute_script(
+        'return document.querySelectorAll(".tree .row").length')
+    assert shown < 200, shown
+    page.choose('Delete')
+    page.see('10,000 nodes below it', 'dialog')
+    page.type('dialog input', 'many')
+    page.driver.execute_script(RECORD)
+    page.click('dialog button.primary')
+    page.until(lambda: 'many' not in page.text(page.find('.tree')),
+               'the end of it', 300)
+    assert desk.web('GET', '/v1/node/many').status == 404
+    shown = page.driver.execute_script('return window.shown')
+    assert any(' of 10,001' in text for text in shown), shown
+
+
+def log_in(desk: Desk) -> None:
+    page = desk.browser
+    page.go('/app/third')
+    page.see('third', '.node h1')
+    page.click('#login')
+    page.type('dialog input[name=user]', 'bob')
+    page.type('dialog input[name=password]', 'secret')
+    page.press(Keys.ENTER)
+    page.see('bob', '#login')
+    proof = base64.b64encode(hashlib.sha1(b'bob:secret').digest()).decode()
+    desk.other('POST', '/node/app/bobs', b'for his eyes')
+    desk.other('PUT', '/acl/app/bobs', json.dumps(
+        [{'scheme': 'digest', 'id': 'bob:' + proof, 'perms': 'cdrwa'}]))
+    page.go('/app/bobs')
+    page.see('for his eyes', 'pre')
+    page.click('#login')
+    page.see('Log in', '#login')
+    page.see('You have no permission', '.node')
+
+
+def kill_a_server(desk: Desk) -> None:
+    page = desk.browser
+    page.go('ensemble')
+    page.see('All well: it can lose 1 server', '.summary')
+    victim = desk.ensemble.servers[2]
+    victim.kill()
+    page.see('down', '.servers')
+    page.see('2 of 3 voters: the next failure stops it', '.summary')
+    assert page.driver.execute_async_script(SELECT, '.page .summary li')
+    victim.start()
+    page.see('All well: it can lose 1 server', '.summary')
+
+
+def know_one_server(desk: Desk) -> None:
+    """Where the others are is not known: nor whether they are well."""
+    with Web('--servers', desk.ensemble.leader().hosts) as web:
+        desk.browser.driver.get(web.url)
+        desk.browser.go('ensemble')
+        desk.browser.see('It serves. Servers not shown: 2', '.summary')
+
+
+def use(kind: str) -> None:
+    desk = Desk(kind)
+    fill(desk)
+    for part in (look_around, create_copy_move, edit_with_a_conflict,
+                 see_what_others_do, keep_what_is_typed, text_stays_text,
+                 delete_many, log_in, kill_a_server, know_one_server):
+        part(desk)
+        complaints = desk.browser.complaints()
+        assert complaints == [], (part.__name__, complaints)
+
+
+def test_with_corral() -> None:
+    use('corral')
+
+
+def test_with_apache() -> None:
+    assert apache_server.available()
+    use('apache')
+
+
+def test_without_a_quorum() -> None:
+    """The page opens, says what is wrong and what helps, and begins when it
+    can; what somebody types meanwhile stays."""
+    with Ensemble(3, config='4lw.commands.whitelist=*') as ensemble:
+        ensemble.start()
+        ensemble.wait_serving()
+        for member in ensemble.servers[1:]:
+            member.kill()
+        with Web('--servers', ensemble.hosts) as web:
+            page = Browser(web.url)
+            try:
+                page.see('Nobody serves clients: 2 of the 3 voters', '.alarm')
+                page.see('no answer.*\nWhat helps: see whether it runs',
+                         '.alarm')
+                assert page.driver.execute_async_script(SELECT, '.alarm li')
+                page.find('.dot.bad')
+                page.see('cannot be read now', '.node')
+                ensemble.servers[1].start()
+                page.find('.tree .row', 'zookeeper')
+                page.find('.dot.warn')
+                equal(web('POST', '/v1/node/app', 'before').status, 201)
+                page.go('/app')
+                page.see('before', '.data pre')
+                page.click('#edit')
+                page.type('.data textarea', 'typed')
+                ensemble.servers[1].kill()
+                page.see('Nobody serves clients', '.alarm')
+                page.click('#save')
+                page.see('Your text is still here', '.toast')
+                ensemble.servers[1].start()
+                page.find('.dot.warn')
+                page.click('#save')
+                page.see('typed', 'pre.code')
+                equal(web('GET', '/v1/node/app?raw').body, b'typed')
+                assert page.complaints() == []
+            finally:
+                page.close()
+
+
+def test_full_disks_are_said_on_each_page() -> None:
+    with tempfile.TemporaryDirectory() as directory:
+        disk = ShimDisk(os.environ['SHIM'], os.path.join(directory, 'data'),
+                        power=False)
+        with CorralServer('4lw.commands.whitelist=*\n', directory=directory,
+                          env=disk.env) as server, \
+                Web('--servers', server.hosts) as web:
+            page = Browser(web.url)
+            try:
+                page.find('.dot.good')
+                equal(web('POST', '/v1/node/app', 'before').status, 201)
+                page.go('/app')
+                page.click('#edit')
+                page.type('.data textarea', 'typed')
+                disk.free_bytes(0)
+                page.see('Disks are full(?s:.*)free space on its disk',
+                         '.alarm')
+                page.click('#save')
+                page.see('Not saved: the disks of the servers are full',
+                         '.toast')
+                disk.heal()
+                page.find('.dot.good')
+            finally:
+                page.close()
+
+
+def test_servers_that_want_a_login() -> None:
+    with tempfile.NamedTemporaryFile('w') as jaas:
+        jaas.write('Server { org.apache.zookeeper.server.auth.'
+                   'DigestLoginModule required user_bob="bobs"; };')
+        jaas.flush()
+        with CorralServer('java.security.auth.login.config=%s\n'
+                          'sessionRequireClientSASLAuth=true\n' %
+                          jaas.name) as server, \
+                Web('--servers', server.hosts) as web:
+            page = Browser(web.url)
+            try:
+                page.see('only who has logged in', 'dialog')
+                page.type('dialog input[name=user]', 'bob')
+                page.type('dialog input[name=password]', 'guess')
+                page.press(Keys.ENTER)
+                page.see('authentication failed', 'dialog .error')
+                page.type('dialog input[name=password]', 'bobs')
+                page.press(Keys.ENTER)
+                page.see('zookeeper', '.tree')
+                page.click('#login', 'bob')
+                page.see('only who has logged in', 'dialog')
+                assert 'zookeeper' not in page.text(page.find('.tree'))
+                assert page.complaints() == []
+            finally:
+                page.close()
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

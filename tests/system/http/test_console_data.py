@@ -1,0 +1,267 @@
+#!/usr/bin/python3
+"""What the console copies, moves, deletes and imports is whole, or the page
+says what is left out."""
+
+import atexit
+import base64
+import json
+import sys
+import tempfile
+from typing import Any, Dict, List
+
+from harness import named_tests
+from harness.browser import Browser
+from harness.corral_cli import Cli, corral, equal
+from harness.corral_web import Web
+
+server = corral()
+atexit.register(server.close)
+web = Web('--servers', server.hosts).__enter__()
+atexit.register(web.__exit__, None, None, None)
+cli = Cli(server.hosts)
+page = Browser(web.url)
+atexit.register(page.close)
+
+LATIN = base64.b64encode(b'M\xfcller:' + b'A' * 27 + b'=').decode()
+ACL = [{'scheme': 'digest', 'id_base64': LATIN, 'perms': 'r'},
+       {'scheme': 'world', 'id': 'anyone', 'perms': 'cdrwa'}]
+LONG = 'ä"\x01' * 160000  # three times as long in JSON
+# By the function that the page itself uses.
+PARSE = """const [file, done] = arguments;
+import("/copies.js")
+    .then((module) => module.parseExport(new Uint8Array(file)))
+    .then((copy) => done([copy, null]),
+        (error) => done([null, error.message]));
+"""
+
+
+def go(path: str) -> None:
+    page.go(path)
+    page.see(path.rpartition('/')[2], '.node h1')
+
+
+# ---- access ----------------------------------------------------------------
+
+def test_an_id_that_is_not_utf8() -> None:
+    equal(web('POST', '/v1/node/latin').status, 201)
+    equal(web('PUT', '/v1/acl/latin', json.dumps(ACL)).status, 200)
+    go('/latin')
+    page.click('.tabs button', 'Access')
+    page.click('.access tbody tr:first-child input[type=checkbox]')  # read
+    page.click('.access button', 'Save')
+    page.see('Access changed')
+    equal(web('GET', '/v1/acl/latin').json['acl'],
+          [dict(ACL[0], perms='-'), ACL[1]])
+    page.click('.tabs button', 'Data')
+
+
+# ---- copies ----------------------------------------------------------------
+
+def fill(root: str, many: int) -> None:
+    """A subtree with whatever a node can have."""
+    for path in ('', '/queue', '/null', '/bytes', '/long', '/acl'):
+        equal(web('POST', '/v1/node' + root + path).status, 201)
+    cli('delete', root + '/null')
+    web('POST', '/v1/multi', json.dumps(
+        [{'op': 'create', 'path': root + '/null', 'data': None}]))
+    web('PUT', '/v1/node%s/bytes' % root, bytes(range(256)))
+    web('PUT', '/v1/node%s/long' % root, LONG.encode())
+    web('PUT', '/v1/acl%s/acl' % root, json.dumps(ACL))
+    for _ in range(5):
+        web('POST', '/v1/node%s/queue/job-?sequential' % root, 'job')
+    for n in (0, 1, 4):
+        web('DELETE', '/v1/node%s/queue/job-%010d' % (root, n))
+    if many > 0:
+        equal(web('POST', '/v1/multi', json.dumps(
+            [{'op': 'create', 'path': '%s/n%d' % (root, n)}
+             for n in range(many)])).status, 200)
+
+
+def nodes(root: str) -> List[Dict[str, Any]]:
+    """All that an export has, without the place where it was."""
+    lines = web('GET', '/v1/export' + root).lines()
+    assert 'nodes' in lines[-1], lines[-1]
+    return [dict(line, path=line['path'][len(root):]) for line in lines[1:-1]]
+
+
+def act(button: str, path: str, target: str) -> None:
+    go(path)
+    page.choose(button)
+    page.type('dialog input[name=target]', target)
+    page.click('dialog button.primary')
+
+
+def test_copies_and_moves_are_whole() -> None:
+    for i, many in enumerate((0, 450)):  # at once, and in pieces
+        root = '/whole%d' % i
+        fill(root, many)
+        before = nodes(root)
+        # Of its next child, that is: what was made and deleted counts.
+        equal([node.get('sequence') for node in before
+               if node['path'] == '/queue'], [5])
+        act('Copy', root, root + '-copy')
+        page.see('^%s-copy' % root[1:], '.node h1')
+        equal(nodes(root + '-copy'), before)
+        act('Move', root + '-copy', root + '-moved')
+        page.see('^%s-moved' % root[1:], '.node h1')
+        equal(nodes(root + '-moved'), before)
+        equal(web('GET', '/v1/node%s-copy' % root).status, 404)
+
+
+def test_ephemeral_nodes_are_spoken_of() -> None:
+    session = web('POST', '/v1/session?raw').body.decode()
+    equal(web('POST', '/v1/node/live').status, 201)
+    equal(web('POST', '/v1/node/live/me?ephemeral',
+              Corral_Session=session).status, 201)
+    # As long as somebody watches, the session does not end.
+    events = web.events('/v1/watch?path=/live', Corral_Session=session)
+    next(events)
+    act('Move', '/live', '/dead')
+    page.see('cannot move: /live/me', 'dialog .error')
+    page.click('dialog button', 'Cancel')
+    equal(web('GET', '/v1/node/dead').status, 404)
+    act('Copy', '/live', '/dead')
+    page.see('Left out: 1 ephemeral, as /live/me')
+    equal(web('GET', '/v1/children/dead').json['children'], [])
+    events.close()
+
+
+# What the page may not read is named, and nothing is half done.
+CLOSED = [{'scheme': 'digest', 'id': 'ann:' + 'A' * 27 + '=',
+           'perms': 'cdrwa'}]
+
+
+def test_what_cannot_be_read_is_named() -> None:
+    fill('/closed', 0)
+    equal(web('POST', '/v1/node/closed/queue/secret', 'x').status, 201)
+    equal(web('PUT', '/v1/acl/closed/queue/secret',
+              json.dumps(CLOSED)).status, 200)
+    for button in ('Copy', 'Move'):
+        act(button, '/closed', '/opened')
+        page.see('/closed/queue/secret', 'dialog .error')
+        page.click('dialog button', 'Cancel')
+        equal(web('GET', '/v1/node/opened').status, 404)
+    page.choose('Export')
+    page.click('dialog button.primary')
+    page.see('/closed/queue/secret', 'dialog .error')
+    page.click('dialog button', 'Cancel')
+    page.choose('Delete')
+    page.see('cannot take it back: .*/closed/queue/secret', 'dialog .error')
+    page.click('dialog button', 'Cancel')
+
+
+# ---- deletions -------------------------------------------------------------
+
+def test_a_deletion_is_taken_back() -> None:
+    for i, many in enumerate((0, 450)):  # at once, and in pieces
+        root = '/gone%d' % i
+        fill(root, many)
+        before = nodes(root)
+        go(root)
+        page.choose('Delete')
+        page.see('%d nodes below it' % (len(before) - 1), 'dialog')
+        page.see('You can take it back', 'dialog')
+        if many > 0:
+            page.type('dialog input', root[1:])
+        page.click('dialog button.primary')
+        page.find('.deleted button', 'Take back')
+        equal(web('GET', '/v1/node' + root).status, 404)
+        page.click('.deleted button', 'Take back')
+        page.see('^' + root[1:], '.node h1')
+        equal(nodes(root), before)
+
+
+def test_whose_ephemerals_go() -> None:
+    session = web('POST', '/v1/session').json
+    equal(web('POST', '/v1/node/locks').status, 201)
+    equal(web('POST', '/v1/node/locks/held?ephemeral',
+              Corral_Session=session['session']).status, 201)
+    events = web.events('/v1/watch?path=/locks',
+                        Corral_Session=session['session'])
+    next(events)
+    go('/locks')
+    page.choose('Delete')
+    page.see('One is ephemeral', 'dialog')
+    page.see(r'/locks/held \(%s\)' % session['id'], 'dialog')
+    page.click('dialog button.primary')
+    page.click('.deleted button', 'Take back')
+    page.see('^locks', '.node h1')
+    equal(web('GET', '/v1/children/locks').json['children'], [])
+    events.close()
+
+
+# ---- files -----------------------------------------------------------------
+
+FILE = ('{"corral_export":1,"root":"/a"}\n{"path":"/a","data":"é"}\n'
+        '{"path":"/a/b","data":null}\n{"nodes":2}\n')
+TAKEN = (FILE.encode(), FILE.replace('\n', '\r\n').encode() + b'\r\n',
+         b'\xef\xbb\xbf' + FILE.encode(), FILE.encode('utf-16'),
+         FILE.encode('utf-16-be'), FILE.encode('utf-16-le'),
+         FILE.replace('\n', '\r').encode(),
+         b'\n'.join(FILE.encode().split(b'\n')[1:3]),
+         FILE.replace('null', 'null,"stat":{"a\\\\":":\\":"}', 1).encode())
+REFUSED = (
+    (FILE.encode('latin-1'), 'UTF-8'),
+    (FILE[:-12].encode(), 'last line is missing'),
+    (FILE.replace(':2}', ':3}').encode(), 'Line 4: 3 nodes are wanted'),
+    ((FILE + FILE).encode(), 'Line 5: something follows'),
+    (FILE.replace('"path":"/a/b"', '"path_base64":"/w=="').encode(),
+     'Line 3: a name that is not UTF-8'),
+    (FILE.replace('"data":"é"', '"dat":"é"').encode(), 'Line 2: no data'),
+    (FILE.replace('null', 'null,"alc":[]').encode(), 'Line 3: “alc” is not'),
+    (FILE.replace('null', 'null,"acl":[{"scheme":"ip","id":"::1","perm":"r"}]'
+                  ).encode(), 'Line 3: “perm” is not'),
+    (FILE.replace('null', 'null,"acl":[{"scheme":"ip","id":"::1"}]').encode(),
+     'Line 3: an entry of “acl”'),
+    (FILE.replace('null', 'null,"acl":null').encode(), 'Line 3: “acl” is no'),
+    (FILE.replace('null', '"x","data" : "\\\\\\":"').encode(),
+     'Line 3: a key is there twice'),
+    (FILE.replace('null', 'null,"sequence":"1"').encode(), 'Line 3: “sequ'),
+    (FILE.replace('"/a"}', '"/a","no":1}', 1).encode(), 'Line 1: “no” is not'),
+    (FILE.replace(':1', ':2', 1).encode(), 'Line 1: an export of a newer'),
+    (FILE.replace('/a/b', '/ab').encode(), 'Line 3: not below /a'),
+    (FILE.replace('/a/b', '/a//b').encode(), 'Line 3: no path: /a//b'),
+    (FILE.replace('/a/b', '/a/').encode(), 'Line 3: no path: /a/'),
+    (FILE.replace('"nodes":2', '"error":"NO_AUTH","message":"why"').encode(),
+     'Line 4: the export had ended with an error: why'),
+    (b'{"path":', 'Line 1: this is no JSON'),
+    (b'', 'No nodes'),
+)
+
+
+def test_files_as_people_save_them() -> None:
+    for file in TAKEN:
+        copy, error = page.driver.execute_async_script(PARSE, list(file))
+        equal((file, error), (file, None))
+        equal((copy['root'], [(node['path'], node['data'])
+                              for node in copy['nodes']]),
+              ('/a', [('/a', 'é'), ('/a/b', None)]))
+    for file, why in REFUSED:
+        _, error = page.driver.execute_async_script(PARSE, list(file))
+        assert error is not None and why in error, (file, why, error)
+
+
+def test_an_import_is_whole() -> None:
+    fill('/file', 0)
+    before = nodes('/file')
+    equal(web('POST', '/v1/node/into').status, 201)
+    with tempfile.NamedTemporaryFile(suffix='.jsonl') as file:
+        cli('export', '/file', file.name)
+        with open(file.name, encoding='utf-8') as text:
+            lines = text.read()
+        with open(file.name, 'w', encoding='utf-16') as out:
+            out.write(lines)
+        go('/into')
+        page.choose('Import')
+        page.find('dialog input[type=file]').send_keys(file.name)
+        page.click('dialog button.primary')
+        page.see('^file', '.node h1')
+    equal(nodes('/into/file'), before)
+
+
+def test_no_complaints() -> None:
+    equal(page.complaints(), [])
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,357 @@
+#!/usr/bin/python3
+"""What the console saves is what was there and the edit, byte for byte, and
+what somebody types is not lost. LONG=yes edits a thousand drawn values."""
+
+import atexit
+import base64
+import json
+import os
+import random
+import sys
+import tempfile
+import time
+from typing import Callable, List
+
+from harness import named_tests
+from harness.browser import Browser
+from harness.corral_cli import corral, equal
+from harness.corral_web import Web
+from selenium.webdriver.common.keys import Keys
+
+AT_ONCE = 24
+VALUES = 42 * AT_ONCE if os.environ.get('LONG') else AT_ONCE
+server = corral()
+atexit.register(server.close)
+web = Web('--servers', server.hosts).__enter__()
+atexit.register(web.__exit__, None, None, None)
+page = Browser(web.url)
+atexit.register(page.close)
+
+
+def data(path: str) -> bytes:
+    return web('GET', '/v1/node%s?raw' % path).body
+
+
+def make(path: str, value: bytes) -> None:
+    equal(web('POST', '/v1/node' + path, value).status, 201)
+
+
+def go(path: str) -> None:
+    page.go(path)
+    page.see('^%s$' % path.rpartition('/')[2], '.node h1')
+
+
+def edit(path: str) -> None:
+    go(path)
+    page.click('#edit')
+    page.find('.data textarea')
+
+
+def save() -> None:
+    page.click('#save')
+    page.find('#edit')
+
+
+# ---- one character ---------------------------------------------------------
+
+# Each value has one "@", which becomes a "P": typed, as by a person.
+EDIT = """const [edits, done] = arguments;
+const until = (look) => new Promise((resolve) => {
+    const again = () => look() ? resolve(look()) : setTimeout(again, 5);
+    again();
+});
+const type = function () { %s };
+(async () => {
+    for (const [path, at, text] of edits) {
+        location.hash = path;
+        await until(() => path === "/" +
+            document.querySelector(".node > :not([inert]) h1")?.textContent);
+        (await until(() => document.querySelector("#edit"))).click();
+        type(at, text);
+        document.querySelector("#save").click();
+        await until(() => document.querySelector("#edit"));
+    }
+    done();
+})();"""
+TYPE = """const [at, text] = arguments;
+const area = document.querySelector(".data textarea");
+area.focus();
+area.setSelectionRange(at < 0 ? area.value.indexOf("@") : at,
+    at < 0 ? area.value.indexOf("@") + 1 : at + 1);
+document.execCommand("insertText", false, text);"""
+ENDS = ['\n', '\r\n', '\r', '\n\n', '\r\n\r\n', '\n\r']
+LETTERS = ['a', 'B', ' ', '  ', '\t', 'é', 'ß', '😀', '\ufeff', '\u2028', 'م',
+           '\u202e', '\u00a0', 'e\u0301', '<b>', '&amp;', '"', "'", '\\', '0',
+           '\u200b', '\x7f', '\ufffd', '\U0010ffff']
+NUMBERS = ['9007199254740993', '1.0', '1E400', '-0', '1.10', '0.1e-7',
+           '123456789012345678901234567890', 'true', 'null', '"\\u00e4\\/"',
+           '""', '" a\\"b\\\\"', '"ü😀"', '{}', '[]', '[ ]']
+
+
+def draw_text(rnd: random.Random) -> bytes:
+    ends = rnd.sample(ENDS, rnd.randint(1, 3))
+    parts = [rnd.choice(rnd.choice([LETTERS, LETTERS, ends]))
+             for _ in range(rnd.randint(0, 60))]
+    parts.insert(rnd.randint(0, len(parts)), '@')
+    return ''.join(parts).encode()
+
+
+def draw_json(rnd: random.Random) -> bytes:
+    blanks = rnd.choice([[''], [' '], ['', ' ', '\n', '\r\n\t', '  ']])
+
+    def gap() -> str:
+        return rnd.choice(blanks)
+
+    def value(depth: int) -> str:
+        if depth > 3 or rnd.random() < 0.4:
+            return rnd.choice(NUMBERS)
+        items = [value(depth + 1) for _ in range(rnd.randint(1, 4))]
+        if rnd.random() < 0.3:
+            return '[%s%s]' % ((gap() + ',' + gap()).join(items), gap())
+        return '{%s%s}' % ((gap() + ',').join(
+            '%s"%s"%s:%s%s' % (gap(), rnd.choice('abc'), gap(), gap(), item)
+            for item in items), gap())
+
+    place = rnd.choice(['{"%s":%s,"x@y":1}', '{"%s":%s,"x":"@"}',
+                        '["@","%s",%s]'])
+    return (gap() + place % ('k', value(0)) + gap()).encode()
+
+
+def draw_bytes(rnd: random.Random) -> bytes:
+    some = rnd.choice([bytes(range(256)), b'\0a', 'é'.encode('latin-1') + b'b',
+                       b'\x1b[1mx\r\n'])
+    before = bytes(rnd.choice(some) for _ in range(rnd.randint(1, 80)))
+    at = rnd.randint(0, len(before))
+    before = before.replace(b'@', b'')
+    return before[:at] + b'@\0' + before[at:]
+
+
+def test_one_character_differs() -> None:
+    """In a narrow window, which draws no tree: that takes most of the time."""
+    seed = int(os.environ.get('SEED', time.time()))
+    rnd = random.Random(seed)
+    kinds: List[Callable[[random.Random], bytes]] = [
+        draw_text, draw_json, draw_bytes]
+    paths = ['/one%d' % i for i in range(AT_ONCE)]
+    wide = page.driver.get_window_size()
+    page.driver.set_window_size(600, 500)
+    page.driver.set_script_timeout(300)
+    for path in paths:
+        make(path, b'')
+    for first in range(0, VALUES, AT_ONCE):
+        values = [kinds[i % 3](rnd) for i in range(AT_ONCE)]
+        equal(web('POST', '/v1/multi', json.dumps([
+            {'op': 'set', 'path': path,
+             'data_base64': base64.b64encode(value).decode()}
+            for path, value in zip(paths, values)])).status, 200)
+        page.driver.execute_async_script(EDIT % TYPE, [
+            (path, value.index(b'@') * 3, '5')  # 40 becomes 50
+            if kinds[i % 3] == draw_bytes else (path, -1, 'P')
+            for i, (path, value) in enumerate(zip(paths, values))])
+        for path, value in zip(paths, values):
+            after = data(path)
+            assert after == value.replace(b'@', b'P'), (
+                'SEED=%d' % seed, first, path, value, after)
+    page.driver.set_window_size(wide['width'], wide['height'])
+
+
+def test_line_ends_that_somebody_types() -> None:
+    make('/ends', b'one\r\ntwo\r\nthree')
+    edit('/ends')
+    page.driver.execute_script(TYPE, 5, 'W\n')
+    save()
+    equal(data('/ends'), b'one\r\ntW\r\no\r\nthree')
+    edit('/ends')
+    page.driver.execute_script(TYPE, 3, '')  # a line end goes
+    page.driver.execute_script('document.execCommand("delete")')
+    save()
+    equal(data('/ends'), b'ontW\r\no\r\nthree')
+
+
+def test_all_that_was_undone_is_as_before() -> None:
+    before = b'a\r\nb\nc\r@'
+    make('/undone', before)
+    edit('/undone')
+    page.press(Keys.CONTROL, 'a')
+    page.press(Keys.DELETE)
+    page.driver.execute_script('document.execCommand("undo")')
+    page.driver.execute_script(TYPE, -1, 'P')
+    save()
+    equal(data('/undone'), before.replace(b'@', b'P'))
+
+
+# ---- JSON ------------------------------------------------------------------
+
+JSON = (b'{"id":9007199254740993,"rate":1.0,"a":1,"a":2,"x":"\\u00e4\\/",'
+        b'"n":"a"}')
+
+
+def test_json_is_shown_as_it_is() -> None:
+    make('/json', JSON)
+    go('/json')
+    lines = page.see(r'\{\n[^}]*\}', '.data pre').split('\n')
+    equal([line.strip(' ,') for line in lines], [
+        '{', '"id": 9007199254740993', '"rate": 1.0', '"a": 1', '"a": 2',
+        '"x": "\\u00e4\\/"', '"n": "a"', '}'])
+    page.click('#edit')
+    page.click('.data button', 'Format…')
+    page.see(r'\+ *"id": 9007199254740993', 'dialog .difference')
+    page.click('dialog button.primary')
+    equal(data('/json'), JSON)  # not saved yet
+    save()
+    equal(data('/json').decode(), '\n'.join(lines))
+
+
+def test_the_place_of_an_error() -> None:
+    make('/error', b'{\n  "a": 1,\n  "b": [1, 2]\n}\n')
+    edit('/error')
+    page.driver.execute_script(TYPE, 10, ' ')  # the comma behind 1
+    page.see('Line 3, column 3: Here a comma or } is missing', '.place')
+    equal(page.driver.execute_script(
+        'return document.querySelector(".data .wrong").dataset.line'), '3')
+    page.click('#save')
+    page.see('no JSON any more', 'dialog')
+    page.click('dialog button', 'Cancel')
+    equal(data('/error')[10:11], b',')
+    page.driver.execute_script(TYPE, 10, ',')
+    page.click('#save')
+    page.find('#edit')
+
+
+# ---- text that is not saved ------------------------------------------------
+
+LEAVE = """const event = new Event("beforeunload", { cancelable: true });
+window.dispatchEvent(event);
+return event.defaultPrevented;"""
+
+
+def asks_before_it_leaves() -> bool:
+    asks: bool = page.driver.execute_script(LEAVE)
+    return asks
+
+
+def typed() -> str:
+    text: str = page.driver.execute_script(
+        'return document.querySelector(".data textarea").value')
+    return text
+
+
+def test_unsaved_text_stays() -> None:
+    make('/left', b'before')
+    make('/other', b'other')
+    edit('/left')
+    assert not asks_before_it_leaves()
+    page.type('.data textarea', 'typed')
+    assert asks_before_it_leaves()
+    go('/other')
+    page.see('other', '.data pre')
+    page.go('ensemble')
+    page.find('.summary')
+    page.click('.unsaved', '1 unsaved')
+    page.see('^left$', '.node h1')
+    equal(typed(), 'typed')
+    # Others write, delete it, and the servers are away for a while.
+    equal(web('PUT', '/v1/node/left', 'theirs').status, 200)
+    page.see('Somebody has changed', '.data .notice')
+    equal(typed(), 'typed')
+    equal(web('DELETE', '/v1/node/left').status, 204)
+    page.see(r'no node(?s:.*)Deleted(?s:.*)- theirs', '.node')
+    equal(typed(), 'typed')
+    page.click('#save')
+    page.click('dialog button', 'Create it with my text')
+    page.find('#edit')
+    equal(data('/left'), b'typed')
+    assert not asks_before_it_leaves()
+
+
+def test_giving_up_asks() -> None:
+    make('/up', b'before')
+    edit('/up')
+    page.type('.data textarea', 'typed')
+    page.click('.data button', 'Cancel')
+    page.see('before', 'dialog .difference .old')
+    page.click('dialog button', 'Cancel')
+    equal(typed(), 'typed')
+    page.click('.data button', 'Cancel')
+    page.click('dialog button', 'Give up')
+    page.see('before', '.data pre')
+    assert not asks_before_it_leaves()
+
+
+def test_access_that_is_not_saved_stays() -> None:
+    make('/acl', b'')
+    go('/acl')
+    page.click('.tabs button', 'Access')
+    page.click('.access button', 'Add')
+    page.type('.access tr:nth-child(2) td:nth-child(2) input', 'ann:x')
+    go('/other')
+    assert asks_before_it_leaves()
+    go('/acl')
+    field = page.find('.access tr:nth-child(2) td:nth-child(2) input')
+    equal(field.get_attribute('value'), 'ann:x')
+    page.click('.access button', 'Cancel')
+    page.until(lambda: not asks_before_it_leaves(), 'nothing unsaved')
+    page.click('.tabs button', 'Data')
+
+
+def test_a_file_is_shown_before_it_is_written() -> None:
+    make('/file', b'one\ntwo\nthree\n')
+    go('/file')
+    # The field of a file is no part of the page: it is caught here.
+    page.driver.execute_script("""HTMLInputElement.prototype.click =
+        function () { this.id = "file"; document.body.append(this); };""")
+    for answer, wanted in (('Cancel', b'one\ntwo\nthree\n'),
+                           ('Replace', b'one\n2\nthree\n')):
+        with tempfile.NamedTemporaryFile() as file:
+            file.write(b'one\n2\nthree\n')
+            file.flush()
+            page.choose('Load from file', '.data')
+            page.find('#file').send_keys(file.name)
+            page.see('two', 'dialog .old')
+            page.click('dialog button', answer)
+        page.until(lambda: data('/file') == wanted, str(wanted))
+        page.driver.execute_script('document.querySelector("#file").remove()')
+    page.driver.refresh()
+
+
+def test_keys_act_on_what_is_seen() -> None:
+    make('/keys', b'x')
+    go('/keys')
+    page.go('ensemble')
+    page.find('.summary')
+    for key in (Keys.DELETE, 'e', 'n'):
+        page.press(key)
+    equal(page.driver.execute_script(
+        'return document.querySelectorAll("dialog, textarea").length'), 0)
+    go('/keys')
+    page.click('.data pre')
+    page.press(Keys.DELETE)  # would be for the text
+    equal(page.driver.execute_script(
+        'return document.querySelectorAll("dialog").length'), 0)
+    page.click('.tree .row', 'keys')
+    page.press(Keys.DELETE)
+    page.see('Delete /keys', 'dialog')
+    page.click('dialog button', 'Cancel')
+
+
+def test_somebody_made_the_node_anew() -> None:
+    make('/anew', b'one')
+    edit('/anew')
+    page.type('.data textarea', 'mine')
+    equal(web('DELETE', '/v1/node/anew').status, 204)
+    make('/anew', b'theirs')
+    page.click('#save')
+    page.see('theirs', 'dialog .old')
+    equal(data('/anew'), b'theirs')
+    page.click('dialog button', 'Cancel')
+    page.click('.data button', 'Cancel')
+    page.click('dialog button', 'Give up')
+
+
+def test_no_complaints() -> None:
+    equal(page.complaints(), [])
+    json.loads(web('GET', '/v1').body)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

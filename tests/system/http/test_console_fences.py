@@ -1,0 +1,141 @@
+#!/usr/bin/python3
+"""Fences in the console: the superuser tries, enforces, changes and removes
+one, and others are told that they have no permission."""
+
+import atexit
+import sys
+from urllib.parse import quote
+
+from harness import named_tests
+from harness.browser import Browser
+from harness.corral_cli import CONFIG, Cli, equal
+from harness.corral_server import CorralServer
+from harness.corral_web import Web
+from harness.fenced import SHOP, SHOP_ACL, SUPER, SUPER_CONFIG, basic
+
+ODD = '<img src=x onerror=alert(1)>'
+
+server = CorralServer(CONFIG + SUPER_CONFIG)
+atexit.register(server.close)
+root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
+root('create', '-p', '/shop/cart', 'apples')
+web = Web('--servers', server.hosts).__enter__()
+atexit.register(web.__exit__, None, None, None)
+page = Browser(web.url)
+atexit.register(page.close)
+
+
+def log_in(login: str) -> None:
+    user, _, password = login.partition(':')
+    page.click('.login-hint button')
+    page.type('dialog input[name=user]', user)
+    page.type('dialog input[name=password]', password)
+    page.click('dialog button.primary')
+    page.see(user, '#login')
+
+
+def log_out() -> None:
+    page.click('#login')
+    page.see('Log in', '#login')
+
+
+def status_for(login: str) -> int:
+    return web('GET', '/v1/node/shop/cart', **basic(login)).status
+
+
+def test_the_superuser_tries_a_fence_and_enforces_it() -> None:
+    page.click('.pages a', 'Fences')
+    page.see('You have no permission.*operator.auth')
+    log_in(SUPER)
+    page.see('There are no fences')
+    page.click('.page button', 'New fence')
+    page.type('dialog input[name=path]', '/shop')
+    page.type('dialog input[aria-label=id]', 'shop')
+    page.click('dialog button.primary')
+    page.see('USER:PASSWORD', 'dialog .error')
+    page.type('dialog input[aria-label=id]', SHOP)
+    page.click('dialog button.primary')
+    page.see(r'/shop\s+trial', 'table.fences')
+    equal(status_for(ODD + ':x'), 200)
+    page.click('.page button', 'Count again')
+    page.find('table.fences a', 'digest:' + ODD)
+    page.click('table.fences button', 'Enforce')
+    page.see('would have refused 1 request', 'dialog')
+    page.click('dialog button.primary')
+    page.see(r'/shop\s+fence', 'table.fences')
+    equal((status_for(SHOP), status_for('shop:wrong')), (200, 403))
+    page.go('/shop/cart')
+    page.find('.node .badge', 'fence at /shop')
+    page.go('/')
+    page.see('^/$', '.node h1')
+    assert 'fence at' not in page.text(page.find('.node header'))
+
+
+def test_others_have_no_permission() -> None:
+    log_out()
+    for path in ('/shop', '/shop/cart', '/shop/nothing', '/zookeeper/fences'):
+        page.go(path)
+        page.see(path.rpartition('/')[2], '.trail')
+        page.see('You have no permission to read', '.node')
+    page.go('/shop/cart')
+    root('create', '/new')
+    page.find('.tree .row', 'new')  # the page still follows changes
+    equal(page.driver.find_elements('css selector', '.toast.error'), [])
+    log_in(SHOP)
+    page.see('apples', 'pre')
+    page.find('.tree .row', 'cart')
+    root('fence', 'set', '/shop/cart', 'digest:ann:hers:r')
+    page.click('.tree .row', 'new')
+    page.see('^new$', '.node h1')
+    page.go('/shop/cart')
+    page.see('You have no permission to read', '.node')
+    root('fence', 'remove', '/shop/cart')
+    log_out()
+
+
+def test_a_fence_at_the_root() -> None:
+    root('fence', 'set', '/', SHOP_ACL)
+    page.driver.refresh()
+    page.see('You have no permission to read', '.node')
+    log_in(SHOP)
+    page.see('apples', 'pre')
+    log_out()
+    root('fence', 'remove', '/')
+
+
+def test_a_fence_is_changed_and_removed() -> None:
+    page.go('fences')
+    log_in(SUPER)
+    page.click('table.fences button', 'Change')
+    page.click('dialog button', 'Add')
+    page.type('dialog tr:nth-child(2) input[aria-label=id]', 'ann:hers')
+    page.click('dialog button.primary')
+    page.see('digest:ann:.*:r', 'table.fences')
+    equal((status_for(SHOP), status_for('ann:hers'), status_for('a:b')),
+          (200, 200, 403))
+    page.click('table.fences button', 'Remove')
+    page.click('dialog button.primary')
+    page.see('There are no fences')
+    equal(status_for('a:b'), 200)
+    web('PUT', '/v1/fences/' + quote(ODD), '"read"', **basic(SUPER))
+    page.click('.page button', 'Count again')
+    page.find('table.fences th', ODD)
+
+
+def test_a_misspelt_path_and_an_empty_password_are_named() -> None:
+    page.click('.page button', 'New fence')
+    page.type('dialog input[name=path]', '/shpo')
+    page.type('dialog input[aria-label=id]', 'shop:')
+    page.click('dialog button.primary')
+    page.see('password is empty', 'dialog .error')
+    page.type('dialog input[aria-label=id]', SHOP)
+    page.click('dialog button.primary')
+    page.see('no node “/shpo” yet', '.toast.error')
+
+
+def test_no_complaints() -> None:
+    equal(page.complaints(), [])
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,176 @@
+#!/usr/bin/python3
+"""The history in the console: a node's time line, the deleted nodes, the ways
+back, and what is said where the history has no answer."""
+
+import atexit
+import sys
+import tempfile
+from typing import List
+
+from selenium.webdriver.common.keys import Keys
+
+from harness import named_tests
+from harness.browser import Browser
+from harness.corral_cli import CONFIG, Cli, equal
+from harness.corral_server import CorralServer
+from harness.corral_web import Web
+from harness.fenced import SUPER, SUPER_CONFIG, basic
+
+ODD = '<img src=x onerror=alert(1)>'
+
+server = CorralServer(CONFIG + SUPER_CONFIG)
+atexit.register(server.close)
+root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
+anna = Cli(server.hosts, CORRAL_AUTH='digest:anna:hers')
+web = Web('--servers', server.hosts).__enter__()
+atexit.register(web.__exit__, None, None, None)
+page = Browser(web.url)
+atexit.register(page.close)
+
+
+def show_history(path: str) -> None:
+    page.go(path)
+    page.see('^%s$' % path.rpartition('/')[2], '.node h1')
+    page.click('.tabs button', 'History')
+
+
+def texts(selector: str) -> List[str]:
+    return [page.text(one)
+            for one in page.driver.find_elements('css selector', selector)]
+
+
+def data(path: str) -> bytes:
+    return web('GET', '/v1/node%s?raw' % path).body
+
+
+def test_a_time_line_with_differences_and_authors() -> None:
+    anna('create', '/config', 'host=a\nport=1\n')
+    anna('set', '/config', 'host=a\nport=2\n')
+    anna('setacl', '/config', 'world:anyone:cdrw')
+    show_history('/config')
+    page.see(r'- port=1↵\s+\+ port=2↵', '.is-set')
+    page.see(r'- world:anyone:cdrwa↵\s+\+ world:anyone:cdrw↵', '.is-acl-set')
+    page.see(r'\+ host=a', '.is-created')
+    assert 'anna' not in page.text()
+    page.see('Administrators see who made each change')
+    page.click('.login-hint button')
+    page.type('dialog input[name=user]', SUPER.partition(':')[0])
+    page.type('dialog input[name=password]', SUPER.partition(':')[2])
+    page.click('dialog button.primary')
+    page.see('by digest:anna at 127.0.0.1', '.is-set')
+
+
+def test_an_old_value_comes_back_only_by_the_plan_that_was_seen() -> None:
+    page.click('.is-created button', 'Bring this back')
+    page.see(r'- port=2↵\s+\+ port=1↵', 'dialog')
+    anna('set', '/config', 'host=a\nport=3\n')
+    page.click('dialog button.primary')
+    page.see('changed these nodes meanwhile', 'dialog .error')
+    page.see(r'- port=3↵\s+\+ port=1↵', 'dialog')
+    equal(data('/config'), b'host=a\nport=3\n')
+    page.click('dialog button.primary')
+    page.see('by digest:super', '.timeline li:first-child')
+    equal(data('/config'), b'host=a\nport=1\n')
+
+
+def test_newer_changes_are_announced_and_a_transaction_is_undone() -> None:
+    anna('multi', stdin=b'set /config typo\ncreate /stray\n')
+    page.click('.timeline .notice button', 'Show')
+    page.see('typo', '.timeline li:first-child')
+    page.click('.timeline li:first-child button', 'Undo')
+    page.see('write 1 node, delete 1 node', 'dialog')
+    page.click('dialog button.primary')
+    page.see('- typo', '.timeline li:first-child')
+    equal((data('/config'), web('GET', '/v1/node/stray').status),
+          (b'host=a\nport=1\n', 404))
+
+
+def test_older_pages_and_nodes_below() -> None:
+    web('POST', '/v1/node/long/child?parents', 'v0')
+    for i in range(1, 25):
+        web('PUT', '/v1/node/long/child', 'v%d' % i)
+    show_history('/long')
+    page.click('.timeline input[type=checkbox]')
+    page.see(r'/long/child(?s:.*)- v4\s+\+ v5', '.timeline li:nth-child(20)')
+    page.click('.timeline button', 'Older changes')
+    page.find('.timeline li:nth-child(26).is-created')
+
+
+def test_a_deleted_subtree_comes_back() -> None:
+    for path in ('/shop/' + ODD, '/shop/cart/apples', '/shop/old'):
+        anna('create', '-p', path, ODD)
+    root('delete', '/shop/old')
+    before = anna('export', '/shop').count('\n')
+    anna('create', '-e', '/passing')
+    Cli(server.hosts, CORRAL_AUTH='digest:%s:x' % ODD)('deleteall', '/shop')
+    page.click('.pages a', 'Deleted')
+    page.see(r'/shop\s+with 3 nodes below', '.deletions tbody tr')
+    page.find('.deletions tbody tr b', ODD)
+    equal(texts('.deletions .path'), ['/shop', '/shop/old', '/stray'])
+    page.click('.filters input[name=ephemeral]')
+    page.see('/passing(?s:.*)the end of its session', '.deletions')
+    page.type('.filters input[name=user]', 'super' + Keys.ENTER)
+    page.until(lambda: texts('.deletions .path') == ['/shop/old', '/stray'],
+               'the deletions of one user')
+    page.go('/shop')
+    page.see('There is no node')
+    page.click('.is-deleted button', 'Bring this back')
+    page.see('create 4 nodes', 'dialog')
+    page.click('dialog summary', ODD)
+    page.find('dialog .difference', ODD)
+    page.click('dialog button.primary')
+    page.see('^shop$', '.node h1')
+    equal(anna('export', '/shop').count('\n'), before)
+    equal(data('/shop/cart/apples'), ODD.encode())
+    page.go('deleted=%2Fshop')
+    page.type('.filters input[name=user]', ' ' + Keys.ENTER)
+    page.click('.deletions button', 'Bring back')
+    page.see('create 1 node', 'dialog')
+    page.type('dialog input', 'soon' + Keys.ENTER)
+    page.see('^at ', 'dialog .error')
+    page.click('dialog button', 'Cancel')
+    page.click('.deletions button', 'Bring back')
+    page.see('create 1 node', 'dialog')
+    page.click('dialog button.primary')
+    page.see('^old$', '.node h1')
+
+
+def test_forgotten_values() -> None:
+    anna('create', '/token', 'hunter2')
+    anna('set', '/token', 'harmless')
+    equal(web('POST', '/v1/forget/token', **basic(SUPER)).status, 200)
+    show_history('/token')
+    page.see('were forgotten', '.is-created')
+    page.see(r'before were forgotten(?s:.*)\+ harmless', '.is-set')
+    assert 'hunter2' not in page.text()
+    equal(texts('.is-created button'), ['Undo…'])
+
+
+def test_a_gap() -> None:
+    with tempfile.TemporaryDirectory(prefix='history-') as directory:
+        root('backup', directory + '/backup')
+        root('restore', '--yes', directory + '/backup')
+    server.wait_serving()
+    anna('set', '/config', 'restored')
+    page.driver.refresh()
+    show_history('/config')
+    page.see(r'restored(?s:.*)A gap: (?s:.*)typo', '.timeline')
+
+
+def test_a_server_without_history() -> None:
+    with CorralServer(CONFIG + 'historyBytes=0\n') as bare, \
+            Web('--servers', bare.hosts) as other:
+        other('POST', '/v1/node/a')
+        equal(page.complaints(), [])
+        page.driver.get(other.url)
+        show_history('/a')
+        page.see('This server keeps no history.\n.*historyBytes', '.timeline')
+        page.go('/b')
+        page.see('keeps no history(?s:.*)backup export BACKUP /b', '.node')
+        page.go('deleted')
+        page.see('This server keeps no history', '.page')
+        equal(page.complaints(), [])
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

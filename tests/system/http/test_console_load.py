@@ -1,0 +1,129 @@
+#!/usr/bin/python3
+"""Why it is slow and what takes the room, in the console: the load that the
+servers remember, the sizes of children, and nodes found by a form."""
+
+import atexit
+import json
+import sys
+from urllib.parse import quote
+
+from harness import apache_server
+from harness import named_tests
+from harness.browser import Browser
+from harness.corral_cli import CONFIG, equal
+from harness.corral_server import CorralServer
+from harness.corral_web import Web
+from selenium.webdriver.common.keys import Keys
+
+SUPER = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='  # of "super:test"
+ODD = '<img src=x onerror=alert(1)>'
+
+server = CorralServer(
+    CONFIG + 'DigestAuthenticationProvider.superDigest=%s\n' % SUPER)
+atexit.register(server.close)
+web = Web('--servers', server.hosts).__enter__()
+atexit.register(web.__exit__, None, None, None)
+page = Browser(web.url)
+atexit.register(page.close)
+
+
+def make(path: str, size: int = 0) -> None:
+    equal(web('POST', '/v1/multi', json.dumps(
+        [{'op': 'create', 'path': path, 'data': 'x' * size}])).status, 200)
+
+
+def test_others_see_totals() -> None:
+    page.go('ensemble')
+    page.see('60 min ago', '.load')
+    page.see('Administrators see addresses.*operator.auth', '.load')
+    page.see(r'Operations\s+\w+', '.ranks')
+    assert 'Addresses' not in page.text(page.find('.ranks'))
+
+
+def test_a_wrong_password_is_no_login() -> None:
+    page.go('sessions')
+    page.click('#login')
+    page.type('dialog input[name=user]', 'super')
+    page.type('dialog input[name=password]', 'of before the restart')
+    page.press(Keys.ENTER)
+    page.see(r'super \(unchecked\)', '#login')
+    page.see('super may not see this, or the password is wrong', '.page')
+    page.click('.page button', 'Log in again')
+    page.type('dialog input[name=user]', 'digest:super:test')
+    page.press(Keys.CONTROL, 'a', 'x', 'v')  # as the line of operator.auth
+    page.press(Keys.ENTER)
+    page.see(r'127.0.0.1:\d+\s+super', '.sessions')
+    page.see('^super$', '#login')
+    page.click('#login')
+    page.see('Log in', '#login')
+    page.go('ensemble')
+
+
+def test_the_loudest_lead_on() -> None:
+    make('/' + ODD)
+    make('/%s/jobs' % ODD)
+    for _ in range(200):  # some of which the server takes as samples
+        equal(web('GET', '/v1/node/%s/jobs' % quote(ODD, '')).status, 200)
+    page.click('#login')
+    page.type('dialog input[name=user]', 'super')
+    page.type('dialog input[name=password]', 'test')
+    page.click('dialog button.primary')
+    page.see(r'Addresses\s+127.0.0.1', '.ranks')
+    page.click('.ranks a', '%s/jobs' % ODD)
+    page.see('^jobs$', '.node h1')
+    page.go('ensemble')
+    page.click('.ranks a', '127.0.0.1')
+    page.find('.sessions th', '127.0.0.1')
+    equal(page.find('.page input').get_attribute('value'), '127.0.0.1')
+
+
+def test_sizes_lead_to_the_largest() -> None:
+    for path, size in (('/room', 0), ('/room/small', 10), ('/room/large', 0),
+                       ('/room/large/a', 9000), ('/room/large/b', 50000)):
+        make(path, size)
+    page.go('/room')
+    page.see('^room$', '.node h1')
+    page.click('#side-sizes')
+    page.see('5 nodes with 59.0 kB', '.sizes')
+    page.see(r'Nodes\s+large\s+\S+ kB\s+59.0 kB\s+3\s+small', '.sizes table')
+    page.click('.sizes a', 'large')
+    page.see('^large$', '.node h1')
+    page.see(r'Nodes\s+b\s+\S+ kB\s+50.0 kB\s+1\s+a\s', '.sizes table')
+    page.click('.sizes a', 'b')  # which has no children, but data
+    page.see('xxx', 'pre')
+
+
+def test_a_form_finds_nodes() -> None:
+    page.go('/room')
+    page.see('^room$', '.node h1')
+    page.click('.sizes select[name=size]')
+    page.click('.sizes option', '10 kB or more')
+    page.click('.sizes button', 'Find')
+    page.see('1 found among 5 nodes', '.sizes')
+    page.find('.sizes a', 'large/b')
+    page.click('.sizes button', 'Clear')
+    page.type('.sizes [name=name]', 'mal')
+    page.click('.sizes button', 'Find')
+    page.see('1 found among 5 nodes', '.sizes')
+    page.find('.sizes a', 'small')
+
+
+def test_servers_without_figures_are_named() -> None:
+    if not apache_server.available():
+        raise named_tests.Skip('no Apache ZooKeeper')
+    with apache_server.ApacheServer() as apache:
+        with Web('--servers', '%s:%d' % apache.address) as other:
+            page.driver.get(other.url + '/#ensemble')
+            page.see('No server has figures(?s:.*)Apache', '.load')
+            page.find('.chart', 'Requests a second')
+            page.go('/')
+            page.click('#side-sizes')
+            page.see('nodes with', '.sizes')
+
+
+def test_no_complaints() -> None:
+    equal(page.complaints(), [])
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,238 @@
+#!/usr/bin/python3
+"""How one finds and chooses nodes in the console: lists of children, search,
+paths that are completed, on a wide screen and on a phone."""
+
+import atexit
+import json
+import sys
+from typing import List
+
+from harness import named_tests
+from harness.browser import Browser
+from harness.corral_cli import CONFIG, Cli, Follower, equal
+from harness.corral_server import CorralServer
+from harness.corral_web import Web
+from selenium.webdriver.common.keys import Keys
+
+server = CorralServer(CONFIG + 'administrators=ip:127.0.0.1\n')
+atexit.register(server.close)
+web = Web('--servers', server.hosts).__enter__()
+atexit.register(web.__exit__, None, None, None)
+page = Browser(web.url)
+atexit.register(page.close)
+ROWS = '.child-list .rows .row'
+
+
+def make(*paths: str) -> None:
+    equal(web('POST', '/v1/multi', json.dumps(
+        [{'op': 'create', 'path': path, 'data': path * i}
+         for i, path in enumerate(paths)])).status, 200)
+
+
+def go(path: str) -> None:
+    page.go(path)
+    page.see('^%s$' % path.rpartition('/')[2], '.node h1')
+
+
+def names() -> List[str]:
+    shown: List[str] = page.driver.execute_script(
+        'return [...document.querySelectorAll("%s .name")]'
+        '.map((name) => name.textContent)' % ROWS)
+    return shown
+
+
+def choose(*children: str) -> None:
+    for name in children:
+        page.click('[aria-label="Choose %s"]' % name)
+
+
+def test_the_root_shows_health_and_children() -> None:
+    page.see('One server, which is up', '.node .summary')
+    page.find(ROWS, 'zookeeper')
+
+
+def test_the_root_says_how_to_restore() -> None:
+    page.go('/')
+    page.choose('Backup and restore')
+    page.see('operator.auth restore FILE', 'dialog')
+    page.click('dialog button', 'Close')
+
+
+def test_children_are_sorted_filtered_and_chosen() -> None:
+    make('/list', *('/list/n%02d' % i for i in range(1, 16)))
+    go('/list')
+    page.find(ROWS, 'n01')
+    equal(names()[:2], ['n01', 'n02'])
+    page.click('.child-list .head button', 'Size')
+    page.until(lambda: names()[:2] == ['n15', 'n14'], 'the greatest first')
+    page.click('.child-list .head button', 'Size')
+    page.until(lambda: names()[:2] == ['n01', 'n02'], 'the smallest first')
+    page.type('.child-list input[type=search]', 'n1')
+    page.until(lambda: names()[0] == 'n10', 'a filter')
+    choose('n10', 'n12')
+    page.click('.child-list .bar button', 'Delete')
+    page.see(r'(?s)Delete 2 nodes\?.*/list/n10.*/list/n12', 'dialog')
+    page.click('dialog button.primary')
+    page.until(lambda: 'n10' not in names() and 'n12' not in names(),
+               'their end')
+    equal(web('GET', '/v1/node/list').json['stat']['children'], 13)
+    page.click('.deleted button', 'Take back')
+    page.see('^n1[02]$', '.node h1')
+    page.click('.deleted button', 'Take back')
+    page.until(lambda: web('GET', '/v1/node/list').json['stat']['children']
+               == 15, 'all again')
+
+
+def test_chosen_nodes_move_and_are_exported() -> None:
+    make('/from', '/from/a', '/from/a/b', '/from/c', '/from/stays', '/to')
+    go('/from')
+    choose('a', 'c')
+    page.driver.execute_script('''URL.createObjectURL = (blob) => {
+        blob.text().then((text) => { window.file = text; });
+        return "#/from";
+    };''')
+    page.choose('Export', '.child-list')
+    page.click('dialog button.primary')
+    file: str = page.until(
+        lambda: page.driver.execute_script('return window.file'), 'the file')
+    page.choose('Move', '.child-list')
+    page.type('dialog input[name=target]', '/to')
+    page.click('dialog button.primary')
+    page.see('^to$', '.node h1')
+    cli = Cli(server.hosts)
+    equal(cli('ls', '-R', '/from'), '/from\n/from/stays\n')
+    equal(cli('ls', '-R', '/to'), '/to\n/to/a\n/to/a/b\n/to/c\n')
+    cli('deleteall', '/from')
+    cli('import', '-', stdin=file.encode())
+    equal(cli('ls', '-R', '/from'), '/from\n/from/a\n/from/a/b\n/from/c\n')
+    equal(cli('get', '/from/a/b'), '/from/a/b' * 2)
+
+
+def test_paths_are_completed() -> None:
+    make('/paths', '/paths/billing-api', '/paths/billing-web', '/paths/zoo')
+    page.type('#search', '/paths/bil')
+    page.find('.found button', '/paths/billing-web')
+    assert 'zoo' not in page.text(page.find('.found'))
+    page.press(Keys.TAB)
+    page.until(lambda: page.find('#search').get_attribute('value') ==
+               '/paths/billing-api', 'the first one')
+    page.press(Keys.ENTER)
+    page.see('^billing-api$', '.node h1')
+
+
+def test_search_looks_into_data() -> None:
+    make('/search', '/search/needle')
+    equal(web('PUT', '/v1/node/search', 'a Needle, a needle').status, 200)
+    page.type('#search', 'needle')
+    page.see('/search/needle\\s+In the data\\s+/search', '.found')
+    page.press(Keys.ESCAPE)
+
+
+def test_a_session_unfolds_and_ends() -> None:
+    session = web('POST', '/v1/session?timeout=4000').json
+    token, name = session['session'], session['id']
+    make('/held')
+    equal(web('POST', '/v1/multi', json.dumps(
+        [{'op': 'create', 'path': '/held/%d' % i, 'kind': 'ephemeral'}
+         for i in range(1000)]), Corral_Session=token).status, 200)
+    events = web.events('/v1/watch?path=/held', Corral_Session=token)
+    next(events)
+    page.go('sessions')
+    page.type('.page input[type=search]', name)
+    page.click('.sessions summary', '1,000 nodes')
+    page.see('/held/100', '.sessions')
+    page.click('.sessions button', 'End')
+    page.see('Its 1,000 ephemeral nodes go, too', 'dialog')
+    page.click('dialog button.primary')
+    page.see('The session has ended')
+    equal(page.find('.page input[type=search]').get_attribute('value'), '')
+    page.type('.page input[type=search]', 'nobody')
+    page.click('.page button', 'Show all')
+    page.find('.sessions td')
+    page.until(lambda: web('GET', '/v1/children/held').json['children'] == [],
+               'the end of its nodes')
+    events.close()
+    page.go('/')
+
+
+def test_who_holds_a_lock() -> None:
+    cli = Cli(server.hosts)
+    anna = Follower(cli, 'lock', '/deploy', '--data', 'anna')
+    assert anna.line().startswith('held')
+    session = cli.json('line', '/deploy')[0]['session']
+    bob = Follower(cli, 'lock', '/deploy', '--data', 'bob')
+    go('/deploy')
+    page.see(r'holds\s+anna\s.*\s%s\s+127.0.0.1\s+waits\s+bob' % session,
+             '.line')
+    # A narrow column cuts a name in front of its number.
+    page.see('^0000000000$', ROWS + ':has([title$="000"]) .end')
+    page.click(ROWS + ' a')
+    page.see('ephemeral', '.node .badge')
+    assert 'New' not in page.text(page.find('.node .actions'))
+    go('/deploy')
+    page.click('.line a', session)
+    page.find('.sessions td', session)
+    equal(len(page.driver.find_elements('css selector', '.sessions tbody tr')),
+          1)
+    go('/deploy')
+    anna.end()
+    page.see(r'holds\s+bob\s', '.line')
+    bob.end()
+    page.go('/')
+
+
+def test_sessions_are_found_by_a_part() -> None:
+    page.driver.execute_async_script('''const [done] = arguments;
+        import("/text.js").then((module) => { window.text = module; done(); });
+    ''')
+    all_of_them = [
+        ['10.0.0.1:50412', '0x100000a5c0001', 'digest:Anna'],
+        ['10.0.0.14:2181', '0x100000a5c0002', 'sasl:web'],
+        ['[fe80::14]:2181', '0x200000a5c0003', '']]
+    for typed, found in (
+            ('', [0, 1, 2]), ('10.0.0.1', [0]), ('10.0.0.14', [1]),
+            ('10.0.0', [0, 1]), ('10.0.0.1:504', [0]), ('0.0.14', [1]),
+            ('fe80::1', [2]), ('2181', [1, 2]), (' anna ', [0]), ('we', [1]),
+            ('0x1', [0, 1]), ('A5C0003', [2]), ('berta', [])):
+        equal((typed, page.driver.execute_script(
+            '''const [all, typed] = arguments;
+            return text.having(all, typed, ([address]) => [address],
+                ([, ...texts]) => texts).map((one) => all.indexOf(one));''',
+            all_of_them, typed)), (typed, found))
+
+
+def test_dialogs_end_with_their_page() -> None:
+    make('/dialog')
+    go('/dialog')
+    page.click('#new')
+    page.type('dialog textarea', 'typed')
+    page.driver.back()
+    page.until(lambda: not page.driver.execute_script(
+        'return document.querySelector("dialog")'), 'its end')
+    page.driver.forward()
+    page.see('^dialog$', '.node h1')
+    page.click('#new')  # and what was typed is not lost
+    equal(page.find('dialog textarea').get_attribute('value'), 'typed')
+    page.click('dialog button', 'Cancel')
+
+
+def test_a_tap_opens_a_folder() -> None:
+    make('/phone', '/phone/a', '/phone/a/b')
+    page.driver.set_window_size(500, 800)  # the narrowest without a phone
+    page.go('/')
+    page.driver.refresh()
+    page.click(ROWS + ' a', 'phone')
+    page.click(ROWS + ' a', 'a')
+    page.find(ROWS, 'b')
+    page.click('.trail .back')
+    page.click('.tree .row', 'phone')
+    page.see('^phone$', '.node h1')
+    page.find(ROWS, 'a')
+
+
+def test_no_complaints() -> None:
+    equal(page.complaints(), [])
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

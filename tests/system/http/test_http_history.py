@@ -1,0 +1,378 @@
+#!/usr/bin/python3
+"""The history by HTTP: logs, reads of the past, differences, plans,
+forgetting, and the answers of servers that do not know."""
+
+import atexit
+import contextlib
+import json
+import os
+import socket
+import sys
+import tempfile
+from typing import Any, Dict, List, Tuple
+from urllib.parse import quote
+
+from harness import SOURCE
+
+sys.path.insert(0, os.path.join(SOURCE, 'tests', 'chaos'))
+from harness import named_tests  # noqa: E402
+from harness.corral_cli import CONFIG, Cli, equal  # noqa: E402
+from harness.corral_server import CorralServer, wait_for  # noqa: E402
+from harness.corral_web import Answer, Api, Web  # noqa: E402
+from harness.ensemble import NamedPorts  # noqa: E402
+from harness.fenced import SUPER, SUPER_CONFIG, basic, hashed  # noqa: E402
+from shim_disk import ShimDisk  # noqa: E402
+
+ANNA = 'anna:hers'
+
+server = CorralServer(CONFIG + SUPER_CONFIG)
+atexit.register(server.close)
+web = Web('--servers', server.hosts).__enter__()
+atexit.register(web.__exit__, None, None, None)
+
+
+def call(method: str, url: str, body: Any = b'', status: int = 200,
+         login: str = '') -> Answer:
+    answer = web(method, '/v1/' + url, body, **basic(login) if login else {})
+    assert answer.status == status, (method, url, answer)
+    return answer
+
+
+def get(url: str, status: int = 200, login: str = '') -> Any:
+    return call('GET', url, status=status, login=login).json
+
+
+def create(path: str, data: Any = b'', login: str = '') -> str:
+    """These two give the zxid."""
+    return hex(call('POST', 'node%s?parents' % quote(path), data, 201,
+                    login).json['stat']['mzxid'])
+
+
+def put(path: str, data: Any, login: str = '') -> str:
+    return hex(call('PUT', 'node' + path, data,
+                    login=login).json['stat']['mzxid'])
+
+
+def multi(*ops: Dict[str, Any]) -> None:
+    call('POST', 'multi', json.dumps(ops))
+
+
+def log(url: str, login: str = '') -> List[Dict[str, Any]]:
+    """All pages."""
+    changes, after = [], ''
+    while True:
+        page = get('log' + url + after, login=login)
+        changes += page['changes']
+        if page['next'] is None:
+            return changes
+        after = '&next=' + page['next']
+
+
+def short(changes: List[Dict[str, Any]]) -> List[Tuple[str, str]]:
+    return [(one['type'], one['path']) for one in changes]
+
+
+def steps(plan: Dict[str, Any]) -> List[Tuple[str, str]]:
+    return [(one['action'], one['path']) for one in plan['steps']]
+
+
+def at_time(ms: int) -> str:
+    return '@%d.%03d' % divmod(ms, 1000)
+
+
+def test_the_log_and_its_conditions() -> None:
+    create('/log', 'one')
+    second = put('/log', b'\xff', ANNA)
+    create('/log/child', 'x')
+    call('DELETE', 'node/log/child', status=204, login=ANNA)
+    changes = log('/log?values')
+    equal([(one['type'], one.get('data'), one.get('data_base64'))
+           for one in changes],
+          [('set', None, '/w=='), ('created', 'one', None)])
+    equal((changes[0]['zxid'], changes[0]['time'], changes[0]['users']),
+          (second, get('node/log')['stat']['mtime'], None))
+    assert 'data' not in log('/log?')[1]
+    whole = log('/log?recursive', SUPER)
+    equal(short(whole), [('deleted', '/log/child'), ('created', '/log/child'),
+                         ('set', '/log'), ('created', '/log')])
+    equal((whole[0]['users'], whole[0]['address'], whole[0]['session'][:2]),
+          ('digest:anna', '127.0.0.1', '0x'))
+    equal(len(get('log/log?recursive&limit=3')['changes']), 3)
+    for query, wanted in (('limit=1', whole), ('since=1h', whole),
+                          ('since=' + second, whole[:2]),
+                          ('at=' + second, whole[2:]), ('deleted', whole[:1]),
+                          ('user=anna', whole[::2])):
+        equal(log('/log?recursive&' + query, SUPER), wanted)
+
+
+def test_reads_of_the_past_are_the_answers_of_then() -> None:
+    """With more nodes and data than one page of a server has."""
+    create('/past/job-', 'x')
+    call('POST', 'node/past/job-?sequential', status=201)
+    call('PUT', 'acl/past/job-', '"read"')
+    for i in range(4):
+        create('/past/large%d' % i, bytes([255 - i]) * 200000)
+    multi(*({'op': 'create', 'path': '/past/%s%04d' % ('n' * 200, i)}
+            for i in range(1500)))
+    zxid = put('/past', 'then')
+    urls = ('node/past?', 'node/past?nodata', 'node/past?base64',
+            'node/past/large0?', 'acl/past/job-?', 'children/past?',
+            'children/past?stat&limit=3&after=job-',
+            'children/past?limit=10000', 'children/past?after=z')
+    then = [get(url) for url in urls]
+    walks = ('tree/past?', 'tree/past?match=LARGE', 'tree/past?match=none',
+             'export/past?stat')
+    walked = [call('GET', url).lines() for url in walks]
+    put('/past', 'now')
+    for i in range(4):
+        call('DELETE', 'node/past/large%d' % i, status=204)
+    create('/past/new')
+    for url, wanted in zip(urls, then):
+        answer = get(url + '&at=' + zxid)
+        equal({key: answer[key] for key in wanted}, wanted)
+        equal((answer['zxid'], answer['clock_went_back']), (zxid, False))
+    for url, wanted in zip(walks, walked):
+        lines = call('GET', url + '&at=' + zxid).lines()
+        equal(lines[:-1], wanted[:-1])
+        equal(lines[-1]['nodes'], wanted[-1]['nodes'])
+    equal(call('GET', 'tree/past?limit=2&at=' + zxid).lines()[2:], [
+        {'nodes': 2, 'limited': True, 'zxid': zxid, 'clock_went_back': False}])
+    raw = call('GET', 'node/past?raw&at=' + zxid)
+    equal((raw.body, raw.headers['Corral-Zxid']), (b'then', zxid))
+    equal(get('node/past/new?at=' + zxid, 404)['error'], 'NO_NODE')
+    equal(web('GET', '/v1/node/past?at=' + zxid, If_Match='"1"').status, 400)
+    Cli(server.hosts)('import', '--to', '/copy', stdin=call(
+        'GET', 'export/past/large1?at=' + zxid).body)
+    equal(call('GET', 'node/copy?raw').body, b'\xfe' * 200000)
+
+
+def test_a_time_is_answered_with_its_zxid() -> None:
+    zxid = create('/timed', 'x')
+    time = get('node/timed')['stat']['ctime']
+    answer = get('node/timed?at=' + at_time(time))
+    equal((answer['data'], answer['zxid']), ('x', zxid))
+    get('node/timed?at=' + at_time(time - 1), 404)
+    assert '0x' in get('node/timed?at=%d' % time, 400)['message']
+
+
+def test_a_clock_that_went_back_is_named() -> None:
+    with CorralServer(CONFIG, start=False) as shifted, contextlib.closing(
+            ShimDisk(os.environ['SHIM'], shifted.data_dir,
+                     power=False)) as clock:
+        shifted.env.update(clock.env)
+        shifted.start()
+        with Web('--servers', shifted.hosts) as other:
+            stat = other('POST', '/v1/node/c', 'first').json['stat']
+            for minutes in (20, 5, 30):
+                clock.shift_clock(minutes * 60000)
+                other('PUT', '/v1/node/c', 'later')
+            at = '?at=' + at_time(stat['mtime'] + 600000)
+            for url in ('node/c', 'log/c', 'diff/c', 'revert/c'):
+                answer = other('GET', '/v1/' + url + at)
+                equal((url, answer.json['clock_went_back']), (url, True))
+            raw = other('GET', '/v1/node/c%s&raw' % at)
+            equal((raw.body, raw.headers['Corral-Clock']),
+                  (b'first', 'went-back'))
+
+
+def test_an_export_whose_first_line_is_megabytes() -> None:
+    zxid = create('/quotes', '"' * 1000000)
+    lines = call('GET', 'export/quotes?at=' + zxid).lines()
+    equal((len(lines[1]['data']), lines[2]), (1000000, {'nodes': 1}))
+
+
+def test_clients_that_leave_take_no_place() -> None:
+    """More of them than may compare at once, in the middle of their calls."""
+    for i in range(8):
+        zxid = create('/crowd/%d' % i, 'x' * 500000)
+    with contextlib.ExitStack() as links:
+        for url in ('export/crowd?stat', 'diff/crowd?recursive',
+                    'revert/crowd?recursive', 'children/crowd?stat') * 6:
+            link = links.enter_context(
+                socket.create_connection((web.host, web.port)))
+            link.sendall(('GET /v1/%s&at=%s HTTP/1.0\r\n\r\n' %
+                          (url, zxid)).encode())
+        equal(get('node/crowd?at=' + zxid)['zxid'], zxid)
+    wait_for(lambda: web('GET', '/v1/diff/crowd?at=' + zxid).status == 200,
+             'a place')
+    equal(len(call('GET', 'export/crowd?at=' + zxid).lines()), 11)
+
+
+def test_differences() -> None:
+    create('/diff/gone', 'old')
+    first = create('/diff/kept', 'same')
+    second = put('/diff', 'new')
+    call('DELETE', 'node/diff/gone', status=204)
+    diff = get('diff/diff?recursive&at=' + first)
+    equal([(one['path'], one['differs'], one['from']['data'],
+            one['to'] and one['to']['data']) for one in diff['differences']],
+          [('/diff', ['data'], '', 'new'),
+           ('/diff/gone', ['deleted'], 'old', None)])
+    diff = get('diff/diff?recursive&nodata&at=%s&to=%s' % (first, second))
+    equal((diff['from'], diff['to'], len(diff['differences'])),
+          (first, second, 1))
+    assert 'data' not in diff['differences'][0]['to']
+    assert 'at is missing' in get('diff/diff', 400)['message']
+
+
+def test_a_plan_is_carried_out_only_as_it_was_seen() -> None:
+    zxid = create('/plan', 'good')
+    put('/plan', 'bad')
+
+    def planned() -> str:
+        plan = get('revert/plan?at=' + zxid)
+        equal((steps(plan), plan['applied']), ([('set', '/plan')], None))
+        return 'revert/plan?at=%s&base=%s' % (plan['zxid'], plan['base'])
+
+    def again() -> None:
+        """With the same data and version."""
+        call('DELETE', 'node/plan', status=204)
+        create('/plan', 'good')
+        put('/plan', 'bad')
+
+    for meanwhile in (again, lambda: put('/plan', 'bad')):
+        url = planned()
+        meanwhile()
+        equal(call('POST', url, status=412).json['applied'], None)
+        equal(get('node/plan')['data'], 'bad')
+    url = planned()
+    for wrong, word in (('revert/plan?at=' + zxid, 'base'),
+                        ('revert/plan?base=0x0&at=' + zxid, 'base'),
+                        ('revert/plan?base=0x900000000&at=' + zxid, 'base'),
+                        (url.replace('at=' + zxid, 'at=1s'), 'zxid')):
+        assert word in call('POST', wrong, status=400).json['message']
+    applied = call('POST', url).json['applied']
+    node = get('node/plan')
+    equal((node['data'], hex(node['stat']['mzxid'])), ('good', applied))
+    call('POST', url, status=412)
+    url = 'revert/plan?at=' + applied
+    equal(get(url)['changes'], 0)
+    equal(call('POST', url + '&base=' + applied).json['applied'], None)
+
+
+def test_undo_leaves_what_has_changed_since() -> None:
+    create('/undo/a', 'a')
+    create('/undo/b', 'b')
+    multi(*({'op': 'set', 'path': '/undo/' + name, 'data': 'typo'}
+            for name in 'ab'))
+    zxid = log('/undo/a?')[0]['zxid']
+    put('/undo/b', 'mended')
+    plan = get('undo?zxid=' + zxid)
+    equal(steps(plan), [('set', '/undo/a'), ('stays', '/undo/b')])
+    call('POST', 'undo?zxid=%s&base=%s' % (zxid, plan['base']))
+    equal([get('node/undo/' + name)['data'] for name in 'ab'], ['a', 'mended'])
+
+
+def test_a_deleted_subtree_comes_back_with_its_acls() -> None:
+    for path in ('/tree/a/b', '/tree/c'):
+        create(path, path)
+    call('PUT', 'acl/tree/c', json.dumps(
+        [{'scheme': 'digest', 'id': hashed(ANNA), 'perms': 'cdrwa'}]))
+    before = call('GET', 'export/tree', login=SUPER).body
+    call('DELETE', 'tree/tree', login=SUPER)
+    plan = get('undelete/tree', login=SUPER)
+    equal((plan['changes'], plan['cause']['type']), (4, 'deleted'))
+    assert hashed(ANNA) not in json.dumps(plan)
+    call('POST', 'undelete/tree?at=%(zxid)s&base=%(base)s' % plan, login=SUPER)
+    equal(call('GET', 'export/tree', login=SUPER).body, before)
+    last = call('GET', 'export/tree?at=' + plan['zxid']).lines()[-1]
+    equal(last['error'], 'NO_AUTH')
+    get('node/tree/c?at=' + plan['zxid'], 403)
+
+
+def test_a_plan_that_is_too_large_is_shown_and_refused() -> None:
+    for name in 'ab':
+        create('/heavy/' + name, 'x' * 600000)
+    call('DELETE', 'tree/heavy')
+    plan = get('undelete/heavy?nodata')
+    assert plan['refused'] and plan['changes'] == 3, plan
+    call('POST', 'undelete/heavy?nodata&at=%(zxid)s&base=%(base)s' % plan,
+         status=413)
+    get('node/heavy', 404)
+
+
+def test_chapters_and_a_gap() -> None:
+    create('/gap')
+    with tempfile.TemporaryDirectory(prefix='history-') as directory:
+        root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
+        root('backup', directory + '/backup')
+        root('restore', '--yes', directory + '/backup')
+    server.wait_serving()
+    with Web('--servers', server.hosts) as fresh:
+        fresh('PUT', '/v1/node/gap', 'after')
+        after = fresh('GET', '/v1/history').json['chapters'][-1]
+        equal((after['cause'], after['after_gap'], after['bytes']),
+              ('replaced', True, None))
+        equal([one['type'] for one in fresh('GET', '/v1/log/gap').json[
+            'changes']], ['set', 'gap', 'created'])
+
+
+def test_a_server_without_history_and_then_with_one() -> None:
+    with CorralServer(CONFIG + 'historyBytes=0\n') as bare, \
+            Web('--servers', bare.hosts) as other:
+        for url in ('log', 'history', 'node?at=1m', 'export?at=1m',
+                    'diff?at=1m', 'undo?zxid=0x1', 'undelete/a'):
+            answer = other('GET', '/v1/' + url)
+            equal((answer.status, answer.json['error']), (501, 'HISTORY_OFF'))
+            assert 'historyBytes' in answer.json['message'], answer
+        zxid = other('POST', '/v1/node/a').json['stat']['czxid']
+        other('PUT', '/v1/node/a')
+        wait_for(lambda: 'zk_checkpoints\t0' not in bare.word('mntr'),
+                 'a checkpoint, at which the history will begin')
+        bare.config = CONFIG
+        bare.restart()
+        chapter, = wait_for(
+            lambda: other('GET', '/v1/history').json.get('chapters'),
+            'a chapter')
+        equal([one['type'] for one in other('GET', '/v1/log/a').json[
+            'changes']][-1:], ['gap'])
+        for url in ('node/a', 'tree/a', 'diff/a', 'revert/a'):
+            answer = other('GET', '/v1/%s?at=0x%x' % (url, zxid - 1))
+            equal((answer.status, answer.json['error']),
+                  (410, 'HISTORY_UNKNOWN'))
+            equal(answer.json['chapters'][0]['first'], chapter['first'])
+
+
+def test_all_servers_forget() -> None:
+    """By the API of a server. Callers from the servers' own address are
+    administrators, those from another one are not."""
+    with NamedPorts(3, config='administrators=ip:127.0.0.1\n') as ensemble:
+        apis = []
+        for member in ensemble.servers:
+            apis.append(Api(member.host, ensemble.ports.take()))
+            member.config += 'admin.serverPort=%d\n' % apis[-1].port
+        ensemble.start().wait_serving()
+        apis[0]('POST', '/v1/node/keys/a?parents', 'hunter2')
+        zxid = hex(apis[0]('GET', '/v1/node/keys/a').json['stat']['mzxid'])
+        apis[0]('DELETE', '/v1/tree/keys')
+
+        def logs() -> List[bytes]:
+            for api in apis:
+                api('POST', '/v1/sync')
+            return [api('GET', '/v1/log/keys?recursive&values').body
+                    for api in apis]
+
+        stranger = Api(apis[0].host, apis[0].port, source='127.0.0.9')
+        equal(stranger('POST', '/v1/forget/keys?recursive').status, 403)
+        assert all(b'hunter2' in text for text in logs())
+        answer = apis[0]('POST', '/v1/forget/keys?recursive')
+        equal((answer.status, len(answer.json['servers'])), (200, 3))
+        assert not any(b'hunter2' in text for text in logs())
+        url = '/v1/node/keys/a?at=' + zxid
+        equal(apis[1]('GET', url).json['data_missing'], 'forgotten')
+        equal(apis[1]('GET', url + '&raw').status, 410)
+        down = ensemble.followers()[0]
+        down.kill()
+        answer = apis[ensemble.servers.index(ensemble.leader())](
+            'POST', '/v1/forget/keys')
+        equal((answer.status, answer.json['error']), (503, 'INCOMPLETE'))
+        equal([one['server'] for one in answer.json['servers']
+               if one['problem']], [down.hosts])
+
+
+def test_it_ends_with_all_calls_answered() -> None:
+    equal(web.stop(), 0)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

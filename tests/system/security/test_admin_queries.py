@@ -1,0 +1,282 @@
+#!/usr/bin/python3
+"""The questions of operators (sessions, load, find, du, health) asked by
+somebody without rights, with slips, by many at once, and about clients that
+chose odd names: what each answer shows, byte for byte."""
+
+import atexit
+import base64
+import collections
+import hashlib
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import threading
+from typing import Any, Dict, List
+
+from harness import apache_server
+from harness import named_tests
+from harness import zkwire
+from harness.corral_cli import CORRAL, Cli, equal
+from harness.corral_server import CorralServer
+from harness.corral_web import Api
+
+NO_AUTH, NO_NODE, NEEDS_SASL = -102, -101, -124
+BAD_ARGUMENTS, BEGIN_AGAIN = -8, -7
+SECRET = b'what nobody else may read'
+PORT = apache_server.free_port()
+server = CorralServer('maxClientCnxns=0\nadmin.serverPort=%d\n' % PORT)
+atexit.register(server.close)
+with open(os.path.join(server.data_dir, 'operator.auth')) as operator:
+    LOGIN = operator.read().strip()
+BASIC = 'Basic ' + base64.b64encode(
+    LOGIN.partition(':')[2].encode()).decode()
+api = Api('127.0.0.1', PORT)
+somebody = Cli(server.hosts)
+administrator = Cli(server.hosts, CORRAL_AUTH=LOGIN)
+
+
+def client(name: bytes = b'') -> zkwire.Conn:
+    link = zkwire.Conn(server.address)
+    assert link.handshake()
+    if name:
+        equal(link.call(1, 'auth', scheme='digest',
+                        auth=name + b':pw')[0][2], 0)
+    return link
+
+
+def ask(link: zkwire.Conn, op: str, **fields: Any) -> Any:
+    """The reply's error, or its body."""
+    reply = link.call(1, op, **fields)[0]
+    return reply[2] or reply[3]
+
+
+# ---- who may ask -----------------------------------------------------------
+
+owner = client(b'bobby')
+proof = base64.b64encode(hashlib.sha1(b'bobby:pw').digest()).decode()
+for path in ('/closed', '/closed/hidden'):
+    ask(owner, 'create', path=path, data=SECRET,
+        acl=[(31, 'digest', 'bobby:' + proof)])
+for _ in range(100):
+    ask(owner, 'getData', path='/closed/hidden')
+
+# Each is in the answers to an administrator, or in the data.
+NAMES = (SECRET, b'hidden', b'bobby', b'%x' % owner.session)
+# What somebody without rights asks, and what he learns of NAMES: nothing.
+REFUSED: Dict[str, Dict[str, Any]] = {
+    'sessions': {}, 'endSession': {'session': owner.session}}
+ANSWERED: Dict[str, List[Dict[str, Any]]] = {
+    'load': [{}, {'query': 'history'}],
+    'find': [{}, {'depth': 0}, {'depth': 5}, {'text': SECRET}, {'sizeMin': 1},
+             {'owner': owner.session}, {'kinds': 1}, {'name': 'h*'}]}
+PAGES = ('load', 'load?history', 'find', 'du', 'ensemble', 'find?larger=1')
+COMMANDS = ('top', 'find', 'find -l', 'du', 'du --nodes', 'status')
+
+
+def shows_nothing(answer: bytes, what: Any) -> None:
+    assert answer and not [name for name in NAMES if name in answer], (
+        what, answer)
+
+
+def test_somebody_without_rights() -> None:
+    link = client()
+    for op, fields in REFUSED.items():
+        equal(ask(link, op, **fields), NO_AUTH)
+    for op, several in ANSWERED.items():
+        for fields in several:
+            body = ask(link, op, path='/', **fields)
+            shows_nothing(repr(body).encode(), (op, fields))
+    found = [node for node in ask(link, 'find', path='/')['nodes']
+             if node['path'] == b'/closed']
+    equal([(node['kind'], node['bytes'], node['stat']['ctime'])
+           for node in found], [(0, 0, 0)])
+    equal(ask(link, 'find', path='/closed'), NO_AUTH)
+    equal(ask(link, 'find', path='/closed/hidden'), NO_AUTH)
+    equal(api('GET', '/v1/sessions').status, 403)
+    equal(api('DELETE', '/v1/sessions/0x%x' % owner.session).status, 403)
+    for page in PAGES:
+        shows_nothing(api('GET', '/v1/' + page).body, page)
+    for command in COMMANDS:
+        shows_nothing(somebody(*command.split()).encode(), command)
+        shows_nothing(somebody('--json', *command.split()).encode(), command)
+    equal(ask(owner, 'exists', path='/closed')['stat']['version'], 0)
+
+
+def test_an_administrator_sees_them() -> None:
+    """So that the names above were looked for where they would be."""
+    text = administrator('--json', 'sessions') + administrator('--json', 'top')
+    for name in NAMES[1:]:
+        assert name.decode() in text, (name, text)
+
+
+def test_below_a_chroot() -> None:
+    ask(client(), 'create', path='/part', data=b'')
+    ask(client(), 'create', path='/part/in', data=b'')
+    inside = Cli(server.hosts + '/part')
+    equal(inside('find').splitlines(), ['/', '/in'])
+    equal([line['path'] for line in inside.json('du')], ['/', '/in'])
+
+
+def test_where_clients_have_to_log_in() -> None:
+    with tempfile.NamedTemporaryFile('w') as jaas:
+        jaas.write('Server { org.apache.zookeeper.server.auth.'
+                   'DigestLoginModule required user_bob="secret"; };')
+        jaas.flush()
+        port = apache_server.free_port()
+        with CorralServer('sessionRequireClientSASLAuth=true\n'
+                          'java.security.auth.login.config=%s\n'
+                          'admin.serverPort=%d\n' % (jaas.name, port)) as one:
+            for op in ('sessions', 'load', 'find', 'endSession'):
+                link = zkwire.Conn(one.address)
+                assert link.handshake()
+                equal(ask(link, op, path='/', session=1), NEEDS_SASL)
+                equal(link.read_frame(), None)
+            for page in ('sessions', 'load', 'find', 'du'):
+                equal(Api('127.0.0.1', port)('GET', '/v1/' + page).status, 401)
+
+
+# ---- texts of users --------------------------------------------------------
+
+ODD = ('\x1b]0;title\x07', '\x9b31m', '<img src=x onerror=alert(1)>',
+       'two\r\nlines', '\u202etxt.exe', '\u2028', '"; $(touch odd) `id` \'',
+       '\ufeff', '\x7f')
+UNSEEN = re.compile('[\0-\x09\x0b-\x1f\x7f-\x9f\u2028-\u202e\ufeff]')
+
+
+def test_odd_names_are_escaped() -> None:
+    crowd = [client(name.encode()) for name in ODD]
+    crowd.append(client(b'\xff\xfe'))
+    for name, link in zip(ODD, crowd):
+        if not UNSEEN.search(name):
+            equal(ask(link, 'create', path='/' + name, data=b'\x1b\xff'),
+                  {'path': ('/' + name).encode()})
+        for _ in range(20):
+            ask(link, 'exists', path='/odd' + name)
+    for command in ('sessions', 'sessions --by who', 'top', 'find', 'find -l',
+                    'du', 'du --nodes', 'status', 'usage -n 0'):
+        for line in (command, '--json ' + command):
+            status, out, error = administrator.result(*line.split())
+            equal(status, 0)
+            text = (out + error).decode()
+            assert not UNSEEN.search(text), (line, text)
+    ids = {entry['id'] for line in administrator.json('sessions')
+           for entry in line['ids']}
+    equal(set(ODD) - ids, set())
+
+
+def test_long_names_are_cut() -> None:
+    """Otherwise some clients make the list too long for memory."""
+    link = client()
+    for i in range(60):
+        equal(ask(link, 'auth', scheme='digest',
+                  auth=b'many%02d' % i + b'\x01' * 4000 + b':pw'), {})
+    line = administrator('--json', 'sessions', '0x%x' % link.session)
+    assert len(line) < 4000, len(line)
+    equal(json.loads(line)['ids'][0]['id'][:7], 'many00\x01')
+    link.close()
+
+
+def test_a_command_to_copy_does_what_it_says() -> None:
+    """It is made of the names of others' nodes."""
+    with tempfile.TemporaryDirectory() as place, CorralServer() as one:
+        link = zkwire.Conn(one.address)
+        assert link.handshake()
+        name = '/a $(touch odd)`touch odd`;touch odd&touch odd|*\'"\\'
+        for path in (name, name + '/b', name + '/c', name + '/d', name + '/e'):
+            equal(ask(link, 'create', path=path, data=b'x' * 2000),
+                  {'path': path.encode()})
+        _, _, notice = Cli(one.hosts).result('du', '/')
+        command = notice.decode().strip().partition('largest: corral ')[2]
+        done = subprocess.run(
+            ['/bin/sh', '-c', '"$CORRAL" --json ' + command], cwd=place,
+            env=dict(os.environ, CORRAL=CORRAL, CORRAL_SERVERS=one.hosts),
+            stdout=subprocess.PIPE, check=True)
+        equal(json.loads(done.stdout.splitlines()[0])['path'], name)
+        equal(os.listdir(place), [])
+
+
+# ---- slips -----------------------------------------------------------------
+
+def test_a_slip_is_refused_and_nothing_changes() -> None:
+    held = client()
+    session = '0x%x' % held.session
+    for slip in ('x', '-1', '+7', '0x', '0', '0x' + '1' * 17, session + ' '):
+        for command in (['sessions', slip], ['session', 'end', session, slip],
+                        ['find', '--owner', slip]):
+            status, out, error = administrator.result(*command)
+            equal((status, out), (2, b''))
+            assert slip.strip().encode() in error, error
+        url = '/v1/sessions/' + slip.replace(' ', '%20')
+        answer = api('DELETE', url, Authorization=BASIC)
+        equal(answer.status, 400)
+        assert 'session' in answer.json['message'], answer
+    for words in ('sessions --who=', 'sessions --address=', 'find --name=',
+                  'find --text=', 'du --name='):  # an unset variable
+        status, out, error = administrator.result(*words.split())
+        equal((status, out), (2, b''))
+        assert b'empty' in error, error
+    equal(ask(held, 'exists', path='/')['stat']['version'], 0)
+
+
+def test_slips_in_records() -> None:
+    link = client()
+    equal(ask(link, 'auth', scheme=LOGIN.partition(':')[0],
+              auth=LOGIN.partition(':')[2]), {})
+    for op, fields in (
+            ('sessions', {'query': 'history'}), ('load', {'query': 'History'}),
+            ('load', {'after': 'g'}), ('find', {'depth': -2}),
+            ('find', {'kinds': 32}), ('find', {'kinds': -1}),
+            ('find', {'name': 'x' * 257})):
+        equal(ask(link, op, **dict({'path': '/'}, **fields)), BAD_ARGUMENTS)
+    for path in ('a', '/zookeeper/', '//', '/zookeeper\0'):
+        equal(ask(link, 'find', path=path), NO_NODE)  # as all reads
+    equal(ask(link, 'find', path='/', walk=1 << 40), BEGIN_AGAIN)
+    equal(ask(link, 'find', path='/', walk=-2), BEGIN_AGAIN)
+    equal(ask(link, 'sessions', after='g,0x1'), BEGIN_AGAIN)
+
+
+# ---- many at once ----------------------------------------------------------
+
+def test_many_consoles() -> None:
+    """All operators look at once. Nobody is turned away."""
+    answers: Dict[int, int] = collections.Counter()
+
+    def look(page: str) -> None:
+        answers[api('GET', '/v1/' + page, Authorization=BASIC).status] += 1
+
+    for page in ('load?history', 'sessions', 'ensemble', 'du'):
+        answers.clear()
+        threads = [threading.Thread(target=look, args=(page,))
+                   for _ in range(20)]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+        equal(answers, {200: 20})
+
+
+def test_many_searches() -> None:
+    """More than a server has room for, page by page in turn: each comes to
+    its end."""
+    link = client()
+    for xid in range(5000):
+        link.send_request(xid, 'create', path='/part/%d' % xid)
+    for _ in range(5000):
+        link.read_reply()
+    crowd = {client(): 0 for _ in range(50)}
+    while crowd:
+        for link, walk in crowd.items():
+            link.send_request(1, 'find', path='/part', walk=walk, name='none')
+        for link in list(crowd):
+            reply = link.read_reply()
+            equal(reply[2], 0)
+            crowd[link] = reply[3]['walk']
+            if crowd[link] == 0:
+                del crowd[link]
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,218 @@
+#!/usr/bin/python3
+"""Checks that the HTTP port and the configuration file expose no more than the
+operator asked for."""
+
+import atexit
+import http.client
+import os
+import re
+import shutil
+import ssl
+import subprocess
+import sys
+import tempfile
+from typing import Dict, List, Optional
+
+from harness import named_tests
+from harness.certificates import Authority
+from harness.corral_cli import Cli, equal
+from harness.corral_server import CorralServer, binary, wait_for
+from harness.corral_web import Api
+from harness.ensemble import Ports
+from harness.fenced import SUPER, SUPER_CONFIG, basic, hashed
+
+directory = tempfile.mkdtemp()
+atexit.register(shutil.rmtree, directory)
+ports = Ports()
+authority = Authority(directory)
+ALICE = authority.issue('alice')
+SERVER = authority.issue('server')
+HTTP = 'admin.serverPort=0\ndiskReserve=0\npreAllocSize=1024\n'
+
+
+def tls_only() -> str:
+    """Returns the configuration of a server without a plaintext port."""
+    return (HTTP + 'clientPort=0\nsecureClientPort=%d\n'
+            'ssl.keyStore.location=%s\nssl.trustStore.location=%s\n'
+            % (ports.take(), SERVER, authority.file))
+
+
+class Server(CorralServer):
+    """A server whose configuration decides which client ports are open."""
+
+    def command(self) -> List[str]:
+        path = os.path.join(self.directory, 'zoo.cfg')
+        with open(path, 'w') as file:
+            file.write('dataDir=%s\n%s' % (self.data_dir, self.config))
+        return [binary(), path]
+
+    def api(self, host: str = '127.0.0.1') -> Api:
+        found = wait_for(lambda: re.search(
+            r'event=http_open what=admin .*port=(\d+)', self.log_text()),
+            'the HTTP port')
+        return Api(host, int(found[1]))
+
+    def https(self, path: str, certificate: Optional[str] = None) -> int:
+        """Returns the status of a POST request."""
+        context = ssl.create_default_context(cafile=authority.file)
+        if certificate:
+            context.load_cert_chain(certificate)
+        link = http.client.HTTPSConnection('127.0.0.1', self.api().port,
+                                           context=context, timeout=60)
+        link.request('POST', path, b'')
+        with link.getresponse() as answer:
+            return answer.status
+
+
+def test_api_requires_the_certificate_that_clients_need() -> None:
+    with Server(tls_only() + 'admin.portUnification=true\n') as server:
+        api = server.api()
+        for method, path in (('POST', '/v1/node/a'), ('GET', '/v1/export/'),
+                             ('POST', '/v1/session'),
+                             ('GET', '/v1/children/')):
+            answer = api(method, path)
+            equal((answer.status, answer.json.get('error')),
+                  (403, 'RESTRICTED'))
+            assert 'admin.unrestrictedApi' in answer.json['message']
+        equal(server.https('/v1/node/a'), 403)
+        equal(server.https('/v1/node/a', ALICE), 201)
+        for path in ('/readyz', '/metrics', '/commands/ruok', '/v1'):
+            equal(api('GET', path).status, 200)
+
+
+def test_api_requires_tls_when_certificates_are_optional() -> None:
+    with Server(tls_only() + 'admin.portUnification=true\n'
+                'ssl.clientAuth=want\n') as server:
+        equal(server.api()('POST', '/v1/node/a').status, 403)
+        equal(server.https('/v1/node/a'), 201)
+
+
+def test_api_rejects_a_certificate_of_the_quorum_ca() -> None:
+    other = Authority(directory, 'quorum')
+    with Server(tls_only() + 'admin.portUnification=true\n'
+                'ssl.quorum.keyStore.location=%s\n'
+                'ssl.quorum.trustStore.location=%s\n'
+                % (SERVER, other.file)) as server:
+        equal(server.https('/v1/node/a', other.issue('member')), 403)
+
+
+def test_api_is_refused_when_client_addresses_are_verified() -> None:
+    """The HTTP port does not compare a certificate with the address."""
+    with Server(tls_only() + 'admin.portUnification=true\n'
+                'ssl.clientHostnameVerification=true\n') as server:
+        equal(server.https('/v1/node/a', ALICE), 403)
+
+
+def test_a_key_lifts_the_restriction() -> None:
+    with Server(tls_only() + 'admin.unrestrictedApi=true\n') as server:
+        equal(server.api()('POST', '/v1/node/a').status, 201)
+
+
+def test_api_follows_the_client_port_address() -> None:
+    """Runs in a network namespace, which can have non-loopback addresses."""
+    if 'IN_NAMESPACE' not in os.environ:
+        if os.geteuid() != 0:
+            raise named_tests.Skip('a network namespace requires root')
+        subprocess.run(
+            ['unshare', '-n', 'sh', '-ec', 'ip link set lo up; '
+             'ip address add 192.0.2.1/32 dev lo; '
+             'ip address add 192.0.2.2/32 dev lo; exec "$@"', 'sh',
+             sys.executable, '-B', __file__,
+             'test_api_follows_the_client_port_address'],
+            env=dict(os.environ, IN_NAMESPACE='1'), check=True,
+            stdout=subprocess.DEVNULL)
+        return
+    everywhere = 'admin.serverAddress=0.0.0.0\n'
+    plain = HTTP + everywhere + 'clientPort=0\nclientPortAddress=%s\n'
+    for config, statuses in (
+            (plain % '127.0.0.1', [200, 403, 403]),
+            (plain % '192.0.2.1', [200, 200, 403]),
+            (plain % '0.0.0.0', [200, 200, 200]),
+            (tls_only() + everywhere + 'clientPortAddress=127.0.0.1\n',
+             [200, 403, 403])):
+        with Server(config) as server:
+            equal([server.api(host)('GET', '/v1/node/').status for host in
+                   ('127.0.0.1', '192.0.2.1', '192.0.2.2')], statuses)
+
+
+def test_commands_can_require_an_administrator() -> None:
+    config = HTTP + SUPER_CONFIG + 'clientPort=0\n'
+    with Server(config) as server:
+        equal(server.api()('GET', '/commands/dump').status, 200)
+    with Server(config + 'admin.commandsRequireAuth=true\n') as server:
+        api = server.api()
+        names = re.findall(r'href="([^"]+)"',
+                           api('GET', '/commands').body.decode())
+        assert len(names) > 29, names
+        for path in names:
+            equal((path, api('POST', path).status), (path, 401))
+            equal((path, api('POST', path, **basic('bob:x')).status),
+                  (path, 403))
+        equal(api('GET', '/commands/dump', **basic(SUPER)).status, 200)
+        equal(api('GET', '/commands/stmk?traceMask=5',
+                  **basic(SUPER)).json['tracemask'], 5)
+        for path in ('/livez', '/readyz', '/version', '/metrics'):
+            equal(api('GET', path).status, 200)
+
+
+def check_config(lines: str) -> Dict[str, str]:
+    """Returns the effective settings, and the warnings under the key ''."""
+    path = os.path.join(directory, 'check.cfg')
+    with open(path, 'w') as file:
+        file.write('dataDir=%s/data\n%s\n' % (directory, lines))
+    done = subprocess.run([binary(), '--check-config', path], timeout=60,
+                          capture_output=True, text=True)
+    assert done.returncode == 0, done
+    return {'': done.stderr, **dict(
+        line.partition('=')[::2] for line in done.stdout.splitlines())}
+
+
+def test_prefixed_lines_cannot_weaken_the_server() -> None:
+    plain, secure = 'clientPort=2181\n', tls_only()
+    for base, line in (
+            (plain, 'skipACL=yes'), (plain, 'skipACL=true'),
+            (plain, 'forceSync=no'), (plain, 'superUser.a=bob'),
+            (plain, 'DigestAuthenticationProvider.superDigest='
+             + hashed(SUPER)),
+            (plain, 'allowSaslFailedClients=true'),
+            (plain, 'ssl.quorum.hostnameVerification=false'),
+            (plain + 'audit.enable=true\n', 'audit.enable=false'),
+            (plain + 'clientPortAddress=::1\n', 'clientPortAddress=::'),
+            (secure, 'ssl.clientAuth=none'), (secure, 'clientPort=2181')):
+        expected = check_config(base)
+        found = check_config(base + 'zookeeper.' + line)
+        warning = found.pop('')
+        del expected['']
+        equal((line, found), (line, expected))
+        assert 'zookeeper.%s is ignored' % line.split('=')[0] in warning
+
+
+def test_other_prefixed_lines_are_applied() -> None:
+    for line in ('tickTime=500', 'audit.enable=true', 'skipACL=no',
+                 'reconfigEnabled=true', '4lw.commands.whitelist=ruok',
+                 'ssl.clientAuth=need', 'clientPort=2182'):
+        found = check_config('clientPort=2181\nzookeeper.' + line)
+        assert 'is ignored' not in found.pop('')
+        expected = check_config('clientPort=2181\n' + line)
+        del expected['']
+        equal(found, expected)
+
+
+def test_prefixed_skip_acl_leaves_znodes_protected() -> None:
+    with CorralServer('zookeeper.skipACL=yes\n') as server:
+        cli = Cli(server.hosts)
+        cli('create', '/secret', 'x', 'digest:owner:password:cdrwa')
+        cli('get', '/secret', status=6)
+
+
+def test_container_ignores_unsafe_java_properties_without_prefix() -> None:
+    program = os.path.join(os.path.dirname(binary()), 'corral-container')
+    for flag, applied in (('-DskipACL=yes', False),
+                          ('-Dzookeeper.skipACL=yes', True)):
+        done = subprocess.run([program, '--check'], env={'JVMFLAGS': flag},
+                              capture_output=True, text=True, check=True)
+        equal('skipACL=yes' in done.stdout.split(), applied)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,408 @@
+#!/usr/bin/python3
+"""Fences as an operator meets them: corral fence and /v1/fences, quotas beside
+them, and what copies, backups, exports and downgrades say about them."""
+
+import contextlib
+import json
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+from typing import Any, Iterator, List, Tuple
+
+from harness import apache_server
+from harness import named_tests
+from harness.corral_cli import CONFIG, CORRAL, SOURCE, Cli, equal
+from harness.corral_server import CorralServer, binary
+from harness.corral_web import Api, Web
+from harness.ensemble import Ensemble, NamedPorts
+from harness.fenced import (SHOP, SHOP_ACL, STRANGER, SUPER, SUPER_CONFIG,
+                            basic, hashed)
+
+SHOP_ENTRY = {'scheme': 'digest', 'id': hashed(SHOP), 'perms': 'cdrwa'}
+READERS = {'scheme': 'world', 'id': 'anyone', 'perms': 'r'}
+
+
+class People:
+    """The command line in the hands of each."""
+
+    def __init__(self, hosts: str) -> None:
+        self.hosts = hosts
+        self.anybody = Cli(hosts)
+        self.root, self.shop, self.stranger = (
+            Cli(hosts, CORRAL_AUTH='digest:' + login)
+            for login in (SUPER, SHOP, STRANGER))
+
+    def fences(self) -> List[Tuple[str, bool]]:
+        return [(fence['path'], fence['trial'])
+                for fence in self.root.json('fence', 'list')]
+
+
+@contextlib.contextmanager
+def alone(config: str = '') -> Iterator[Tuple[CorralServer, People]]:
+    """A server with the node /shop/cart."""
+    with CorralServer(CONFIG + SUPER_CONFIG + config) as server:
+        people = People(server.hosts)
+        people.anybody('create', '-p', '/shop/cart', 'apples')
+        yield server, people
+
+
+def says(cli: Cli, status: int, pattern: str, *words: str) -> None:
+    code, _, err = cli.result(*words)
+    assert code == status and re.search(pattern, err.decode()), (
+        words, code, err)
+
+
+def test_from_a_trial_to_a_fence_and_back() -> None:
+    with alone() as (_, people):
+        root = people.root
+        says(root, 0, 'there are no fences', 'fence', 'list')
+        root('fence', 'try', '/shop', SHOP_ACL, 'world:anyone:r')
+        people.stranger('set', '/shop/cart', 'pears')
+        people.shop('set', '/shop/cart', 'plums')
+        trial, = root.json('fence', 'list')
+        equal((trial['trial'], trial['acl'], trial['refused']),
+              (True, [SHOP_ENTRY, READERS], 1))
+        equal(trial['clients'], [{'client': 'digest:bob', 'requests': 1}])
+
+        equal(root.json('fence', 'set', '/shop'),
+              [{'path': '/shop', 'had_fence': False, 'had_trial': True}])
+        says(people.stranger, 6, 'a fence does not name bob',
+             'set', '/shop/cart', 'pears')
+        equal(people.stranger('get', '/shop/cart'), 'plums')
+        equal(root('fence', 'list', '/shop/cart').splitlines(), [
+            '/shop  fence  digest:%s:cdrwa world:anyone:r' % hashed(SHOP),
+            '    has refused 1 request:',
+            '           1  digest:bob'])
+
+        root('fence', 'try', '/shop', SHOP_ACL)
+        equal(people.fences(), [('/shop', False), ('/shop', True)])
+        says(root, 0, 'the fence stays', 'fence', 'remove', '--trial', '/shop')
+        root('fence', 'try', '/shop', 'read')
+        root('fence', 'set', '/shop', SHOP_ACL)
+        equal(people.fences(), [('/shop', False)])
+        people.stranger('get', '/shop/cart', status=6)
+
+        root('fence', 'remove', '/shop')
+        people.stranger('set', '/shop/cart', 'pears')
+        equal(root('ls', '/zookeeper'), 'config\nquota\n')
+
+
+def test_the_list_can_be_typed_again() -> None:
+    """With names that the nodes below /zookeeper/fences have to escape."""
+    with alone() as (_, people):
+        paths = ['/', '/a%2Fb', '/a/b', '/try:ä b']
+        for path in paths:
+            people.root('fence', 'set', path, 'digest:a b,c:d:r', SHOP_ACL)
+        equal(people.fences(), [(path, False) for path in paths])
+        equal([fence['path']
+               for fence in people.root.json('fence', 'list', '/a')],
+              ['/', '/a/b'])
+        line = people.root('fence', 'list').splitlines()[0]
+        people.root('fence', 'try', '/', *shlex.split(line)[2:])
+        fence, trial = people.root.json('fence', 'list')[:2]
+        equal(trial['acl'], fence['acl'])
+
+
+def test_each_refusal_names_its_cause() -> None:
+    with alone('administrators=digest:%s\n' % hashed(SHOP)) as (_, people):
+        root = people.root
+        for status, pattern, words in (
+                (2, 'not a path', 'set shop read'),
+                (2, 'not a path', 'list /a//b'),
+                (2, "servers' own", 'set /zookeeper/quota read'),
+                (2, '1024 bytes', 'set /%s read' % ('x' * 1024)),
+                (2, 'scheme:id:perms: shop$', 'set /shop shop ip:10.0.0.1:r'),
+                (2, 'letters cdrwa', 'set /shop digest:shop:secret'),
+                (2, 'too few', 'try /shop'),
+                (1, 'a scheme or an id', 'set /shop digets:a:b:r'),
+                (3, 'no trial.*give an ACL', 'set /shop'),
+                (3, 'no fence at', 'remove /shop'),
+                (3, 'no fence above, at or below', 'list /shop'),
+                (0, 'no such node yet', 'set /shpo read'),
+                (0, 'no such node yet', 'try /shpo read'),
+                (0, 'no such node yet', 'set /shpo'),
+                (1, "without a host's name", 'set /shpo ip:nowhere:r'),
+                (1, 'needs SASL', 'set /shpo sasl:shop:r'),
+                (1, 'password is empty', 'set /shpo read digest:shop::r'),
+                (3, 'no trial at', 'remove --trial /shpo')):
+            says(root, status, pattern, 'fence', *words.split())
+        for words in ('list', 'set /shop read', 'remove /shpo'):
+            for cli in (people.anybody, people.shop):
+                says(cli, 6, 'for the superuser.*operator.auth',
+                     'fence', *words.split())
+        says(Cli(people.hosts, CORRAL_AUTH='digest:super:old'), 6,
+             "not the superuser's password", 'fence', 'list')
+        equal(root.json('fence', 'list')[0]['acl'], [READERS])
+
+
+def test_paths_are_those_of_the_chroot() -> None:
+    with alone() as (_, people):
+        below = People(people.hosts + '/shop')
+        below.root('fence', 'set', '/', SHOP_ACL)
+        below.root('fence', 'try', '/cart', 'read')
+        people.root('fence', 'set', '/other', 'read')
+        people.root('fence', 'try', '/', 'open')
+        equal(below.fences(), [('/', False), ('/cart', True)])
+        says(below.root, 0, 'above the chroot, / has a trial', 'fence', 'list')
+        equal(people.fences()[2:], [('/shop', False), ('/shop/cart', True)])
+        with Web('--servers', below.hosts) as web:
+            equal(web('GET', '/v1/fences', **basic(SUPER)).status, 400)
+
+
+def test_operators_at_the_same_time() -> None:
+    """One of them creates the parent, and one deletes it."""
+    with alone() as (_, people):
+        for words, left in ((['set', 'read'], 4), (['remove'], 0)):
+            running = [people.root.start('-q', 'fence', words[0], '/%d' % i,
+                                         *words[1:]) for i in range(4)]
+            equal([process.wait(60) for process in running], [0] * 4)
+            equal(len(people.fences()), left)
+
+
+def test_refusals_are_summed_over_the_servers() -> None:
+    with NamedPorts(config='admin.serverPort=0\n') as servers:
+        servers.start().wait_serving()
+        first = servers.followers()[0]
+        first.corral('fence', 'set', '/shop', SHOP_ACL)
+        for server in servers.servers:
+            stranger = People(server.hosts).stranger
+            stranger('sync')
+            stranger('get', '/shop', status=6)
+            stranger('create', '/shop/x', status=6)
+        wanted = [{'client': 'digest:bob', 'requests': 6}]
+        equal(json.loads(first.corral('--json', 'fence', 'list'))['clients'],
+              wanted)
+
+        port = re.findall(r'event=http_open .*port=(\d+)', first.log_text())[0]
+        with open(os.path.join(first.data_dir, 'operator.auth')) as file:
+            login = basic(file.read().strip().partition(':')[2])
+        api = Api('127.0.0.1', int(port))
+        answer = api('GET', '/v1/fences?refused', **login).json
+        equal((answer['whole'], answer['fences'][0]['clients']),
+              (True, wanted))
+
+        gone = servers.followers()[1]
+        gone.kill()
+        text = first.corral('fence', 'list', status=1)
+        assert '5  digest:bob' in text and \
+            'not counted: ' + gone.hosts in text, text
+        equal(api('GET', '/v1/fences?refused', **login).json['whole'], False)
+
+
+def test_a_member_of_an_older_release() -> None:
+    with Ensemble() as servers:
+        servers.servers[0].config = 'peerProtocolVersion=2\n'
+        servers.start().wait_serving()
+        text = servers.servers[1].corral('fence', 'set', '/shop', 'read',
+                                         status=1)
+        assert 'upgrade it' in text, text
+
+
+def test_by_http() -> None:
+    with alone() as (_, people), Web('--servers', people.hosts) as web:
+        def call(method: str, path: str, acl: Any = None) -> Tuple[int, Any]:
+            answer = web(method, '/v1/fences' + path,
+                         b'' if acl is None else json.dumps(acl),
+                         **basic(SUPER))
+            return answer.status, answer.body and answer.json
+
+        equal(call('GET', ''), (200, {'fences': []}))
+        equal(call('POST', '/shop')[0], 404)
+        equal(call('PUT', '/shop?trial', [dict(SHOP_ENTRY, id=SHOP)])[0], 204)
+        equal(call('POST', '/shop')[0], 204)
+        equal(web('GET', '/v1/node/shop/cart', **basic(SHOP)).status, 200)
+        equal(web('GET', '/v1/node/shop/cart').status, 403)
+        equal(call('GET', '/shop?refused')[1]['fences'],
+              people.root.json('fence', 'list'))
+        equal(call('GET', '/other')[1], {'fences': []})
+        for path, acl, word in (
+                ('/zookeeper', 'read', "servers' own"),
+                ('/shop', [dict(SHOP_ENTRY, id='shop')], 'USER:PASSWORD'),
+                ('/shop', [dict(SHOP_ENTRY, scheme='odd')], 'a scheme')):
+            status, answer = call('PUT', path, acl)
+            assert status == 400 and word in answer['message'], answer
+        for method in ('GET', 'POST', 'DELETE'):
+            answer = web(method, '/v1/fences/shop', **basic(SHOP))
+            equal(answer.status, 403)
+            assert 'only the superuser' in answer.json['message']
+        equal(call('DELETE', '/shop?trial')[0], 404)
+        equal(call('DELETE', '/shop')[0], 204)
+        equal(people.fences(), [])
+
+
+def test_the_commands_of_the_docs() -> None:
+    with alone() as (server, people), Web('--servers', people.hosts) as web:
+        people.root('deleteall', '/shop')
+        for name, title, least in (('http', 'Fences', 6),
+                                   ('tenants', 'Fences', 8)):
+            with open(os.path.join(SOURCE, 'docs', name + '.md')) as page:
+                text = page.read().partition('\n## %s\n' % title)[2]
+            lines = re.findall(r'^    ((?:curl|corral|export|op=).*)',
+                               text.partition('\n## ')[0], re.M)
+            assert len(lines) >= least, lines
+            script = '\n'.join(lines).replace('curl', 'curl -sSf').replace(
+                '/var/lib/corral', server.data_dir).replace(
+                'localhost:8080', web.url)
+            subprocess.run(['bash', '-ec', script], check=True, timeout=120,
+                           stdout=subprocess.DEVNULL, env=dict(
+                               people.anybody.env, PATH='%s:%s' % (
+                                   os.path.dirname(CORRAL),
+                                   os.environ['PATH'])))
+
+
+# ---- quotas ----------------------------------------------------------------
+
+def test_quotas_above_one_another() -> None:
+    with alone() as (_, people), Web('--servers', people.hosts) as web:
+        cli = people.anybody
+        cli('quota', 'set', '/shop', '-N', '4')
+        cli('quota', 'set', '/shop/cart', '-N', '9', '-B', '1k')
+        equal(cli.json('quota', 'list', '/shop/cart')[0]['hard_bytes'], 1024)
+        cli('create', '/shop/cart/a')
+        equal(web('PUT', '/v1/quota/shop/cart/a', '{"count":9}').status, 204)
+        cli('create', '/shop/cart/a/b')
+        says(cli, 9, 'corral quota list', 'create', '/shop/cart/a/c')
+        says(cli, 0, 'above it, at /shop\n', 'quota', 'list', '/shop/cart/a')
+        equal([(quota['path'], quota['used_count'])
+               for quota in cli.json('quota', 'list', '/')],
+              [('/shop', 4), ('/shop/cart', 3), ('/shop/cart/a', 2)])
+        cli('quota', 'delete', '/shop')
+        cli('create', '/shop/cart/a/c')
+        equal(len(cli.json('quota', 'list')), 2)
+
+
+def test_who_changes_quotas() -> None:
+    with alone() as (_, people), Web('--servers', people.hosts) as web:
+        def is_open() -> bool:
+            said = people.anybody.json('status')[0]['limits_open']
+            equal("set 'administrators'" in people.anybody('status'), said)
+            return bool(said)
+
+        assert not is_open()
+        people.anybody('create', '/open')
+        for path in ('/open', '/shop'):
+            people.anybody('quota', 'set', path, '-N', '9')
+        assert is_open()
+        people.root('fence', 'set', '/shop', SHOP_ACL)
+        assert not is_open()
+        for words in ('set /shop -N 99', 'set /shop/cart -N 1',
+                      'delete /shop'):
+            for cli in (people.shop, people.stranger):
+                says(cli, 6, 'for administrators.*operator.auth',
+                     'quota', *words.split())
+        answer = web('DELETE', '/v1/quota/shop', **basic(SHOP))
+        assert 'by administrators' in answer.json['message'], answer
+        equal(len(people.shop.json('quota', 'list')), 2)
+        equal(people.stranger('quota', 'list', status=6),
+              '/open  hard-nodes=1/9\n')
+
+
+# ---- copies ----------------------------------------------------------------
+
+def test_walks_of_a_stranger() -> None:
+    with alone() as (server, people):
+        people.anybody('create', '/shop/open')
+        people.root('fence', 'set', '/shop/cart', SHOP_ACL)
+        file = os.path.join(server.directory, 'export')
+        for words in (['tree'], ['deleteall', '/shop'], ['export', '/', file]):
+            says(people.stranger, 6, 'fence.*: /shop/cart\n', *words)
+        assert not os.path.exists(file)
+        equal(people.stranger('ls', '/shop'), 'cart\nopen\n')
+
+
+def test_a_repair_of_all_acls_leaves_the_fences() -> None:
+    with alone() as (_, people):
+        people.root('fence', 'set', '/shop', SHOP_ACL)
+        says(people.root, 0, 'fences stay', 'setacl', '-R', '/', 'open')
+        says(people.anybody, 6, 'a fence wants another login',
+             'get', '/shop/cart')
+
+
+def test_copies_say_that_fences_stay_behind() -> None:
+    with alone() as (server, people):
+        root = people.root
+        before, after, file = (os.path.join(server.directory, name)
+                               for name in ('before', 'after', 'export'))
+        root('backup', before)
+        root('fence', 'set', '/shop', SHOP_ACL)
+        root('backup', after)
+        for words in (['export'], ['backup', 'export', after]):
+            says(root, 0, 'the fence at /shop is not exported',
+                 *words, '/shop/cart', file)
+        says(people.stranger, 1, 'not authorised', 'import', file)
+        people.shop('import', '--to', '/shop/copy', file)
+
+        says(root, 2, 'The fences are replaced', 'restore', before)
+        says(root, 0, 'no fence at /shop', 'restore', '--yes', before)
+        people.stranger('get', '/shop/cart')
+        root('backup', 'export', after, '/zookeeper/fences', file)
+        root('import', file)
+        people.stranger('get', '/shop/cart', status=6)
+
+
+def corrald(server: CorralServer, *words: str) -> str:
+    return subprocess.run(
+        [binary(), *words, os.path.join(server.directory, 'zoo.cfg')],
+        check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout
+
+
+def test_the_ways_back_warn() -> None:
+    with alone() as (server, people):
+        people.root('fence', 'set', '/shop', SHOP_ACL)
+        people.root('fence', 'try', '/tried', SHOP_ACL)
+        server.stop()
+        for words in (['--export', os.path.join(server.directory, 'out')],
+                      ['--downgrade']):
+            text = corrald(server, *words)
+            assert re.search('no fences(?s:.*)\n  /shop\n[A-Z]', text), text
+        server.start()
+        people.stranger('get', '/shop/cart', status=6)
+
+
+def test_apache_before_and_after() -> None:
+    """It has no fences, whatever its tree has."""
+    if not apache_server.available():
+        raise named_tests.Skip('no Apache ZooKeeper')
+    apache = apache_server.ApacheServer(
+        properties=['zookeeper.' + SUPER_CONFIG.strip()])
+    theirs = People('%s:%d' % apache.address)
+    data = os.path.join(apache.dir, 'data')
+    with alone() as (server, people):
+        people.root('fence', 'set', '/shop', SHOP_ACL)
+        server.stop()
+        corrald(server, '--export', data)
+        with apache:
+            for words in ('list', 'set /other read'):
+                says(theirs.root, 1, 'does not enforce',
+                     'fence', *words.split())
+            theirs.root('deleteall', '/zookeeper/fences')
+            says(theirs.root, 1, "no fences: it is Apache's",
+                 'fence', 'set', '/shop', 'read')
+            theirs.root('create', '-p', '/up/down')
+            for path in ('/shop', '/up/down'):
+                theirs.root('quota', 'set', path, '-n', '5')
+            says(theirs.root, 1, 'only the nearest',
+                 'quota', 'set', '/shop/cart', '-n', '5')
+            says(theirs.root, 1, 'only the nearest',
+                 'quota', 'set', '/up', '-n', '5')
+            with Web('--servers', theirs.hosts) as web:
+                equal(web('PUT', '/v1/quota/shop/cart', '{}').status, 409)
+
+            theirs.anybody('create', '-p', '/zookeeper/fences/%2Fshop', '',
+                           'read')
+            shutil.rmtree(server.data_dir)
+            corrald(server, '--import', data)
+        server.start()
+        people.stranger('set', '/shop/cart', 'pears')
+        says(people.root, 4, 'corral deleteall /zookeeper/fences',
+             'fence', 'set', '/shop', SHOP_ACL)
+        people.root('deleteall', '/zookeeper/fences')
+        people.root('fence', 'set', '/shop', SHOP_ACL)
+        people.stranger('get', '/shop/cart', status=6)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,186 @@
+#!/usr/bin/python3
+"""kazoo, Apache's Java client, Curator and corral do their usual work inside a
+fence, with nothing but a login. Then the quota is full and each server dies in
+turn: sessions, locks and watches go on, and so does work that adds nothing."""
+
+import contextlib
+import logging
+import os
+import shutil
+import sys
+import tempfile
+import threading
+from typing import Iterator, List
+
+from harness import apache_server
+from harness import named_tests
+from harness.corral_cli import Cli, Follower, equal
+from harness.corral_server import wait_for
+from harness.fenced import SHOP, Team
+from interop.test_client_curator import Curators, new
+from interop.test_java import JavaClient
+
+from kazoo.client import KazooClient
+from kazoo.recipe.cache import TreeCache
+
+logging.getLogger('kazoo').setLevel(logging.CRITICAL)
+DEADLINE = 60
+JAAS = '''
+Server { %(module)s required user_shop="secret"; };
+Client { %(module)s required username="shop" password="secret"; };
+''' % {'module': 'org.apache.zookeeper.server.auth.DigestLoginModule'}
+
+place = tempfile.TemporaryDirectory(prefix='fenced-')
+with open(os.path.join(place.name, 'jaas.conf'), 'w') as file:
+    file.write(JAAS)
+SASL = 'java.security.auth.login.config=' + file.name
+
+
+@contextlib.contextmanager
+def kazoo(team: Team) -> Iterator[KazooClient]:
+    client = KazooClient(team.hosts + '/shop', timeout=20,
+                         auth_data=[('digest', SHOP)],
+                         command_retry={'max_tries': -1, 'deadline': DEADLINE})
+    client.start(DEADLINE)
+    try:
+        yield client
+    finally:
+        client.stop()
+        client.close()
+
+
+def test_kazoo() -> None:
+    with Team() as team, kazoo(team) as a, kazoo(team) as b:
+        a.create('/config/color', b'0', makepath=True)
+        b.sync('/')
+        seen: List[bytes] = []
+        b.DataWatch('/config/color', lambda data, _: seen.append(data))
+        cache = TreeCache(b, '/config')
+        cache.start()
+        a.Queue('/jobs').put(b'one')
+        b.sync('/')
+        equal(b.Queue('/jobs').get(), b'one')
+        counter = a.Counter('/count')
+        counter += 1
+        a.Party('/party', 'a').join()
+        a.create('/slot-0')
+        held, waiting = a.Lock('/lock', 'a'), b.Lock('/lock', 'b')
+        held.acquire()
+        threading.Thread(target=waiting.acquire, daemon=True).start()
+        wait_for(lambda: held.contenders() == ['a', 'b'], 'the second')
+
+        team.fill()
+        for i in team.failovers():
+            color = b'%d' % (i + 1)
+            a.retry(a.set, '/config/color', color)
+            wait_for(lambda: seen[-1] == color, 'the watch')
+            wait_for(lambda: cache.get_data('/config/color').data == color,
+                     'the cache')
+            change = a.transaction()
+            change.create('/slot-%d' % (i + 1))
+            change.delete('/slot-%d' % i)
+            equal(change.commit(), ['/slot-%d' % (i + 1), True])
+            equal(held.contenders(), ['a', 'b'])
+
+        # A new session has the room that the old one leaves.
+        a.restart()
+        wait_for(lambda: waiting.is_acquired, 'the lock')
+        party = a.Party('/party', 'a')
+        party.join()
+        equal(list(party), ['a'])
+
+
+def needs_java() -> None:
+    if not apache_server.available() or shutil.which('javac') is None:
+        raise named_tests.Skip("no javac, or none of Apache's jars")
+
+
+def java_works(team: Team, java: JavaClient) -> None:
+    def raise_event(data: int) -> None:
+        since = len(java.events)
+        team.root('set', '/shop/color', str(data))
+        java.expect('SyncConnected NodeDataChanged /color', since)
+
+    equal(java.ask('multi create:/color:0 create:/slot-0:x'), 'done done')
+    equal(java.ask('create /me x EPHEMERAL'), '/me')
+    session = java.session()
+    team.fill()
+    equal(java.ask('create /more x PERSISTENT'), 'QUOTAEXCEEDED')
+    equal(java.ask('get /color watch'), '0 0 0')
+    for i in team.failovers():
+        equal(java.retry('get /me'), 'x 0 ' + session)
+        raise_event(i)  # of the watch that the last connection has set
+        equal(java.ask('multi create:/slot-%d:x delete:/slot-%d' % (i + 1, i)),
+              'done done')
+        assert java.ask('get /color watch').startswith('%d ' % i)
+
+
+def test_java() -> None:
+    needs_java()
+    JavaClient.compile(place.name)
+    with Team() as team, contextlib.closing(
+            JavaClient(team.hosts + '/shop')) as java:
+        java.ask('auth ' + SHOP)
+        java_works(team, java)
+    with Team(SASL, 'sasl:shop:cdrwa') as team, contextlib.closing(
+            JavaClient(team.hosts + '/shop', '-D' + SASL)) as java:
+        java_works(team, java)
+
+
+def test_curator() -> None:
+    needs_java()
+    Curators.compile(place.name)
+    kinds = ('lock', 'write', 'semaphore', 'leader')
+    with Team() as team, Curators(team).agent(SHOP) as curator:
+        def nodes() -> int:
+            return int(team.root(stdin=b'sync\ncount /shop'))
+
+        for kind in kinds:
+            for name in (kind + '0', kind + '1'):
+                new(curator, name, kind, '/shop/recipes/' + kind)
+            curator.ask('acquire %s0 -1' % kind)
+            equal(curator.wait('acquired %s0' % kind), 'CORRAL_OK')
+            # One who waits for a semaphore holds its lock, too.
+            wanted = nodes() + (2 if kind == 'semaphore' else 1)
+            curator.ask('acquire %s1 -1' % kind)
+            wait_for(lambda: nodes() == wanted, 'the second in line')
+
+        # A lock's node has an address in it from its second use on.
+        team.fill(spare_bytes=100)
+        for i in team.failovers():
+            old, next = i % 2, (i + 1) % 2
+            for kind in kinds:
+                curator.ask('release %s%d' % (kind, old))
+                equal(curator.wait('released %s%d' % (kind, old)), 'CORRAL_OK')
+                equal(curator.wait('acquired %s%d' % (kind, next)),
+                      'CORRAL_OK')
+                curator.ask('acquire %s%d -1' % (kind, old))
+                wait_for(lambda: nodes() == wanted, 'the first in line again')
+
+
+def corral_works(team: Team, cli: Cli) -> None:
+    cli('create', '/shop/color', '0')
+    holder = Follower(cli, 'lock', '/shop/lock', '--', 'sh', '-c',
+                      'echo held; exec sleep 600')
+    equal(holder.line(), 'held')
+    reader = Follower(cli, 'get', '-w', '--json', '/shop/color')
+    reader.line()
+    team.fill()
+    for _ in team.failovers():
+        cli('create', '/shop/more', status=9)
+    cli('set', '/shop/color', '1')
+    wait_for(lambda: '/shop/color' in reader.line(), 'the event')
+    equal(holder.process.poll(), None)
+    holder.end()
+
+
+def test_corral() -> None:
+    with Team() as team:
+        corral_works(team, Cli(team.hosts, CORRAL_AUTH='digest:' + SHOP))
+    with Team(SASL, 'sasl:shop:cdrwa') as team:
+        corral_works(team, Cli(team.hosts, CORRAL_SASL='DIGEST-MD5:shop',
+                               CORRAL_SASL_PASSWORD='secret'))
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,313 @@
+#!/usr/bin/python3
+"""The history tells nothing that a get would not tell, and says who made a
+change to administrators only. Each test hides a secret in its own subtree,
+and asks every question about every zxid since.
+
+CORRALD_RELEASED is the corrald of release 0.2.0, for a mixed ensemble."""
+
+import atexit
+import http.client
+import os
+import sys
+from typing import Any, List, Sequence
+
+from harness import history_wire as h
+from harness import named_tests
+from harness.corral_cli import equal
+from harness.corral_server import wait_for
+from harness.ensemble import Ensemble
+from harness.fenced import SHOP, SUPER, SUPER_CONFIG, basic, hashed
+from harness.zkwire import OPEN_ACL
+
+ADMINISTRATOR = 'ops:pw'
+SECRET = b'secret'
+CLOSED = [(31, 'digest', hashed(SHOP))]
+FENCES = '/zookeeper/fences'
+
+ensemble = Ensemble(servers=1, config=SUPER_CONFIG + (
+    'forceSync=no\ntickTime=500\nmaxSessionTimeout=600000\n'
+    'administrators=digest:%s\n' % hashed(ADMINISTRATOR)))
+atexit.register(ensemble.close)
+server, = ensemble.servers
+HTTP_PORT = ensemble.ports.take()
+server.config += 'admin.serverPort=%d\n' % HTTP_PORT
+ensemble.start().wait_serving()
+root = h.Wire(server.address, SUPER, timeout_ms=600000)
+root.must('create', path=FENCES, acl=[(31, 'super', 'fences')])
+
+
+def create(path: str, data: bytes = b'', acl: Any = OPEN_ACL) -> int:
+    return root.must('create', path=path, data=data, acl=acl)[0]
+
+
+def put(path: str, data: bytes) -> None:
+    root.must('setData', path=path, data=data)
+
+
+def set_acl(path: str, acl: Any) -> None:
+    root.must('setACL', path=path, acl=acl)
+
+
+def delete(*paths: str) -> None:
+    for path in paths:
+        root.must('delete', path=path)
+
+
+def fence_of(path: str) -> str:
+    return FENCES + '/' + path.replace('/', '%2F')
+
+
+def told(login: str, first: int, paths: Sequence[str]) -> bytes:
+    """The bytes of all replies."""
+    replies = b''
+    with h.Wire(server.address, login) as wire:
+        for zxid in range(first - 1, root.must('sync', path='/')[0] + 1):
+            for path in paths:
+                for question, more in ((h.LOG, 0), (h.LOG, h.ONLY_DELETED),
+                                       (h.STATE, 0), (h.CHANGES, 0)):
+                    for depth in 0, h.ALL:
+                        fields = dict(
+                            zxid=zxid, depth=depth,
+                            sinceZxid=first - 1 if question == h.LOG else 0,
+                            options=h.VALUES | h.EXACT_ACLS | more)
+                        page = wire.page(question, path, **fields)
+                        replies += wire.received
+                        while page.get('next'):
+                            page = wire.page(question, path, **fields,
+                                             next=page['next'])
+                            replies += wire.received
+    return replies
+
+
+def expect_hidden(first: int, *paths: str, secret: bytes = SECRET) -> None:
+    """From anybody and from administrators, but not from the team."""
+    for login in '', ADMINISTRATOR:
+        assert secret not in told(login, first, ('/',) + paths), login
+    assert secret in told(SHOP, first, paths)
+
+
+def test_a_node_that_was_closed_then() -> None:
+    first = create('/then', SECRET, CLOSED)
+    put('/then', b'public')
+    set_acl('/then', OPEN_ACL)
+    expect_hidden(first, '/then')
+    assert b'public' in told('', first, ['/then'])
+
+
+def test_a_node_that_is_closed_now() -> None:
+    first = create('/now', SECRET)
+    assert SECRET in told('', first, ['/now'])
+    set_acl('/now', CLOSED)
+    expect_hidden(first, '/now')
+
+
+def test_names_below_a_parent_that_was_closed_then() -> None:
+    first = create('/above', b'', CLOSED)
+    create('/above/secret')
+    delete('/above/secret')
+    set_acl('/above', OPEN_ACL)
+    expect_hidden(first, '/above')
+
+
+def test_names_below_a_parent_that_is_closed_now() -> None:
+    first = create('/over')
+    create('/over/a')
+    create('/over/a/secret')
+    put('/over/a/secret', b'')
+    create('/over/secret')
+    delete('/over/secret')
+    set_acl('/over', CLOSED)
+    expect_hidden(first, '/over')
+
+
+def test_a_fence_of_then() -> None:
+    first = create('/was')
+    create(fence_of('/was'), b'', CLOSED)
+    create('/was/x', SECRET)
+    create('/was/secret')
+    put('/was/x', b'public')
+    delete('/was/secret', fence_of('/was'))
+    expect_hidden(first, '/was', '/was/x')
+    assert b'public' in told('', first, ['/was'])
+
+
+def test_a_fence_of_now() -> None:
+    first = create('/is')
+    create('/is/x', SECRET)
+    create('/is/secret')
+    delete('/is/secret')
+    create(fence_of('/is'), b'', CLOSED)
+    expect_hidden(first, '/is', '/is/x')
+
+
+def test_a_deleted_node_keeps_its_last_acl() -> None:
+    first = create('/last', SECRET)
+    set_acl('/last', CLOSED)
+    delete('/last')
+    expect_hidden(first, '/last')
+    create('/last')  # another node, which opens nothing
+    expect_hidden(first, '/last')
+
+
+def test_a_deleted_node_needs_its_nearest_living_parent() -> None:
+    first = create('/living')
+    create('/living/a')
+    create('/living/a/b', SECRET)
+    delete('/living/a/b', '/living/a')
+    assert SECRET in told('', first, ['/living/a/b'])
+    set_acl('/living', CLOSED)
+    expect_hidden(first, '/living/a', '/living/a/b')
+
+
+def test_hashes_need_the_right_to_administer_then_and_now() -> None:
+    readable = CLOSED + [(1, 'world', 'anyone')]
+    secret = hashed(SHOP).split(':')[1].encode()
+    first = create('/hash-then', b'', readable)
+    set_acl('/hash-then', OPEN_ACL)
+    create('/hash-now', b'', CLOSED + OPEN_ACL)
+    set_acl('/hash-now', readable)
+    expect_hidden(first, '/hash-then', '/hash-now', secret=secret)
+    assert b'shop:x' in told('', first, ['/hash-then'])
+
+
+def test_nobody_is_told_a_password() -> None:
+    """Of a session, or the hash of a login."""
+    first = create('/password')
+    with h.Wire(server.address, 'eve:letmein') as wire:
+        wire.must('create', path='/password/e', flags=1)
+    replies = told(SUPER, first, ['/', '/password/e'])
+    assert b'digest:eve' in replies
+    for secret in (wire.link.password, b'letmein',
+                   hashed('eve:letmein').split(':')[1].encode()):
+        assert secret not in replies
+
+
+def test_who_is_for_administrators() -> None:
+    first = create('/who')
+    with h.Wire(server.address, 'mallory:pw', '127.0.0.77') as wire:
+        wire.must('create', path='/who/e', flags=1)
+    session = wire.link.session.to_bytes(8, 'big', signed=True)
+    with h.Wire(server.address, 'trent:pw') as wire:
+        wire.must('setData', path='/who')
+        equal(wire.page(h.LOG, '/who', user='trent')['error'], h.NO_AUTH)
+    for login in '', SHOP, ADMINISTRATOR:
+        replies = told(login, first, ['/who'])
+        equal([secret in replies for secret in (
+            b'mallory', b'127.0.0.77',
+            wire.link.session.to_bytes(8, 'big', signed=True))],
+            [login == ADMINISTRATOR] * 3)
+        assert session in replies  # a stat's ephemeralOwner
+
+
+def test_only_who_may_read_all_of_it_makes_the_history_forget() -> None:
+    first = create('/forget')
+    create('/forget/x', SECRET)
+    create(fence_of('/forget/x'), b'', CLOSED)
+    put('/forget/x', b'')
+    for login in '', SHOP, ADMINISTRATOR:
+        with h.Wire(server.address, login) as wire:
+            equal([wire.page(h.FORGET, path, depth=h.ALL)['error']
+                   for path in ('/forget', '/forget/x')], [h.NO_AUTH] * 2)
+    assert SECRET in told(SHOP, first, ['/forget'])
+    equal(root.page(h.FORGET, '/forget', depth=h.ALL)['error'], 0)
+    assert SECRET not in told(SUPER, first, ['/forget'])
+
+
+def test_hidden_changes_ring_no_bell() -> None:
+    """A server looks at all that wait at once, the oldest first."""
+    def rung() -> List[bytes]:
+        wire.must('sync', path='/')
+        return [event['path'] for event in wire.events]
+
+    create('/quiet')
+    create('/quiet/closed', b'', CLOSED)
+    create('/quiet/fenced')
+    create(fence_of('/quiet/fenced'), b'', CLOSED)
+    create('/loud')
+    with h.Wire(server.address) as wire:
+        for path in '/quiet', '/loud':
+            wire.ask(h.CHANGES, path, depth=h.ALL, options=h.WATCH)
+        for path in '/quiet/closed', '/quiet/fenced':
+            put(path, SECRET)
+            create(path + '/new')
+            delete(path + '/new')
+        set_acl('/quiet/closed', CLOSED + [(2, 'world', 'anyone')])
+        put('/loud', b'')
+        equal(wait_for(rung, 'the bell'), [b'/loud'])
+        put('/quiet', b'')
+        wait_for(lambda: b'/quiet' in rung(), 'the other bell')
+
+
+def whos(wire: h.Wire, path: str) -> List[Any]:
+    """Oldest first."""
+    wire.must('sync', path='/')
+    return [entry['who'] for entry in wire.ask(h.LOG, path)['entries'][::-1]
+            if entry['kind'] != h.GAP]
+
+
+def test_a_caller_by_http_has_his_own_address() -> None:
+    create('/http')
+    for source in '127.0.0.8', '127.0.0.9':
+        link = http.client.HTTPConnection(server.host, HTTP_PORT, timeout=60,
+                                          source_address=(source, 0))
+        link.request('PUT', '/v1/node/http', b'x', basic(SHOP))
+        equal(link.getresponse().status, 200)
+        link.close()
+    equal(whos(root, '/http')[1:],
+          [b'127.0.0.8 digest:shop', b'127.0.0.9 digest:shop'])
+
+
+def test_the_end_of_a_session_is_by_who_asked_for_it() -> None:
+    sessions = [h.Wire(server.address, 'own:pw', timeout_ms=timeout)
+                for timeout in (30000, 30000, 2000)]
+    for number, wire in enumerate(sessions):
+        wire.must('create', path='/end%d' % number, flags=1)
+    sessions[0].close()
+    with h.Wire(server.address, ADMINISTRATOR, '127.0.0.5') as wire:
+        wire.must('endSession', session=sessions[1].link.session)
+    wait_for(lambda: root.each([('exists', {'path': '/end2'})])[0][1],
+             'the session to expire', 60)
+    own = b'127.0.0.1 digest:own'
+    equal([whos(root, '/end%d' % number) for number in range(3)],
+          [[own, own], [own, b'127.0.0.5 digest:ops'], [own, None]])
+
+
+def test_an_older_release_skips_who_and_writes_none() -> None:
+    """Its clients are named while a newer server leads."""
+    released = os.environ.get('CORRALD_RELEASED')
+    if not released:
+        raise named_tests.Skip('CORRALD_RELEASED is not set')
+    with Ensemble(config=SUPER_CONFIG) as mixed:
+        old = mixed.servers[2]
+        old.binary = os.path.abspath(released)
+        mixed.start().wait_serving()
+        expected: List[Any] = []
+        for round_, old_leads in enumerate((False, True, False)):
+            for member in mixed.servers:
+                member.stop()
+            for member in mixed.servers[0], mixed.servers[1 + old_leads]:
+                member.start()  # of two equals the higher number leads
+            equal(mixed.leader() is old, old_leads)
+            mixed.servers[2 - old_leads].start()
+            mixed.wait_serving()
+            for member in mixed.servers:
+                name = 'u%d%d' % (round_, member.id)
+                with h.Wire(member.address, name + ':pw') as wire:
+                    wire.must('setData' if expected else 'create', path='/n')
+                    wire.must('multi', ops=[('setData', {'path': '/n'})])
+                expected += [None if old_leads else
+                             b'127.0.0.1 digest:' + name.encode()] * 2
+            wait_for(lambda: len({member.info().get('Zxid')
+                                  for member in mixed.servers}) == 1,
+                     'all servers to have the same')
+        for member in mixed.servers:
+            with h.Wire(member.address, SUPER) as wire:
+                wire.must('sync', path='/')
+                equal(wire.must('exists', path='/n')[2]['stat']['version'],
+                      len(expected) - 1)
+                if member is not old:
+                    equal(whos(wire, '/n'), expected)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,415 @@
+#!/usr/bin/python3
+"""SASL with unmodified clients: kazoo, and Apache's Java shell with a
+password, a keytab and the tickets of kinit; and with corral. The KDC is the
+test's own.
+
+    export CORRALD=path CORRAL=path
+    /usr/bin/python3 tests/system/security/test_sasl.py [name...]"""
+
+import base64
+import ctypes
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from typing import Any, List, Optional, Sequence
+
+from harness import apache_server
+from harness import kerberos
+from harness import named_tests
+from harness import zkwire
+from harness.corral_server import CorralServer, wait_for
+from harness.corral_web import Answer, Web
+
+from kazoo.client import KazooClient, KazooState
+import kazoo.exceptions
+import kazoo.security
+
+DEADLINE = 30
+DIGEST = 'org.apache.zookeeper.server.auth.DigestLoginModule required '
+KERBEROS = 'com.sun.security.auth.module.Krb5LoginModule required '
+LETTERS = (('jürgen', 'käse'), ('пётр', 'käse'), ('jörg', 'сыр'))
+PROVIDER = 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider'
+
+
+class Scene:
+    """One realm and one corrald for all tests."""
+
+    def __init__(self) -> None:
+        self.realm = kerberos.Realm()
+        self.realm.start()
+        self.key = self.realm.keytab('zookeeper/localhost')
+        self.users = self.realm.keytab('app/host1', 'bob')
+        self.server_module = KERBEROS + (
+            'useKeyTab=true storeKey=true keyTab="%s" '
+            'principal="zookeeper/localhost@%s";' %
+            (self.key, kerberos.REALM))
+        self.server = CorralServer(
+            'java.security.auth.login.config=%s\n'
+            'kerberos.removeHostFromPrincipal=true\n'
+            'superUser=root\n' % self.jaas('server', 'Server', (
+                DIGEST + 'user_bob="bobs" user_root="roots" ' +
+                ' '.join('user_%s="%s"' % user for user in LETTERS) + ';',
+                self.server_module)),
+            env=self.realm.env)
+
+    def jaas(self, name: str, section: str, modules: Sequence[str]) -> str:
+        path = os.path.join(self.realm.dir, name + '.conf')
+        with open(path, 'w', encoding='utf-8') as out:
+            out.write('%s {\n%s\n};\n' % (section, '\n'.join(modules)))
+        return path
+
+    def kazoo(self, port: int, user: str, password: str,
+              states: Optional[List[str]] = None) -> Any:
+        client = KazooClient(
+            'localhost:%d' % port, timeout=DEADLINE,
+            connection_retry={'max_tries': 0},
+            sasl_options={'mechanism': 'DIGEST-MD5', 'username': user,
+                          'password': password})
+        if states is None:
+            client.start(timeout=DEADLINE)
+        else:  # a refusal may be quicker than start()
+            client.add_listener(states.append)
+            client.start_async()
+        return client
+
+    def java(self, port: int, name: str, module: str) -> List[str]:
+        """Who the shell is to the server and in an ACL."""
+        done = subprocess.run(
+            ['java', '-Dfile.encoding=UTF-8', '-Dstdout.encoding=UTF-8',
+             '-cp', apache_server.class_path(),
+             '-Djava.security.krb5.conf=' + self.realm.conf,
+             '-Dzookeeper.sasl.client.canonicalize.hostname=false',
+             '-Djava.security.auth.login.config=' +
+             self.jaas(name, 'Client', (module,)),
+             'org.apache.zookeeper.ZooKeeperMain',
+             '-server', 'localhost:%d' % port],
+            input='create /%s x auth::cdrwa\ngetAcl /%s\nwhoami\nquit\n' %
+            (name, name), encoding='utf-8', errors='replace', timeout=60,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        found = re.findall("^(?:'sasl,'|sasl: )(.*)$", done.stdout, re.M)
+        assert len(found) == 2, done.stdout
+        return found
+
+    def close(self) -> None:
+        self.server.close()
+        self.realm.close()
+
+
+scene: Scene
+
+
+def test_kazoo_with_a_password() -> None:
+    port = scene.server.port
+    bob = scene.kazoo(port, 'bob', 'bobs')
+    bob.create('/bobs', b'x', acl=[
+        kazoo.security.make_acl('sasl', 'bob', all=True)])
+    assert bob.get('/bobs')[0] == b'x'
+    nobody = KazooClient(scene.server.hosts)
+    nobody.start(timeout=DEADLINE)
+    try:
+        nobody.get('/bobs')
+        raise AssertionError('read without a right')
+    except kazoo.exceptions.NoAuthError:
+        pass
+    root = scene.kazoo(port, 'root', 'roots')
+    root.set('/bobs', b'y')
+    for client in (bob, nobody, root):
+        client.stop()
+        client.close()
+
+
+def test_names_and_passwords_of_all_letters() -> None:
+    """ZooKeeper refuses kazoo's, which are hashed as they are."""
+    for name, password in LETTERS:
+        client = scene.kazoo(scene.server.port, name, password)
+        client.create('/' + name, acl=[
+            kazoo.security.make_acl('sasl', name, all=True)])
+        client.set('/' + name, b'x')
+        client.stop()
+        client.close()
+        assert 'sasl:%s\n' % name in corral('--sasl', 'DIGEST-MD5:' + name,
+                                            CORRAL_SASL_PASSWORD=password)
+
+
+def expect_refusal(port: int, password: str) -> None:
+    states: List[str] = []
+    client = scene.kazoo(port, 'bob', password, states)
+    wait_for(lambda: KazooState.LOST in states, 'the refusal', DEADLINE)
+    client.stop()
+    client.close()
+
+
+def test_kazoo_with_a_wrong_password() -> None:
+    server = scene.server
+    expect_refusal(server.port, 'guess')
+    wait_for(lambda: 'event=sasl_failed reason="wrong password" user=bob' in
+             server.log_text(), 'its line', DEADLINE)
+    log = server.log_text()
+    assert 'guess' not in log and 'bobs' not in log, log
+
+
+def test_users_change_while_it_serves() -> None:
+    server = scene.server
+    log_in = scene.kazoo
+    path = os.path.join(scene.realm.dir, 'server.conf')
+    with open(path, encoding='utf-8') as file:
+        before = file.read()
+
+    def change(text: str, event: str) -> None:
+        seen = server.log_text().count(event)
+        with open(path, 'w', encoding='utf-8') as out:
+            out.write(text)
+        server.process.send_signal(signal.SIGHUP)
+        wait_for(lambda: server.log_text().count(event) > seen, event)
+
+    change(before.replace('"bobs"', '"bobs'), 'event=sasl_not_reloaded')
+    change(before.replace('user_bob=', 'user_carl="carls" user_bob='),
+           'event=reloaded what=jaas.conf')
+
+    carl = log_in(server.port, 'carl', 'carls')
+    path = carl.create('/carl', acl=[
+        kazoo.security.make_acl('auth', '', all=True)])
+    assert [(acl.id.scheme, acl.id.id) for acl in carl.get_acls(path)[0]] == [
+        ('sasl', 'carl')]
+    carl.stop()
+    carl.close()
+
+
+def test_kazoo_where_there_is_no_sasl() -> None:
+    """It would ask for ever."""
+    with CorralServer() as server:
+        expect_refusal(server.port, 'bobs')
+
+
+def test_java_with_a_password() -> None:
+    assert scene.java(scene.server.port, 'password', DIGEST +
+                      'username="jürgen" password="käse";') == ['jürgen'] * 2
+
+
+def test_java_with_tickets_of_kinit() -> None:
+    scene.realm.log_in('bob', scene.users)
+    cache = scene.realm.env['KRB5CCNAME'][len('FILE:'):]
+    assert scene.java(
+        scene.server.port, 'kinit', KERBEROS +
+        'useTicketCache=true ticketCache="%s";' % cache
+    ) == ['bob@' + kerberos.REALM] * 2
+
+
+def test_java_with_a_keytab_is_who_it_is_to_apache() -> None:
+    module = KERBEROS + ('useKeyTab=true storeKey=true keyTab="%s" '
+                         'principal="app/host1@%s";' %
+                         (scene.users, kerberos.REALM))
+    ours = scene.java(scene.server.port, 'keytab', module)
+    assert ours == ['app@' + kerberos.REALM] * 2, ours
+    properties = ('java.security.krb5.conf=' + scene.realm.conf,
+                  'java.security.auth.login.config=' +
+                  scene.jaas('apache', 'Server', (scene.server_module,)))
+    config = ('authProvider.1=' + PROVIDER,
+              'kerberos.removeHostFromPrincipal=true')
+    with apache_server.ApacheServer(properties=properties,
+                                    config=config) as apache:
+        theirs = scene.java(apache.port, 'keytab', module)
+    assert ours == theirs, (ours, theirs)
+
+
+def corral(*options: str, status: int = 0, port: int = 0,
+           **env: str) -> str:
+    """What whoami says, or the error."""
+    done = subprocess.run(
+        [os.environ['CORRAL'],
+         '-s', 'localhost:%d' % (port or scene.server.port),
+         '-t', '%ds' % DEADLINE, *options, 'whoami'],
+        env={**os.environ, **scene.realm.env, **env}, text=True,
+        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE, timeout=2 * DEADLINE)
+    assert done.returncode == status, (done.stdout, done.stderr)
+    return done.stderr if status else done.stdout
+
+
+def test_corral_with_a_password() -> None:
+    assert 'sasl:bob\n' in corral('--sasl', 'DIGEST-MD5:bob',
+                                  CORRAL_SASL_PASSWORD='bobs')
+    assert 'SASL was refused' in corral('--sasl', 'DIGEST-MD5:bob', status=6,
+                                        CORRAL_SASL_PASSWORD='guess')
+
+
+def test_http_with_a_password() -> None:
+    with Web('--servers', scene.server.hosts) as web:
+        def call(password: str, **headers: str) -> Answer:
+            user = base64.b64encode(b'bob:' + password.encode()).decode()
+            return web('GET', '/v1/whoami', Authorization='Basic ' + user,
+                       **headers)
+
+        assert {'scheme': 'sasl', 'id': 'bob'} in call(
+            'bobs', Corral_Login='sasl').json['ids']
+        assert {'scheme': 'digest', 'id': 'bob'} in call('bobs').json['ids']
+        refused = call('guess', Corral_Login='sasl')
+        assert refused.status == 401, refused
+        assert refused.json['error'] == 'AUTH_FAILED', refused
+        assert call('bobs', Corral_Login='other').status == 400
+
+
+def test_corral_with_tickets_and_a_keytab() -> None:
+    """Whose tickets it has, and whose it gets."""
+    scene.realm.log_in('bob', scene.users)
+    assert 'sasl:bob@%s\n' % kerberos.REALM in corral('--sasl', 'GSSAPI')
+    for user in '', ':app/host1':
+        assert 'sasl:app@%s\n' % kerberos.REALM in corral(
+            '--sasl', 'GSSAPI' + user, '--sasl-keytab', scene.users)
+    why = corral('--sasl', 'GSSAPI', '-t', '1s', status=7,
+                 KRB5CCNAME='FILE:/nonexistent/tickets')
+    assert 'No Kerberos credentials available' in why, why
+    why = corral('--sasl', 'GSSAPI', '-t', '1s', '--sasl-service', 'none/h',
+                 status=7)
+    assert 'none/h@%s not found in Kerberos database' % kerberos.REALM in \
+        why, why
+
+
+def kerberos_server(name: str, principal: str, keytab: str, config: str = '',
+                    **env: str) -> CorralServer:
+    return CorralServer(
+        'java.security.auth.login.config=%s\n%s' % (
+            scene.jaas(name, 'Server', (
+                KERBEROS + 'useKeyTab=true keyTab="%s" principal="%s";' %
+                (keytab, principal),)), config),
+        env={**scene.realm.env, **env})
+
+
+class Text(ctypes.Structure):  # gss_buffer_desc
+    _fields_ = [('size', ctypes.c_size_t), ('bytes', ctypes.c_void_p)]
+
+
+class Mechanism(ctypes.Structure):  # gss_OID_desc
+    _fields_ = [('size', ctypes.c_uint32), ('bytes', ctypes.c_char_p)]
+
+
+KRB5 = b'\x2a\x86\x48\x86\xf7\x12\x01\x02\x02'
+SPNEGO = b'\x2b\x06\x01\x05\x05\x02'  # stands for any mechanism there is
+
+
+def offered_layers(mechanism: bytes) -> Optional[bytes]:
+    """By a client that does what RFC 4752 says; None: refused."""
+    gss = ctypes.CDLL('libgssapi_krb5.so.2')
+    by = ctypes.byref
+    status, name = ctypes.c_uint32(), ctypes.c_void_p()
+    context, out = ctypes.c_void_p(), Text()
+    service = ctypes.create_string_buffer(b'zookeeper@localhost')
+
+    def text(value: ctypes.Array[ctypes.c_char], size: int) -> Text:
+        return Text(size, ctypes.cast(value, ctypes.c_void_p))
+
+    assert gss.gss_import_name(
+        by(status), by(text(service, 19)),
+        ctypes.c_void_p.in_dll(gss, 'GSS_C_NT_HOSTBASED_SERVICE'),
+        by(name)) == 0
+    conn = zkwire.Conn(scene.server.address)
+    assert conn.handshake()
+    answer = b''
+    for xid in range(1, 9):
+        got = ctypes.create_string_buffer(answer, len(answer))
+        more = gss.gss_init_sec_context(
+            by(status), None, by(context), name,
+            by(Mechanism(len(mechanism), mechanism)), 2, 0, None,
+            by(text(got, len(answer))), None, by(out), None, None)
+        assert more in (0, 1), (more, status.value)
+        conn.send_request(xid, 'sasl', token=ctypes.string_at(
+            out.bytes, out.size) if out.size else b'')
+        reply = zkwire.Reader(conn.read_frame())
+        if (reply.i32(), reply.i64(), reply.i32())[2] != 0:
+            return None
+        answer = reply.blob()
+        if not more:
+            break
+    conn.close()
+    got = ctypes.create_string_buffer(answer, len(answer))
+    assert gss.gss_unwrap(by(status), context, by(text(got, len(answer))),
+                          by(out), None, None) == 0
+    return ctypes.string_at(out.bytes, out.size)
+
+
+def test_a_client_that_goes_by_the_standard() -> None:
+    """No layer, so no size of its messages; and Kerberos only."""
+    scene.realm.log_in('bob', scene.users)
+    os.environ.update(scene.realm.env)
+    assert offered_layers(KRB5) == b'\1\0\0\0'
+    assert offered_layers(SPNEGO) is None
+
+
+def test_used_tickets_need_no_file() -> None:
+    """Else Kerberos would write one to TMPDIR."""
+    scene.realm.log_in('bob', scene.users)
+    with kerberos_server('memory', 'zookeeper/localhost', scene.key,
+                         TMPDIR='/nonexistent') as server:
+        for _ in range(2):
+            assert 'sasl:bob@' in corral('--sasl', 'GSSAPI', port=server.port)
+
+
+def test_the_log_has_the_reason_of_kerberos() -> None:
+    def expect(server: CorralServer, *reason: str) -> None:
+        with server:
+            corral('--sasl', 'GSSAPI', '--sasl-service', 'web/localhost',
+                   port=server.port, status=6)
+            line = re.search('event=sasl_failed .*', server.log_text())
+            assert line and all(text in line.group() for text in reason), \
+                server.log_text()
+            assert 'clock' not in line.group().lower(), line.group()
+
+    scene.realm.log_in('bob', scene.users)
+    keytab = scene.realm.keytab('web/localhost')
+    expect(kerberos_server('file', 'web/localhost', keytab,
+                           KRB5RCACHENAME='file2:/nonexistent/used'),
+           'No such file or directory', '/nonexistent/used')
+    old = keytab + '.old'
+    shutil.copy(keytab, old)
+    scene.realm.run('kadmin.local', '-r', kerberos.REALM, 'ktadd', '-k',
+                    keytab, 'web/localhost')
+    scene.realm.log_in('bob', scene.users)
+    expect(kerberos_server('old', 'web/localhost', old),
+           'web/localhost@' + kerberos.REALM, 'keytab')
+
+
+def test_the_default_realm_is_that_of_krb5_conf() -> None:
+    """Not that of the server's principal, which may leave it out."""
+    key = scene.key
+
+    def who(name: str, realm: str, **env: str) -> str:
+        with kerberos_server(name, 'zookeeper/localhost' + realm, key,
+                             'kerberos.removeHostFromPrincipal=true\n'
+                             'kerberos.removeRealmFromPrincipal=true\n',
+                             **env) as server:
+            return corral('--sasl', 'GSSAPI', port=server.port)
+
+    scene.realm.log_in('app/host1', scene.users)
+    assert 'sasl:app\n' in who('short', '')
+    other = os.path.join(scene.realm.dir, 'krb5-other.conf')
+    with open(scene.realm.conf, encoding='ascii') as file:
+        text = file.read()
+    with open(other, 'w', encoding='ascii') as out:
+        out.write(text.replace('default_realm = ', 'default_realm = OTHER.'))
+    said = who(
+        'other', '@' + kerberos.REALM, KRB5_CONFIG=other)
+    assert 'sasl:app/host1@%s\n' % kerberos.REALM in said, said
+
+
+def main() -> int:
+    global scene
+    if not kerberos.available():
+        print('skipped: krb5-kdc, krb5-admin-server or krb5-user is missing')
+        return 0
+    began = time.monotonic()
+    scene = Scene()
+    print('the realm and the server: %.1f s' % (time.monotonic() - began))
+    try:
+        status = int(named_tests.main(globals()))
+        assert scene.server.stop() == 0, scene.server.log_text()
+        return status
+    finally:
+        scene.close()
+
+
+if __name__ == '__main__':
+    sys.exit(main())

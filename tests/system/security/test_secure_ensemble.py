@@ -1,0 +1,135 @@
+#!/usr/bin/python3
+"""An ensemble that serves gets a shared secret and goes from plain connections
+between its servers to mutual TLS, by restarting one server after the other. No
+session is lost, and strangers get no link.
+
+    test_secure_ensemble.py [--old CORRALD]
+
+--old: the servers begin as that program, an earlier release."""
+
+import argparse
+import json
+import os
+import re
+import socket
+import subprocess
+import sys
+import time
+from typing import Any, Dict, List
+
+from harness.certificates import Authority
+from harness.corral_server import next_line
+from harness.ensemble import Ensemble, Member, wait_for
+
+BENCH = os.path.abspath(os.environ['CORRAL_BENCH'])
+SESSIONS = 6
+TIMEOUT_MS = 20000
+SECRET = 'the secret of this ensemble'
+
+
+def steps(place: str) -> List[str]:
+    """What is in each server's zoo.cfg, one after the other."""
+    authority = Authority(place)
+    secret = os.path.join(place, 'secret')
+    with open(secret, 'w') as out:
+        out.write(SECRET + '\n')
+    os.chmod(secret, 0o600)
+    files = ('ssl.quorum.keyStore.location=%s\n'
+             'ssl.quorum.trustStore.location=%s\n'
+             'quorumSecretFile=%s\n' % (
+                 authority.issue('member', san='IP:127.0.0.1'),
+                 authority.file, secret))
+    return [files + 'portUnification=true\nquorumSecretRequired=false\n',
+            files + 'portUnification=true\nsslQuorum=true\n',
+            files + 'sslQuorum=true\n']
+
+
+def roll(e: Any, config: str) -> None:
+    """Followers first, the leader last."""
+    leader = e.leader()
+    for member in [m for m in e.servers if m is not leader] + [leader]:
+        assert member.stop() == 0, member.log_text()[-2000:]
+        member.config = config
+        member.binary = None
+        member.start()
+        member.wait_serving()
+
+
+def links(member: Member) -> List[str]:
+    """The lines about links since its last start that are up."""
+    text = member.log_text().rpartition('event=starting')[2]
+    return re.findall('event=peer_up .*', text)
+
+
+def strangers_are_refused(member: Member) -> None:
+    """Someone without TLS, and one with it but without a certificate."""
+    address = (member.host, member.quorum_port)
+    before = len(member.log_text())
+    with socket.create_connection(address, 20) as s:
+        s.sendall(b'\0\0\0\x10 and so on, 16 b')
+        try:
+            assert s.recv(100) == b''
+        except ConnectionResetError:
+            pass
+    done = subprocess.run(
+        ['openssl', 's_client', '-connect', '%s:%d' % address], timeout=60,
+        stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL)
+    wait_for(lambda: 'did not return a certificate' in
+             member.log_text()[before:],
+             'the refusal (openssl: %d)' % done.returncode)
+    refused = re.findall('event=peer_refused .*', member.log_text()[before:])
+    assert len(refused) == 2 and 'does not use TLS' in refused[0], refused
+
+
+def change(e: Any, place: str) -> None:
+    configs = steps(place)
+    for config in configs:
+        roll(e, config)
+    for member in e.servers:
+        found = links(member)
+        assert found and all('tls=yes secret=yes' in line for line in found), \
+            found
+        assert SECRET not in member.log_text()
+    strangers_are_refused(e.leader())
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser()
+    parser.add_argument('--old')
+    args = parser.parse_args()
+    with Ensemble(servers=3) as e:
+        for member in e.servers:
+            member.binary = args.old
+        e.start()
+        e.wait_serving()
+        load = subprocess.Popen(
+            [BENCH, '-s', e.hosts, '-c', str(SESSIONS), '-r', '200',
+             '--timeout', str(TIMEOUT_MS), '--json', '--no-progress',
+             '--marks', 'gap'],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        try:
+            assert load.stdout is not None
+            assert next_line(load, 'the load') == 'running\n'
+            began = time.monotonic()
+            change(e, e.directory)
+            seconds = time.monotonic() - began
+            out, _ = load.communicate(timeout=120)
+        finally:
+            load.kill()
+            load.wait()
+        result: Dict[str, Any] = json.loads(out)
+        wrong = {name: result[name] for name in (
+            'expired', 'lost', 'twice', 'zxids_back', 'refused', 'unverified',
+            'unanswered') if result[name]}
+        assert not wrong, wrong
+        assert result['operations'] > 0 and result['resumed'] >= SESSIONS
+        print('secure ensemble: 9 restarts in %.1f s, %d sessions kept, %d '
+              'writes, longest gap %.0f ms' % (
+                  seconds, SESSIONS, result['operations'],
+                  result['longest_gap_ms']))
+    return 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

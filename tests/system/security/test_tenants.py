@@ -1,0 +1,135 @@
+#!/usr/bin/python3
+"""Quotas and fences on an ensemble of three, by bytes on the wire: they hold
+against pipelined requests, on each server, and after all were killed."""
+
+import os
+import sys
+from typing import Any, Dict, List, Tuple
+
+from kazoo.security import make_digest_acl_credential
+
+from harness import named_tests
+from harness import zkwire
+from harness.ensemble import Ensemble, Member
+
+NO_AUTH, NO_NODE, QUOTA_EXCEEDED = -102, -101, -125
+SEQUENTIAL = 2
+FENCES = '/zookeeper/fences'
+
+ENSEMBLE: Ensemble  # of all tests
+
+
+class Client:
+    def __init__(self, member: Member, password: str = '') -> None:
+        self.conn = zkwire.Conn(member.address)
+        assert self.conn.handshake()
+        if password:
+            assert self.ask('auth', scheme='digest', auth=password)[0] == 0
+
+    def ask(self, op: str, **fields: Any) -> Tuple[int, Dict[str, Any]]:
+        reply, _ = self.conn.call(-4 if op == 'auth' else 1, op, **fields)
+        return reply[2], reply[3]
+
+    def code(self, op: str, path: str, **fields: Any) -> int:
+        assert self.ask('sync', path='/')[0] == 0
+        return self.ask(op, path=path, **fields)[0]
+
+    def create(self, path: str, **fields: Any) -> None:
+        assert self.code('create', path, **fields) == 0, path
+
+    def children(self, path: str) -> int:
+        assert self.code('exists', path) == 0
+        return len(self.ask('getChildren', path=path)[1]['names'])
+
+
+def operator(member: Member) -> Client:
+    with open(os.path.join(member.data_dir, 'operator.auth')) as file:
+        return Client(member, file.read().strip().split(':', 1)[1])
+
+
+def limit(path: str, nodes: int) -> None:
+    client = operator(ENSEMBLE.leader())
+    client.create(path)
+    client.create('/zookeeper/quota' + path)
+    client.create('/zookeeper/quota%s/zookeeper_limits' % path,
+                  data=b'countHardLimit=%d' % nodes)
+
+
+def test_pipelined_creates_stop_at_the_limit() -> None:
+    limit('/three', 3)
+    clients = [Client(member) for member in ENSEMBLE.servers]
+    for client in clients:
+        for xid in range(10, 110):
+            client.conn.send_request(xid, 'create', path='/three/n',
+                                     flags=SEQUENTIAL)
+    codes: List[int] = [client.conn.read_reply()[2]
+                        for client in clients for _ in range(100)]
+    assert (codes.count(0), codes.count(QUOTA_EXCEEDED)) == (2, 298), codes
+    assert [client.children('/three') for client in clients] == [2, 2, 2]
+
+
+def test_a_multi_of_500_is_refused_whole() -> None:
+    limit('/multi', 3)
+    client = Client(ENSEMBLE.followers()[0])
+    _, body = client.ask('multi', ops=[
+        ('create', {'path': '/multi/%d' % i}) for i in range(500)])
+    codes = [result[2]['err'] for result in body['results']]
+    assert codes[:4] == [0, 0, QUOTA_EXCEEDED, -2], codes
+    assert client.children('/multi') == 0
+
+
+def test_a_limit_counts_for_requests_right_behind_it() -> None:
+    client = operator(ENSEMBLE.followers()[0])
+    client.create('/late')
+    client.create('/zookeeper/quota/late')
+    client.conn.send_request(9, 'create', data=b'countHardLimit=2',
+                             path='/zookeeper/quota/late/zookeeper_limits')
+    for xid in range(10, 30):
+        client.conn.send_request(xid, 'create', path='/late/n',
+                                 flags=SEQUENTIAL)
+    codes = [client.conn.read_reply()[2] for _ in range(21)]
+    assert codes == [0, 0] + [QUOTA_EXCEEDED] * 19, codes
+
+
+def assert_fenced(member: Member) -> None:
+    outsider, team = Client(member), Client(member, 'shop:secret')
+    for path in '/shop/a', '/shop/none':
+        assert outsider.code('getData', path) == NO_AUTH
+        assert outsider.code('setData', path) == NO_AUTH
+    assert team.code('setData', '/shop/a') == 0
+    assert team.code('getData', '/shop/none') == NO_NODE
+    assert team.code('create', '/shop/b') == QUOTA_EXCEEDED
+    assert team.code(
+        'delete', '/zookeeper/quota/shop/zookeeper_limits') == NO_AUTH
+
+
+def test_a_fence_holds_after_a_crash_and_on_a_new_disk() -> None:
+    limit('/shop', 2)
+    boss = operator(ENSEMBLE.followers()[0])
+    boss.create('/shop/a')
+    boss.create(FENCES, acl=[(31, 'super', 'fences')])
+    team = make_digest_acl_credential('shop', 'secret')
+    boss.create(FENCES + '/%2Fshop', acl=[(31, 'digest', team)])
+    for member in ENSEMBLE.servers:
+        assert_fenced(member)
+    for member in ENSEMBLE.servers:
+        member.kill()
+    ENSEMBLE.start()
+    ENSEMBLE.wait_serving()
+    emptied = ENSEMBLE.followers()[0]
+    emptied.kill()
+    emptied.wipe()
+    emptied.start()
+    ENSEMBLE.wait_serving()
+    for member in ENSEMBLE.servers:
+        assert_fenced(member)
+
+
+if __name__ == '__main__':
+    with Ensemble(servers=3, kind='corral') as ENSEMBLE:
+        ENSEMBLE.start()
+        ENSEMBLE.wait_serving()
+        STATUS = named_tests.main(globals())
+        if STATUS != 0:
+            print(ENSEMBLE.log_tails())
+    sys.exit(STATUS)

@@ -1,0 +1,421 @@
+#!/usr/bin/python3
+"""TLS for clients: real clients, unmodified; who they are by their
+certificates; strangers; certificates that change under connected clients.
+
+    ./runtests tests/system/security/test_tls.py [name...]"""
+
+import os
+import re
+import shutil
+import socket
+import ssl
+import subprocess
+import sys
+import tempfile
+import time
+from typing import Any, List, Optional
+
+from harness import SOURCE
+from harness import apache_server
+from harness import named_tests
+from harness.certificates import Authority
+from harness.corral_server import CorralServer, RawClient, binary, wait_for
+
+from kazoo.client import KazooClient
+from kazoo.security import make_acl
+
+DEADLINE_S = 60
+CLIENTS = 100
+HANDSHAKES = 2  # ten times as many may be unfinished
+PASSWORD = 'never-shown'
+ALICE = 'CN=alice,O=Acme\\, Inc.,C=DE'
+
+
+class Scene:
+    """One server for all tests: clientPort takes TLS and plain."""
+
+    server: CorralServer
+    directory: str
+    authority: Authority
+    certificate: str  # the server's
+    alice: str
+    secure_port: int
+
+
+def start(scene: Scene, directory: str) -> None:
+    authority = Authority(directory)
+    scene.directory, scene.authority = directory, authority
+    scene.certificate = authority.issue('server')
+    scene.alice = authority.issue('alice', '/C=DE/O=Acme, Inc./CN=alice')
+    authority.issue('root')
+    scene.secure_port = apache_server.free_port()
+    scene.server = CorralServer({
+        'client.portUnification': 'true',
+        'logLevel': 'debug',
+        'maxSessionTimeout': 60000,
+        'nio.sessionlessCnxnTimeout': 60000,
+        'ssl.keyStore.password': PASSWORD,
+        '4lw.commands.whitelist': '*',
+        'maxClientCnxns': 0,
+        'netty.server.outstandingHandshake.limit': HANDSHAKES,
+        'secureClientPort': scene.secure_port,
+        'secureClientPortAddress': '127.0.0.1',
+        'ssl.keyStore.location': scene.certificate,
+        'ssl.trustStore.location': authority.file,
+        'X509AuthenticationProvider.superUser': 'CN=root',
+        'serverCnxnFactory':
+            'org.apache.zookeeper.server.NettyServerCnxnFactory'})
+
+
+class TlsClient(RawClient):
+    """The protocol by hand, over TLS."""
+
+    def __init__(self, certificate: Optional[str] = None, port: int = 0,
+                 resume: 'Optional[TlsClient]' = None) -> None:
+        self.context: ssl.SSLContext = \
+            resume.context if resume is not None else \
+            ssl.create_default_context(cafile=scene.authority.file)
+        if certificate is not None:
+            self.context.load_cert_chain(certificate)
+        super().__init__(('127.0.0.1', port or scene.server.port),
+                         DEADLINE_S)
+        self.socket: Any = self.context.wrap_socket(
+            self.socket, server_hostname='localhost',
+            session=resume.socket.session if resume is not None else None)
+
+    def ping(self) -> None:
+        self.send(b'\xff\xff\xff\xfe\0\0\0\x0b')
+        assert self.reply()[0] == -2
+
+    def who(self) -> bytes:
+        """The answer to whoAmI."""
+        self.send(b'\0\0\0\x01\0\0\0\x6b')
+        answer: bytes = self.reply()[3]
+        return answer
+
+
+scene = Scene()
+
+
+def kazoo(name: Optional[str], **more: Any) -> KazooClient:
+    """A started client, with this certificate; None: without TLS."""
+    files = {} if name is None else {
+        'use_ssl': True, 'ca': scene.authority.file,
+        'certfile': scene.authority.path(name + '.crt'),
+        'keyfile': scene.authority.path(name + '.key')}
+    client = KazooClient(scene.server.hosts, timeout=20, **files, **more)
+    client.start(timeout=DEADLINE_S)
+    return client
+
+
+def test_apaches_client() -> None:
+    """zkCli.sh, which speaks TLS by Netty."""
+    path = '/usr/share/zookeeper/bin/zkCli.sh'
+    if not apache_server.available() or not os.path.exists(path):
+        raise named_tests.Skip("Apache ZooKeeper is not installed")
+    properties = {
+        'client.secure': 'true',
+        'clientCnxnSocket': 'org.apache.zookeeper.ClientCnxnSocketNetty',
+        'ssl.keyStore.location': scene.alice,
+        'ssl.trustStore.location': shutil.copy(
+            scene.authority.file, scene.authority.path('trust.pem'))}
+    flags = ['-Xmx64m', '-XX:TieredStopAtLevel=1', '-cp',
+             apache_server.class_path()]
+    flags += ['-Dzookeeper.%s=%s' % item for item in properties.items()]
+    ran = subprocess.run(
+        [path, '-server', 'localhost:%d' % scene.secure_port],
+        input='create /java x auth::cdrwa\ngetAcl /java\nwhoami\nquit\n',
+        env=dict(os.environ, CLIENT_JVMFLAGS=' '.join(flags)),
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+        timeout=DEADLINE_S)
+    # As Apache's server has it, on which this was tried first.
+    assert 'Created /java' in ran.stdout, ran.stdout
+    assert "'x509,'CN=alice%2CO=Acme\\%2C Inc.%2CC=DE\n: cdrwa" in ran.stdout
+    assert 'x509: %s\n' % ALICE in ran.stdout, ran.stdout
+
+
+def test_ids_are_users() -> None:
+    alice, root, plain = kazoo('alice'), kazoo('root'), kazoo(None)
+    try:
+        acl = [make_acl('x509', ALICE, all=True)]
+        alice.create('/alice', b'mine', acl=acl)
+        assert alice.get('/alice')[0] == b'mine'
+        assert root.get('/alice')[0] == b'mine'
+        try:
+            plain.get('/alice')
+            raise AssertionError('anybody may read it')
+        except Exception as e:
+            assert type(e).__name__ == 'NoAuthError', repr(e)
+        try:
+            alice.create('/b', b'', acl=[make_acl('x509', 'bob', all=True)])
+            raise AssertionError('an id that no certificate can have')
+        except Exception as e:
+            assert type(e).__name__ == 'InvalidACLError', repr(e)
+    finally:
+        for client in (alice, root, plain):
+            client.stop()
+            client.close()
+
+
+def test_a_resumed_connection_is_the_same_user() -> None:
+    with TlsClient(scene.alice) as first:
+        assert first.connect() is not None
+        assert ALICE.encode() in first.who()
+        with TlsClient(resume=first) as second:
+            assert second.socket.session_reused
+            assert second.connect() is not None
+            assert ALICE.encode() in second.who()
+
+
+def test_passwords_are_shown_nowhere() -> None:
+    shown = scene.server.log_text() + scene.server.word('conf') + \
+        scene.server.word('envi')
+    assert 'event=client_gone' in shown  # all levels are there
+    assert PASSWORD not in shown
+
+
+def refused_lines() -> List[str]:
+    return [line for line in scene.server.log_text().splitlines()
+            if 'event=client_refused' in line]
+
+
+def test_strangers_are_refused_with_one_line() -> None:
+    """They disturb nobody: somebody else's session goes on beside them."""
+    stranger = Authority(scene.directory, 'stranger')
+    cases = {
+        'certificate': None,
+        'expired': scene.authority.issue('late', days=-1),
+        'issuer': stranger.issue('foreign'),
+    }
+    with TlsClient(scene.alice) as other:
+        assert other.connect() is not None
+        for reason, certificate in cases.items():
+            before = len(refused_lines())
+            try:
+                with TlsClient(certificate) as client:
+                    client.send(b'')
+                    assert client.closed()
+            except (ssl.SSLError, ConnectionError):
+                pass
+            wait_for(lambda: len(refused_lines()) > before, 'the line')
+            other.ping()
+            lines = refused_lines()[before:]
+            assert len(lines) == 1 and reason in lines[0], lines
+
+
+def test_who_does_not_speak_tls_is_named() -> None:
+    for said, reason in ((b'PROXY TCP4 10.0.0.1 10.0.0.2 5000 2281\r\n',
+                          'PROXY protocol'),
+                         (b'GET / HTTP/1.1\r\n\r\n', 'speaks HTTP'),
+                         (b'\0\0\0\x2d', 'does not speak TLS')):
+        before = len(refused_lines())
+        with socket.create_connection(('127.0.0.1', scene.secure_port),
+                                      DEADLINE_S) as other:
+            other.sendall(said)
+            wait_for(lambda: len(refused_lines()) > before, 'the line')
+        assert reason in refused_lines()[-1], refused_lines()
+
+
+def test_silent_clients_hold_nobody_up() -> None:
+    """They stop in their handshakes; the oldest make room for others."""
+    silent = []
+    for _ in range(100):
+        silent.append(socket.create_connection(scene.server.address,
+                                               DEADLINE_S))
+        silent[-1].sendall(b'\x16\x03\x01')  # the beginning of a handshake
+    with TlsClient(scene.alice, scene.secure_port) as other:
+        assert other.connect() is not None
+        other.ping()
+    for client in silent[:-10 * HANDSHAKES]:
+        assert client.recv(1) == b''
+    for client in silent[1 - 10 * HANDSHAKES:]:
+        client.setblocking(False)
+        try:
+            client.recv(1)
+            raise AssertionError('closed, though there is room')
+        except BlockingIOError:
+            pass
+    for client in silent:
+        client.close()
+
+
+def keytool(*args: str) -> None:
+    subprocess.run(('keytool', '-noprompt', '-storepass', PASSWORD) + args,
+                   check=True, timeout=DEADLINE_S, stdout=subprocess.PIPE,
+                   stderr=subprocess.STDOUT)
+
+
+def test_javas_key_stores_are_read() -> None:
+    """JKS, which tools for ZooKeeper write: of its key and of its trust."""
+    wallet, own, trust = [os.path.join(scene.directory, name) for name in
+                          ('server.p12', 'server.jks', 'trust.jks')]
+    subprocess.run(['openssl', 'pkcs12', '-export', '-in', scene.certificate,
+                    '-out', wallet, '-passout', 'pass:' + PASSWORD],
+                   check=True, timeout=DEADLINE_S)
+    keytool('-importkeystore', '-srckeystore', wallet, '-srcstorepass',
+            PASSWORD, '-destkeystore', own, '-deststoretype', 'JKS')
+    keytool('-importcert', '-alias', 'authority', '-keystore', trust,
+            '-storetype', 'JKS', '-file', scene.authority.file)
+    with CorralServer({
+            'client.portUnification': 'true', 'ssl.keyStore.location': own,
+            'ssl.keyStore.password': PASSWORD, 'ssl.trustStore.password':
+            PASSWORD, 'ssl.trustStore.location': trust}) as server:
+        client = TlsClient(scene.alice, server.port)
+        client.connect()
+        assert ALICE.encode() in client.who()
+        client.close()
+
+
+def is_served(certificate: str, port: int) -> bool:
+    try:
+        with TlsClient(certificate, port) as client:
+            return client.connect() is not None
+    except (ssl.SSLError, ConnectionError):
+        return False
+
+
+def test_java_trusts_no_chain_of_a_key() -> None:
+    """One file for both stores: a key with its chain, whose authority has
+    other customers, and the authority that the clients must have."""
+    clients = Authority(scene.directory, 'clients')
+    bob = clients.issue('bob')
+    wallet = os.path.join(scene.directory, 'chain.p12')
+    subprocess.run(['openssl', 'pkcs12', '-export', '-in', scene.certificate,
+                    '-certfile', scene.authority.file, '-out', wallet,
+                    '-passout', 'pass:' + PASSWORD], check=True,
+                   timeout=DEADLINE_S)
+    for form in 'JKS', 'PKCS12':
+        both = os.path.join(scene.directory, 'both.' + form)
+        keytool('-importkeystore', '-srckeystore', wallet, '-srcstorepass',
+                PASSWORD, '-destkeystore', both, '-deststoretype', form)
+        keytool('-importcert', '-alias', 'clients', '-keystore', both,
+                '-file', clients.file)
+        with CorralServer({
+                'client.portUnification': 'true',
+                'ssl.keyStore.location': both,
+                'ssl.keyStore.password': PASSWORD,
+                'ssl.trustStore.location': both,
+                'ssl.trustStore.password': PASSWORD}) as server:
+            assert is_served(bob, server.port), form
+            assert not is_served(scene.alice, server.port), form
+
+
+def test_a_key_with_a_password_of_its_own_is_named() -> None:
+    """Java cannot read it either, and its users blame the store's."""
+    store = os.path.join(scene.directory, 'own-password.jks')
+    keytool('-genkeypair', '-alias', 'a', '-keyalg', 'EC', '-dname', 'CN=a',
+            '-keystore', store, '-storetype', 'JKS', '-keypass', 'different')
+    file = os.path.join(scene.directory, 'own-password.cfg')
+    with open(file, 'w') as config:
+        config.write('dataDir=%s/none\nsecureClientPort=2281\n'
+                     'ssl.keyStore.location=%s\nssl.keyStore.password=%s\n'
+                     'ssl.clientAuth=none\n'
+                     % (scene.directory, store, PASSWORD))
+    ran = subprocess.run([binary(), '--check-config', file], text=True,
+                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                         timeout=DEADLINE_S)
+    assert ran.returncode != 0 and 'keytool -keypasswd' in ran.stdout, ran
+
+
+def test_words_are_answered_inside_tls() -> None:
+    with TlsClient(scene.alice, scene.secure_port) as client:
+        client.send_bytes(b'srvr')
+        assert client.socket.recv(10000).startswith(b'Zookeeper version')
+    # A plain client on the port that is for TLS only.
+    with RawClient(('127.0.0.1', scene.secure_port)) as client:
+        client.send_bytes(b'srvr')
+        assert client.closed()
+
+
+def serial(client: TlsClient) -> str:
+    return str(client.socket.getpeercert()['serialNumber'])
+
+
+def test_certificates_change_under_connected_clients() -> None:
+    """Nobody notices, and new clients see the new certificate."""
+    clients = []
+    for _ in range(CLIENTS):
+        clients.append(TlsClient(scene.alice))
+        assert clients[-1].connect(60000) is not None
+    old = serial(clients[0])
+    assert re.search('zk_certificate_days_left\t[12]\n',
+                     scene.server.word('mntr'))
+    with open(scene.certificate) as file:
+        good = file.read()
+    # A broken one is one line, and the old one stays.
+    with open(scene.certificate, 'w') as file:
+        file.write(good[:300])
+    wait_for(lambda: 'event=certificates_failed' in scene.server.log_text(),
+             'the line about the broken file')
+    with TlsClient(scene.alice) as client:
+        assert serial(client) == old
+    scene.authority.issue('server', days=40)
+    end = time.monotonic() + DEADLINE_S
+    while True:
+        with TlsClient(scene.alice) as client:
+            if serial(client) != old:
+                break
+        assert time.monotonic() < end, 'still the old certificate'
+    assert re.search('zk_certificate_days_left\t(39|40)\n',
+                     scene.server.word('mntr'))
+    for client in clients:
+        client.ping()
+        client.close()
+
+
+def status_by(certificate: str) -> str:
+    ran = subprocess.run(
+        [os.path.join(os.path.dirname(binary()), 'corral'), '-s',
+         '127.0.0.1:%d' % scene.secure_port, '--tls-any-name', '--tls-ca',
+         scene.authority.file, '--tls-cert', certificate, 'status'],
+        stdout=subprocess.PIPE, text=True, timeout=DEADLINE_S)
+    return ' '.join(ran.stdout.split())  # long lines are folded
+
+
+def test_whose_certificate_has_expired() -> None:
+    with open(scene.certificate) as file:
+        good = file.read()
+    old = scene.authority.issue('old', days=-1)
+    try:
+        said = status_by(old)
+        assert 'refuses our certificate: it has expired' in said, said
+        scene.authority.issue('server', days=-1)
+        wait_for(lambda: 'event=certificate_expired' in
+                 scene.server.log_text(), 'the line about the end')
+        said = status_by(scene.alice)
+        assert "the other end's certificate has expired" in said, said
+        assert 'Renew a certificate' in said, said
+        assert 'certificate_ended\t1\n' in scene.server.word('hlth')
+    finally:
+        with open(scene.certificate, 'w') as file:
+            file.write(good)
+    wait_for(lambda: 'certificate_ended\t0\n' in scene.server.word('hlth'),
+             'the good certificate')
+
+
+def test_the_page() -> None:
+    """docs/security.md: from nothing to mutual TLS, but for the port."""
+    page = os.path.join(SOURCE, 'docs', 'security.md')
+    with open(page) as file:
+        text = file.read().split('\n## TLS for clients\n')[1]
+    block = text[text.index('\n    '):]
+    block = block[:block.index('\n\n', 1)].replace(
+        '2281', str(apache_server.free_port()))
+    here = tempfile.mkdtemp(dir=scene.directory)
+    path = os.path.dirname(binary()) + ':' + os.environ['PATH']
+    ran = subprocess.run(
+        ['sh', '-euc', block + '\nkill $!\nwait $!'], cwd=here,
+        env=dict(os.environ, PATH=path), stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT, text=True, timeout=DEADLINE_S)
+    assert ran.returncode == 0 and 'CN=alice' in ran.stdout, ran.stdout
+
+
+def main() -> int:
+    with tempfile.TemporaryDirectory(prefix='tls-test-') as directory:
+        start(scene, directory)
+        with scene.server:
+            return int(named_tests.main(globals()))
+
+
+if __name__ == '__main__':
+    sys.exit(main())

@@ -1,0 +1,84 @@
+#!/usr/bin/python3
+"""Checks that a program can call exit() and fork() while libcorral's threads
+are using OpenSSL."""
+
+import functools
+import os
+import subprocess
+import sys
+import tempfile
+
+from harness import dropin
+from harness import named_tests
+from harness.certificates import Authority
+from harness.corral_cli import Cli
+from harness.corral_server import CorralServer
+from harness.ensemble import Ports
+
+SCRATCH = tempfile.TemporaryDirectory(prefix='tls-host-')
+
+
+@functools.lru_cache
+def program() -> str:
+    path = os.path.join(SCRATCH.name, 'tls-host')
+    subprocess.run(
+        [dropin.compiler(), '-o', path, '-pthread', *dropin.sanitized(), '-I',
+         os.path.dirname(dropin.COMPAT),
+         os.path.join(dropin.CLIENT, 'tls_host.c'),
+         os.path.join(dropin.our_dir(), 'libcorral.so.0'), '-lssl', '-lcrypto',
+         '-Wl,-rpath,' + dropin.our_dir()], check=True, timeout=120)
+    return path
+
+
+def run(*scenario: str, times: int = 1) -> None:
+    """Fails if the program fails or leaves its ephemeral znode behind."""
+    authority, ports = Authority(SCRATCH.name), Ports()
+    port = ports.take()
+    certificate = authority.issue('client')
+    # The scenarios exit without freeing everything, even in signal handlers.
+    env = dict(os.environ, LSAN_OPTIONS='detect_leaks=0')
+    env['TSAN_OPTIONS'] = env.get('TSAN_OPTIONS', '') + \
+        ' report_signal_unsafe=0'
+    with CorralServer({
+            'forceSync': 'no', 'maxClientCnxns': 0,
+            'maxSessionTimeout': 600000, 'secureClientPort': port,
+            'secureClientPortAddress': '127.0.0.1',
+            'ssl.keyStore.location': authority.issue('server'),
+            'ssl.trustStore.location': authority.file}) as server:
+        for _ in range(times):
+            done = subprocess.run(
+                [program(), '127.0.0.1:%d' % port, authority.file, certificate,
+                 *scenario], capture_output=True, text=True, timeout=300,
+                env=env)
+            assert done.returncode == 0, done
+        assert 'held' not in Cli(server.hosts)('ls', '/')
+    ports.close()
+
+
+def test_exit_handler_can_connect() -> None:
+    run('connect-at-exit')
+
+
+def test_handshake_during_the_cleanup_of_openssl() -> None:
+    run('connecting-at-cleanup', times=5)
+
+
+def test_session_is_closed_after_the_cleanup_of_openssl() -> None:
+    run('holding-at-cleanup')
+
+
+def test_signal_handler_can_exit() -> None:
+    run('exit-on-signal')
+
+
+def test_signal_handler_can_fork() -> None:
+    run('fork-on-signal')
+
+
+def test_child_process_can_connect() -> None:
+    """Without protection, about 1 child in 100 inherits a held lock."""
+    run('fork', '200')
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,259 @@
+#!/usr/bin/python3
+"""Clients that come by TLS and SASL: corral, corral-bench, libcorral with its
+own thread and on an event loop, and both drop-ins, on Apache's server with
+Netty and on ours. One of each for all.
+
+Run with CORRALD, CORRAL, CORRAL_BENCH and CLIENT_BIN=BUILD/tests
+/usr/bin/python3 tests/system/security/test_tool_credentials.py [name...]"""
+
+import functools
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from typing import Dict, List, Tuple
+
+from harness import apache_server
+from harness import corral_cli
+from harness import corral_server
+from harness import named_tests
+
+DEADLINE_S = 60
+JAAS = '''Server {
+    org.apache.zookeeper.server.auth.DigestLoginModule required
+    user_bob="secret";
+};
+'''
+
+
+def run(*command: str, **env: str) -> Tuple[int, str, str]:
+    clean = {name: value for name, value in os.environ.items()
+             if not name.startswith(('CORRAL_TLS', 'CORRAL_SASL'))}
+    done = subprocess.run(command, stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE, universal_newlines=True,
+                          stdin=subprocess.DEVNULL, timeout=DEADLINE_S,
+                          env=dict(clean, **env))
+    return done.returncode, done.stdout, done.stderr
+
+
+def program(name: str) -> str:
+    return os.path.join(os.path.abspath(os.environ['CLIENT_BIN']), name)
+
+
+class Place:
+    """Certificates and a server that wants them."""
+
+    def __init__(self) -> None:
+        self.dir = tempfile.mkdtemp(prefix='corral-access-')
+        self.write('jaas.conf', JAAS)
+        self.password = self.write('password', 'secret\n')
+        self.openssl('req -x509 -keyout ca.key -out ca.pem -subj /CN=ca '
+                     '-nodes -days 2 -newkey ec:')
+        for name in ('server', 'me'):
+            self.certify(name)
+        self.openssl('pkey -in me.key -aes256 -passout pass:hush '
+                     '-out locked.key')
+        self.port = apache_server.free_port()
+        self.server = apache_server.ApacheServer(
+            properties=(
+                'java.security.auth.login.config=' + self.path('jaas.conf'),
+                'zookeeper.serverCnxnFactory=org.apache.zookeeper.server.'
+                'NettyServerCnxnFactory',
+                'zookeeper.ssl.keyStore.location=' + self.path('server.pem'),
+                'zookeeper.ssl.trustStore.location=' + self.path('ca.pem')),
+            config=('secureClientPort=%d' % self.port,
+                    'authProvider.sasl=org.apache.zookeeper.server.auth.'
+                    'SASLAuthenticationProvider'))
+        self.server.start()
+        our_port = apache_server.free_port()
+        self.ours = corral_server.CorralServer({
+            'secureClientPort': our_port,
+            'ssl.keyStore.location': self.path('server.pem'),
+            'ssl.trustStore.location': self.path('ca.pem'),
+            'java.security.auth.login.config': self.path('jaas.conf')})
+        self.hosts = '127.0.0.1:%d' % self.port
+        self.plain = '127.0.0.1:%d' % self.server.port
+        self.both = [(self.hosts, self.plain),
+                     ('127.0.0.1:%d' % our_port, self.ours.hosts)]
+        self.tls = ['--tls-ca', self.path('ca.pem'),
+                    '--tls-cert', self.path('me.pem')]
+
+    def path(self, name: str) -> str:
+        return os.path.join(self.dir, name)
+
+    def write(self, name: str, text: str) -> str:
+        with open(self.path(name), 'w') as out:
+            out.write(text)
+        return self.path(name)
+
+    def openssl(self, words: str) -> None:
+        given: List[str] = []
+        for word in words.split():
+            given += ['ec', '-pkeyopt', 'ec_paramgen_curve:P-256'] \
+                if word.startswith('ec:') else [word]
+        subprocess.run(['openssl'] + given, cwd=self.dir, check=True,
+                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                       timeout=60)
+
+    def certify(self, name: str) -> None:
+        self.openssl('req -keyout %s.key -out %s.csr -subj /CN=%s -nodes '
+                     '-newkey ec:' % (name, name, name))
+        extension = self.write('extension', 'subjectAltName=IP:127.0.0.1\n')
+        self.openssl('x509 -req -in %s.csr -CA ca.pem -CAkey ca.key '
+                     '-CAcreateserial -out %s.crt -days 2 -extfile %s' %
+                     (name, name, extension))
+        with open(self.path(name + '.crt')) as certificate, \
+                open(self.path(name + '.key')) as key:
+            self.write(name + '.pem', certificate.read() + key.read())
+
+    def close(self) -> None:
+        self.server.stop()
+        self.ours.close()
+        shutil.rmtree(self.dir, ignore_errors=True)
+
+    def corral(self, *words: str, **env: str) -> Tuple[int, str, str]:
+        return run(os.environ['CORRAL'], '-t', '10s', *words, **env)
+
+
+@functools.lru_cache(maxsize=None)
+def place() -> Place:
+    if not apache_server.available():
+        raise named_tests.Skip('no Apache ZooKeeper here')
+    made = Place()
+    for _, plain in made.both:
+        assert made.corral('-s', plain, 'create', '/access')[0] == 0
+    return made
+
+
+def test_corral_by_tls() -> None:
+    here = place()
+    status, out, err = here.corral('-s', here.hosts, 'whoami', *here.tls)
+    assert (status, out) == (0, 'x509:CN=me\nip:127.0.0.1\n'), (out, err)
+
+
+def test_passwords_as_editors_and_shells_leave_them() -> None:
+    here = place()
+    ours, plain = here.both[1]
+    tls = ['--tls-cert', here.path('me.crt'), '--tls-key',
+           here.path('locked.key')]
+    with open(here.path('ca.pem')) as authority:
+        tls += ['--tls-ca', here.write('pasted.pem', ' ' + authority.read())]
+    for end in (b'', b'\r\n', b'\n\n'):
+        for coding in ('utf-8-sig', 'utf-16'):
+            def saved(text: str) -> str:
+                with open(here.path('saved'), 'wb') as out:
+                    out.write((text + end.decode()).encode(coding))
+                return out.name
+
+            status, _, err = here.corral('-s', ours, 'whoami', *tls,
+                                         '--tls-password-file', saved('hush'))
+            assert status == 0, (end, coding, err)
+            status, out, err = here.corral(
+                '-s', plain, 'whoami', '--sasl', 'DIGEST-MD5:bob',
+                '--sasl-password-file', saved('secret'))
+            assert (status, 'sasl:bob' in out) == (0, True), (end, coding, err)
+    env = {'CORRAL_SERVERS': plain, 'CORRAL_SASL': 'DIGEST-MD5:bob',
+           'CORRAL_SASL_PASSWORD': 'secret', 'CORRAL_AUTH': 'digest:u:p'}
+    status, out, err = here.corral(
+        'whoami', **{name: value + '\n' for name, value in env.items()})
+    assert (status, 'sasl:bob' in out) == (0, True), (out, err)
+
+
+def test_corral_by_the_environment() -> None:
+    here = place()
+    env: Dict[str, str] = {
+        'CORRAL_TLS_CA': here.path('ca.pem'),
+        'CORRAL_TLS_CERT': here.path('me.crt'),
+        'CORRAL_TLS_KEY': here.path('locked.key'),
+        'CORRAL_TLS_PASSWORD': 'hush',
+        'CORRAL_SASL': 'DIGEST-MD5:bob',
+        'CORRAL_SASL_PASSWORD': 'secret'}
+    status, out, err = here.corral('-s', here.hosts, 'whoami', **env)
+    assert status == 0 and 'sasl:bob\n' in out, (out, err)
+    env['CORRAL_SASL_PASSWORD'] = 'wrong'
+    status, out, err = here.corral('-s', here.hosts, 'whoami', **env)
+    assert status == 6 and 'SASL was refused' in err, (status, err)
+
+
+def test_corral_names_what_is_wrong() -> None:
+    here = place()
+    for words, wanted in (
+            (['--tls-ca', '/none'], 'TLS: /none: '),
+            (['--sasl', 'PLAIN:bob'], 'neither DIGEST-MD5 nor GSSAPI'),
+            (['--sasl', 'DIGEST-MD5:bob'], 'a user and a password'),
+            (['--sasl-password-file', '/none'], '/none: No such file')):
+        status, _, err = here.corral(*words, '-s', here.hosts, 'whoami')
+        assert status == 2 and wanted in err, (status, err)
+
+
+def test_a_certificate_that_will_not_do_ends_the_wait() -> None:
+    here = place()
+    for hosts, _ in here.both:
+        for words, wanted in (
+                (['--tls'], 'certificate'),  # of no authority here
+                (['--tls-ca', here.path('ca.pem')], 'certificate')):
+            began = time.monotonic()
+            status, _, err = here.corral(*words, '-s', hosts, 'whoami')
+            assert status == 7 and 'cannot connect' in err, (status, err)
+            assert wanted in err and time.monotonic() - began < 5, err
+
+
+def test_corral_asks_for_a_password() -> None:
+    here = place()
+    terminal = corral_cli.Terminal(
+        corral_cli.Cli(here.plain), '-s', here.plain, '--sasl',
+        'DIGEST-MD5:bob', 'whoami', home=here.dir)
+    terminal.see('Password of bob: ')
+    terminal.type('secret\n')
+    assert 'secret' not in terminal.see('sasl:bob')
+    assert terminal.end() == 0
+
+
+def test_bench() -> None:
+    here = place()
+    loads: List[List[str]] = [[], ['--depth', '20', '--size', '20000']]
+    for load in loads:
+        status, out, err = run(
+            os.environ['CORRAL_BENCH'], '-s', here.hosts, '--no-progress',
+            '-c', '3', '-k', '10', '-n', '40', '-w', '0', *here.tls,
+            '--sasl', 'DIGEST-MD5:bob', '--sasl-password-file', here.password,
+            *load, 'mixed')
+        assert status == 0 and ' 0 errors' in out, (out, err)
+
+
+def test_libcorral_with_each_driver() -> None:
+    here = place()
+    for driver in ('thread', 'base'):
+        for hosts, _ in here.both:
+            status, out, err = run(
+                program('access-client'), driver, hosts, here.path('ca.pem'),
+                here.path('me.crt'), here.path('me.key'), 'bob', 'secret')
+            assert status == 0, (driver, hosts, out, err)
+            assert 'sasl:bob\n' in out and out.endswith('the same\n'), out
+
+
+def test_dropins() -> None:
+    here = place()
+    files = ','.join(here.path(name)
+                     for name in ('ca.pem', 'me.crt', 'locked.key'))
+    for name in ('access-mt', 'access-st'):
+        for hosts, plain in here.both:
+            for given in ([hosts, 'tls', files + ',hush'],
+                          [plain, 'sasl', 'bob', here.password]):
+                status, out, err = run(program(name), *given)
+                assert (status, out) == (0, 'state 3\nset 1, got 1\n'), \
+                    (name, given, out, err)
+
+
+def main() -> int:
+    try:
+        return named_tests.main(globals())
+    finally:
+        if place.cache_info().currsize:
+            place().close()
+
+
+if __name__ == '__main__':
+    sys.exit(main())

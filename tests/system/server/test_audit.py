@@ -1,0 +1,195 @@
+#!/usr/bin/python3
+"""The audit log: its lines for each kind of change, as Apache's server writes
+them (but for what docs/differences.md lists), a file that is moved, and a
+reader that stops reading."""
+
+import os
+import re
+import signal
+import subprocess
+import sys
+import threading
+
+from harness import named_tests
+from harness import zkwire
+from harness.corral_server import CorralServer, wait_for
+
+LONG = 'x' * 1000
+
+# Made by the calls of changes(): session, user without the address, the rest.
+EXPECTED = r'''
+1 - create znode=/a znode_type=persistent success
+1 alice create znode=/a znode_type=persistent failure
+1 alice create znode=/b0000000001 znode_type=persistent_sequential success
+1 alice create znode=/e znode_type=ephemeral success
+1 alice create znode=/f0000000003 znode_type=ephemeral_sequential success
+1 alice create znode=/c znode_type=container success
+1 alice create znode=/t znode_type=persistent_with_ttl success
+1 alice create znode=/no/where znode_type=persistent failure
+1 alice create znode=bad znode_type=persistent failure
+1 alice setData znode=/a success
+1 alice setData znode=/a failure
+1 alice setAcl znode=/c acl=digest:bob:x:cdrwa,world:anyone:rw success
+1 alice setAcl znode=/a acl=world:anyone:r failure
+1 alice create znode=/m znode_type=ephemeral success
+1 alice create znode=/s-0000000007 znode_type=persistent_sequential success
+1 alice setData znode=/m success
+1 alice delete znode=/m success
+1 alice multiOperation failure
+1 alice delete znode=/nothing failure
+1 alice delete znode=/t success
+1 alice reconfig failure
+1 alice create znode=/t\tn\n\"\\\xc3\xa9 znode_type=persistent failure
+2 - setData znode=/c success
+1 * ephemeralZNodeDeletionOnSessionCloseOrExpire znode=/e success
+1 * ephemeralZNodeDeletionOnSessionCloseOrExpire znode=/f0000000003 success
+'''.strip().split('\n')
+
+
+def changes(address: tuple[str, int]) -> list[int]:
+    """Gives the sessions."""
+    conns = [zkwire.Conn(address), zkwire.Conn(address)]
+    for conn in conns:
+        assert conn.handshake()
+    calls: list[tuple[str, dict[str, object]]] = [
+        ('create', {'path': '/a', 'flags': 0}),
+        ('create2', {'path': '/b', 'flags': 2}),
+        ('create', {'path': '/e', 'flags': 1}),
+        ('create', {'path': '/f', 'flags': 3}),
+        ('createContainer', {'path': '/c', 'flags': 4}),
+        ('createTTL', {'path': '/t', 'flags': 5, 'ttl': 100000}),
+        ('create', {'path': '/no/where'}),
+        ('create', {'path': 'bad'}),
+        ('setData', {'path': '/a', 'data': b'secret'}),
+        ('setData', {'path': '/a', 'version': 7}),
+        ('setACL', {'path': '/c', 'acl': [(31, 'digest', 'bob:hash'),
+                                          (3, 'world', 'anyone')]}),
+        ('setACL', {'path': '/a', 'acl': [(1, 'world', 'anyone')],
+                    'version': 9}),
+        ('multi', {'ops': [('create', {'path': '/m', 'flags': 1}),
+                           ('create2', {'path': '/s-', 'flags': 2}),
+                           ('setData', {'path': '/m'}),
+                           ('check', {'path': '/m'}),
+                           ('delete', {'path': '/m'})]}),
+        ('multi', {'ops': [('create', {'path': '/z'}),
+                           ('delete', {'path': '/nothing'})]}),
+        ('getData', {'path': '/a'}),
+        ('delete', {'path': '/nothing'}),
+        ('delete', {'path': '/t'}),
+        ('reconfig', {'members': 'x'}),
+        ('create', {'path': '/t\tn\n"\\\u00e9'}),
+    ]
+    conns[0].call(1, 'create', path='/a')
+    conns[0].call(-4, 'auth', scheme='digest', auth=b'alice:password')
+    for xid, (op, fields) in enumerate(calls, 2):
+        conns[0].call(xid, op, **fields)
+    conns[1].call(1, 'setData', path='/c')
+    conns[0].call(99, 'closeSession')
+    conns[1].call(2, 'getData', path='/a')
+    return [conn.session for conn in conns]
+
+
+def fields_of(line: str) -> dict[str, str]:
+    return dict(field.split('=', 1) for field in line.split('\t'))
+
+
+def shown(line: str, sessions: list[int]) -> str:
+    fields = fields_of(line)
+    assert re.match(r'20..-..-..T..:..:..\.\d\d\dZ$', fields.pop('ts'))
+    user = fields.pop('user')
+    who = str(sessions.index(int(fields.pop('session'), 16)) + 1)
+    if 'ip' in fields:
+        assert fields.pop('ip') == '127.0.0.1'
+        assert user.split(',')[0] == '127.0.0.1'
+        user = user.partition(',')[2] or '-'
+    else:
+        user = '*'
+    operation, result = fields.pop('operation'), fields.pop('result')
+    return ' '.join([who, user, operation] +
+                    ['%s=%s' % field for field in fields.items()] + [result])
+
+
+def read(path: str) -> list[str]:
+    with open(path, encoding='ascii') as file:
+        return file.read().splitlines()
+
+
+def test_lines_say_who_changed_what() -> None:
+    server = CorralServer('extendedTypesEnabled=true\naudit.enable=true\n'
+                          'audit.file=./audit.log\n', start=False)
+    path = os.path.join(server.directory, 'audit.log')
+    server.config = server.config.replace('./audit.log', path)
+    server.start()
+    try:
+        sessions = changes(server.address)
+        wait_for(lambda: len(read(path)) > len(EXPECTED), 'all lines')
+        os.rename(path, path + '.1')
+        server.process.send_signal(signal.SIGHUP)
+        wait_for(lambda: 'what=audit' in server.log_text(), 'a new file')
+        assert server.stop() == 0
+        lines = read(path + '.1')
+        assert fields_of(lines[0])['operation'] == 'serverStart'
+        found = [shown(line, sessions) for line in lines[1:]]
+        assert found == EXPECTED, '\n'.join(found)
+        last = fields_of(read(path)[-1])
+        assert (last['operation'], last['result']) == ('serverStop', 'invoked')
+    finally:
+        server.close()
+
+
+def test_a_reader_that_stops_holds_nobody() -> None:
+    server = CorralServer('4lw.commands.whitelist=*\naudit.enable=true\n',
+                          start=False)
+    path = os.path.join(server.directory, 'pipe')
+    os.mkfifo(path)
+    reader = os.open(path, os.O_RDONLY | os.O_NONBLOCK)
+    server.config += 'audit.file=%s\n' % path
+    server.start()
+    try:
+        conn = zkwire.Conn(server.address)
+        assert conn.handshake()
+        for xid in range(1, 4001):
+            conn.send_request(xid, 'delete', path='/' + LONG)
+            if xid % 100 == 0:
+                for _ in range(100):
+                    assert conn.read_reply()[2] == -101
+        lost = re.search(r'zk_audit_lines_lost\t(\d+)', server.word('mntr'))
+        assert lost is not None and int(lost[1]) > 0
+        os.set_blocking(reader, True)
+        text: list[bytes] = []
+
+        def take() -> None:
+            while data := os.read(reader, 1 << 16):
+                text.append(data)
+
+        thread = threading.Thread(target=take, daemon=True)
+        thread.start()
+        assert server.stop() == 0
+        thread.join(30)
+        assert not thread.is_alive(), 'the log has no end'
+        lines = b''.join(text).decode().splitlines()
+        missing = sum(int(fields['lines']) for fields in map(fields_of, lines)
+                      if fields['operation'] == 'linesLost')
+        deletes = sum('operation=delete' in line for line in lines)
+        assert missing > 0 and missing + deletes == 4000, (missing, deletes)
+    finally:
+        os.close(reader)
+        server.close()
+
+
+def test_a_file_that_cannot_be_opened_stops_the_start() -> None:
+    server = CorralServer('audit.enable=true\naudit.file=/nowhere/audit\n',
+                          start=False)
+    config = os.path.join(server.directory, 'zoo.cfg')
+    with open(config, 'w', encoding='ascii') as file:
+        file.write('dataDir=%s\nclientPort=0\n%s' %
+                   (server.data_dir, server.config))
+    ended = subprocess.run([os.environ['CORRALD'], config], text=True,
+                           capture_output=True, timeout=30, check=False)
+    assert ended.returncode == 1
+    assert 'audit_not_opened file=/nowhere/audit' in ended.stderr
+    server.close()
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

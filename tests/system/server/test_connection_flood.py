@@ -1,0 +1,241 @@
+#!/usr/bin/python3
+"""Crowds of clients that never read, never finish or never leave, by each way
+into a server with little memory and few descriptors: it lives, serves others
+and answers /livez and /readyz within a second. Each crowd stays while the next
+ones come.
+
+    LONG=yes test_crowd.py   2,000 of each kind, 1,024 descriptors, 1 GB"""
+
+import atexit
+import base64
+import http.client
+import os
+import resource
+import select
+import socket
+import ssl
+import sys
+import tempfile
+import time
+from typing import List
+
+from harness import apache_server
+from harness import named_tests
+from harness import zkwire
+from harness.certificates import Authority
+from harness.corral_server import CorralServer, binary, wait_for
+
+COUNT, FILES = (2000, 1024) if os.environ.get('LONG') else (300, 400)
+MEMORY = 1 << 30
+HELLO = zkwire.connect(timeout=40000)
+HOST = b' HTTP/1.1\r\nHost: localhost\r\n'
+
+
+def limit() -> None:
+    resource.setrlimit(resource.RLIMIT_NOFILE, (FILES, FILES))
+    with open(binary(), 'rb') as program:
+        if b'__asan_init' not in program.read():  # which takes terabytes
+            resource.setrlimit(resource.RLIMIT_AS, (MEMORY, MEMORY))
+
+
+place = tempfile.TemporaryDirectory()
+authority = Authority(place.name)
+client_port, web_port, tls_port = [apache_server.free_port() for _ in range(3)]
+with open(authority.path('jaas.conf'), 'w') as jaas:
+    jaas.write('Server { org.apache.zookeeper.server.auth.DigestLoginModule '
+               'required user_bob="secret"; };')
+server = CorralServer({
+    'clientPort': client_port, 'admin.serverPort': web_port,
+    'secureClientPort': tls_port, 'ssl.clientAuth': 'none',
+    'ssl.keyStore.location': authority.issue('server'),
+    'ssl.trustStore.location': authority.file,
+    'java.security.auth.login.config': jaas.name, 'maxClientCnxns': 0,
+    'preAllocSize': 64, 'checkpointRecords': 50}, preexec=limit)
+atexit.register(server.close)
+context = ssl.create_default_context(cafile=authority.file)
+crowd: List[socket.socket] = []
+with open(os.path.join(server.data_dir, 'operator.auth'), 'rb') as operator:
+    login = b'Authorization: Basic ' + base64.b64encode(
+        operator.read().strip().partition(b':')[2]) + b'\r\n'
+other = zkwire.Conn(server.address)
+assert other.handshake()
+written = 0
+
+
+def write(count: int, size: int) -> None:
+    """Nodes, by the client that was there before the crowds."""
+    global written
+    for i in range(written, written + count):
+        other.send_request(i, 'create', data=b'x' * size,
+                           path='/a-node-with-a-rather-long-name-%d' % i)
+    for i in range(written, written + count):
+        reply = other.read_reply()
+        assert (reply[0], reply[2]) == (i, 0), reply
+    written += count
+
+
+def is_gone(one: socket.socket) -> bool:
+    """The server has turned it away."""
+    poll = select.poll()
+    poll.register(one, select.POLLRDHUP)
+    return bool(poll.poll(0))
+
+
+def is_healthy() -> None:
+    """It says so within a second."""
+    for page in ('/livez', '/readyz'):
+        began = time.monotonic()
+        link = http.client.HTTPConnection('127.0.0.1', web_port, timeout=20)
+        link.request('GET', page)
+        assert link.getresponse().status == 200, page
+        link.close()
+        took = time.monotonic() - began
+        assert took < 1, (page, took)
+
+
+def come(port: int, data: bytes, secure: bool = False) -> None:
+    """A crowd that says this. Then others are served all the same."""
+    for i in range(COUNT):
+        if i % 100 == 0:
+            assert other.call(0, 'exists', path='/')[0][2] == 0
+            is_healthy()
+        one = socket.socket()
+        one.settimeout(20)
+        try:
+            one.connect(('127.0.0.1', port))
+            if secure:
+                one = context.wrap_socket(one, server_hostname='localhost')
+            one.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            one.sendall(data.replace(b'NUMBER', b'%08d' % i))
+            one.setblocking(False)
+            crowd.append(one)
+        except OSError:
+            one.close()
+    for one in [one for one in crowd if is_gone(one)]:
+        crowd.remove(one)
+        one.close()
+    is_healthy()
+    write(100, 2000)  # it needs new files of the log and of the checkpoint
+
+
+def get_in() -> bool:
+    """An ordinary client comes, which may have to try again."""
+    try:
+        late = zkwire.Conn(server.address)
+        came = late.handshake()
+        late.close()
+        return bool(came)
+    except OSError:
+        return False
+
+
+def reads_a_node() -> bool:
+    link = http.client.HTTPConnection('127.0.0.1', web_port, timeout=20)
+    link.request('GET', '/v1/node/big?nodata')
+    status = link.getresponse().status
+    link.close()
+    return status == 200
+
+
+def finds() -> bool:
+    """Searches nodes, while others have begun to and do not go on."""
+    walk, code = 0, 0
+    while code == 0:
+        reply = other.call(0, 'find', path='/', walk=walk, name='no such')[0]
+        code = reply[2]
+        walk = code == 0 and reply[3]['walk']
+        if walk == 0:
+            break
+    return code == 0
+
+
+def gets() -> bytes:
+    return b''.join(zkwire.request(xid, 'getData', path='/big')
+                    for xid in range(1, 20))
+
+
+def test_http_that_never_finishes_a_head() -> None:
+    come(web_port, b'GET /v1/wat')
+
+
+def test_http_that_never_finishes_a_body() -> None:
+    come(web_port, b'PUT /v1/node/big' + HOST +
+         b'Content-Length: 200000\r\n\r\n' + b'x' * 100000)
+
+
+def test_http_that_never_reads() -> None:
+    for path in (b'export/', b'tree/', b'node/big', b'children/?stat&limit=9'):
+        come(web_port, b'GET /v1/' + path + HOST + b'\r\n')
+
+
+def test_questions_by_http() -> None:
+    for path in (b'sessions', b'load?history', b'find/', b'du/', b'ensemble'):
+        come(web_port, b'GET /v1/' + path + HOST + b'\r\n')
+        come(web_port, b'GET /v1/' + path + HOST + login + b'\r\n')
+    wait_for(reads_a_node, 'an answer of the API')
+
+
+def test_http_that_never_leaves() -> None:
+    come(web_port, b'GET /livez' + HOST + b'\r\n')
+    come(web_port, b'POST /v1/session' + HOST + b'Content-Length: 0\r\n\r\n')
+    wait_for(reads_a_node, 'an answer of the API')
+
+
+def test_http_with_names_that_nobody_knows() -> None:
+    for login in (b'digest', b'sasl'):
+        come(web_port, b'GET /v1/whoami' + HOST + b'Corral-Login: ' + login +
+             b'\r\nAuthorization: Basic eDoxNUMBER\r\n\r\n')
+
+
+def test_events_that_nobody_reads() -> None:
+    come(web_port, b'GET /v1/watch?tree=/' + HOST + b'\r\n')
+    wait_for(get_in, 'another client to get in')
+
+
+def test_clients_that_never_finish() -> None:
+    come(server.port, HELLO[:9])
+    wait_for(get_in, 'another client to get in')
+
+
+def test_tls_that_never_finishes() -> None:
+    come(tls_port, b'\x16\x03\x01\x02\x00')
+    wait_for(get_in, 'another client to get in')
+
+
+def test_sasl_that_never_finishes() -> None:
+    come(server.port, HELLO + zkwire.request(1, 'sasl', token=b''))
+
+
+def test_clients_that_never_read() -> None:
+    come(server.port, HELLO + gets())
+
+
+def test_tls_that_never_reads() -> None:
+    come(tls_port, HELLO + gets(), secure=True)
+
+
+def test_questions() -> None:
+    come(server.port, HELLO + zkwire.request(1, 'find', path='/'))
+    come(server.port, HELLO + b''.join(
+        zkwire.request(xid, 'load', query='history') +
+        zkwire.request(xid, 'sessions') + zkwire.request(xid, 'find', path='/')
+        for xid in range(1, 20)))
+    wait_for(finds, 'a search to end')
+
+
+def test_clients_that_never_leave() -> None:
+    come(server.port, HELLO)
+    come(tls_port, HELLO, secure=True)
+
+
+def test_all_is_well_when_they_have_left() -> None:
+    while crowd:
+        crowd.pop().close()
+    wait_for(get_in, 'another client to get in')
+    assert server.stop() == 0, server.log_text()[-4000:]
+
+
+if __name__ == '__main__':
+    other.call(-9, 'create', path='/big', data=b'x' * 200000)
+    write(2000, 0)
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,197 @@
+#!/usr/bin/python3
+"""corrald --ephemeral, as test suites start it. Needs CORRALD."""
+
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+from typing import List
+
+from harness import SOURCE
+from harness import apache_server
+from harness import named_tests
+from harness.corral_server import wait_for
+from kazoo.client import KazooClient
+
+PROGRAM = os.environ['CORRALD']
+COMMAND = [PROGRAM, '--ephemeral']
+
+
+def directory_of(pid: int) -> str:
+    """Where its data are: what it has open there."""
+    for fd in os.listdir('/proc/%d/fd' % pid):
+        path = os.readlink('/proc/%d/fd/%s' % (pid, fd))
+        if os.path.basename(path).startswith('corral-ephemeral.'):
+            return path
+    raise AssertionError('no directory is open')
+
+
+def start(arguments: List[str]) -> 'subprocess.Popen[str]':
+    return subprocess.Popen(COMMAND + arguments, stdout=subprocess.PIPE,
+                            text=True)
+
+
+def first_line(process: 'subprocess.Popen[str]') -> str:
+    assert process.stdout is not None
+    return process.stdout.readline().rstrip('\n')
+
+
+def test_two_at_once_know_nothing_of_each_other() -> None:
+    with start([]) as one, start([]) as other:
+        clients = [KazooClient(hosts=first_line(p)) for p in (one, other)]
+        for client in clients:
+            client.start()
+            client.create('/suite', b'')
+        directories = [directory_of(p.pid) for p in (one, other)]
+        for client in clients:
+            client.stop()
+            client.close()
+        for process in (one, other):
+            process.terminate()
+            assert process.wait(20) == 0
+    assert not any(os.path.exists(d) for d in directories), directories
+
+
+def test_sessions_expire_as_quickly_as_tests_want() -> None:
+    with start([]) as process:
+        client = KazooClient(hosts=first_line(process), timeout=0.2)
+        client.start()
+        assert client._session_timeout == 200  # pylint: disable=W0212
+        client.stop()
+        client.close()
+        process.terminate()
+
+
+def test_its_history_takes_little_memory() -> None:
+    with start([]) as process:
+        client = KazooClient(hosts=first_line(process))
+        client.start()
+        metrics = client.command(b'mntr')
+        client.stop()
+        client.close()
+        process.terminate()
+    assert 'history_max_bytes\t%d\n' % (16 << 20) in metrics, metrics
+
+
+def test_what_a_killed_server_leaves_goes_with_the_next_start() -> None:
+    with start([]) as killed:
+        first_line(killed)
+        left = directory_of(killed.pid)
+        killed.kill()
+    assert os.path.exists(left)
+    with start([]) as living, start([]) as other:
+        first_line(living)
+        first_line(other)
+        assert not os.path.exists(left)
+        assert os.path.exists(directory_of(living.pid))
+        living.terminate()
+        other.terminate()
+
+
+def has_ended(pid: int) -> bool:
+    """Whoever adopted it may be slow to ask for its status."""
+    try:
+        with open('/proc/%d/stat' % pid) as stat:
+            return stat.read().rpartition(')')[2].split()[0] == 'Z'
+    except FileNotFoundError:
+        return True
+
+
+def started_by_a_shell(script: str) -> int:
+    """The pid of a server whose starter has ended."""
+    done = subprocess.run(['sh', '-c', script], check=True, text=True,
+                          stdout=subprocess.PIPE)
+    return int(done.stdout)
+
+
+def test_it_ends_with_the_program_that_reads_its_address() -> None:
+    with tempfile.TemporaryDirectory() as place:
+        pipe = os.path.join(place, 'pipe')
+        os.mkfifo(pipe)
+        pid = started_by_a_shell(
+            '%s --ephemeral >%s & read address <%s; echo $!' % (
+                PROGRAM, pipe, pipe))
+        wait_for(lambda: has_ended(pid), 'its end')
+
+
+def test_it_ends_with_a_program_that_reads_from_a_socket() -> None:
+    """As Node makes them in the place of pipes."""
+    script = ('import socket, subprocess, sys\n'
+              'ours, theirs = socket.socketpair()\n'
+              'server = subprocess.Popen(sys.argv[1:], stdout=theirs)\n'
+              'assert ours.recv(100)\n'
+              'print(server.pid)\n')
+    done = subprocess.run([sys.executable, '-c', script, *COMMAND],
+                          check=True, text=True, stdout=subprocess.PIPE)
+    wait_for(lambda: has_ended(int(done.stdout)), 'its end')
+
+
+def test_it_outlives_a_shell_that_wrote_its_address_to_a_file() -> None:
+    with tempfile.TemporaryDirectory() as place:
+        address = os.path.join(place, 'address')
+        pid = started_by_a_shell('%s --ephemeral >%s & echo $!' % (
+            PROGRAM, address))
+        try:
+            wait_for(lambda: os.path.getsize(address) > 0, 'the address')
+            with open(address) as text:
+                client = KazooClient(hosts=text.read().strip())
+            client.start()
+            client.stop()
+            client.close()
+        finally:
+            os.kill(pid, signal.SIGTERM)
+
+
+def test_suites_that_call_java_get_corral() -> None:
+    """As kazoo.testing calls it. Other programs of Java are left alone."""
+    ours = os.path.join(SOURCE, 'contrib/test-suites')
+    with tempfile.TemporaryDirectory() as place:
+        config, jaas = [os.path.join(place, name) for name in
+                        ('zoo.cfg', 'jaas.conf')]
+        port = apache_server.free_port()
+        with open(config, 'w') as file:
+            file.write('clientPort=%d\ndataDir=%s' % (port, place))
+        with open(jaas, 'w') as file:
+            file.write('Client { some.Module required; };\n')
+        java = os.path.join(place, 'java')
+        with open(java, 'w') as file:
+            file.write('#!/bin/sh\necho "the next java: $*"\n')
+        os.chmod(java, 0o755)
+        path = ':'.join((ours, os.path.dirname(PROGRAM), place,
+                         os.environ['PATH']))
+        environment = dict(os.environ, PATH=path)
+        assert subprocess.run(
+            ['java', '-jar', 'other program'], check=True, text=True,
+            env=environment, stdout=subprocess.PIPE
+        ).stdout == 'the next java: -jar other program\n'
+        with subprocess.Popen(
+                ['java', '-cp', 'zookeeper.jar', '-Dfile.encoding=UTF-8',
+                 '-Dzookeeper.log.dir=/tmp', '-Dzookeeper.extendedTypes'
+                 'Enabled=true', '-Djava.security.auth.login.config=' + jaas,
+                 'org.apache.zookeeper.server.quorum.QuorumPeerMain', config],
+                env=environment) as server:
+            try:
+                client = KazooClient(hosts='127.0.0.1:%d' % port)
+                client.start()
+                client.create('/suite', b'', ephemeral=True)
+                client.stop()
+                client.close()
+            finally:
+                server.terminate()
+
+
+def refused(arguments: List[str]) -> str:
+    done = subprocess.run(COMMAND + arguments, stdout=subprocess.DEVNULL,
+                          stderr=subprocess.PIPE, text=True, timeout=20)
+    assert done.returncode != 0, arguments
+    return done.stderr
+
+
+def test_what_cannot_be_meant_is_refused() -> None:
+    assert 'data are in memory' in refused(['--data-dir', '/tmp/data'])
+    assert 'takes no zoo.cfg' in refused(['/etc/zoo.cfg'])
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(dict(globals())))

@@ -1,0 +1,179 @@
+#!/usr/bin/python3
+"""The history with a disk that fails or hangs, with wrong questions, and with
+a crowd: the server goes on serving."""
+
+import glob
+import os
+import random
+import resource
+import select
+import struct
+import sys
+from typing import Any, Dict, List
+
+from harness import named_tests
+from harness import zkwire
+from harness.corral_server import CorralServer, wait_for
+
+LOG, STATE, CHANGES, CHAPTERS, FORGET = range(1, 6)
+VALUES, WATCH = 2, 16
+ANSWERED, BUSY = 0, 2
+CONFIG = 'forceSync=no\nmaxClientCnxns=0\n'
+
+
+def connect(server: CorralServer) -> zkwire.Conn:
+    conn = zkwire.Conn(server.address)
+    assert conn.handshake()
+    return conn
+
+
+def create(conn: zkwire.Conn, path: str, data: bytes) -> None:
+    reply, _ = conn.call(1, 'create', path=path, data=data,
+                         acl=zkwire.OPEN_ACL, flags=0)
+    assert reply[2] == 0, reply
+
+
+def ask(conn: zkwire.Conn, **fields: Any) -> Dict[str, Any]:
+    """The page that is not BUSY; of an error, only its code."""
+    def page() -> Any:
+        reply, _ = conn.call(1, 'history', **fields)
+        assert reply is not None, 'the server closed the connection'
+        return reply[3].get('outcome') != BUSY and dict(reply[3],
+                                                        code=reply[2])
+
+    return dict(wait_for(page, 'an answer', 60))
+
+
+def values(conn: zkwire.Conn, path: str) -> List[bytes]:
+    page = ask(conn, question=LOG, path=path, options=VALUES)
+    assert page['outcome'] == ANSWERED, page
+    return [entry['data'] for entry in page['entries']]
+
+
+def test_a_table_that_the_disk_does_not_give() -> None:
+    """A mapped file that is cut short raises the same signal."""
+    with CorralServer(CONFIG) as server:
+        conn = connect(server)
+        for i in range(200):
+            create(conn, '/%d' % i, b'%d' % i)
+        assert values(conn, '/0') == [b'0']
+        conn = connect(server.restart())  # LevelDB makes a table of its log
+        assert values(conn, '/0') == [b'0']
+        table, = glob.glob(server.data_dir + '/history/1/index/*.ldb')
+        os.truncate(table, 0)
+        assert values(conn, '/99') == [b'99']
+        assert 'event=history_index_dropped' in server.log_text()
+
+
+def test_a_disk_that_hangs_holds_up_no_other_question() -> None:
+    """To open a pipe for reading waits for a writer."""
+    with CorralServer(CONFIG) as server:
+        first, second = connect(server), connect(server)
+        create(first, '/a', b'value')
+        assert values(first, '/a') == [b'value']
+        live, = glob.glob(server.data_dir + '/log.1.*')
+        pipe = server.data_dir + '/history/' + os.path.basename(live)
+        os.mkfifo(pipe)
+        for conn in first, second:
+            conn.send_request(1, 'history', path='/a', options=VALUES)
+        ready = select.select([first.sock, second.sock], [], [], 20)[0]
+        assert ready, 'both wait for the disk'
+        other = first if first.sock in ready else second
+        assert other.read_reply()[3]['outcome'] == BUSY
+        assert other.call(2, 'getData', path='/a')[0][2] == 0
+        writer = os.open(pipe, os.O_RDWR)
+        os.unlink(pipe)
+        assert values(other, '/a') == [b'value']
+        os.close(writer)
+        assert server.stop() == 0
+
+
+def test_wrong_words() -> None:
+    draw = random.Random(1)
+    edges = [0, 1, 2, 3, -1, -2, -3, 2**31 - 1, -2**31]
+    longs = edges + [2**32, 2**32 + 2, 2**32 + 3, 2**63 - 1, -2**63]
+    paths = ['/', '/a', '/a/b', '/a/b/c/d', '/zookeeper', '/no', '/a/', 'a',
+             '', '/a' * 20000]
+    nexts = [b'', b'\0', b'/a\0'] + [path.encode() for path in paths] + [
+        struct.pack('>qi', zxid, part) for zxid in longs
+        for part in (0, 1, -1, -2)]
+    choices: Dict[str, List[Any]] = {
+        'question': [LOG, STATE, CHANGES] * 4 + [CHAPTERS, FORGET, 0, 6],
+        'options': list(range(34)), 'depth': edges, 'limit': edges,
+        'zxid': longs, 'time': longs, 'sinceZxid': longs, 'sinceTime': longs,
+        'user': [b'', b'\xff:,', b'bob'], 'cluster': [b'', b'x' * 16],
+        'next': nexts}
+    with CorralServer(CONFIG) as server:
+        conn = connect(server)
+        for path in '/a', '/a/b', '/a/c':
+            create(conn, path, b'x')
+        outcomes = set()
+        for _ in range(20000 if os.environ.get('LONG') else 2000):
+            fields = {name: draw.choice(some) for name, some in choices.items()
+                      if name in ('question', 'next') and draw.random() < 0.6
+                      or draw.random() < 0.2}
+            page = ask(conn, path=draw.choice(paths), **fields)
+            outcomes.add(page['code'] or page['outcome'])
+            for entry in page.get('entries') or []:
+                assert (entry['kind'] == 0) == (
+                    fields.get('question') == STATE), (fields, entry)
+        assert outcomes == {0, 1, -8, -101, -102}, outcomes
+        assert 'event=history' not in server.log_text()
+        assert server.stop() == 0
+
+
+def test_a_crowd_that_asks_and_never_reads() -> None:
+    def limit() -> None:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (400, 400))
+
+    with CorralServer(CONFIG, preexec=limit) as server:
+        conn = connect(server)
+        for i in range(20):
+            create(conn, '/%d' % i, bytes(20000))
+        questions = b''.join(
+            zkwire.request(xid, 'history', question=CHANGES, path='/',
+                           depth=-1, zxid=0, options=VALUES)
+            for xid in range(1, 20))
+        for i in range(200):
+            follower = connect(server)
+            follower.send_request(1, 'history', question=CHANGES, path='/',
+                                  depth=-1, options=WATCH)
+            follower.close()
+        crowd = [connect(server) for _ in range(100)]
+        for one in crowd:
+            one.send(questions)
+        create(conn, '/late', b'late')
+        assert values(conn, '/late') == [b'late']
+        assert server.stop() == 0
+
+
+def test_large_queries_do_not_pile_up_while_the_disk_hangs() -> None:
+    with CorralServer(CONFIG) as server:
+        conn = connect(server)
+        create(conn, '/a', b'value')
+        assert values(conn, '/a') == [b'value']
+        live, = glob.glob(server.data_dir + '/log.1.*')
+        pipe = server.data_dir + '/history/' + os.path.basename(live)
+        os.mkfifo(pipe)
+        conn.send_request(1, 'history', path='/a', options=VALUES)
+        before, most = server.rss_bytes(), 0
+        query = zkwire.request(1, 'history', question=LOG, path='/a',
+                               next=bytes(1000000))
+        for _ in range(200):
+            client = connect(server)
+            client.send(query)
+            client.close()
+            most = max(most, server.rss_bytes())
+        writer = os.open(pipe, os.O_RDWR)
+        os.unlink(pipe)
+        assert most - before < 48 << 20, most - before
+        # If the indexer opened the pipe, it reports a read error and retries.
+        conn = connect(server)
+        wait_for(lambda: ask(conn, question=LOG, path='/a')['outcome'] ==
+                 ANSWERED, 'the history to recover', 20)
+        assert values(conn, '/a') == [b'value']
+        os.close(writer)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,189 @@
+#!/usr/bin/python3
+"""The history deletes only its own files, oldest first, logs what it deletes,
+and gives its disk space up before a write fails."""
+
+import contextlib
+import glob
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from typing import Any, Dict, List
+
+from harness import history_wire as h
+from harness import named_tests
+from harness.corral_cli import Cli, equal
+from harness.corral_server import CorralServer, wait_for
+
+MB = 1 << 20
+
+
+class SmallDiskServer(CorralServer):
+    """A server whose data directory is a private tmpfs."""
+
+    def __init__(self, megabytes: int, config: str) -> None:
+        if subprocess.run(['unshare', '--mount', 'true'],
+                          check=False).returncode != 0:
+            raise named_tests.Skip('mounting a tmpfs requires root')
+        self.megabytes = megabytes
+        super().__init__(config)
+
+    def command(self) -> List[str]:
+        os.makedirs(self.data_dir, exist_ok=True)
+        return ['unshare', '--mount', 'sh', '-c',
+                'mount -t tmpfs -o size=%dm none "$0" && exec "$@"' %
+                self.megabytes, self.data_dir, *super().command()]
+
+    def disk(self) -> str:
+        return '/proc/%d/root%s' % (self.pid, self.data_dir)
+
+    def free_bytes(self) -> int:
+        status = os.statvfs(self.disk())
+        return status.f_bavail * status.f_frsize
+
+    def log_bytes(self) -> int:
+        """Returns the size of the log, without the history's segments."""
+        total = 0
+        for path in glob.glob(self.disk() + '/log.*'):
+            with contextlib.suppress(FileNotFoundError):
+                total += os.path.getsize(path)
+        return total
+
+
+def overwrite(wire: h.Wire, path: str, megabytes: int) -> int:
+    """Writes to one znode, and returns the last zxid."""
+    for _ in range(megabytes):
+        replies = wire.each([('setData', {'path': path,
+                                          'data': bytes(MB // 16)})] * 16)
+        equal({error for _, error, _ in replies}, {0})
+    return replies[-1][0]
+
+
+def chapters(wire: h.Wire) -> List[Dict[str, Any]]:
+    return list(wire.page(h.CHAPTERS, '/')['chapters'])
+
+
+def test_foreign_files_survive_every_kind_of_cleanup() -> None:
+    names = ['notes', '1/notes', '2/head', '3/index/LOG', '3/report.pdf',
+             'new/notes', 'log.2025.12', 'rewritten', '4/index']
+    with CorralServer('historyBytes=2M\npreAllocSize=256\nforceSync=no\n',
+                      start=False) as server:
+        history = server.data_dir + '/history/'
+        for name in names:
+            os.makedirs(os.path.dirname(history + name), exist_ok=True)
+            with open(history + name, 'w') as file:
+                file.write(name.ljust(100))
+        with h.Wire(server.start().address) as wire:
+            wire.must('create', path='/a')
+            wait_for(lambda: overwrite(wire, '/a', 1) and
+                     'event=history_dropped' in server.log_text(), 'a drop')
+            equal(wire.page(h.LOG, '/a', limit=1)['outcome'], h.ANSWERED)
+        server.config += 'historyBytes=0\n'
+        server.restart()
+        equal(sorted(os.path.relpath(os.path.join(top, name), history)
+                     for top, _, files in os.walk(history) for name in files),
+              sorted(names))
+        assert 'reason="historyBytes is 0"' in server.log_text()
+
+
+def test_a_file_named_history_survives() -> None:
+    with CorralServer(start=False) as server:
+        os.mkdir(server.data_dir)
+        with open(server.data_dir + '/history', 'w') as file:
+            file.write('ls -l\n')
+        with h.Wire(server.start().address) as wire:
+            equal(wire.page(h.LOG, '/')['outcome'], h.OFF)
+        equal(os.path.getsize(server.data_dir + '/history'), 6)
+
+
+def test_a_burst_drops_only_the_oldest_chapters() -> None:
+    with CorralServer('historyBytes=16M\npreAllocSize=1024\n') as server, \
+            h.Wire(server.address) as wire:
+        wire.must('create', path='/a')
+        chapters(wire)
+        overwrite(wire, '/a', 42)
+        zxid = overwrite(wire, '/a', 1)
+        overwrite(wire, '/a', 5)
+        wait_for(lambda: 'exceeds historyBytes' in server.log_text(), 'a drop')
+        assert re.search(r'event=history_dropped chapter=\S+/history/1 '
+                         r'first=0x0 last=0x\w+ reason=', server.log_text())
+        equal(wire.page(h.STATE, '/a', zxid=zxid)['outcome'], h.ANSWERED)
+
+
+def test_a_tree_that_is_too_large_for_a_while_erases_nothing() -> None:
+    with CorralServer('historyBytes=4M\nforceSync=no\n') as server, \
+            h.Wire(server.address) as wire:
+        zxid = wire.must('create', path='/a', data=b'old')[0]
+        wire.must('setData', path='/a', data=b'new')
+        for i in range(3):
+            wire.must('create', path='/%d' % i, data=bytes(800000))
+        wait_for(lambda: 'history_paused' in server.log_text(), 'the pause')
+        for i in range(3):
+            wire.must('delete', path='/%d' % i)
+        wait_for(lambda: 'history_resumed' in server.log_text(), 'the resume')
+        page = wire.page(h.STATE, '/a', zxid=zxid, options=h.VALUES)
+        equal([entry['data'] for entry in page['entries']], [b'old'])
+
+
+def test_the_history_gives_way_when_another_program_fills_the_disk() -> None:
+    config = 'historyBytes=1G\ndiskReserve=2M\npreAllocSize=1024\n'
+    with SmallDiskServer(96, config) as server, h.Wire(server.address) as wire:
+        wire.must('create', path='/a')
+        chapters(wire)
+        overwrite(wire, '/a', 56)
+        zxid = overwrite(wire, '/a', 1)
+        overwrite(wire, '/a', 3)
+        wait_for(lambda: len(chapters(wire)) > 3, 'several chapters')
+        with open(server.disk() + '/other', 'wb') as other:
+            os.posix_fallocate(other.fileno(), 0,
+                               server.free_bytes() - MB // 4)
+        overwrite(wire, '/a', 4)
+        equal(wire.page(h.STATE, '/a', zxid=zxid)['outcome'], h.ANSWERED)
+        assert re.search('history_dropped.*too little free space',
+                         server.log_text())
+        assert 'history_gap' not in server.log_text()
+
+
+def overwrite_in_step(server: SmallDiskServer, wire: h.Wire,
+                      megabytes: int) -> None:
+    """Waits for the checkpoints. If they fall behind on a busy machine, the
+    log alone fills such a small disk, with or without a history."""
+    for _ in range(megabytes):
+        overwrite(wire, '/a', 1)
+        wait_for(lambda: server.log_bytes() <= server.megabytes * MB // 4,
+                 'a checkpoint')
+
+
+def test_no_write_is_refused_on_disks_of_any_size() -> None:
+    config = 'historyBytes=1G\ndiskReserve=1M\npreAllocSize=1024\n'
+    for megabytes in 16, 32, 64:
+        with SmallDiskServer(megabytes, config) as server, \
+                h.Wire(server.address) as wire:
+            wire.must('create', path='/a')
+            overwrite_in_step(server, wire, megabytes)
+            replies = wire.each([
+                ('create', {'path': '/%d' % i, 'data': bytes(MB // 16)})
+                for i in range(2 * megabytes)])
+            equal({error for _, error, _ in replies}, {0})
+            overwrite_in_step(server, wire, megabytes // 2)
+
+
+def test_a_history_directory_that_cannot_have_links_is_reported() -> None:
+    with tempfile.TemporaryDirectory(dir='/dev/shm') as elsewhere, \
+            CorralServer(start=False) as server:
+        log_dir = server.directory + '/log'
+        os.mkdir(log_dir)
+        if os.stat(log_dir).st_dev == os.stat(elsewhere).st_dev:
+            raise named_tests.Skip('needs two different file systems')
+        os.symlink(elsewhere, log_dir + '/history')
+        server.config = 'dataLogDir=%s\n' % log_dir
+        server.start()
+        reason = 'the file system of dataLogDir has no hard links'
+        wait_for(lambda: 'history_paused reason="%s"' % reason in
+                 server.log_text(), 'the reason in the log', 5)
+        wait_for(lambda: reason in Cli(server.hosts)('status'), 'the status')
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,607 @@
+#!/usr/bin/python3
+"""corrald --import and --export, from directories that ZooKeeper wrote and
+back. Every field of every node is compared through the client protocol."""
+
+import base64
+import fcntl
+import glob
+import json
+import lzma
+import os
+import re
+import select
+import shutil
+import signal
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
+
+from harness import SOURCE
+from harness import apache_server
+from harness import ensemble
+from harness import named_tests
+from harness import zkwire
+from harness.corral_server import CorralServer, binary
+
+SAMPLES = os.path.join(SOURCE, '../shared/zookeeper-data')
+SUPER = 'DigestAuthenticationProvider.superDigest'
+SUPER_ID = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='  # super:test
+SECRET_ACL = [(31, b'digest', b'joe:+Ir5sN1lGJEEs8xBZhZXKvjLJ7c=')]
+CONFIG = b'/zookeeper/config'  # each server writes its own
+
+PROPERTIES = ('-Dzookeeper.extendedTypesEnabled=true',
+              '-Dzookeeper.%s=%s' % (SUPER, SUPER_ID))
+
+Tree = Dict[str, Dict[str, Any]]
+
+
+def corrald(*args: str, status: int = 0) -> str:
+    done = subprocess.run([binary(), *args], capture_output=True, text=True,
+                          timeout=120, errors='replace')
+    assert done.returncode == status, (args, done.returncode, done.stdout,
+                                       done.stderr)
+    return done.stdout + done.stderr
+
+
+class Place:
+    """A zoo.cfg and an empty place for its data; removed at the end."""
+
+    def __init__(self, lines: str = '') -> None:
+        self.dir = tempfile.mkdtemp(prefix='corral-import-')
+        self.data = os.path.join(self.dir, 'data')
+        self.config = os.path.join(self.dir, 'zoo.cfg')
+        with open(self.config, 'w') as out:
+            out.write('dataDir=%s\nclientPort=0\nclientPortAddress=127.0.0.1\n'
+                      '%s' % (self.data, lines))
+
+    def __enter__(self) -> 'Place':
+        return self
+
+    def __exit__(self, *_: Any) -> None:
+        shutil.rmtree(self.dir)
+
+    def serve(self, **more: Any) -> CorralServer:
+        """A server with these data, whose sessions ZooKeeper will know."""
+        return CorralServer('%s=%s\nsessionPasswords=zookeeper\n' %
+                            (SUPER, SUPER_ID), directory=self.dir, **more)
+
+
+class Caller:
+    """Calls that must succeed, as the superuser."""
+
+    def __init__(self, address: Tuple[str, int], **session: Any) -> None:
+        self.conn = zkwire.Conn(address)
+        assert self.conn.handshake(**session)
+        self.xid = 0
+        self('auth', scheme=b'digest', auth=b'super:test')
+
+    def __call__(self, op: str, **fields: Any) -> Dict[str, Any]:
+        self.xid += 1
+        reply, _ = self.conn.call(self.xid, op, **fields)
+        assert reply is not None and reply[2] == 0, (op, fields, reply)
+        body: Dict[str, Any] = reply[3]
+        return body
+
+    def walk(self, path: bytes = b'/') -> Iterator[Tuple[bytes, Any]]:
+        below = self('getChildren2', path=path)
+        yield path, below['stat']
+        for name in sorted(below['names']):
+            yield from self.walk(path.rstrip(b'/') + b'/' + name)
+
+
+def tree_of(address: Tuple[str, int], **session: Any) -> Tree:
+    """All nodes with all that clients see of them."""
+    call = Caller(address, **session)
+    tree = {}
+    for path, stat in call.walk():
+        if path == CONFIG:
+            continue
+        tree[path.decode()] = {
+            'stat': stat, 'data': call('getData', path=path)['data'],
+            'acl': call('getACL', path=path)['acl']}
+    if not session:
+        call('closeSession')
+    call.conn.close()
+    return tree
+
+
+def same(left: Tree, right: Tree) -> None:
+    assert left.keys() == right.keys(), left.keys() ^ right.keys()
+    for path, node in left.items():
+        assert node == right[path], (path, node, right[path])
+
+
+def test_samples() -> None:
+    """Directories of ZooKeeper's own tests, with what ZooKeeper shows."""
+    samples = glob.glob(os.path.join(SAMPLES, '*/expected.json.xz'))
+    if not samples:
+        raise named_tests.Skip('%s is not here' % SAMPLES)
+    for sample in samples:
+        with lzma.open(sample) as file:
+            expected = json.load(file)
+        with Place() as place:
+            corrald('--import', os.path.dirname(sample), place.config)
+            with place.serve() as server:
+                found = tree_of(server.address)
+        assert {path for path in found if not path.startswith('/zookeeper')} \
+            == {path for path in expected if not path.startswith('/zookeeper')}
+        for path, node in found.items():
+            if path.startswith('/zookeeper'):
+                continue  # from 3.5 on these differ
+            want = expected[path]
+            assert node['stat'] == want['stat'], (path, node, want)
+            assert (node['data'] or b'') == base64.b64decode(want['data'])
+            assert [[p, s.decode(), i.decode()] for p, s, i in node['acl']] \
+                == want['acl'], (path, node, want)
+
+
+def test_places() -> None:
+    """ZooKeeper's own zoo.cfg serves Corral: the same dataDir and dataLogDir.
+    An import that was interrupted stops the start, and is done again."""
+    sample = os.path.join(SAMPLES, 'invalidsnap/version-2')
+    if not os.path.exists(sample):
+        raise named_tests.Skip('%s is not here' % SAMPLES)
+    with Place() as place:
+        logs = os.path.join(place.dir, 'logs')
+        with open(place.config, 'a') as out:
+            out.write('dataLogDir=%s\n' % logs)
+        for directory in (place.data, logs):
+            os.makedirs(os.path.join(directory, 'version-2'))
+        for name in os.listdir(sample):
+            shutil.copy(os.path.join(sample, name), os.path.join(
+                logs if name.startswith('log') else place.data, 'version-2'))
+        said = corrald(place.config, status=1)
+        assert "corrald --import %s'" % place.data in said, said
+        # The newest snapshot is torn, and nothing has what it had.
+        said = corrald('--import', place.data, '--import-log', place.data,
+                       place.config, status=1)
+        assert 'has no logs' in said, said
+        said = corrald('--import', place.data, '--import-log', 'none',
+                       place.config, status=1)
+        assert 'left out a damaged snapshot' in said, said
+        assert 'the logs end at 0x639, before it' in said, said
+        os.mkdir(os.path.join(place.data, 'importing'))
+        said = corrald(place.config, status=1)
+        assert 'was interrupted' in said, said
+        said = corrald('--import', os.path.join(place.data, 'version-2'),
+                       place.config)
+        assert 'zxid 0x83f' in said, said
+        assert not os.path.exists(os.path.join(place.data, 'importing'))
+        said = corrald('--import', place.data, place.config, status=1)
+        assert 'an import never replaces' in said, said
+        with CorralServer(directory=place.dir,
+                          config='dataLogDir=%s\n' % logs) as server:
+            assert len(tree_of(server.address)) > 2000
+            # Nobody takes the data from under a server.
+            said = corrald('--export', place.dir + '/back', place.config,
+                           status=1)
+            assert 'in use by another server' in said, said
+
+
+def zookeepers(place: Place, node: bytes) -> None:
+    """The place has ZooKeeper's data, with this node."""
+    with Place() as before:
+        with before.serve() as server:
+            Caller(server.address)('create', path=node)
+        corrald('--export', place.data, before.config)
+    snapshot, = glob.glob(place.data + '/version-2/snapshot.*')
+    zxid = int(snapshot.rsplit('.', 1)[1], 16)
+    with open('%s/version-2/log.%x' % (place.data, zxid + 1), 'wb') as log:
+        log.write(struct.pack('>4siq', b'ZKLG', 2, 0))
+
+
+def test_first_start() -> None:
+    """--import-first takes ZooKeeper's data over once: what is there after
+    Corral has run is old."""
+    with Place() as place:
+        zookeepers(place, b'/a')
+        with place.serve(args=['--import-first']) as server:
+            Caller(server.address)('create', path=b'/b')
+            server.restart()
+            assert {'/a', '/b'} < set(tree_of(server.address))
+        for name in set(os.listdir(place.data)) - {'version-2',
+                                                   'operator.auth'}:
+            subprocess.run(['rm', '-r', os.path.join(place.data, name)],
+                           check=True, timeout=60)
+        said = corrald('--import-first', place.config, status=1)
+        assert 'would see an empty tree' in said, said
+
+
+def test_zookeeper_has_run_since() -> None:
+    """Somebody went back to it for a while: neither's changes are lost in
+    silence."""
+    with Place() as place:
+        zookeepers(place, b'/a')
+        with place.serve(args=['--import-first']) as server:
+            Caller(server.address)('create', path=b'/b')
+            server.restart()
+        log, = glob.glob(place.data + '/version-2/log.*')
+        soon = time.time() + 60
+        os.utime(log, (soon, soon))
+        said = corrald('--import-first', place.config, status=1)
+        assert 'ZooKeeper has run here since' in said, said
+        for name in set(os.listdir(place.data)) - {'version-2'}:
+            subprocess.run(['rm', '-r', os.path.join(place.data, name)],
+                           check=True, timeout=60)
+        with place.serve(args=['--import-first']) as server:
+            tree = tree_of(server.address)
+            assert '/a' in tree and '/b' not in tree, tree
+
+
+def test_never_used() -> None:
+    """Without a client ZooKeeper has written no log."""
+    sample = os.path.join(SAMPLES, 'invalidsnap/version-2/snapshot.0')
+    if not os.path.exists(sample):
+        raise named_tests.Skip('%s is not here' % SAMPLES)
+    with Place() as place:
+        os.makedirs(place.data + '/version-2')
+        shutil.copy(sample, place.data + '/version-2')
+        with place.serve(args=['--import-first']) as server:
+            assert '/zookeeper' in tree_of(server.address)
+
+
+def test_set_aside() -> None:
+    """A member whose data were set aside has none: not the old ones either,
+    with which it would vote as if it had kept its promises."""
+    with Place('initLimit=5\nsyncLimit=2\n' + ''.join(
+            'server.%d=127.0.0.1:%d:%d\n' % (n, 9 + n, 19 + n)
+            for n in (1, 2, 3))) as place:
+        zookeepers(place, b'/a')
+        with open(place.data + '/myid', 'w') as out:
+            out.write('1\n')
+        corrald('--import', place.data, place.config)
+        corrald('--set-aside', place.config)
+        said = corrald('--check-config', place.config)
+        assert 'ZooKeeper' not in said, said
+
+
+def test_two_at_once() -> None:
+    """An import that ends after another one leaves the data there alone."""
+    sample = os.path.join(SAMPLES, 'invalidsnap/version-2')
+    if not os.path.exists(sample):
+        raise named_tests.Skip('%s is not here' % SAMPLES)
+    with Place() as place:
+        slow = os.path.join(place.dir, 'slow')
+        shutil.copytree(sample, slow)
+        log = os.path.join(slow, 'log.ffffff')
+        os.mkfifo(log)  # has no end until we say so
+        writers: List[int] = []
+
+        def is_read() -> bool:
+            try:
+                writers.append(os.open(log, os.O_WRONLY | os.O_NONBLOCK))
+            except OSError:
+                return False
+            return True
+
+        with subprocess.Popen([binary(), '--import', slow, place.config],
+                              stdout=subprocess.DEVNULL, text=True,
+                              stderr=subprocess.PIPE) as late:
+            ensemble.wait_for(is_read, 'the import to read its last log')
+            corrald('--import', sample, place.config)
+            os.close(writers[0])
+            said = late.communicate(timeout=60)[1]
+        assert late.returncode == 1 and 'stay as they are' in said, said
+        assert not os.path.exists(os.path.join(place.data, 'importing'))
+        with place.serve() as server:
+            assert len(tree_of(server.address)) > 2000
+
+
+def fill(call: Caller) -> None:
+    """Every kind of node, and some that are changed and deleted again."""
+    def create(path: str, op: str = 'create', **fields: Any) -> None:
+        call(op, path=path.encode(), **fields)
+
+    create('/null', data=None)
+    create('/empty', data=b'')
+    create('/secret', data=b'x', acl=SECRET_ACL)
+    create('/open-again', acl=SECRET_ACL)
+    call('setACL', path=b'/open-again')
+    create('/containers', 'createContainer', flags=4)
+    create('/containers/one', 'createContainer', flags=4)
+    create('/containers/one/child')
+    create('/ttl', 'createTTL', flags=5, ttl=3600000)
+    create('/ttl/child')
+    create('/queue')
+    for i in range(150):
+        create('/queue/item-', flags=2, data=b'%d' % i)
+        create('/mine-', flags=3)
+        if i % 3 == 0:
+            call('delete', path=b'/queue/item-%010d' % i)
+        call('setData', path=b'/null', data=b'%d' % i)
+    call('setData', path=b'/null', data=None)
+    call('multi', ops=[('create', {'path': b'/multi'}),
+                       ('check', {'path': b'/multi', 'version': 0}),
+                       ('setData', {'path': b'/multi', 'data': b'm'}),
+                       ('create', {'path': b'/gone'}),
+                       ('delete', {'path': b'/gone'})])
+    create('/zookeeper/quota/queue')
+    create('/zookeeper/quota/queue/zookeeper_limits',
+           data=b'count=1000,bytes=-1')
+    create('/zookeeper/quota/queue/zookeeper_stats', data=b'count=0,bytes=0')
+    create('/queue/last')
+
+
+def apache(compression: str) -> apache_server.ApacheServer:
+    return apache_server.ApacheServer(
+        properties=('zookeeper.snapCount=200',
+                    'zookeeper.extendedTypesEnabled=true',
+                    'zookeeper.preAllocSize=64', 'zookeeper.forceSync=no',
+                    'zookeeper.snapshot.compression.method=' + compression,
+                    'zookeeper.%s=%s' % (SUPER, SUPER_ID)),
+        heap='128m')
+
+
+def end(server: apache_server.ApacheServer) -> None:
+    """As a machine that fails: its files stay as they are."""
+    server.process.kill()
+    server.process.wait()
+
+
+def resume(call: Caller) -> Dict[str, Any]:
+    return {'session': call.conn.session, 'password': call.conn.password}
+
+
+def test_there_and_back() -> None:
+    """From ZooKeeper to Corral and back to ZooKeeper, with an open session."""
+    if not apache_server.available():
+        raise named_tests.Skip('there is no ZooKeeper')
+    old = apache('gz')
+    with Place() as place:
+        try:
+            old.start()
+            call = Caller(old.address)
+            fill(call)
+            before = tree_of(old.address, **resume(call))
+            end(old)
+            wrote = os.path.join(old.dir, 'data')
+            said = corrald('--import', wrote, place.config)
+            assert 'digest of the whole tree is the same' in said, said
+            damage(wrote)
+            three(wrote, before, resume(call))
+        finally:
+            old.stop()
+        with place.serve() as server:
+            session = resume(call)
+            same(before, tree_of(server.address, **session))
+            other = Caller(server.address)
+            other('create', path=b'/made-by-corral', data=b'c')
+            other('create', path=b'/queue/item-', flags=2)
+            other('create', path=b'/short', flags=1)
+            there = tree_of(server.address, **session)
+            assert '/queue/item-0000000151' in there, there.keys()
+            assert server.stop() == 0
+            back(place, there, resume(other))
+
+
+def back(place: Place, there: Tree, session: Dict[str, Any]) -> None:
+    new = apache('snappy')
+    try:
+        data = os.path.join(new.dir, 'data')
+        said = corrald('--export', data, place.config)
+        assert 'sessions began with Corral' not in said, said
+        assert '1 znodes have a time to live' in said, said
+        corrald('--export', data, place.config, status=1)
+        new.start()
+        same(there, tree_of(new.address, **session))
+        end(new)
+        # It has written the same again, compressed.
+        for path in glob.glob(os.path.join(data, 'version-2/snapshot.*')):
+            if not path.endswith('.snappy'):
+                os.remove(path)
+        said = corrald('--import', data, '--import-log', 'none', '--check',
+                       place.config)
+        assert '.snappy, ' in said and 'damaged' not in said, said
+    finally:
+        new.stop()
+
+
+def kill_export(out: str, config: str) -> None:
+    """While it writes the snapshot, into a pipe that nobody reads."""
+    unfinished = os.path.join(out, '1', 'snapshot.unfinished')
+    os.mkdir(os.path.dirname(unfinished))
+    os.mkfifo(unfinished)
+    pipe = os.open(unfinished, os.O_RDONLY | os.O_NONBLOCK)
+    fcntl.fcntl(pipe, 1031, 4096)  # F_SETPIPE_SZ
+    process = subprocess.Popen([binary(), '--export', out, config])
+    assert select.select([pipe], [], [], 60)[0], 'it writes elsewhere'
+    process.kill()
+    assert process.wait(30) == -signal.SIGKILL
+    os.close(pipe)
+    os.remove(unfinished)
+    with open(unfinished, 'w') as file:
+        file.write('half of it' * 100000)
+
+
+class WithDynamicFiles(ensemble.Ensemble):
+    """The members stand in the file that ZooKeeper writes since 3.5."""
+
+    def config_text(self, member: ensemble.Member) -> str:
+        path = os.path.join(member.directory, 'zoo.cfg.dynamic.100000000')
+        with open(path, 'w') as file:
+            file.write(self.server_lines())
+        text: str = super().config_text(member)
+        return text.replace(self.server_lines(),
+                            'dynamicConfigFile=%s\n' % path)
+
+
+def three(wrote: str, before: Tree, session: Dict[str, Any]) -> None:
+    """An ensemble: each server imports its own directory, one is behind."""
+    with WithDynamicFiles(3, config='%s=%s\n' % (SUPER, SUPER_ID)) as servers:
+        for member in servers.servers:
+            member.write_files()
+            theirs = os.path.join(member.directory, 'zookeeper')
+            shutil.copytree(wrote, theirs)
+            if member.id == 2:
+                log = newest(os.path.join(theirs, 'version-2'), 'log')
+                os.truncate(log, records_end(log) - 300)
+            corrald('--import', theirs, member.config_path)
+        servers.start().wait_serving()
+        for member in servers.servers:
+            same(before, tree_of(member.address, **session))
+        emptied = servers.servers[0]
+        emptied.kill()
+        emptied.wipe()
+        emptied.start()
+        emptied.wait_serving()
+        same(before, tree_of(emptied.address, **session))
+        Caller(member.address)
+        for member in servers.servers:
+            assert member.stop() == 0
+        out = os.path.join(servers.directory, 'back')
+        os.makedirs(os.path.join(out, '2', 'version-2'))
+        said = corrald('--export', out, member.config_path, status=1)
+        assert 'replaces no data' in said, said
+        assert os.listdir(out) == ['2'], 'a failure leaves something'
+        assert os.listdir(os.path.join(out, '2')) == ['version-2']
+        os.rmdir(os.path.join(out, '2', 'version-2'))
+        kill_export(out, member.config_path)
+        said = corrald('--export', out, member.config_path)
+        assert '1 sessions began with Corral' in said, said
+        assert sorted(os.listdir(out)) == ['1', '2', '3']
+        with open(os.path.join(out, '2', 'myid')) as file:
+            assert file.read() == '2\n'
+        with Place() as place:
+            corrald('--import', os.path.join(out, '3'), place.config, status=1)
+            corrald('--import', os.path.join(out, '3'), '--import-log', 'none',
+                    place.config)
+            with place.serve() as server:
+                same(before, tree_of(server.address, **session))
+
+
+def test_ensembles() -> None:
+    """From three servers of Corral to three of ZooKeeper and back."""
+    if not apache_server.available():
+        raise named_tests.Skip('there is no ZooKeeper')
+    if not os.environ.get('LONG'):
+        raise named_tests.Skip('only with LONG=yes in the environment')
+    ours = '%s=%s\nsessionPasswords=zookeeper\n' % (SUPER, SUPER_ID)
+    with ensemble.Ensemble(3, config=ours) as first, \
+            ensemble.Ensemble(3, kind='apache', args=PROPERTIES) as second, \
+            ensemble.Ensemble(3, config=ours) as third:
+        first.start().wait_serving()
+        call = Caller(first.servers[0].address)
+        fill(call)
+        session = resume(call)
+        tree = tree_of(first.servers[1].address, **session)
+        for member in first.servers:
+            assert member.stop() == 0
+        out = os.path.join(first.directory, 'back')
+        corrald('--export', out, first.servers[2].config_path)
+        for member in second.servers:
+            shutil.copytree(os.path.join(out, str(member.id)), member.data_dir)
+        second.start().wait_serving()
+        for member in second.servers:
+            same(tree, tree_of(member.address, **session))
+        Caller(second.leader().address)('create', path=b'/after')
+        tree = tree_of(second.leader().address, **session)
+        for member, theirs in zip(third.servers, second.servers):
+            theirs.kill()
+            member.write_files()
+            corrald('--import', theirs.data_dir, member.config_path)
+        third.start().wait_serving()
+        for member in third.servers:
+            same(tree, tree_of(member.address, **session))
+
+
+def damage(wrote: str) -> None:
+    """What machines do to files is named, or changes nothing."""
+    with Place() as place:
+        copy = os.path.join(place.dir, 'copy')
+        whole = look(wrote, place)
+        for spoil, expected in CASES:
+            shutil.copytree(wrote, copy)
+            path = spoil(os.path.join(copy, 'version-2'))
+            said = look(copy, place)
+            assert re.search(expected, said), (spoil.__name__, said)
+            assert path is None or path in said, (path, said)
+            if 'corrald: ' not in said:
+                assert zxid_of(said) <= zxid_of(whole)
+            shutil.rmtree(copy)
+        assert not os.path.exists(place.data)
+
+
+def look(wrote: str, place: Place) -> str:
+    done = subprocess.run([binary(), '--import', wrote, '--check',
+                           place.config], capture_output=True, text=True,
+                          timeout=60)
+    assert done.returncode in (0, 1), done
+    return done.stdout + done.stderr
+
+
+def zxid_of(said: str) -> int:
+    found = re.search(r'up to zxid 0x([0-9a-f]+)', said)
+    assert found, said
+    return int(found.group(1), 16)
+
+
+def newest(directory: str, kind: str, back_by: int = 1) -> str:
+    paths = glob.glob(os.path.join(directory, kind + '.*'))
+    return sorted(paths, key=lambda path: int(
+        os.path.basename(path).split('.')[1], 16))[-back_by]
+
+
+def records_end(path: str) -> int:
+    with open(path, 'rb') as file:
+        return len(file.read().rstrip(b'\0'))
+
+
+def cut_log(directory: str) -> Optional[str]:
+    path = newest(directory, 'log')
+    os.truncate(path, records_end(path) - 5)
+    return path
+
+
+def torn_snapshot(directory: str) -> Optional[str]:
+    path = newest(directory, 'snapshot')
+    os.truncate(path, os.path.getsize(path) // 2)
+    return path
+
+
+def flip(path: str, offset: int) -> str:
+    with open(path, 'r+b') as file:
+        file.seek(offset)
+        byte = file.read(1)[0]
+        file.seek(offset)
+        file.write(bytes([byte ^ 0x20]))
+    return path
+
+
+def flipped_snapshot(directory: str) -> Optional[str]:
+    path = newest(directory, 'snapshot')
+    return flip(path, os.path.getsize(path) // 2)
+
+
+def flipped_log(directory: str) -> Optional[str]:
+    path = newest(directory, 'log')
+    return flip(path, records_end(path) // 2)
+
+
+def missing_log(directory: str) -> Optional[str]:
+    """Without the newest snapshot the log before the last is needed, too."""
+    os.remove(newest(directory, 'snapshot'))
+    os.remove(newest(directory, 'log', 2))
+    return newest(directory, 'log')
+
+
+def no_logs(directory: str) -> Optional[str]:
+    for path in glob.glob(os.path.join(directory, 'log.*')):
+        os.remove(path)
+    return None
+
+
+CASES: List[Tuple[Callable[[str], Optional[str]], str]] = [
+    (cut_log, 'left out what was being written'),
+    (torn_snapshot, r'left out a damaged snapshot: .*: offset \d+: the gzip'),
+    (flipped_snapshot, r'left out a damaged snapshot: .*: offset \d+: '),
+    (flipped_log, r'corrald: .*: offset \d+: a transaction is damaged'),
+    (missing_log, r'corrald: .*: offset 16: transactions are missing'),
+    (no_logs, 'corrald: .* has no logs .*--import-log'),
+]
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,173 @@
+#!/usr/bin/python3
+"""An ensemble with the jute.maxbuffer of Apache Pulsar's servers, 10 MiB:
+znodes up to that limit are written, replicated and copied whole, and survive
+restarts, a backup, and the way to ZooKeeper's files and back.
+
+Run with ./runtests tests/system/server/test_large_nodes.py
+"""
+
+import http.client
+import os
+import subprocess
+import sys
+import tempfile
+from typing import Any, Dict, Optional, Tuple
+
+from harness import named_tests
+from harness import zkwire
+from harness.corral_server import CorralServer
+from harness.corral_server import binary as corrald
+from harness.ensemble import Ensemble, Member, wait_for
+from system.server.test_web_admin import http_port
+
+LIMIT = 10485760
+AROUND = 200  # of the data in a request
+CONFIG = 'jute.maxbuffer=%d\n' % LIMIT
+MARSHALLING_ERROR = -5
+
+
+def call(member: Member, op: str, **fields: Any) -> Tuple[int, Dict[str, Any]]:
+    """In a session of its own: the error and the body."""
+    conn = zkwire.Conn(member.address)
+    assert conn.handshake(timeout=10000)
+    reply, _ = conn.call(1, op, **fields)
+    conn.call(2, 'closeSession')
+    conn.close()
+    assert reply is not None, (member, op)
+    return reply[2], reply[3]
+
+
+def has(member: Member, path: str, version: int) -> bool:
+    call(member, 'sync', path=path)
+    err, body = call(member, 'exists', path=path)
+    return err == 0 and body['stat']['version'] == version
+
+
+def everywhere(e: Ensemble, path: str, version: int, data: bytes) -> None:
+    for member in e.servers:
+        wait_for(lambda: has(member, path, version), path, 30)
+    assert call(member, 'getData', path=path)[1]['data'] == data
+
+
+def emptied(member: Member) -> None:
+    """It gets a whole copy."""
+    assert member.stop() == 0
+    member.wipe()
+    member.start()
+    member.wait_serving()
+
+
+def test_up_to_the_limit() -> None:
+    data = b'x' * (LIMIT - AROUND)
+    with Ensemble(config=CONFIG) as e, tempfile.TemporaryDirectory() as place:
+        e.start()
+        e.wait_serving()
+        follower = e.followers()[0]
+        assert call(follower, 'create', path='/a', data=data)[0] == 0
+        everywhere(e, '/a', 0, data)
+        file = os.path.join(place, 'backup')
+        follower.corral('backup', file)
+        assert call(follower, 'setData', path='/a', data=b'1')[0] == 0
+        everywhere(e, '/a', 1, b'1')
+        e.leader().corral('restore', '--yes', file)
+        everywhere(e, '/a', 0, data)
+        emptied(follower)
+        everywhere(e, '/a', 0, data)
+        for member in e.servers:
+            assert member.stop() == 0
+        e.start()
+        e.wait_serving()
+        export_and_import(e, os.path.join(place, 'zookeeper'))
+        everywhere(e, '/a', 0, data)
+
+
+def export_and_import(e: Ensemble, wrote: str) -> None:
+    for member in e.servers:
+        assert member.stop() == 0
+    subprocess.run([corrald(), '--export', wrote, e.servers[0].config_path],
+                   check=True, stdout=subprocess.DEVNULL, timeout=60)
+    for member in e.servers:
+        member.wipe()
+        subprocess.run([corrald(), '--import',
+                        os.path.join(wrote, str(member.id)), '--import-log',
+                        'none', member.config_path],
+                       check=True, stdout=subprocess.DEVNULL, timeout=60)
+    e.start()
+    e.wait_serving()
+
+
+def test_an_import_names_what_nobody_could_read() -> None:
+    big = 'jute.maxbuffer=%d\n' % (2 * LIMIT)
+    with CorralServer(big) as server, tempfile.TemporaryDirectory() as place:
+        conn = zkwire.Conn(server.address)
+        assert conn.handshake()
+        reply, _ = conn.call(1, 'create', path='/a', data=b'x' * (16 << 20))
+        assert reply is not None and reply[2] == 0, reply
+        conn.close()
+        assert server.stop() == 0
+        out, config = place + '/zookeeper', place + '/zoo.cfg'
+        subprocess.run([corrald(), '--export', out,
+                        server.directory + '/zoo.cfg'],
+                       check=True, stdout=subprocess.DEVNULL, timeout=60)
+        for lines, status in (('', 1), (big, 0)):
+            with open(config, 'w') as file:
+                file.write('clientPort=2181\ndataDir=%s/data\n%s' % (
+                    place, lines))
+            said = subprocess.run([corrald(), '--import', out, '--import-log',
+                                   'none', config], capture_output=True,
+                                  text=True, timeout=60)
+            assert said.returncode == status, said
+            assert ('/a has 16777216 bytes' in said.stderr) == bool(status)
+
+
+def test_by_http() -> None:
+    with CorralServer('admin.serverPort=0\n' + CONFIG) as server:
+        api = http.client.HTTPConnection('127.0.0.1', http_port(server), 30)
+
+        def ask(method: str, body: Optional[bytes] = None) -> Tuple[int, int]:
+            api.request(method, '/v1/node/a?raw' if method == 'GET' else
+                        '/v1/node/a', body)
+            answer = api.getresponse()
+            return answer.status, len(answer.read())
+
+        assert ask('POST', b'x' * (LIMIT - AROUND))[0] == 201
+        assert ask('GET') == (200, LIMIT - AROUND)
+        assert ask('PUT', b'x' * LIMIT)[0] == 413
+        api.close()
+
+
+def test_older_releases_are_spared() -> None:
+    """A record that one of them could not read is refused, while it is there
+    and while it is away. CORRALD_RELEASED must be release 0.2.0 or older."""
+    long, short = b'x' * (5 << 20), b'x' * (1 << 20)
+    with Ensemble(config=CONFIG) as e:
+        old = e.servers[0]
+        released = os.environ.get('CORRALD_RELEASED')
+        if released:
+            old.binary = os.path.abspath(released)
+            old.config = ''
+        else:
+            old.config += 'peerProtocolVersion=3\n'
+        e.start()
+        e.wait_serving()
+        new = e.servers[1]
+        assert call(new, 'create', path='/a', data=long)[0] == \
+            MARSHALLING_ERROR
+        assert call(new, 'create', path='/a', data=short)[0] == 0
+        assert has(old, '/a', 0)
+        if e.leader() is not old:
+            assert old.stop() == 0
+            assert call(new, 'setData', path='/a', data=long)[0] == \
+                MARSHALLING_ERROR
+        else:
+            assert old.stop() == 0
+        old.binary = None
+        old.config = CONFIG
+        old.start()
+        e.wait_serving()
+        assert call(new, 'setData', path='/a', data=long)[0] == 0
+        everywhere(e, '/a', 1, long)
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,152 @@
+#!/usr/bin/python3
+"""What is too much for one server: lists that no reply has room for, requests
+that are too long, clients that hold its memory. Each ends for whoever asked
+too much alone, and says why."""
+
+import json
+import struct
+import sys
+import time
+
+from harness import named_tests
+from harness import zkwire
+from harness.corral_cli import Cli
+from harness.corral_server import CorralServer, wait_for
+
+HELD_MAX = 24 << 20
+ARRIVING = 1 << 16  # threads count what they read before somebody is closed
+CONFIG = ('maxClientCnxns=0\nreplySizeMax=4096\noutputMark=1M\n'
+          'clientMemoryMax=24M\njute.maxbuffer=2000000\n'
+          '4lw.commands.whitelist=*\n')
+SERVER = CorralServer(CONFIG)
+CLI = Cli(SERVER.hosts)
+
+
+def connected() -> zkwire.Conn:
+    conn = zkwire.Conn(SERVER.address)
+    assert conn.handshake()
+    return conn
+
+
+def metric(name: str) -> int:
+    for line in CLI('word', 'mntr').splitlines():
+        if line.startswith('zk_%s\t' % name):
+            return int(line.split('\t')[1])
+    raise KeyError(name)
+
+
+def logged(text: str) -> None:
+    wait_for(lambda: text in SERVER.log_text(), 'a line with ' + text)
+
+
+def make(parent: str, names: list[str]) -> None:
+    CLI('create', '-p', parent)
+    CLI('multi', stdin=''.join('create %s/%s x\n' % (parent, name)
+                               for name in names).encode())
+
+
+def test_lists_that_are_too_long_are_read_in_pages() -> None:
+    names = ['%0*d' % (4 + i % 9, i * 7 % 400) for i in range(400)]
+    make('/long/list', names)
+    CLI('create', '/long/other')
+    names.sort()
+    assert CLI('ls', '/long/list').splitlines() == names
+    assert CLI.json('ls', '/long/list')[0]['children'] == names
+    assert CLI('ls', '-R', '/long').splitlines() == (
+        ['/long', '/long/list'] + ['/long/list/' + name for name in names] +
+        ['/long/other'])
+    assert len(CLI('tree', '/long').splitlines()) == 403
+    exported = [json.loads(line)
+                for line in CLI('export', '/long').splitlines()]
+    assert {node['path'] for node in exported if 'path' in node} >= {
+        '/long/list/' + name for name in names}
+    CLI('deleteall', '/long')
+    assert CLI('ls', '/').splitlines() == ['zookeeper']
+
+
+def test_what_may_not_be_read_hides_nothing_else() -> None:
+    CLI('create', '-p', '/app/b/c')
+    CLI('-a', 'digest:bob:pw', 'create', '/app/a', 'x', 'creator')
+    status, out, err = CLI.result('tree', '/app')
+    assert (status, len(out.decode().splitlines())) == (6, 4), (status, out)
+    assert b'/app/a' in err
+    status, out, err = CLI.result('ls', '-R', '/app')
+    assert status == 6 and b'/app/a' in err
+    assert out.decode().splitlines() == ['/app', '/app/a', '/app/b',
+                                         '/app/b/c']
+    CLI('-a', 'digest:bob:pw', 'deleteall', '/app')
+
+
+def test_a_request_that_is_too_long_is_answered() -> None:
+    CLI('create', '/big', '-f', '-', stdin=b'x' * 1900000)
+    CLI('delete', '/big')
+    status, _, err = CLI.result('create', '/big', '-f', '-',
+                                stdin=b'x' * 2000000)
+    assert status == 2 and b'at most 2000000' in err, err
+    conn = connected()
+    conn.send_request(1, 'create', path='/big', data=b'x' * 2000000)
+    conn.send_request(2, 'exists', path='/')
+    answer = conn.read_frame()
+    assert struct.unpack('>i', answer[:4]) == (1,)
+    assert struct.unpack('>ii', answer[12:]) == (-8, 2000000), answer
+    assert conn.read_reply()[:1] == (2,)
+    conn.close()
+    logged('key=jute.maxbuffer')
+
+
+def read_some(other: zkwire.Conn, xid: int) -> None:
+    """An ordinary client is served whatever the others do."""
+    reply, _ = other.call(xid, 'getData', path='/')
+    assert reply is not None
+
+
+def test_half_requests_end_no_server() -> None:
+    other = connected()
+    closed = metric('client_memory_closed')
+    half = struct.pack('>i', 1048000) + b'\0' * 1000000
+    conns = []
+    for xid in range(1, 41):
+        conns.append(connected())
+        try:
+            conns[-1].send(half)
+        except ConnectionError:
+            pass
+        read_some(other, xid)
+        held = metric('client_memory_bytes')
+        assert held <= HELD_MAX + ARRIVING, held
+    assert metric('client_memory_closed') > closed
+    for conn in conns:
+        conn.close()
+    other.close()
+
+
+def test_events_that_nobody_reads_end_no_server() -> None:
+    other = connected()
+    closed = metric('client_memory_closed')
+    path = '/' + 'n' * 20000
+    other.call(1, 'create', path=path)
+    conns = [connected() for _ in range(10)]
+    for conn in conns:
+        conn.call(1, 'addWatch', path=path, mode=0)
+    xid = 2
+    deadline = time.monotonic() + 60
+    while metric('client_memory_closed') == closed:
+        assert time.monotonic() < deadline
+        for _ in range(50):
+            reply, _ = other.call(xid, 'setData', path=path, data=b'')
+            assert reply is not None
+            xid += 1
+    assert metric('client_memory_bytes') <= HELD_MAX
+    logged('key=clientMemoryMax')
+    for conn in conns:
+        conn.close()
+    other.close()
+
+
+if __name__ == '__main__':
+    try:
+        status = named_tests.main(globals())
+        assert SERVER.stop() == 0
+    finally:
+        SERVER.close()
+    sys.exit(status)

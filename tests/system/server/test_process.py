@@ -1,0 +1,129 @@
+#!/usr/bin/python3
+"""corrald as a process that others start, signal and read: its log, its
+signals, its children. One server; needs CORRALD."""
+
+import os
+import signal
+import subprocess
+import sys
+import time
+
+from harness import named_tests
+from harness.corral_server import CorralServer, wait_for
+
+
+def leave_children() -> None:
+    """In the process that becomes corrald: one dies at once, one later."""
+    for seconds in (0, 0.5):
+        if os.fork() == 0:
+            time.sleep(seconds)
+            os._exit(0)
+
+
+LOG = 'moved.log'
+server = CorralServer(args=['--log-file', LOG], preexec=leave_children)
+
+
+def log_of(name: str = LOG) -> str:
+    try:
+        with open(os.path.join(server.directory, name)) as log:
+            return log.read()
+    except FileNotFoundError:
+        return ''
+
+
+def test_the_log_begins_with_what_runs_here() -> None:
+    first = log_of().splitlines()[0]
+    for word in ('event=starting version=', 'config=%s/zoo.cfg ' %
+                 server.directory, 'data_dir=%s ' % server.data_dir):
+        assert word in first, first
+    assert server.log_text() == '', 'a line went past the log file'
+
+
+def test_no_process_is_left_dead() -> None:
+    children = '/proc/%d/task/%d/children' % (server.pid, server.pid)
+
+    def none_left() -> bool:
+        with open(children) as text:
+            return text.read() == ''
+
+    wait_for(none_left, 'the dead children to go')
+
+
+def test_hangup_opens_the_log_anew() -> None:
+    path = os.path.join(server.directory, LOG)
+    os.rename(path, path + '.1')
+    os.kill(server.pid, signal.SIGHUP)
+    wait_for(lambda: 'event=reloaded' in log_of(), 'a line in the new log')
+    assert 'event=serving' in log_of(LOG + '.1')
+
+
+def test_a_log_that_does_not_open_is_not_called_reloaded() -> None:
+    path = os.path.join(server.directory, LOG)
+    before = log_of().count('event=reloaded')
+    os.rename(path, path + '.2')
+    os.mkdir(path)
+    os.kill(server.pid, signal.SIGHUP)
+    wait_for(lambda: 'event=log_not_reopened' in log_of(LOG + '.2'),
+             'the reason in the old log')
+    os.rmdir(path)
+    os.kill(server.pid, signal.SIGHUP)
+    wait_for(lambda: 'event=reloaded' in log_of(), 'a line in the new log')
+    assert log_of(LOG + '.2').count('event=reloaded') == before
+
+
+def test_signals_of_other_servers_end_nothing() -> None:
+    for number in (signal.SIGUSR1, signal.SIGUSR2, signal.SIGQUIT,
+                   signal.SIGPIPE, signal.SIGXFSZ, signal.SIGCHLD):
+        os.kill(server.pid, number)
+    for number in (signal.SIGUSR1, signal.SIGUSR2, signal.SIGQUIT):
+        line = 'event=signal_ignored signal=%d\n' % number
+        wait_for(lambda line=line: line in log_of(), line)
+    assert 'Mode: standalone' in server.word('srvr')
+
+
+def test_the_end_is_in_the_log() -> None:
+    assert server.stop() == 0
+    assert log_of().endswith('event=stopped reason=signal\n'), log_of()
+
+
+def test_a_start_that_fails_says_where_it_says_why() -> None:
+    server.args = ['--log-file', LOG, '--data-dir', '/dev/null/data']
+    server.start(wait=False)
+    assert server.wait_exit() == 1
+    assert server.log_text() == 'corrald: the end of %s says why\n' % LOG
+    assert 'event=start_failed' in log_of().splitlines()[-1]
+
+
+def test_it_serves_and_ends_though_nobody_reads_what_it_prints() -> None:
+    server.args = []
+    reader, writer = os.pipe()
+    os.set_blocking(writer, False)
+    try:
+        while os.write(writer, bytes(4096)):
+            pass
+    except BlockingIOError:
+        os.set_blocking(writer, True)
+    with subprocess.Popen(server.command(), stdout=writer,
+                          stderr=writer) as process:
+        try:
+            wait_for(serves, 'an answer')
+            process.terminate()
+            assert process.wait(20) == 0
+        finally:
+            process.kill()
+    os.close(reader)
+    os.close(writer)
+
+
+def serves() -> bool:
+    try:
+        return 'Mode: standalone' in server.word('srvr')
+    except ConnectionRefusedError:
+        return False
+
+
+if __name__ == '__main__':
+    with server:
+        status = named_tests.main(dict(globals()))
+    sys.exit(status)

@@ -1,0 +1,182 @@
+"""Prometheus scrapes an ensemble, and every expression of contrib/ is asked:
+each panel of the dashboard shows something, alerts are quiet, and speak when a
+server is gone. Needs Debian's package prometheus; without it only the names of
+the metrics are looked at.
+
+Run with CORRALD=path python3 tests/system/server/test_prometheus.py [name...]
+"""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import urllib.parse
+from typing import Any, Dict, Iterator, List, Set
+
+from kazoo.client import KazooClient
+
+from harness import SOURCE
+from harness import apache_server
+from harness import named_tests
+from harness.certificates import Authority
+from harness.corral_server import wait_for
+from harness.ensemble import Ensemble
+from system.server.test_web_admin import ADMIN, ask, http_port
+
+CONTRIB = os.path.join(SOURCE, 'contrib')
+ALERTS = os.path.join(CONTRIB, 'prometheus', 'alerts.yml')
+# What looks like a metric in an expression.
+FUNCTIONS = {'histogram_quantile', 'predict_linear', 'le', 'instance'}
+
+
+def alerts() -> Dict[str, str]:
+    """Expressions by name; the file is written so that this is enough."""
+    found = {}
+    with open(ALERTS) as file:
+        for rule in file.read().split('- alert: ')[1:]:
+            lines = rule.split('\n')
+            at = [i for i, line in enumerate(lines) if 'expr:' in line][0]
+            expr = lines[at].split('expr:')[1].replace('>-', ' ')
+            for line in lines[at + 1:]:
+                if re.match(r' {8}\w+:', line):
+                    break
+                expr += ' ' + line.strip()
+            found[lines[0]] = expr.strip()
+    return found
+
+
+def panels() -> List[str]:
+    with open(os.path.join(CONTRIB, 'grafana', 'corral.json')) as file:
+        board = json.load(file)
+    return [target['expr'] for panel in board['panels']
+            for target in panel.get('targets', [])]
+
+
+def names_in(expr: str) -> Iterator[str]:
+    expr = re.sub(r'\{[^}]*\}|\[[^]]*\]|\b(by|on) \([^)]*\)', '', expr)
+    for name in re.findall(r'\b[a-z_]*_[a-z_]+\b', expr):
+        if name not in FUNCTIONS:
+            yield name
+
+
+class Prometheus:
+    """One that scrapes these ports, with the alerts, in a fresh directory."""
+
+    def __init__(self, ports: List[int]) -> None:
+        self.directory = tempfile.mkdtemp(prefix='prometheus-')
+        self.port = apache_server.free_port()
+        config = os.path.join(self.directory, 'prometheus.yml')
+        with open(config, 'w') as file:
+            file.write('''
+global: {scrape_interval: 200ms, evaluation_interval: 200ms}
+rule_files: [%s]
+scrape_configs:
+  - job_name: corral
+    static_configs:
+      - targets: [%s]
+''' % (json.dumps(os.path.abspath(ALERTS)),
+                ', '.join("'127.0.0.1:%d'" % port for port in ports)))
+        self.log = open(os.path.join(self.directory, 'log'), 'wb')
+        self.process = subprocess.Popen(
+            ['prometheus', '--config.file=' + config,
+             '--storage.tsdb.path=' + os.path.join(self.directory, 'data'),
+             '--web.listen-address=127.0.0.1:%d' % self.port],
+            stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log,
+            cwd=self.directory)
+
+    def __enter__(self) -> 'Prometheus':
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.process.kill()
+        self.process.wait()
+        self.log.close()
+        shutil.rmtree(self.directory, ignore_errors=True)
+
+    def query(self, expr: str) -> List[Dict[str, Any]]:
+        """[] also while it starts."""
+        try:
+            answer = ask(self.port, '/api/v1/query?query=' +
+                         urllib.parse.quote(expr))
+        except OSError:
+            return []
+        if answer.status == 503:
+            return []
+        told = answer.json()
+        assert told['status'] == 'success', (expr, told)
+        result = told['data']['result']
+        assert isinstance(result, list)
+        return result
+
+
+def test_every_name_is_served() -> None:
+    """Some only with TLS."""
+    with tempfile.TemporaryDirectory(prefix='prometheus-') as directory:
+        certificate = Authority(directory).issue('server')
+        text = served_by_a_leader(
+            'client.portUnification=true\nssl.clientAuth=none\n'
+            'ssl.keyStore.location=%s\n' % certificate)
+    served: Set[str] = set(re.findall(r'(?m)^([a-z_]+)[{ ]', text))
+    names = {name for expr in panels() + list(alerts().values())
+             for name in names_in(expr)}
+    assert len(names) > 20, names
+    assert names <= served, names - served
+
+
+def served_by_a_leader(config: str) -> str:
+    with Ensemble(3, config=ADMIN + config) as ensemble:
+        ensemble.start()
+        return ask(http_port(ensemble.leader()), '/metrics').text
+
+
+def test_rules_with_promtool() -> None:
+    tests = os.path.join(os.path.dirname(ALERTS), 'alerts-test.yml')
+    with open(tests) as file:
+        tested = set(re.findall(r'alertname="(\w+)"', file.read()))
+    assert tested == set(alerts()), tested ^ set(alerts())
+    if shutil.which('promtool') is None:
+        raise named_tests.Skip('promtool is missing (Debian: prometheus)')
+    subprocess.run(['promtool', 'test', 'rules', tests], check=True,
+                   timeout=300)
+
+
+def test_expressions_of_contrib() -> None:
+    if shutil.which('prometheus') is None:
+        raise named_tests.Skip('Debian: apt install prometheus')
+    subprocess.run(['promtool', 'check', 'rules', ALERTS], check=True,
+                   stdout=subprocess.DEVNULL, timeout=60)
+    with Ensemble(3, config=ADMIN) as ensemble:
+        ensemble.start()
+        ports = [http_port(m) for m in ensemble.servers]
+        client = KazooClient(ensemble.leader().hosts, timeout=20)
+        client.start(timeout=30)
+        client.create('/a', b'')
+        with Prometheus(ports) as prometheus:
+            wait_for(lambda: len(prometheus.query('up == 1')) == 3,
+                     'three targets', 60)
+
+            def shown(expr: str) -> bool:
+                client.set('/a', b'')
+                client.get('/a')
+                return prometheus.query(
+                    expr.replace('$job', 'corral')
+                    .replace('$instance', '.*')
+                    .replace('$__rate_interval', '5s')) != []
+
+            for panel in panels():
+                wait_for(lambda: shown(panel), panel, 30)
+            for name, expr in alerts().items():
+                assert prometheus.query(expr) == [], (name, expr)
+            ensemble.followers()[0].kill()
+            for name in ('CorralDown', 'CorralFollowerMissing'):
+                expr = alerts()[name]
+                wait_for(lambda: prometheus.query(expr), name, 30)
+        client.stop()
+        client.close()
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

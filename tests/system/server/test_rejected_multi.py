@@ -1,0 +1,80 @@
+#!/usr/bin/python3
+"""Checks that clients report the error of a multi that is rejected as a whole.
+
+zoo_multi() in Apache's C client ignores the error in the reply's header, and
+aborts the process if the reply has no body."""
+
+import subprocess
+import sys
+from typing import List
+
+from harness import dropin
+from harness import libcorral
+from harness import named_tests
+from harness import zkwire
+from harness.corral_cli import equal
+from harness.corral_server import CorralServer, wait_for
+from harness.ensemble import Ensemble
+from harness.libcorral import BAD_ARGUMENTS, MARSHALLING_ERROR, OK
+
+NOT_READ_ONLY = -119
+SET_DATA = 2
+
+
+def check_codes(hosts: str, multis: List[str], codes: List[int]) -> None:
+    """Checks the results of both zoo_multi() and zoo_amulti()."""
+    dropin.need(dropin.APACHE_HEADERS + '/zookeeper/zookeeper.h')
+    with dropin.Program(['rejected_multi.c'], dropin.APACHE_HEADERS,
+                        flags=['-DTHREADED']) as program:
+        done = subprocess.run([program.path, hosts, *multis], text=True,
+                              capture_output=True, timeout=60)
+    assert done.returncode == 0, done
+    equal(done.stdout.splitlines(), ['%d %d' % (code, code) for code in codes])
+
+
+def test_too_many_operations() -> None:
+    with CorralServer() as server:
+        check_codes(server.hosts, ['10001:0'], [MARSHALLING_ERROR])
+
+
+def test_oversized_request() -> None:
+    with CorralServer() as server:
+        check_codes(server.hosts, ['2:600000'], [BAD_ARGUMENTS])
+
+
+def test_too_expensive() -> None:
+    """The last multi shows that the session is still usable."""
+    with CorralServer() as server:
+        conn = zkwire.Conn(server.address)
+        assert conn.handshake()
+        for number in range(40):
+            acl = [(31, 'world', 'anyone')] + [
+                (1, 'digest', '%d-%d:%s' % (number, entry, 'a' * 600))
+                for entry in range(500)]
+            reply, _ = conn.call(1, 'create', path='/%d' % number, acl=acl)
+            equal(reply[2], OK)
+        check_codes(server.hosts, ['40:0', '2:0'], [BAD_ARGUMENTS, OK])
+
+
+def test_read_only_server() -> None:
+    with Ensemble(config='readonlymode.enabled=true\ntickTime=200\n') as e:
+        e.start().wait_serving()
+        survivor = e.servers[0]
+        for member in e.servers[1:]:
+            member.kill()
+        wait_for(lambda: survivor.word('isro') == 'ro', 'read-only mode')
+        check_codes(survivor.hosts, ['2:0'], [NOT_READ_ONLY])
+
+
+def test_libcorral_reports_the_size_limit() -> None:
+    with CorralServer('jute.maxbuffer=5000\n') as server, \
+            libcorral.Client(server.hosts) as client:
+        operations = (libcorral.Operation * 2)(
+            *[libcorral.Operation(SET_DATA, b'/' + b'a' * 3000)] * 2)
+        equal(libcorral.call('multi_wait', client.handle, operations, 2, None),
+              BAD_ARGUMENTS)
+        assert '5000' in libcorral.reason(), libcorral.reason()
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

@@ -1,0 +1,256 @@
+#!/usr/bin/python3
+"""What corrald tells a service manager, and that the unit's filter of system
+calls lets it work. The test has the manager's socket.
+
+Run with CORRALD=path
+/usr/bin/python3 tests/system/server/test_service.py [name...]"""
+
+import contextlib
+import ctypes
+import os
+import re
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+import typing
+
+from harness import SOURCE
+from harness import named_tests
+from harness.corral_server import CorralServer, wait_for
+from harness.ensemble import Ensemble
+
+UNIT = os.path.join(SOURCE, 'contrib', 'systemd', 'corral.service.in')
+PORTS = os.path.join(SOURCE, 'contrib', 'systemd', 'corral-ports')
+DEADLINE_S = 60.0
+
+
+class Manager:
+    """The socket that NOTIFY_SOCKET names, and what came through it."""
+
+    def __init__(self, watchdog_us: int = 0) -> None:
+        self.place = tempfile.TemporaryDirectory(prefix='corral-notify-')
+        path = os.path.join(self.place.name, 'socket')
+        self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        self.socket.bind(path)
+        self.env = {'NOTIFY_SOCKET': path}
+        if watchdog_us:
+            self.env['WATCHDOG_USEC'] = str(watchdog_us)
+        self.lines: typing.List[str] = []
+
+    def wait_for(self, beginning: str) -> str:
+        """The next line that begins so; those before it are forgotten."""
+        end = time.monotonic() + DEADLINE_S
+        passed = []
+        while True:
+            while self.lines:
+                line = self.lines.pop(0)
+                if line.startswith(beginning):
+                    return line
+                passed.append(line)
+            self.socket.settimeout(max(end - time.monotonic(), 0.001))
+            try:
+                self.lines = self.socket.recv(4096).decode().split('\n')
+            except socket.timeout:
+                raise AssertionError('no %s, but %s' % (beginning, passed))
+
+    def __enter__(self) -> 'Manager':
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.socket.close()
+        self.place.cleanup()
+
+
+def test_a_server_alone() -> None:
+    with Manager(watchdog_us=30000000) as manager, \
+            CorralServer(env=manager.env) as server:
+        manager.wait_for('READY=1')
+        assert manager.wait_for('STATUS=') == 'STATUS=standalone'
+        server.process.send_signal(signal.SIGHUP)
+        manager.wait_for('RELOADING=1')
+        assert int(manager.wait_for('MONOTONIC_USEC=')[15:]) > 0
+        manager.wait_for('READY=1')
+        manager.wait_for('WATCHDOG=1')
+        assert server.stop() == 0
+        manager.wait_for('STOPPING=1')
+
+
+def test_a_manager_that_was_busy_hears_all() -> None:
+    with Manager() as manager:
+        others = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        others.setblocking(False)
+
+        def fill() -> None:
+            with contextlib.suppress(BlockingIOError):
+                while True:
+                    others.sendto(b'OTHER=1', manager.env['NOTIFY_SOCKET'])
+
+        log = os.path.join(manager.place.name, 'log')
+
+        def reloaded() -> bool:
+            with open(log) as lines:
+                return 'event=reloaded' in lines.read()
+
+        fill()
+        with CorralServer(env=manager.env, args=['--log-file', log]) as server:
+            manager.wait_for('READY=1')
+            manager.wait_for('STATUS=standalone')
+            fill()
+            server.process.send_signal(signal.SIGHUP)
+            wait_for(reloaded, 'the reload')
+            manager.wait_for('RELOADING=1')
+            manager.wait_for('READY=1')
+        others.close()
+
+
+def test_the_first_of_three_is_ready_before_the_others_come() -> None:
+    with Manager() as manager, Ensemble(servers=3) as ensemble:
+        ensemble.servers[0].env = manager.env
+        ensemble.servers[0].start()
+        assert manager.wait_for('STATUS=').startswith('STATUS=waiting: ')
+        manager.wait_for('READY=1')
+        for server in ensemble.servers[1:]:
+            server.start()
+        status = 'waiting'
+        while 'waiting' in status:
+            status = manager.wait_for('STATUS=')
+        assert re.match('STATUS=(leader|follower of server [23])$', status)
+
+
+def test_systemd_takes_the_unit() -> None:
+    with tempfile.TemporaryDirectory(prefix='corral-unit-') as place:
+        path = os.path.join(place, 'corral.service')
+        with open(UNIT) as template, open(path, 'w') as unit:
+            unit.write(template.read().replace(
+                '@bindir@/corrald', os.path.abspath(os.environ['CORRALD'])
+            ).replace('@pkglibexecdir@/corral-ports', PORTS))
+        for command in (['verify', '--man=no'],
+                        # Its exposure: at most 2.0 of 10.
+                        ['security', '--offline=true', '--threshold=20']):
+            done = subprocess.run(['systemd-analyze', *command, path],
+                                  stdout=subprocess.PIPE, text=True,
+                                  stderr=subprocess.STDOUT, timeout=60)
+            assert done.returncode == 0, done.stdout
+            assert command[0] != 'verify' or not done.stdout, done.stdout
+
+
+def test_it_leaves_ports_to_zookeeper() -> None:
+    """The unit's ExecCondition, on a machine whose ZooKeeper is started with
+    it, or not."""
+    with tempfile.TemporaryDirectory(prefix='corral-ports-') as place, \
+            socket.socket() as listener:
+        listener.bind(('127.0.0.1', 0))
+        port = listener.getsockname()[1]
+        path = os.path.join(place, 'zoo.cfg')
+        wants = os.path.join(place, 'multi-user.target.wants')
+        os.mkdir(wants)
+
+        def starts(lines: str, *more: str) -> typing.Tuple[bool, str]:
+            with open(path, 'w') as out:
+                out.write('dataDir=%s\n%s\n' % (place, lines))
+            done = subprocess.run(
+                ['unshare', '--mount', *more, 'sh', '-c',
+                 'mount --bind "$0" /etc/systemd/system && exec "$@"', place,
+                 PORTS, os.path.abspath(os.environ['CORRALD']), path],
+                stderr=subprocess.PIPE, text=True, timeout=60)
+            return done.returncode == 0, done.stderr
+
+        local = 'clientPortAddress=127.0.0.1\nclientPort='
+        assert starts(local + str(port)) == (True, '')
+        listener.listen()
+        for lines in local + str(port), 'clientPort=%d' % port:
+            ok, said = starts(lines)
+            assert not ok and 'another program has port' in said, said
+        # The other program is only to be replaced, or has another address.
+        assert starts('clientPort=%d\nserver.1=a:1:2\nserver.2=b:1:2\n'
+                      'initLimit=5\nsyncLimit=5\n'
+                      'migrateFrom.server.1=a:3:4' % port) == (True, '')
+        assert starts('clientPortAddress=127.0.0.9\nclientPort=%d' % port) \
+            == (True, '')
+        open(os.path.join(wants, 'zookeeper.service'), 'w').close()
+        ok, said = starts(local + '2181', '--net')
+        assert not ok and "port 2181 is ZooKeeper's" in said, said
+        # After an upgrade it serves where it has served before.
+        open(os.path.join(place, 'state.0'), 'w').close()
+        assert starts(local + '2181\nadmin.serverPort=8090',
+                      '--net') == (True, '')
+        ok, said = starts(local + '2190', '--net')
+        assert ok and 'ends without its admin.serverPort' in said, said
+        assert starts(local + '2190\nadmin.serverPort=8090',
+                      '--net') == (True, '')
+
+
+def allowed_calls() -> typing.Set[str]:
+    """What is left of the unit's SystemCallFilter= lines."""
+    calls: typing.Set[str] = set()
+
+    def members(group: str) -> typing.Set[str]:
+        out = subprocess.run(
+            ['systemd-analyze', '--no-pager', 'syscall-filter', group],
+            stdout=subprocess.PIPE, check=True, text=True, timeout=60).stdout
+        names = [line.strip() for line in out.splitlines()[1:]]
+        found = {name for name in names if name and name[0] not in '#@'}
+        for inner in (name for name in names if name.startswith('@')):
+            found |= members(inner)
+        return found
+
+    with open(UNIT) as f:
+        for line in f:
+            if line.startswith('SystemCallFilter=~'):
+                calls -= members(line[18:].strip())
+            elif line.startswith('SystemCallFilter='):
+                calls |= members(line[17:].strip())
+    # systemd always allows these.
+    return calls | members('@default')
+
+
+def filtered(calls: typing.Set[str]) -> typing.Callable[[], None]:
+    """For the child before corrald: any other call ends it."""
+    seccomp = ctypes.CDLL('libseccomp.so.2')
+    seccomp.seccomp_init.restype = ctypes.c_void_p
+    kill_process, allow = 0x80000000, 0x7fff0000
+    context = ctypes.c_void_p(seccomp.seccomp_init(kill_process))
+    for name in calls:
+        number = seccomp.seccomp_syscall_resolve_name(name.encode())
+        if number >= 0:  # one of this machine's
+            assert seccomp.seccomp_rule_add(context, allow, number, 0) == 0
+
+    def load() -> None:
+        assert seccomp.seccomp_load(context) == 0
+
+    return load
+
+
+def test_the_units_filter_lets_it_work() -> None:
+    calls = allowed_calls()
+    assert 'fdatasync' in calls and 'chown' not in calls, sorted(calls)
+    with CorralServer(preexec=filtered(calls)) as server:
+        for _ in range(2):
+            with socket.create_connection(server.address) as s:
+                s.sendall(b'srvr')
+                assert b'standalone' in s.makefile('rb').read()
+            assert server.stop() == 0
+            server.start()
+
+
+def test_a_pod_with_a_misspelt_number_begins_nothing() -> None:
+    """Else each of them would begin an ensemble of its own."""
+    script = os.path.join(SOURCE, 'contrib', 'kubernetes', 'corral-pod')
+    with tempfile.TemporaryDirectory() as data:
+        for pod, replicas, named in (('corral-0', 'three', 'REPLICAS'),
+                                     ('corral-0', '"3"', 'REPLICAS'),
+                                     ('corral-0', '0', 'REPLICAS'),
+                                     ('corral-x2x9f', '3', 'StatefulSet')):
+            done = subprocess.run(
+                ['sh', script, 'start'], capture_output=True, text=True,
+                env=dict(os.environ, POD=pod, REPLICAS=replicas, DATA=data,
+                         SERVICE='pods', SUPER_DIGEST='x'), timeout=60)
+            assert done.returncode == 2 and named in done.stderr, done
+        assert os.listdir(data) == []
+
+
+if __name__ == '__main__':
+    sys.exit(named_tests.main(globals()))

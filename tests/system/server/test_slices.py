@@ -1,0 +1,207 @@
+#!/usr/bin/python3
+"""Long work goes in slices: no step of the loop takes over 20 ms of CPU, and a
+client beside it is answered all the while. corrald itself warns of each slow
+step (event=slow_step); this test makes the work that would be slow and wants no
+such line, but for those that a shared machine explains (slow_steps()). The one
+absolute time that a test of ours asserts."""
+
+import os
+import sys
+import threading
+import time
+
+from harness import zkwire
+from harness.corral_server import CorralServer, wait_for
+
+SHORT = bool(os.environ.get('ASAN_OPTIONS'))
+NAMES = 100000 if SHORT else 1000000
+EPHEMERALS = 10000 if SHORT else 100000
+PATHS = 10000 if SHORT else 100000
+WATCHES = 100000 if SHORT else 1000000
+DEPTH = 1000 if SHORT else 6000
+
+
+class Beside(threading.Thread):
+    """Pings on a session of its own; the worst wait is kept."""
+
+    def __init__(self, server):
+        super().__init__(daemon=True)
+        self.conn = zkwire.Conn(server.address)
+        assert self.conn.handshake(timeout=40000)
+        self.conn.ops[-2] = 'ping'
+        self.stop = False
+        self.worst = 0
+        self.count = 0
+
+    def run(self):
+        while not self.stop:
+            began = time.monotonic()
+            self.conn.send(zkwire.request(-2, 'ping'))
+            if self.conn.read_reply() is None:
+                return
+            self.worst = max(self.worst, time.monotonic() - began)
+            self.count += 1
+
+
+def session(server, timeout=40000):
+    conn = zkwire.Conn(server.address, timeout_s=120)
+    assert conn.handshake(timeout=timeout)
+    conn.xid = 0
+    return conn
+
+
+def pipelined(conn, requests, depth=200):
+    """All of (op, fields), in order; the number that failed."""
+    sent = done = failed = 0
+    while done < len(requests):
+        out = b''
+        while sent < len(requests) and sent - done < depth:
+            op, fields = requests[sent]
+            conn.xid += 1
+            conn.ops[conn.xid] = op
+            out += zkwire.request(conn.xid, op, **fields)
+            sent += 1
+        if out:
+            conn.send(out)
+        reply = conn.read_reply(120)
+        if reply[0] == -1:
+            continue
+        done += 1
+        failed += reply[2] != 0
+    return failed
+
+
+def multis(paths, op, size=500, **fields):
+    return [('multi', {'ops': [(op, dict(fields, path=p))
+                               for p in paths[i:i + size]]})
+            for i in range(0, len(paths), size)]
+
+
+def million_names(server):
+    conn = session(server)
+    paths = ['/w/%d' % i for i in range(NAMES)]
+    assert pipelined(conn, [('create', {'path': '/w'})]) == 0
+    assert pipelined(conn, multis(paths, 'create'), 8) == 0
+    reply, _ = conn.call(1, 'getChildren', path='/w')
+    assert len(reply[3]['names']) == NAMES
+    reply, _ = conn.call(2, 'getAllChildrenNumber', path='/w')
+    assert reply[3]['value'] == NAMES
+    # A restart loads them in slices too.
+    conn.close()
+    assert server.stop() == 0
+    server.start()
+    conn = session(server)
+    reply, _ = conn.call(1, 'getChildren2', path='/w')
+    assert len(reply[3]['names']) == NAMES
+    conn.close()
+
+
+def many_ephemerals(server):
+    conn = session(server)
+    paths = ['/e/%d' % i for i in range(EPHEMERALS)]
+    assert pipelined(conn, [('create', {'path': '/e'})]) == 0
+    assert pipelined(conn, multis(paths, 'create', flags=1), 8) == 0
+    reply, _ = conn.call(1, 'getEphemerals', path='/')
+    assert len(reply[3]['names']) == EPHEMERALS
+    conn.call(2, 'closeSession')
+    conn = session(server)
+    reply, _ = conn.call(1, 'getChildren2', path='/e')
+    assert reply[3]['names'] == [], len(reply[3]['names'])
+    conn.close()
+
+
+def many_set_watches(server):
+    conn = session(server)
+    for i in range(0, PATHS, 20000):
+        paths = ['/sw/%d' % j for j in range(i, i + 20000)]
+        conn.ops[-8] = 'setWatches2'
+        conn.send(zkwire.request(-8, 'setWatches2', zxid=1, exist=paths))
+        assert conn.read_reply(120)[2] == 0
+    one = ['/sx/' + 'y' * 3 + '%d' % j for j in range(PATHS)]
+    data = zkwire.request(-8, 'setWatches', zxid=1, data=one[:PATHS // 2])
+    if len(data) < 0xfffff:
+        conn.send(data)
+        while True:
+            reply = conn.read_reply(120)
+            if reply[0] == -8:
+                break
+            assert reply[3]['type'] == 2  # not there: deleted
+    conn.close()
+
+
+def million_watches(server):
+    conn = session(server)
+    for i in range(0, WATCHES, 15000):
+        paths = ['/mw/%d' % j for j in range(i, min(i + 15000, WATCHES))]
+        conn.ops[-8] = 'setWatches2'
+        conn.send(zkwire.request(-8, 'setWatches2', zxid=1, persistent=paths))
+        assert conn.read_reply(120)[2] == 0
+    for word in ('wchs', 'wchp', 'wchc', 'dump', 'cons', 'mntr'):
+        text = server.word(word, 120)
+        if word in ('wchp', 'wchc'):
+            assert text.count('/mw/') == WATCHES, text.count('/mw/')
+    # And they go in slices when the connection does.
+    conn.close()
+    wait_for(lambda: 'Total watches:0' in server.word('wchs'),
+             'the watches to go', 60)
+
+
+def deep_paths(server):
+    """Every change below a recursive watch looks at all the paths above."""
+    conn = session(server)
+    assert pipelined(conn, [('create', {'path': '/d' * (i + 1)})
+                            for i in range(DEPTH)]) == 0
+    assert conn.call(1, 'addWatch', path='/d', mode=1)[0][2] == 0
+    deep = ('setData', {'path': '/d' * DEPTH, 'data': b'x'})
+    reply, events = conn.call(2, 'multi', ops=[deep] * 80)
+    assert reply[2] == 0 and len(events) == 80
+    # And every account of a quota stands somewhere above.
+    for end in ('', '/zookeeper_limits'):
+        assert conn.call(3, 'create', path='/zookeeper/quota/d' + end,
+                         data=b'count=9999999,bytes=-1')[0][2] == 0
+    assert conn.call(4, 'multi', ops=[deep] * 80)[0][2] == 0
+    for end in ('/zookeeper_limits', ''):
+        assert conn.call(5, 'delete', path='/zookeeper/quota/d' +
+                         end)[0][2] == 0
+    conn.close()
+
+
+def full_multis(server):
+    """As many parts as a multi may have; one more is refused."""
+    conn = session(server)
+    assert pipelined(conn, [('create', {'path': '/m'})]) == 0
+    paths = ['/m/%d' % i for i in range(10000)]
+    for op, fields in (('create', {}), ('setData', {'data': b'x'}),
+                       ('check', {}), ('delete', {})):
+        assert pipelined(conn, multis(paths, op, 10000, **fields)) == 0, op
+    reply, _ = conn.call(1, 'multi', ops=[('check', {'path': '/m'})] * 10001)
+    assert reply[2] == -5, reply[:3]
+    reply, _ = conn.call(2, 'multiRead', ops=[('getData',
+                                               {'path': '/m'})] * 10000)
+    assert reply[2] == 0 and len(reply[3]['results']) == 10000
+    conn.close()
+
+
+def main():
+    with CorralServer('tickTime=2000\n4lw.commands.whitelist=*\n'
+                      'maxClientCnxns=0\n', deadline_s=60) as server:
+        for test in (full_multis, deep_paths, many_ephemerals, many_set_watches,
+                     million_watches, million_names):
+            began = time.monotonic()
+            beside = Beside(server)
+            beside.start()
+            test(server)
+            beside.stop = True
+            beside.join(60)
+            slow = [] if SHORT else server.slow_steps()
+            assert not slow, '%d slow steps: %s' % (len(slow), slow[:5])
+            print('%s: ok, %.1f s, worst ping %.0f ms of %d' % (
+                test.__name__, time.monotonic() - began, beside.worst * 1000,
+                beside.count))
+        assert server.stop() == 0
+    print('no slow step')
+    return 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())
