@@ -14,10 +14,10 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/portable.h"
-#include "client-lib/reason.h"
-#include "client-lib/result.h"
 #include "client-lib/auth/sasl.h"
 #include "client-lib/auth/secure.h"
+#include "client-lib/reason.h"
+#include "client-lib/result.h"
 #include "client-lib/watches.h"
 
 #define TIMEOUT_DEFAULT_MS 10000

@@ -11,11 +11,11 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "client-lib/auth/sasl.h"
+#include "client-lib/auth/secure.h"
 #include "client-lib/blocking_job.h"
 #include "client-lib/client.h"
 #include "client-lib/names.h"
-#include "client-lib/auth/sasl.h"
-#include "client-lib/auth/secure.h"
 #include "client-lib/watches.h"
 #include "io/tls/tls.h"
 

@@ -10,12 +10,12 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "client-lib/auth/secure.h"
 #include "client-lib/blocking_job.h"
 #include "client-lib/client.h"
 #include "client-lib/find_server.h"
 #include "client-lib/names.h"
 #include "client-lib/reason.h"
-#include "client-lib/auth/secure.h"
 #include "io/tls/tls.h"
 
 #define ADDRESSES_MAX 256 /* of one round */

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/blocking_job.h"
 #include "client-lib/auth/secure.h"
+#include "client-lib/blocking_job.h"
 #include "client-lib/four_letter.h"
 
 #define ADDRESSES_MAX 64 /* of a name */

@@ -1,7 +1,7 @@
 /* Replaces sasl.c in a build that was configured with --without-sasl. */
 #include "base/check.h"
-#include "client-lib/reason.h"
 #include "client-lib/auth/sasl.h"
+#include "client-lib/reason.h"
 
 int sasl_user_create(const struct corral_options *options,
                      struct sasl_user **user)

@@ -14,9 +14,9 @@
 #include "base/list.h"
 #include "http/csrf.h"
 #include "http/parse.h"
-#include "proto/address.h"
 #include "io/mailbox.h"
 #include "io/tls/tls.h"
+#include "proto/address.h"
 
 enum {
     HTTP_ROUTES_MAX = 16,

@@ -1,7 +1,8 @@
 /* The id of an ensemble: 16 random bytes, which all its data contain. When most
  * servers are lost for good, a new ensemble is created from the remaining data
- * (server/maintenance/new_ensemble.c). Its id follows the old one, so that a server of the
- * old ensemble which receives it knows that its ensemble was replaced. */
+ * (server/maintenance/new_ensemble.c). Its id follows the old one, so that a
+ * server of the old ensemble which receives it knows that its ensemble was
+ * replaced. */
 #ifndef CORRAL_PROTO_CLUSTER_ID_H
 #define CORRAL_PROTO_CLUSTER_ID_H
 

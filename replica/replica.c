@@ -6,8 +6,8 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "replica/stats/activity.h"
 #include "replica/replica_internal.h"
+#include "replica/stats/activity.h"
 
 #define ARENA_SIZE ((size_t)64 * 1024)
 #define TEXTS_SIZE 1024

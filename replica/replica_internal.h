@@ -25,15 +25,15 @@
 #define CORRAL_REPLICA_INTERNAL_H
 
 #include "replica/clients/conns.h"
-#include "replica/stats/counts.h"
-#include "replica/snapshot/disk.h"
-#include "replica/tenants/fences.h"
-#include "replica/read/jobs.h"
+#include "replica/clients/missed_events.h"
 #include "replica/ensemble/leader.h"
 #include "replica/ensemble/learner.h"
-#include "replica/clients/missed_events.h"
+#include "replica/read/jobs.h"
 #include "replica/scheduler.h"
+#include "replica/snapshot/disk.h"
+#include "replica/stats/counts.h"
 #include "replica/tenants/fair_queue.h"
+#include "replica/tenants/fences.h"
 #include "znode/acl.h"
 #include "znode/watch.h"
 

@@ -6,9 +6,9 @@
 
 #include "base/mem.h"
 #include "http/http.h"
+#include "io/tls/tls.h"
 #include "server/clients/clients.h"
 #include "server/config/config.h"
-#include "io/tls/tls.h"
 
 #define OR_KEY "or set admin.unrestrictedApi=true to lift this restriction"
 

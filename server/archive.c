@@ -10,9 +10,9 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/portable.h"
+#include "io/thread.h"
 #include "server/config/config.h"
 #include "store/archive.h"
-#include "io/thread.h"
 
 enum {
     LOOK_MS = 1000,

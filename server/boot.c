@@ -11,14 +11,14 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "proto/members_text.h"
-#include "server/log/audit.h"
 #include "server/clients/machine_memory.h"
 #include "server/config/config.h"
+#include "server/log/audit.h"
+#include "server/maintenance/own_data.h"
+#include "server/maintenance/zookeeper_data.h"
 #include "server/migrate/cluster.h"
 #include "server/migrate/migrate.h"
 #include "server/process/operator.h"
-#include "server/maintenance/own_data.h"
-#include "server/maintenance/zookeeper_data.h"
 
 /* Unapplied transactions may use up to 1/BACKLOG_SHARE of the usable memory. */
 #define BACKLOG_SHARE 8

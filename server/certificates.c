@@ -7,9 +7,9 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "server/config/config.h"
 #include "io/thread.h"
 #include "io/tls/tls.h"
+#include "server/config/config.h"
 
 #define HOUR_MS INT64_C(3600000)
 #define DAY_MS INT64_C(86400000)

@@ -19,8 +19,8 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "base/ring.h"
-#include "server/recent_stats.h"
 #include "io/thread.h"
+#include "server/recent_stats.h"
 
 /* A second thread runs slow operations of the checkpoint, one at a time and in
  * order, so that no sync of the log waits for one of them. Other operations of

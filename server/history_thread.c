@@ -14,14 +14,14 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/portable.h"
-#include "server/history/history.h"
+#include "io/mailbox.h"
+#include "io/thread.h"
 #include "replica/inspect.h"
 #include "replica/replica.h"
 #include "server/config/config.h"
+#include "server/history/history.h"
 #include "store/chapters.h"
 #include "store/store.h"
-#include "io/mailbox.h"
-#include "io/thread.h"
 
 enum {
     IDLE_MS = 1000,

@@ -15,12 +15,12 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "base/text_file.h"
+#include "io/thread.h"
 #include "proto/server_id.h"
 #include "replica/inspect.h"
 #include "server/config/config.h"
 #include "server/members.h"
 #include "store/owner.h"
-#include "io/thread.h"
 
 #define CONFIG_SIZE_MAX ((size_t)1024 * 1024)
 

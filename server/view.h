@@ -3,9 +3,9 @@
 #ifndef CORRAL_SERVER_VIEW_H
 #define CORRAL_SERVER_VIEW_H
 
-#include "server/history/status.h"
 #include "proto/peer.h"
 #include "server/archive.h" /* archive_count() */
+#include "server/history/status.h"
 #include "server/process/waiting.h"
 #include "store/store.h"
 

@@ -12,6 +12,7 @@
 #include "http/console.h"
 #include "http/gateway/gateway.h"
 #include "http/http.h"
+#include "io/tls/tls.h"
 #include "server/admin/web.h"
 #include "server/api_access.h"
 #include "server/certificates.h"
@@ -21,7 +22,6 @@
 #include "server/config/descriptors.h"
 #include "server/process/operator.h"
 #include "server/web_connect.h"
-#include "io/tls/tls.h"
 
 /* Serves clients before monitoring on a busy machine. */
 #define NICE 10

@@ -7,8 +7,8 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "http/gateway/gateway.h"
-#include "server/loop.h"
 #include "io/mailbox.h"
+#include "server/loop.h"
 
 struct web_connect {
     struct loop *loop;

@@ -152,7 +152,8 @@ static enum zk_code check_fence(struct prep_work *work, struct slice path)
                                                           : ZK_QUOTA_EXCEEDED;
 }
 
-/* Accepts only the two kinds of znodes that replica/write/redactions.c creates. */
+/* Accepts only the two kinds of znodes that replica/write/redactions.c
+ * creates. */
 static enum zk_code check_redaction(const struct client_request *request)
 {
     const struct zk_create_ttl_request *create = &request->create;

@@ -7,9 +7,9 @@
 #include <cJSON.h>
 
 #include "base/mem.h"
+#include "client-lib/admin/json.h"
 #include "client-lib/result.h"
 #include "client-lib/wait.h"
-#include "client-lib/admin/json.h"
 #include "proto/path.h"
 
 struct reading {

@@ -3,8 +3,8 @@
 #ifndef CORRAL_CLIENT_LIB_ADMIN_FOUND_H
 #define CORRAL_CLIENT_LIB_ADMIN_FOUND_H
 
-#include "client-lib/find_nodes.h"
 #include "client-lib/admin/json.h"
+#include "client-lib/find_nodes.h"
 
 /* The size of a set of znodes. */
 struct found_sums {

@@ -2,9 +2,9 @@
 #include "client-lib/admin/plan_json.h"
 
 #include "base/arena.h"
-#include "client-lib/history/entries.h"
 #include "client-lib/admin/history_json.h"
 #include "client-lib/admin/json.h"
+#include "client-lib/history/entries.h"
 
 #define ARENA_SIZE 256
 

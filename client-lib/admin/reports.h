@@ -5,8 +5,8 @@
 #define CORRAL_CLIENT_LIB_ADMIN_REPORTS_H
 
 #include "base/json.h"
-#include "client-lib/report.h"
 #include "client-lib/admin/server_client.h"
+#include "client-lib/report.h"
 
 struct report {
     char server[300]; /* "host:port" */

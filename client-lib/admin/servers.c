@@ -10,13 +10,13 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/portable.h"
-#include "client-lib/hosts.h"
-#include "client-lib/auth/secure.h"
-#include "client-lib/four_letter.h"
 #include "client-lib/admin/json.h"
 #include "client-lib/admin/members.h"
-#include "proto/frame.h"
+#include "client-lib/auth/secure.h"
+#include "client-lib/four_letter.h"
+#include "client-lib/hosts.h"
 #include "io/thread.h"
+#include "proto/frame.h"
 
 /* A server that is asked on a thread of its own, because those that are down
  * take their time. */

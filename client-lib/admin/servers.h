@@ -4,8 +4,8 @@
 #define CORRAL_CLIENT_LIB_ADMIN_SERVERS_H
 
 #include "base/json.h"
-#include "client-lib/admin/server_client.h"
 #include "client-lib/admin/diagnose.h"
+#include "client-lib/admin/server_client.h"
 
 struct server {
     char address[300]; /* "host:port" */

@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "client-lib/auth/sasl.h"
 #include "client-lib/blocking_job.h"
 #include "client-lib/client.h"
-#include "client-lib/auth/sasl.h"
 
 static void begin_turn(struct corral *client, struct slice token)
 {

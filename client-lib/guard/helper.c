@@ -16,8 +16,8 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/portable.h"
-#include "client-lib/reason.h"
 #include "client-lib/guard/state_file.h"
+#include "client-lib/reason.h"
 
 #define START_MS 10000
 

@@ -1,6 +1,6 @@
 /* The process that ends a client's session when its program is dead: the
- * program `corral`, as tools/guard/helper_main.c. This is the client's end of the
- * socket between them, and what they say there.
+ * program `corral`, as tools/guard/helper_main.c. This is the client's end of
+ * the socket between them, and what they say there.
  *
  * The helper begins when nobody has that end open any more. Nothing of it is in
  * a file, an argument or the environment, as it includes passwords. */

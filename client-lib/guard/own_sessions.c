@@ -14,8 +14,8 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/portable.h"
-#include "client-lib/reason.h"
 #include "client-lib/guard/state_file.h"
+#include "client-lib/reason.h"
 
 struct own_sessions {
     /* Under files_lock. */

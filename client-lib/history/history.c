@@ -7,12 +7,12 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
+#include "client-lib/auth/sasl.h"
+#include "client-lib/auth/secure.h"
 #include "client-lib/client.h"
 #include "client-lib/history/page.h"
 #include "client-lib/reason.h"
 #include "client-lib/result.h"
-#include "client-lib/auth/sasl.h"
-#include "client-lib/auth/secure.h"
 #include "client-lib/sized.h"
 #include "client-lib/wait.h"
 

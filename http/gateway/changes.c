@@ -5,9 +5,9 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client-lib/admin/history_json.h"
 #include "client-lib/history/feed.h"
 #include "http/gateway/gateway_internal.h"
-#include "client-lib/admin/history_json.h"
 
 /* About what the page of a paused follower takes, without its largest node. */
 #define PAGE_BYTES ((size_t)1 << 20)

@@ -10,8 +10,8 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "http/gateway/gateway_internal.h"
 #include "client-lib/admin/servers.h"
+#include "http/gateway/gateway_internal.h"
 
 enum {
     ASK_MS = 1500,

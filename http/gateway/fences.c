@@ -3,9 +3,9 @@
 
 #include "base/mem.h"
 #include "client-lib/admin/fence_change.h"
+#include "client-lib/admin/password.h"
 #include "http/gateway/gateway_internal.h"
 #include "http/gateway/input.h"
-#include "client-lib/admin/password.h"
 #include "proto/path.h"
 
 /* problem: with the call's path, or NULL. False: refused. */

@@ -5,8 +5,8 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "http/gateway/gateway_internal.h"
 #include "client-lib/admin/session_list.h"
+#include "http/gateway/gateway_internal.h"
 
 enum { TRIES = 4 };
 

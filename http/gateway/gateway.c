@@ -9,8 +9,8 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text_file.h"
-#include "http/gateway/gateway_internal.h"
 #include "http/csrf.h"
+#include "http/gateway/gateway_internal.h"
 
 /* What a call takes beside its parameters. */
 enum takes {

@@ -11,14 +11,14 @@
 #include <stdatomic.h>
 
 #include "base/list.h"
-#include "http/gateway/background.h"
 #include "client-lib/admin/fence_list.h"
 #include "client-lib/admin/forget.h"
 #include "client-lib/admin/found.h"
-#include "http/gateway/gateway.h"
 #include "client-lib/admin/json.h"
 #include "client-lib/admin/reports.h"
 #include "http/csrf.h"
+#include "http/gateway/background.h"
+#include "http/gateway/gateway.h"
 
 /* The last answer to GET /v1/ensemble. */
 struct survey {

@@ -6,8 +6,8 @@
 
 #include "base/mem.h"
 #include "client-lib/acl_text.h"
-#include "http/gateway/history_calls.h"
 #include "client-lib/admin/history_json.h"
+#include "http/gateway/history_calls.h"
 
 enum { CHILDREN = 1000, CHILDREN_MAX = 10000 };
 

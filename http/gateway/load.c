@@ -2,8 +2,8 @@
  * hour. */
 #include <cJSON.h>
 
-#include "http/gateway/gateway_internal.h"
 #include "client-lib/admin/load_merge.h"
+#include "http/gateway/gateway_internal.h"
 
 static void answer(struct call *call, const struct reports *reports, bool whose)
 {

@@ -1,9 +1,9 @@
 /* GET /v1/lock: who holds a lock, and who waits. */
 #include <corral/recipes.h>
 
+#include "client-lib/admin/lock_queue.h"
 #include "client-lib/result.h"
 #include "http/gateway/gateway_internal.h"
-#include "client-lib/admin/lock_queue.h"
 
 /* sessions: NULL: not known. */
 static void answer_line(struct call *call, const struct corral_result *line,

@@ -3,8 +3,8 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "http/gateway/history_calls.h"
 #include "client-lib/admin/history_json.h"
+#include "http/gateway/history_calls.h"
 
 enum {
     PAGE = 100,

@@ -1,9 +1,9 @@
 /* /v1/diff, and the calls that bring earlier states back: /v1/undo, /v1/revert
  * and /v1/undelete. GET makes a plan. POST makes the same plan again from its
  * base, and the servers check it against the present. */
-#include "http/gateway/history_calls.h"
 #include "client-lib/admin/history_json.h"
 #include "client-lib/admin/plan_json.h"
+#include "http/gateway/history_calls.h"
 
 enum {
     BYTES_MAX = 16 << 20, /* of the nodes that one call compares */

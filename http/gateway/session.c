@@ -8,8 +8,8 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/loop.h"
-#include "http/gateway/gateway_internal.h"
 #include "http/csrf.h"
+#include "http/gateway/gateway_internal.h"
 
 /* The header that says what a name and password are for. */
 #define LOGIN "Corral-Login"

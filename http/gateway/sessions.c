@@ -1,6 +1,6 @@
 /* The sessions of all servers: GET /v1/sessions, and the end of one. */
-#include "http/gateway/gateway_internal.h"
 #include "client-lib/admin/session_list.h"
+#include "http/gateway/gateway_internal.h"
 
 static void answer_sessions(struct call *call, struct reports *reports)
 {

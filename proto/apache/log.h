@@ -8,8 +8,8 @@
 #ifndef CORRAL_PROTO_APACHE_LOG_H
 #define CORRAL_PROTO_APACHE_LOG_H
 
-#include "proto/apache/error.h"
 #include "base/slice.h"
+#include "proto/apache/error.h"
 #include "proto/zxid.h"
 
 struct apache_log;

@@ -3,12 +3,12 @@
 
 #include <zlib.h>
 
-#include "proto/apache/acl.h"
-#include "proto/apache/session.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "proto/apache/acl.h"
+#include "proto/apache/session.h"
 #include "proto/jute.h"
 #include "proto/path.h"
 #include "proto/txn.h"

@@ -1,11 +1,11 @@
 /* Writes snapshots. */
 #include <zlib.h>
 
-#include "proto/apache/acl.h"
-#include "proto/apache/snapshot.h"
 #include "base/check.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "proto/apache/acl.h"
+#include "proto/apache/snapshot.h"
 #include "proto/jute.h"
 
 enum { ARENA_CHUNK = 4096 };

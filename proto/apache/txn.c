@@ -1,9 +1,9 @@
 /* Decodes transactions. */
 #include "proto/apache/txn.h"
 
+#include "base/err.h"
 #include "proto/apache/acl.h"
 #include "proto/apache/session.h"
-#include "base/err.h"
 #include "proto/jute.h"
 #include "proto/path.h"
 

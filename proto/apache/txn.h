@@ -4,8 +4,8 @@
 #ifndef CORRAL_PROTO_APACHE_TXN_H
 #define CORRAL_PROTO_APACHE_TXN_H
 
-#include "proto/apache/error.h"
 #include "base/arena.h"
+#include "proto/apache/error.h"
 #include "proto/txn.h"
 #include "proto/zxid.h"
 

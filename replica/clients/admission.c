@@ -1,7 +1,7 @@
 /* Decides which client frames are processed now and which stay in the inbox of
  * their connection. */
-#include "replica/stats/activity.h"
 #include "replica/replica_internal.h"
+#include "replica/stats/activity.h"
 
 /* A connection whose frames wait for their turn is read up to this size of its
  * inbox, so that its pings are answered. */

@@ -1,6 +1,6 @@
 /* Each server has a password for the operator of its machine
- * (server/process/operator.h). The members accept one another's: their hellos have the
- * digests. */
+ * (server/process/operator.h). The members accept one another's: their hellos
+ * have the digests. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 

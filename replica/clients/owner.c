@@ -4,9 +4,9 @@
  * resume through another server is also a transaction: the old server may be
  * slow or cut off, and must close its connection before it serves under the
  * next leader, which does not know the owner (ZOOKEEPER-417). */
-#include "proto/apache/session.h"
 #include "base/bytes.h"
 #include "base/check.h"
+#include "proto/apache/session.h"
 #include "replica/replica_internal.h"
 
 struct origin owner_origin(uint64_t server_id, const struct peer_msg *msg)

@@ -9,8 +9,8 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "proto/jute.h"
-#include "replica/stats/activity.h"
 #include "replica/replica_internal.h"
+#include "replica/stats/activity.h"
 
 #define HEAD_SIZE ((size_t)(4 + ZK_REPLY_HEADER_SIZE))
 #define COUNT_SIZE ((size_t)4)

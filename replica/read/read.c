@@ -1,8 +1,8 @@
 /* Reads are answered from this server's tree. */
 #include "base/check.h"
 #include "proto/history.h"
-#include "replica/stats/activity.h"
 #include "replica/replica_internal.h"
+#include "replica/stats/activity.h"
 
 static enum zk_code get_data(struct replica *r, struct conn *conn,
                              const struct client_request *request,

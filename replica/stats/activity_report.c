@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "base/json.h"
-#include "replica/stats/activity.h"
 #include "replica/replica_internal.h"
+#include "replica/stats/activity.h"
 
 #define LOUDEST_MAX 10
 /* Without the history: how long ago the slowest requests may have been. */

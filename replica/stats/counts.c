@@ -1,8 +1,8 @@
 /* Statistics: reply latencies, and how long elections and synchronization
  * take. */
 #include "base/check.h"
-#include "replica/stats/activity.h"
 #include "replica/replica_internal.h"
+#include "replica/stats/activity.h"
 
 void counts_reset(struct replica *r)
 {

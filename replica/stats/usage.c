@@ -7,8 +7,8 @@
 
 #include "base/json.h"
 #include "proto/path.h"
-#include "replica/stats/activity.h"
 #include "replica/replica_internal.h"
+#include "replica/stats/activity.h"
 
 #define QUERY "usage "
 #define PAGE_BYTES_MAX ((size_t)64 * 1024)

@@ -6,8 +6,8 @@
 #include "base/heavy_hitters.h"
 #include "base/json.h"
 #include "base/mem.h"
-#include "replica/stats/activity.h"
 #include "replica/replica_internal.h"
+#include "replica/stats/activity.h"
 
 /* The log has a line for each client that a fence refuses for the first time,
  * up to this many in a period. Of known clients it has one in a period. */

@@ -16,8 +16,8 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "http/http.h"
-#include "server/admin/admin_internal.h"
 #include "io/mailbox.h"
+#include "server/admin/admin_internal.h"
 
 #define PIECE ((size_t)64 * 1024)
 

@@ -7,9 +7,9 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "io/tls/tls.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
-#include "io/tls/tls.h"
 
 #define ACCEPTS_MAX 64 /* per wake-up */
 #define ACCEPT_PAUSE_MS 100

@@ -9,9 +9,9 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "io/tls/tls.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
-#include "io/tls/tls.h"
 
 #define LOOK_S 1
 

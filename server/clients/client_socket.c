@@ -9,9 +9,9 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "io/tls/tls.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
-#include "io/tls/tls.h"
 
 /* A connection is closed when its client has read nothing for this time. The
  * session's own time-out is not known here; this is ZooKeeper's usual one. */

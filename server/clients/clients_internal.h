@@ -6,10 +6,10 @@
 #ifndef CORRAL_SERVER_CLIENTS_CLIENTS_INTERNAL_H
 #define CORRAL_SERVER_CLIENTS_CLIENTS_INTERNAL_H
 
+#include "io/thread.h"
 #include "server/clients/client_socket.h"
 #include "server/clients/clients.h"
 #include "server/loop_input.h"
-#include "io/thread.h"
 
 #define NET_SLOT_BITS 24 /* of a connection id */
 #define NET_SLOTS_MAX ((size_t)1 << NET_SLOT_BITS)

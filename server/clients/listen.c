@@ -13,10 +13,10 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/portable.h"
+#include "io/resolver.h"
 #include "proto/address.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
-#include "io/resolver.h"
 
 #define BACKLOG 4096 /* the kernel limits it to net.core.somaxconn */
 #define LOG_EVERY_S 30

@@ -7,9 +7,9 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "io/tls/tls.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
-#include "io/tls/tls.h"
 
 #define HANDSHAKE_US 1000  /* of one wake-up: a handshake takes 250 to 450 */
 #define TLS_HANDSHAKE 0x16 /* the first byte of a client that speaks TLS */

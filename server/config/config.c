@@ -13,9 +13,9 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "base/text_file.h"
+#include "io/tls/tls.h"
 #include "server/config/config_internal.h"
 #include "server/config/secrets.h"
-#include "io/tls/tls.h"
 
 #define OUTPUT_SPARE (16 * 1024 * 1024)
 #define REPLY_SIZE_LEAST (16U * 1024 * 1024)

@@ -11,8 +11,8 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "base/text_file.h"
-#include "server/config/config_internal.h"
 #include "io/tls/tls.h"
+#include "server/config/config_internal.h"
 
 #define PASSWORD_MAX 4096
 

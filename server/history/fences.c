@@ -2,9 +2,9 @@
  * using the same rules as znode/fence.c. Only the subtree ACLs of the path and
  * its ancestors are read from the index, so the cost of a check does not depend
  * on the total number of subtree ACLs. */
-#include "server/history/query.h"
 #include "proto/fence.h"
 #include "proto/path.h"
+#include "server/history/query.h"
 #include "znode/quota.h"
 
 #define FENCES SLICE_LITERAL(FENCES_PATH)

@@ -8,9 +8,9 @@
 #define CORRAL_SERVER_HISTORY_HISTORY_H
 
 #include "base/buf.h"
-#include "server/history/status.h"
 #include "proto/history.h"
 #include "proto/redaction.h"
+#include "server/history/status.h"
 
 struct chapters;
 struct history;

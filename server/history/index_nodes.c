@@ -1,9 +1,9 @@
 /* The index by path: the states of a node, its children, its ACLs. */
 #include "base/err.h"
-#include "server/history/index_internal.h"
 #include "proto/client_records.h"
 #include "proto/path.h"
 #include "proto/pb.h"
+#include "server/history/index_internal.h"
 
 /* Names that one search for a child passes: some tens of milliseconds. */
 #define NAMES_MAX 5000

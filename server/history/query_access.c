@@ -1,7 +1,7 @@
 /* Decides what a client may read of the past. The present, too, comes from the
  * index, so that the loop's tree is never needed. */
-#include "server/history/query.h"
 #include "proto/path.h"
+#include "server/history/query.h"
 
 #define CHECK_LIFETIME_MS 10000
 

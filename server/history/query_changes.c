@@ -4,9 +4,9 @@
  * path. A change is left out if the client may not read the node now; then a
  * later entry removes the node or one above it. So a removal is told whenever
  * the client may list the parent, if only by its name. */
-#include "server/history/query.h"
 #include "proto/fence.h"
 #include "proto/path.h"
+#include "server/history/query.h"
 #include "znode/quota.h"
 
 /* Changes that one page looks at, unless they are of one transaction. */

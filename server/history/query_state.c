@@ -4,8 +4,8 @@
  */
 #include "base/err.h"
 #include "base/hash.h"
-#include "server/history/query.h"
 #include "proto/path.h"
+#include "server/history/query.h"
 
 /* Names of other moments that one page passes. */
 #define STEPS_MAX 5000

@@ -8,12 +8,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/apache/session.h"
-#include "proto/apache/snapshot.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/portable.h"
 #include "base/text_file.h"
+#include "proto/apache/session.h"
+#include "proto/apache/snapshot.h"
 #include "server/import/as_owner.h"
 #include "server/import/corral_data.h"
 #include "server/import/fences.h"

@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 
-#include "server/import/corral_data.h"
 #include "proto/path.h"
+#include "server/import/corral_data.h"
 #include "znode/fence.h"
 
 void import_print_fences(const struct tree *tree, const char *server)

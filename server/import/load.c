@@ -4,10 +4,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "proto/apache/digest.h"
-#include "server/import/files/history.h"
-#include "proto/apache/snapshot.h"
 #include "base/err.h"
+#include "proto/apache/digest.h"
+#include "proto/apache/snapshot.h"
+#include "server/import/files/history.h"
 #include "server/import/progress.h"
 
 enum { ARENA_CHUNK = 65536, BUCKET_MS = 2000 };

@@ -13,8 +13,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/portable.h"
-#include "store/owner.h"
 #include "io/thread.h"
+#include "store/owner.h"
 
 #define QUEUE_SIZE ((size_t)1 << 20)
 #define LOOK_MS 1000 /* how often it checks for dropped lines */

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "server/config/config.h"
 #include "server/import/as_owner.h"
 #include "server/import/fences.h"
-#include "server/config/config.h"
 #include "store/old/downgrade.h"
 #include "store/store.h"
 

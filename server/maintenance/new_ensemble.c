@@ -22,8 +22,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "server/import/as_owner.h"
-#include "server/import/import.h"
+#include "io/resolver.h"
 #include "proto/cluster_id.h"
 #include "proto/members_text.h"
 #include "proto/record.h"
@@ -31,9 +30,10 @@
 #include "proto/server_id.h"
 #include "proto/txn.h"
 #include "server/config/config.h"
+#include "server/import/as_owner.h"
+#include "server/import/import.h"
 #include "server/stored_sessions.h"
 #include "store/store.h"
-#include "io/resolver.h"
 
 enum { ANSWER_MS_MAX = 1000 };
 

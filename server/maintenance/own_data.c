@@ -7,9 +7,9 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "server/config/config.h"
 #include "server/import/as_owner.h"
 #include "server/import/corral_data.h"
-#include "server/config/config.h"
 #include "server/maintenance/zookeeper_data.h"
 #include "store/store.h"
 

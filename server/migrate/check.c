@@ -1,8 +1,8 @@
 /* Compares our tree with ZooKeeper's, by the digest that comes with each of its
  * transactions (from 3.6 on): now and then the sum over all nodes. */
-#include "proto/apache/digest.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "proto/apache/digest.h"
 #include "replica/inspect.h"
 #include "server/migrate/migrate_internal.h"
 #include "server/view.h"

@@ -2,13 +2,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/apache/snapshot.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/ring.h"
+#include "proto/apache/snapshot.h"
 #include "replica/snapshot/builder.h"
 #include "server/migrate/source_internal.h"
 #include "server/migrate/translate.h"

@@ -16,9 +16,9 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/portable.h"
-#include "server/config/config.h"
 #include "io/resolver.h"
 #include "io/tls/tls.h"
+#include "server/config/config.h"
 
 #define CONNECT_MS 2000
 #define LOOKUP_MS 5000

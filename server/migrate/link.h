@@ -4,8 +4,8 @@
 #ifndef CORRAL_SERVER_MIGRATE_LINK_H
 #define CORRAL_SERVER_MIGRATE_LINK_H
 
-#include "proto/apache/quorum.h"
 #include "base/buf.h"
+#include "proto/apache/quorum.h"
 
 struct server_line;
 struct tls_context;

@@ -15,12 +15,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/portable.h"
-#include "proto/server_id.h"
-#include "server/config/config.h"
-#include "server/migrate/login.h"
 #include "io/mailbox.h"
 #include "io/thread.h"
 #include "io/tls/tls.h"
+#include "proto/server_id.h"
+#include "server/config/config.h"
+#include "server/migrate/login.h"
 
 #define PAUSE_MS 100 /* after all servers were asked */
 #define NOTE_EVERY_MS 30000

@@ -7,10 +7,10 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "io/resolver.h"
 #include "proto/address.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
-#include "io/resolver.h"
 
 #define ASK_AGAIN_MS 1000
 #define START_MS 500 /* for our own name, which /etc/hosts has at once */

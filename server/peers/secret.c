@@ -10,9 +10,9 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "io/tls/tls.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
-#include "io/tls/tls.h"
 
 #define LOOK_AT_FILE_MS 1000
 

@@ -17,10 +17,10 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/portable.h"
+#include "io/tls/tls.h"
 #include "server/certificates.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
-#include "io/tls/tls.h"
 
 #define LOOK_AT_FILES_MS 1000
 #define HANDSHAKE_EVERY_MS 50L /* from a member's address; from all others */

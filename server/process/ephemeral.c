@@ -17,10 +17,10 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "io/thread.h"
 #include "server/config/config.h"
 #include "store/remove_tree.h"
 #include "store/store.h"
-#include "io/thread.h"
 
 #define PREFIX "corral-ephemeral."
 /* Containers often have little shared memory. */

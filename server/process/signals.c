@@ -12,9 +12,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "server/log/audit.h"
-#include "server/process/bus_error.h"
 #include "server/log/log_writer.h"
 #include "server/loop.h"
+#include "server/process/bus_error.h"
 
 /* Other servers reload, report or ignore these: ending by one of them would be
  * an accident. */

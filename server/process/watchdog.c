@@ -15,9 +15,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "io/thread.h"
 #include "server/disk.h"
 #include "server/process/notify.h"
-#include "io/thread.h"
 
 #define CHECKS 10              /* checks per limit */
 #define CLIENT_THREADS_MAX 128 /* half of them for TLS handshakes */

@@ -11,10 +11,10 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mem.h"
-#include "server/loop_input.h"
-#include "server/view.h"
 #include "io/mailbox.h"
 #include "io/thread.h"
+#include "server/loop_input.h"
+#include "server/view.h"
 
 enum question_kind { TOKEN, GONE, RELOAD, STOP };
 

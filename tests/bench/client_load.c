@@ -6,7 +6,8 @@
  * The first keeps DEPTH requests on their way, each asked for by the callback
  * of an earlier one, or by the main thread. The second prints "ready", waits
  * for a line (in which the server is stopped), asks COUNT times and prints what
- * memory that took. Both print one JSON object. tests/bench/client.py runs them. */
+ * memory that took. Both print one JSON object. tests/bench/client.py runs
+ * them. */
 #include "client_side.h"
 
 #include <semaphore.h>

@@ -1,5 +1,6 @@
-/* The table that tests/system/client/test_api_calls.py generates from the public
- * headers, and what api_calls.c needs from the fixture of each library. */
+/* The table that tests/system/client/test_api_calls.py generates from the
+ * public headers, and what api_calls.c needs from the fixture of each
+ * library. */
 #ifndef CORRAL_TESTS_API_CALLS_H
 #define CORRAL_TESTS_API_CALLS_H
 

@@ -1,11 +1,11 @@
 /* What Apache's ZooKeeper writes: a transaction, a snapshot from a file or from
  * a leader, or a log, chosen by the first byte. A decoded transaction must be
  * one that we can log. */
+#include "base/check.h"
+#include "base/err.h"
 #include "proto/apache/log.h"
 #include "proto/apache/snapshot.h"
 #include "proto/apache/txn.h"
-#include "base/check.h"
-#include "base/err.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/apache_samples.h"
 

@@ -9,9 +9,9 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "io/tls/tls_internal.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/certificates.h"
-#include "io/tls/tls_internal.h"
 
 enum { TO_SERVER, AS_FILE, AS_CERTIFICATE, KINDS };
 

@@ -4,8 +4,8 @@
 #define CORRAL_TESTS_SIM_MIRROR_H
 
 #include "base/prng.h"
-#include "server/history/history.h"
 #include "proto/store_op.h"
+#include "server/history/history.h"
 
 struct mirror {
     char dir[256];

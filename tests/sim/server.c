@@ -304,8 +304,8 @@ static void stepped(struct sim *sim, struct server *server,
     }
 }
 
-/* Would corrald's loop sleep on after this result (server/early_ack.c)? ack: what
- * its disk thread sends then; of type 0 if nothing. */
+/* Would corrald's loop sleep on after this result (server/early_ack.c)? ack:
+ * what its disk thread sends then; of type 0 if nothing. */
 static bool sleeps_through(const struct replica *replica,
                            const struct replica_input *input,
                            struct peer_msg *ack)

@@ -16,8 +16,8 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "server/clients/channel.h"
 #include "io/mailbox.h"
+#include "server/clients/channel.h"
 
 #define NOTES 300000
 #define AWAY_MAX ((size_t)64 * 1024)

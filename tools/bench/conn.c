@@ -9,8 +9,8 @@
 #include "base/mem.h"
 #include "client-lib/auth/sasl.h"
 #include "client-lib/auth/secure.h"
-#include "proto/frame.h"
 #include "io/tls/tls.h"
+#include "proto/frame.h"
 #include "tools/bench/bench.h"
 
 #define READ_SIZE ((size_t)256 * 1024)

@@ -10,8 +10,8 @@
 #include "client-lib/auth/sasl.h"
 #include "client-lib/auth/secure.h"
 #include "config.h"
-#include "tools/security_options.h"
 #include "tools/bench/bench.h"
+#include "tools/security_options.h"
 
 static const char usage[] =
     "usage: corral-bench [options] WORKLOAD\n"

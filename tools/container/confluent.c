@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "server/config/config.h"
 #include "tools/container/images.h"
 #include "tools/container/settings.h"
-#include "server/config/config.h"
 
 /* Items with ";" or "," between are PREFIX1, PREFIX2, ... */
 static void take_list(struct settings *settings, const char *name,

@@ -6,9 +6,9 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "server/config/config.h"
 #include "tools/container/prepare.h"
 #include "tools/container/program.h"
-#include "server/config/config.h"
 
 /* Returns HOST:PORT for a listener. The caller must free the result. */
 static char *local_address(const char *host, uint16_t port)

@@ -7,9 +7,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text_file.h"
+#include "server/config/config.h"
 #include "tools/container/settings.h"
 #include "tools/container/volumes.h"
-#include "server/config/config.h"
 
 #define CONFIG_SIZE_MAX ((size_t)1024 * 1024)
 #define DATA_SUBDIRECTORY "corral-data"

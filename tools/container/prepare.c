@@ -16,10 +16,10 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "base/text_file.h"
+#include "server/config/config.h"
 #include "tools/container/layout.h"
 #include "tools/container/settings.h"
 #include "tools/container/volumes.h"
-#include "server/config/config.h"
 
 #define FILE_MAX ((size_t)1024 * 1024)
 /* The user zookeeper of the official image, whose volumes belong to it. */

@@ -16,8 +16,8 @@
 
 #include <corral/corral.h>
 
-#include "tools/security_options.h"
 #include "tools/corral/events.h"
+#include "tools/security_options.h"
 
 /* Exit statuses and their meaning. Those from 120 on are for commands that run
  * others, so that they do not collide with the others' own. */

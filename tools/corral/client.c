@@ -13,9 +13,9 @@
 #include "base/portable.h"
 #include "client-lib/client.h"
 #include "client-lib/result.h"
-#include "tools/guard/reaper.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
+#include "tools/guard/reaper.h"
 
 enum { WHY_SIZE = 256 + 4, LOOK_EVERY_MS = 100, NOTICE_AFTER_MS = 600 };
 

@@ -10,9 +10,9 @@
 #include "base/base64.h"
 #include "base/mem.h"
 #include "client-lib/hosts.h"
-#include "tools/corral/text_file.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
+#include "tools/corral/text_file.h"
 
 #define FILE_SIZE_MAX (64U << 20) /* no server takes as much in one frame */
 #define STDIN_WAIT_MS 2000        /* how long to wait for data from a pipe */

@@ -10,11 +10,11 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "client-lib/guard/helper.h"
+#include "tools/corral/names.h"
+#include "tools/corral/output.h"
 #include "tools/guard/helper_main.h"
 #include "tools/guard/reaper.h"
 #include "tools/guard/service_manager.h"
-#include "tools/corral/names.h"
-#include "tools/corral/output.h"
 
 #define DEFAULT_TIMEOUT_MS 10000
 

@@ -11,11 +11,11 @@
 
 #include "base/mem.h"
 #include "tools/corral/complete.h"
-#include "tools/corral/text_file.h"
 #include "tools/corral/output.h"
-#include "tools/corral/user_files.h"
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/text.h"
+#include "tools/corral/text_file.h"
+#include "tools/corral/user_files.h"
 
 #define HISTORY_LINES 1000
 

@@ -324,8 +324,9 @@ int cli_acl_parse(const char *text, struct cli_acl *acl, const char **reason)
 /* Letters that act on terminals, that nobody sees, or that look like another
  * blank: control characters, Unicode's Default_Ignorable_Code_Point and
  * White_Space, Braille's blank, marks of annotations. visible() of
- * http/console/text.js has the same; tests/system/cli/test_invisible_characters.py holds them
- * against each other. */
+ * http/console/text.js has the same;
+ * tests/system/cli/test_invisible_characters.py holds them against each
+ * other. */
 static const struct letters {
     uint32_t first, last;
     bool in_texts; /* usual there, in several languages */

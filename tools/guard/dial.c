@@ -15,9 +15,9 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "client-lib/auth/secure.h"
-#include "tools/guard/timer.h"
 #include "io/resolver.h"
 #include "io/tls/tls.h"
+#include "tools/guard/timer.h"
 
 #define ADDRESSES_MAX 16 /* of a name, in one family */
 #define LOOKUP_MS 5000

@@ -1,6 +1,6 @@
-/* The helper of a client (client-lib/guard/helper.h), as a process of its own. It
- * sleeps until the client's program and all its keepers are gone, and then ends
- * the session, with the client's own TLS and logins. */
+/* The helper of a client (client-lib/guard/helper.h), as a process of its own.
+ * It sleeps until the client's program and all its keepers are gone, and then
+ * ends the session, with the client's own TLS and logins. */
 #ifndef CORRAL_TOOLS_GUARD_HELPER_MAIN_H
 #define CORRAL_TOOLS_GUARD_HELPER_MAIN_H
 

@@ -8,10 +8,10 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/mem.h"
-#include "tools/guard/timer.h"
+#include "io/tls/tls.h"
 #include "proto/client.h"
 #include "proto/frame.h"
-#include "io/tls/tls.h"
+#include "tools/guard/timer.h"
 
 /* Of the relay's own requests: clients count from 1. */
 #define XID_TEST 0x7ffffffe

@@ -7,11 +7,11 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "client-lib/blocking_job.h"
 #include "client-lib/auth/sasl.h"
-#include "tools/guard/timer.h"
+#include "client-lib/blocking_job.h"
 #include "proto/client.h"
 #include "proto/frame.h"
+#include "tools/guard/timer.h"
 
 #define XID_SASL 0x7ffffffd /* clients count from 1 */
 #define ANSWER_MAX ((uint32_t)256 * 1024)

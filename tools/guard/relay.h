@@ -9,8 +9,8 @@
 #include <event2/event.h>
 #include <sys/types.h>
 
-#include "client-lib/hosts.h"
 #include "client-lib/guard/state_file.h"
+#include "client-lib/hosts.h"
 #include "tools/guard/login.h"
 
 struct relay;

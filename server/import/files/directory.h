@@ -4,8 +4,8 @@
 
 #include <stddef.h>
 
-#include "server/import/files/file.h"
 #include "proto/zxid.h"
+#include "server/import/files/file.h"
 
 struct apache_name {
     char *path;

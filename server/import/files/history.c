@@ -4,10 +4,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "proto/apache/log.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "proto/apache/log.h"
 
 enum { ARENA_CHUNK = 65536 };
 

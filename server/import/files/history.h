@@ -6,8 +6,8 @@
 #ifndef CORRAL_APACHE_HISTORY_H
 #define CORRAL_APACHE_HISTORY_H
 
-#include "server/import/files/directory.h"
 #include "proto/apache/txn.h"
+#include "server/import/files/directory.h"
 
 struct apache_history;
 

@@ -1,8 +1,8 @@
 /* Log files: whole, torn, damaged. */
 #include <criterion/criterion.h>
 
-#include "proto/apache/log.h"
 #include "base/err.h"
+#include "proto/apache/log.h"
 #include "tests/support/apache_samples.h"
 
 enum { HEADER_SIZE = 16, PADDING = 100 };

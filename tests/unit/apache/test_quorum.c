@@ -1,9 +1,9 @@
 /* Packets between ZooKeeper's servers: whole, in pieces, broken. */
 #include <criterion/criterion.h>
 
-#include "proto/apache/quorum.h"
 #include "base/bytes.h"
 #include "base/err.h"
+#include "proto/apache/quorum.h"
 
 #define DATA_MAX 100
 

@@ -1,8 +1,8 @@
 /* Snapshots are read in pieces of any size, and what we write can be read. */
 #include <criterion/criterion.h>
 
-#include "proto/apache/snapshot.h"
 #include "base/err.h"
+#include "proto/apache/snapshot.h"
 #include "tests/support/apache_samples.h"
 
 static const struct zk_acl acls[] = {

@@ -1,9 +1,9 @@
 /* Transactions of Apache's ZooKeeper become ours. */
 #include <criterion/criterion.h>
 
+#include "base/err.h"
 #include "proto/apache/session.h"
 #include "proto/apache/txn.h"
-#include "base/err.h"
 #include "tests/support/apache_samples.h"
 
 static struct buf bytes;

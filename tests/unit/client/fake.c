@@ -15,8 +15,8 @@
 
 #include "base/clock.h"
 #include "client-lib/result.h"
-#include "proto/frame.h"
 #include "io/tls/tls.h"
+#include "proto/frame.h"
 
 #define FRAME_MAX ((uint32_t)64 << 20)
 

@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "io/tls/tls.h"
 #include "tests/support/certificates.h"
 #include "tests/unit/client/fake.h"
-#include "io/tls/tls.h"
 
 static struct certificate authority, server, client;
 

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "tools/container/settings.h"
 #include "server/config/config.h"
+#include "tools/container/settings.h"
 
 static char *read_file(void *arg, const char *path, const char **why)
 {

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "tools/container/settings.h"
 #include "rig.h"
+#include "tools/container/settings.h"
 
 #define OFFICIAL "/data"
 #define BITNAMI "/bitnami/zookeeper/data"

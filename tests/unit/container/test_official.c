@@ -1,8 +1,8 @@
 /* The variables of the official image. */
 #include <criterion/criterion.h>
 
-#include "tools/container/settings.h"
 #include "rig.h"
+#include "tools/container/settings.h"
 
 #define NONE ((const char *const[]){NULL})
 

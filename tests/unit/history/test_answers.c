@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "base/clock.h"
-#include "server/history/index.h"
 #include "past.h"
+#include "server/history/index.h"
 #include "znode/tree.h"
 
 TestSuite(history_answers, .init = past_init, .fini = past_finish);

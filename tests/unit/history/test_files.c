@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "base/prng.h"
-#include "server/history/index.h"
 #include "past.h"
+#include "server/history/index.h"
 #include "store/chapters.h"
 #include "store/remove_tree.h"
 

@@ -13,9 +13,9 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "io/tls/tls.h"
 #include "talk.h"
 #include "tests/support/certificates.h"
-#include "io/tls/tls.h"
 
 #define HOST "Host: 127.0.0.1\r\n"
 #define LAST HOST "Connection: close\r\n"

@@ -106,7 +106,8 @@ Test(replica_audit, each_operation_that_writes_has_a_line)
         cr_assert_not_null(sample, "client_samples.c lacks %s", op->name);
         rig_send(rig, client, *sample);
         peers_lose_leader(&peers);
-        cr_expect_gt(rig->audit.len, 0, "replica/clients/audit.c lacks %s", op->name);
+        cr_expect_gt(rig->audit.len, 0, "replica/clients/audit.c lacks %s",
+                     op->name);
     }
 }
 

@@ -1,5 +1,5 @@
-/* Fences, as clients meet them. tests/system/security/test_fence_isolation.py tries every
- * operation; these are the rules behind that. */
+/* Fences, as clients meet them. tests/system/security/test_fence_isolation.py
+ * tries every operation; these are the rules behind that. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 

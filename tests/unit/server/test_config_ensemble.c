@@ -1,6 +1,6 @@
 /* Ensembles in a zoo.cfg: who the servers are, and what they may not say. What
- * is read from myid and dynamicConfigFile is in tests/system/server/test_config.py.
- */
+ * is read from myid and dynamicConfigFile is in
+ * tests/system/server/test_config.py. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 

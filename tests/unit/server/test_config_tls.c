@@ -6,9 +6,9 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "config_rig.h"
+#include "io/tls/tls.h"
 #include "server/config/config_internal.h"
 #include "tests/support/certificates.h"
-#include "io/tls/tls.h"
 
 #define BASE CONFIG_BASE
 

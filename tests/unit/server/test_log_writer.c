@@ -15,8 +15,8 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/log.h"
-#include "server/process/bus_error.h"
 #include "server/log/log_writer.h"
+#include "server/process/bus_error.h"
 
 #define LINES 40000 /* more than any pipe and the queue have room for */
 

@@ -1,5 +1,6 @@
 /* migrateFrom.passwordFile: what is wrong with it is said before anything is
- * sent. The exchange itself needs ZooKeeper: tests/system/ensemble/test_migrate.py. */
+ * sent. The exchange itself needs ZooKeeper:
+ * tests/system/ensemble/test_migrate.py. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/apache/quorum.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "proto/apache/quorum.h"
 #include "server/config/config.h"
 #include "server/migrate/login.h"
 

@@ -10,9 +10,9 @@
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "io/tls/tls.h"
 #include "peer_rig.h"
 #include "tests/support/certificates.h"
-#include "io/tls/tls.h"
 
 #define HOST "IP:127.0.0.1" /* what all members' certificates are for */
 

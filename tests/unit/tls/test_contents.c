@@ -9,8 +9,8 @@
 
 #include "base/err.h"
 #include "base/text_file.h"
-#include "tests/support/certificates.h"
 #include "io/tls/tls_internal.h"
+#include "tests/support/certificates.h"
 
 static struct certificate one, two;
 static X509 *certificates[2];

@@ -10,8 +10,8 @@
 
 #include "base/bytes.h"
 #include "base/err.h"
-#include "tests/support/certificates.h"
 #include "io/tls/tls.h"
+#include "tests/support/certificates.h"
 
 /* Stands before OpenSSL's, as on a machine that does not have these groups;
  * NULL: all are there. */

@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "tests/support/certificates.h"
 #include "io/tls/tls_internal.h"
+#include "tests/support/certificates.h"
 
 /* A name's DER in hexadecimal, and what X500Principal.getName() of Java 25
  * gives for it; before: of Java 17, where that is something else and can be no

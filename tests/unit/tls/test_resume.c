@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "tests/support/certificates.h"
 #include "io/tls/tls.h"
+#include "tests/support/certificates.h"
 
 static time_t later_s;
 

@@ -7,8 +7,8 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "tests/support/certificates.h"
 #include "io/tls/tls.h"
+#include "tests/support/certificates.h"
 
 #define LONG_SIZE ((size_t)1024 * 1024)
 

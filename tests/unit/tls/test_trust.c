@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "tests/support/certificates.h"
 #include "io/tls/tls.h"
+#include "tests/support/certificates.h"
 
 static struct certificate authority, between, server, alice, bob, list;
 static struct tls_settings accepts, connects;

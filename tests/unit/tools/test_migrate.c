@@ -11,9 +11,9 @@
 #include "base/mem.h"
 #include "proto/cluster_id.h"
 #include "server/migrate/cluster.h"
-#include "tools/security_options.h"
 #include "tools/corral/migrate/migrate.h"
 #include "tools/corral/output.h"
+#include "tools/security_options.h"
 
 #define SERVERS_MAX 5
 #define LAST_ZXID 100

@@ -8,10 +8,10 @@
 
 #include "base/clock.h"
 #include "client-lib/backup.h"
+#include "tools/corral/atomic_file.h"
 #include "tools/corral/backup/backup.h"
 #include "tools/corral/backup/backup_file.h"
 #include "tools/corral/output.h"
-#include "tools/corral/atomic_file.h"
 
 enum {
     OPTION_RATE = CLI_OPTION_LAST,

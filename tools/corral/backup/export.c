@@ -13,16 +13,16 @@
 #include "base/mem.h"
 #include "client-lib/acl_text.h"
 #include "proto/record.h"
+#include "tools/corral/atomic_file.h"
 #include "tools/corral/backup/backup.h"
 #include "tools/corral/backup/backup_file.h"
 #include "tools/corral/backup/export_format.h"
-#include "tools/corral/ensemble/fence.h"
-#include "tools/corral/output.h"
 #include "tools/corral/backup/parents.h"
+#include "tools/corral/ensemble/fence.h"
 #include "tools/corral/history/read_at.h"
+#include "tools/corral/output.h"
 #include "tools/corral/pipeline.h"
 #include "tools/corral/text.h"
-#include "tools/corral/atomic_file.h"
 
 struct export
 {

@@ -10,8 +10,8 @@
 
 #include "base/mem.h"
 #include "tools/corral/backup/import.h"
-#include "tools/corral/text_file.h"
 #include "tools/corral/text.h"
+#include "tools/corral/text_file.h"
 
 const struct cli_option cli_import_options[] = {
     {CLI_OPTION_TO, "to", "PATH"},

@@ -9,8 +9,8 @@
 #include "client-lib/acl_text.h"
 #include "client-lib/admin/fence_change.h"
 #include "proto/path.h"
-#include "tools/corral/output.h"
 #include "tools/corral/ensemble/reports.h"
+#include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
 enum { OPTION_TRIAL = CLI_OPTION_LAST };

@@ -11,8 +11,8 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/auth/secure.h"
 #include "client-lib/admin/servers.h"
+#include "client-lib/auth/secure.h"
 #include "proto/members_text.h"
 #include "proto/server_id.h"
 #include "tools/corral/output.h"

@@ -5,8 +5,8 @@
 
 #include "base/mem.h"
 #include "client-lib/admin/fence_list.h"
-#include "tools/corral/pipeline.h"
 #include "tools/corral/ensemble/quota.h"
+#include "tools/corral/pipeline.h"
 #include "tools/corral/text.h"
 
 const struct cli_option cli_quota_options[] = {{'n', "count", "COUNT"},

@@ -6,15 +6,15 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text_file.h"
+#include "client-lib/admin/members.h"
 #include "client-lib/auth/secure.h"
 #include "client-lib/four_letter.h"
-#include "client-lib/admin/members.h"
 #include "tools/corral/ensemble/members.h"
-#include "tools/corral/output.h"
 #include "tools/corral/ensemble/quota.h"
 #include "tools/corral/ensemble/status.h"
-#include "tools/corral/text.h"
 #include "tools/corral/ensemble/web.h"
+#include "tools/corral/output.h"
+#include "tools/corral/text.h"
 
 #define CONFIG_PATH "/zookeeper/config"
 

@@ -6,8 +6,8 @@
 
 #include "base/mem.h"
 #include "client-lib/admin/session_list.h"
-#include "tools/corral/output.h"
 #include "tools/corral/ensemble/reports.h"
+#include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
 enum {

@@ -5,9 +5,9 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "tools/corral/output.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/ensemble/status.h"
+#include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
 #define COLUMNS 120 /* of a wide terminal */

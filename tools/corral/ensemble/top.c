@@ -8,8 +8,8 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "client-lib/admin/load_merge.h"
-#include "tools/corral/output.h"
 #include "tools/corral/ensemble/reports.h"
+#include "tools/corral/output.h"
 
 /* Each round opens a session at every server. */
 #define EVERY_MS 5000

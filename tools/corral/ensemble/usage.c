@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "tools/corral/output.h"
 #include "tools/corral/ensemble/reports.h"
-#include "tools/corral/nodes/search.h"
-#include "tools/corral/text.h"
 #include "tools/corral/ensemble/usage_sums.h"
+#include "tools/corral/nodes/search.h"
+#include "tools/corral/output.h"
+#include "tools/corral/text.h"
 
 enum {
     SHOWN = 20, /* without -n */

@@ -6,9 +6,9 @@
 #include "client-lib/hosts.h"
 #include "http/console.h"
 #include "http/gateway/gateway.h"
+#include "tools/corral/ensemble/web.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
-#include "tools/corral/ensemble/web.h"
 
 #define DEFAULT_LISTEN "127.0.0.1:8080"
 #define SESSIONS_MAX 2000

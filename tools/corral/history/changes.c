@@ -8,8 +8,8 @@
 #include "client-lib/acl_text.h"
 #include "client-lib/history/entries.h"
 #include "tools/corral/history/line_diff.h"
-#include "tools/corral/output.h"
 #include "tools/corral/history/read_at.h"
+#include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
 #define INDENT "    "

@@ -5,8 +5,8 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/history/feed.h"
 #include "client-lib/admin/history_json.h"
+#include "client-lib/history/feed.h"
 #include "tools/corral/output.h"
 
 enum { OPTION_FROM = CLI_OPTION_LAST, OPTION_STATE, OPTION_ONCE };

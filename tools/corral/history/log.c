@@ -3,15 +3,15 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/history/entries.h"
 #include "client-lib/admin/forget.h"
 #include "client-lib/admin/history_json.h"
 #include "client-lib/admin/plan_json.h"
+#include "client-lib/history/entries.h"
 #include "proto/path.h"
-#include "tools/corral/history/changes.h"
-#include "tools/corral/output.h"
-#include "tools/corral/history/read_at.h"
 #include "tools/corral/ensemble/reports.h"
+#include "tools/corral/history/changes.h"
+#include "tools/corral/history/read_at.h"
+#include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
 #define LINES_AT_TERMINAL 50

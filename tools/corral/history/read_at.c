@@ -7,10 +7,10 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/history/entries.h"
 #include "client-lib/admin/history_json.h"
-#include "tools/corral/output.h"
+#include "client-lib/history/entries.h"
 #include "tools/corral/ensemble/reports.h"
+#include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
 /* ---- moments ------------------------------------------------------------- */

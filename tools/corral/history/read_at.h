@@ -5,8 +5,8 @@
 
 #include <corral/history.h>
 
-#include "client-lib/history/moment_text.h"
 #include "client-lib/admin/server_client.h"
+#include "client-lib/history/moment_text.h"
 #include "tools/corral/cli.h"
 
 /* How to become the superuser, for the end of a message. */

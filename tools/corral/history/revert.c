@@ -4,12 +4,12 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/history/entries.h"
 #include "client-lib/admin/plan_json.h"
+#include "client-lib/history/entries.h"
 #include "proto/path.h"
 #include "tools/corral/history/changes.h"
-#include "tools/corral/output.h"
 #include "tools/corral/history/read_at.h"
+#include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
 enum { OPTION_DRY_RUN = CLI_OPTION_LAST, OPTION_DELETED };

@@ -6,11 +6,11 @@
 #include <string.h>
 #include <zlib.h>
 
-#include "proto/apache/log.h"
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "proto/apache/log.h"
 #include "tools/corral/migrate/migrate.h"
 
 #define HEADER_SIZE 16 /* of a log */

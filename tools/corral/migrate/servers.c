@@ -12,10 +12,10 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/four_letter.h"
+#include "io/thread.h"
 #include "proto/address.h"
 #include "proto/members.h"
 #include "proto/server_line.h"
-#include "io/thread.h"
 #include "tools/corral/migrate/migrate.h"
 
 #define ANSWER_MS_MAX 5000

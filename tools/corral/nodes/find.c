@@ -10,8 +10,8 @@
 #include "client-lib/admin/found.h"
 #include "client-lib/admin/session_list.h"
 #include "proto/path.h"
-#include "tools/corral/output.h"
 #include "tools/corral/nodes/search.h"
+#include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
 enum {

@@ -3,8 +3,8 @@
 
 #include <inttypes.h>
 
-#include "client-lib/find_nodes.h"
 #include "client-lib/admin/found.h"
+#include "client-lib/find_nodes.h"
 #include "tools/corral/pipeline.h"
 
 static bool is_full(const struct cli_search *search)

@@ -14,14 +14,14 @@
 #include "base/text_file.h"
 #include "client-lib/auth/sasl.h"
 #include "client-lib/auth/secure.h"
+#include "proto/client.h"
+#include "tools/corral/output.h"
+#include "tools/corral/recipes/supervisor.h"
+#include "tools/corral/text.h"
+#include "tools/corral/user_files.h"
 #include "tools/guard/notify_relay.h"
 #include "tools/guard/relay.h"
 #include "tools/guard/timer.h"
-#include "proto/client.h"
-#include "tools/corral/output.h"
-#include "tools/corral/user_files.h"
-#include "tools/corral/recipes/supervisor.h"
-#include "tools/corral/text.h"
 
 enum {
     USERS_MAX = 16,

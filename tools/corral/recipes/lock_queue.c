@@ -7,11 +7,11 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/admin/lock_queue.h"
 #include "client-lib/recipes/claim.h"
 #include "client-lib/report.h"
-#include "client-lib/admin/lock_queue.h"
-#include "tools/corral/output.h"
 #include "tools/corral/ensemble/reports.h"
+#include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
 enum { DATA_SHOWN = 200 };

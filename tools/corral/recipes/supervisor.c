@@ -14,8 +14,8 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/portable.h"
-#include "tools/guard/service_manager.h"
 #include "tools/corral/output.h"
+#include "tools/guard/service_manager.h"
 
 enum {
     ANNOUNCE_MS = 5000, /* delay before reporting that processes remain */

@@ -3,8 +3,9 @@
  * when a job's processes are gone. docs/locks.md describes the resulting
  * behavior.
  *
- * Each job has a reaper process (tools/guard/reaper.h), which delivers the signals
- * and enforces the job's deadline even if this process is suspended or killed.
+ * Each job has a reaper process (tools/guard/reaper.h), which delivers the
+ * signals and enforces the job's deadline even if this process is suspended or
+ * killed.
  *
  * The caller alternates between supervisor_poll() and waiting, either in
  * supervisor_wait() or in its own event loop. All functions must be called on
@@ -13,9 +14,9 @@
 #define CORRAL_TOOLS_CORRAL_RECIPES_SUPERVISOR_H
 
 #include "base/list.h"
-#include "tools/guard/reaper.h"
 #include "tools/corral/cli.h"
 #include "tools/corral/recipes/terminal.h"
+#include "tools/guard/reaper.h"
 
 /* The longest time between two calls of supervisor_poll(). */
 enum { SUPERVISOR_POLL_MS = 200 };
