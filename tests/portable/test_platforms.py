@@ -58,9 +58,11 @@ def test_everything_runs_with_glibc_2_28_and_protobuf_c_1_3() -> None:
             versions = re.findall(r'GLIBC_2\.(\d+)',
                                   run('readelf', '-V', program))
             assert max(map(int, versions)) <= 28, program
-        for script in ('test_smoke.py', 'test_corral.py',
-                       'test_guard_commands.py', 'test_corral_recipes.py'):
-            run(sys.executable, SOURCE + '/tests/interop/' + script, env={
+        for script in ('server/test_smoke.py', 'cli/test_corral.py',
+                       'guard/test_guard_commands.py',
+                       'cli/test_corral_recipes.py'):
+            run(sys.executable, SOURCE + '/tests/system/' + script, env={
+                'PYTHONPATH': SOURCE + '/tests',
                 'CORRALD': programs + 'corrald',
                 'CORRAL': programs + 'corral'})
 
@@ -114,7 +116,7 @@ def test_the_client_tools_build_without_leveldb() -> None:
             assert 'zookeeper' in run(programs + 'corral', '-s', server.hosts,
                                       'ls', '/')
         run('make', 'distdir', 'distdir=dist', cwd=build)
-        assert set(os.listdir(build + '/dist/man')) == set(
+        assert set(os.listdir(build + '/dist/docs/man')) == set(
             os.listdir(source() + '/docs/man'))
         run('make', 'uninstall', cwd=build)
         assert run('find', build + '/prefix', '!', '-type', 'd') == ''

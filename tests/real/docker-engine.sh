@@ -15,11 +15,12 @@
 set -eu
 usage="usage: $0 DIR tools|up|run COMMAND|down"
 self=$(realpath "$0")
+# shellcheck source=tests/real/namespaces.sh
+. "${self%/*}/namespaces.sh"
 mkdir -p "${1:?$usage}"
 dir=$(realpath "$1") verb=${2:?$usage}
 shift 2
 tools=$dir/tools state=$dir/state
-libs=$tools/usr/lib/$(uname -m)-linux-gnu
 export PATH=$tools/bin:$tools/usr/sbin:$tools/usr/bin:$tools/sbin:$PATH
 export DOCKER_HOST=unix:///run/docker.sock DOCKER_CONFIG=$state/client
 
@@ -46,60 +47,24 @@ tools)
     ;;
 up)
     mkdir "$state"
-    group=$(findmnt -n -t cgroup2 -o TARGET | head -n 1)$(sed -n 's/^0:://p' /proc/self/cgroup)
-    group=${group%/}/corral-docker-$$
-    mkdir "$group"
-    echo "$group" >"$state/cgroup"
-    (
-        echo $BASHPID >"$group/cgroup.procs"
-        exec setsid unshare --net --mount --pid --uts --ipc --cgroup --fork --mount-proc \
-            "$self" "$dir" inside
-    ) </dev/null >"$state/log" 2>&1 &
-    echo $! >"$state/pid"
-    for _ in $(seq 240); do
-        sleep 0.5
-        kill -0 $! || break
-        [ -e "$state/isolated" ] && "$self" "$dir" run docker version >/dev/null 2>&1 && exit
-    done
-    tail "$state/log" >&2
-    exit 1
+    start_system docker inside
+    await_system test -e "$state/isolated"
+    await_system "$self" "$dir" run docker version
     ;;
 inside) # This is process 1 of the namespaces.
-    [ $$ = 1 ]
-    mount --bind /proc/sys /proc/sys
-    mount --bind /proc/sys/net /proc/sys/net # These belong to the namespace.
-    mount -o remount,bind,ro /proc/sys
-    mount -t sysfs -o ro sysfs /sys
-    mount -t cgroup2 cgroup2 /sys/fs/cgroup
-    mount -t tmpfs tmpfs /run
+    prepare_namespaces
     mount -t tmpfs tmpfs /opt # containerd creates a directory there.
     : >"$state/resolv.conf"
     mount --bind "$state/resolv.conf" /etc/resolv.conf
     mount --make-rshared /
-    ip link set lo up
     echo "{\"deprecated-key-path\": \"$state/key.json\"}" >"$state/daemon.json"
     touch "$state/isolated"
-    LD_LIBRARY_PATH=$libs:$tools/lib/${libs##*/} XTABLES_LIBDIR=$libs/xtables \
-        dockerd --config-file "$state/daemon.json" --data-root "$state/data" --group root \
+    dockerd --config-file "$state/daemon.json" --data-root "$state/data" --group root \
         --exec-opt native.cgroupdriver=cgroupfs --oom-score-adjust 0 --dns 127.0.0.1 &
-    while :; do # Waiting also reaps orphaned processes.
-        sleep 3600 &
-        wait $!
-    done
+    reap_orphans
     ;;
-run)
-    first=$(pgrep -P "$(cat "$state/pid")")
-    echo $$ >"$(cat "$state/cgroup")/cgroup.procs"
-    exec nsenter -t "$first" --net --mount --pid --uts --ipc --cgroup --wdns="$PWD" "$@"
-    ;;
-down)
-    if [ -e "$state/cgroup" ] && group=$(cat "$state/cgroup") && [ -d "$group" ]; then
-        echo 1 >"$group/cgroup.kill"
-        until grep -q 'populated 0' "$group/cgroup.events"; do sleep 0.2; done
-        find "$group" -depth -type d -exec rmdir {} +
-    fi
-    rm -rf "$state"
-    ;;
+run) enter_system "$@" ;;
+down) stop_system ;;
 *)
     echo "$usage" >&2
     exit 2

@@ -21,62 +21,21 @@
 set -eu
 usage="usage: $0 DIR tools|up|run|down|off|on|exec"
 self=$(realpath "$0")
+# shellcheck source=tests/real/namespaces.sh
+. "${self%/*}/namespaces.sh"
 mkdir -p "${1:?$usage}"
 dir=$(realpath "$1") verb=${2:?$usage}
 shift 2
 tools=$dir/tools state=$dir/state hub=10.200.0.1
-libs=$tools/usr/lib/$(uname -m)-linux-gnu
 export PATH=$tools/bin:$tools/kube/bin:$tools/usr/sbin:$tools/usr/bin:$tools/sbin:$PATH
 export KUBECONFIG=$state/kubeconfig KUBECACHEDIR=$state/cache
 export HELM_CACHE_HOME=$state/cache
 
 run() { "$self" "$dir" run "$@"; }
 
-# Repeats a command until it succeeds, for at most five minutes.
-await() {
-    local end=$((SECONDS + 300))
-    while [ $SECONDS -lt $end ]; do
-        "$@" >/dev/null 2>&1 && return
-        sleep 0.5
-    done
-    echo "$0: timed out waiting for: $* (the logs are in $state)" >&2
-    return 1
-}
-
-# Runs a subcommand of this script as process 1 of new namespaces.
-isolate() { # CGROUP SUBCOMMAND...
-    mkdir -p "$1"
-    echo $BASHPID >"$1/cgroup.procs"
-    shift
-    exec setsid unshare --net --mount --pid --uts --ipc --cgroup --fork \
-        --mount-proc "$self" "$dir" "$@" </dev/null
-}
-
-prepare_namespaces() {
-    [ $$ = 1 ] # Refuses to change the mounts of the machine itself.
-    export LD_LIBRARY_PATH=$libs:$tools/lib/${libs##*/}
-    export XTABLES_LIBDIR=$libs/xtables
-    mount --bind /proc/sys /proc/sys
-    mount --bind /proc/sys/net /proc/sys/net # These belong to the namespace.
-    mount -o remount,bind,ro /proc/sys
-    mount -t sysfs -o ro sysfs /sys
-    mount -t cgroup2 cgroup2 /sys/fs/cgroup
-    mount -t tmpfs tmpfs /run
-    ip link set lo up
+prepare_router() {
+    prepare_namespaces
     echo 1 >/proc/sys/net/ipv4/ip_forward
-}
-
-reap_orphans() {
-    while :; do
-        sleep 3600 &
-        wait $!
-    done
-}
-
-kill_cgroup() {
-    echo 1 >"$1/cgroup.kill"
-    await grep -q 'populated 0' "$1/cgroup.events"
-    find "$1" -depth -type d -exec rmdir {} +
 }
 
 # Builds the image of the container that holds a pod's namespaces.
@@ -119,15 +78,11 @@ download_tools() {
 }
 
 start_cluster() {
-    local cgroup node
+    local node
     mkdir "$state"
-    cgroup=$(findmnt -n -t cgroup2 -o TARGET | head -n 1)
-    cgroup=$cgroup$(sed -n 's/^0:://p' /proc/self/cgroup)
-    echo "${cgroup%/}/corral-kubernetes-$$" >"$state/cgroup"
     build_pause_image
-    isolate "$(cat "$state/cgroup")" control-plane >"$state/hub.log" 2>&1 &
-    echo $! >"$state/pid"
-    await test -e "$state/isolated"
+    start_system kubernetes control-plane
+    await_system test -e "$state/isolated"
     await run kubectl get --raw /readyz
     for node in node{1,2,3}; do
         run "$self" "$dir" on "$node"
@@ -141,7 +96,7 @@ start_cluster() {
 # Runs the control plane, and routes packets between the nodes.
 run_control_plane() {
     local token
-    prepare_namespaces
+    prepare_router
     # Without a fixed address, the bridge would use that of a node's link.
     ip link add hub address 02:00:00:00:00:01 type bridge
     ip address add $hub/24 dev hub
@@ -211,7 +166,7 @@ boot_node() { # NODE
 
 run_node() { # NODE
     local node=$state/$1 number=${1#node} pair
-    prepare_namespaces
+    prepare_router
     touch "$node/isolated"
     hostname "$1"
     mount --bind "$node/lib" /var/lib
@@ -280,18 +235,8 @@ case $verb in
     node) run_node "$1" ;;
     off) kill_cgroup "/sys/fs/cgroup/$1" ;;
     exec) exec nsenter -t "$(cat "$state/$1/pid")" --mount --net "${@:2}" ;;
-    run)
-        init=$(pgrep -P "$(cat "$state/pid")")
-        echo $$ >"$(cat "$state/cgroup")/cgroup.procs"
-        CORRAL_TEST_CLUSTER=$dir exec nsenter -t "$init" --net --mount --pid \
-            --uts --ipc --cgroup --wdns="$PWD" "$@"
-        ;;
-    down)
-        if [ -e "$state/cgroup" ] && [ -d "$(cat "$state/cgroup")" ]; then
-            kill_cgroup "$(cat "$state/cgroup")"
-        fi
-        rm -rf "$state"
-        ;;
+    run) CORRAL_TEST_CLUSTER=$dir enter_system "$@" ;;
+    down) stop_system ;;
     *)
         echo "$usage" >&2
         exit 2

@@ -11,6 +11,7 @@ EXTRA_DIST += \
 	tests/real/compose/official.yml \
 	tests/real/docker-engine.sh \
 	tests/real/docker_compose.py \
+	tests/real/namespaces.sh \
 	tests/real/real_system.py \
 	tests/real/systemd-machine.sh \
 	tests/real/test_docker.py \

@@ -13,10 +13,16 @@
 set -eu
 usage="usage: $0 DIR tools PACKAGE,...|up|run COMMAND|down"
 self=$(realpath "$0")
+# shellcheck source=tests/real/namespaces.sh
+. "${self%/*}/namespaces.sh"
 mkdir -p "${1:?$usage}"
 dir=$(realpath "$1") verb=${2:?$usage}
 shift 2
 root=$dir/root state=$dir/state
+
+has_booted() {
+    "$self" "$dir" run systemctl is-system-running | grep -qxE 'running|degraded'
+}
 
 case $verb in
 tools)
@@ -32,24 +38,8 @@ tools)
     ;;
 up)
     mkdir "$state" "$state"/{upper,work,root}
-    group=$(findmnt -n -t cgroup2 -o TARGET | head -n 1)$(sed -n 's/^0:://p' /proc/self/cgroup)
-    group=${group%/}/corral-systemd-$$
-    mkdir "$group"
-    echo "$group" >"$state/cgroup"
-    (
-        echo $BASHPID >"$group/cgroup.procs"
-        exec setsid unshare --net --mount --cgroup --pid --fork --mount-proc "$self" "$dir" inside
-    ) </dev/null >"$state/log" 2>&1 &
-    echo $! >"$state/pid"
-    for _ in $(seq 240); do
-        sleep 0.5
-        kill -0 $! || break
-        case $("$self" "$dir" run systemctl is-system-running 2>&1) in
-            running | degraded) exit ;;
-        esac
-    done
-    tail "$state/log" >&2
-    exit 1
+    start_system systemd inside
+    await_system has_booted
     ;;
 inside) # This is process 1 of the outer namespaces.
     [ $$ = 1 ]
@@ -67,14 +57,7 @@ run)
     exec nsenter -t "$first" --net --mount --pid --uts --ipc --root --wd \
         env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin "$@"
     ;;
-down)
-    if [ -e "$state/cgroup" ] && group=$(cat "$state/cgroup") && [ -d "$group" ]; then
-        echo 1 >"$group/cgroup.kill"
-        until grep -q 'populated 0' "$group/cgroup.events"; do sleep 0.2; done
-        find "$group" -depth -type d -exec rmdir {} +
-    fi
-    rm -rf "$state"
-    ;;
+down) stop_system ;;
 *)
     echo "$usage" >&2
     exit 2
