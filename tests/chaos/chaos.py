@@ -14,7 +14,6 @@ logs, data and histories are kept in the directory that is printed last."""
 
 import argparse
 import os
-import random
 import shutil
 import sys
 import tempfile
@@ -30,6 +29,7 @@ import nemesis as nemeses  # noqa: E402
 import netns  # noqa: E402
 import trees  # noqa: E402
 import workload as workloads  # noqa: E402
+from harness.seeds import SEED  # noqa: E402
 
 STOP_S = 30
 
@@ -153,8 +153,7 @@ def main():
     parser.add_argument('--servers', type=int, default=3)
     parser.add_argument('--observers', type=int, default=0)
     parser.add_argument('--seconds', type=float, default=90)
-    parser.add_argument('--seed', type=int,
-                        default=random.SystemRandom().randrange(1 << 31))
+    parser.add_argument('--seed', type=int, default=SEED)
     parser.add_argument('--kind', choices=['corral', 'apache'],
                         default='corral')
     parser.add_argument('--without', action='append', default=[],
@@ -165,8 +164,6 @@ def main():
     parser.add_argument('--schedule', type=int, metavar='ROUNDS',
                         help='print the first rounds of this seed, and end')
     args = parser.parse_args()
-    if '--seed' not in sys.argv:
-        sys.argv += ['--seed', str(args.seed)]  # enter() starts us again
     if args.schedule:
         able = {'network', 'disk', 'repair', 'clock', 'members'} - \
             set(args.without)

@@ -25,6 +25,7 @@ import shim_disk  # noqa: E402
 from harness import zkwire  # noqa: E402
 from harness.ensemble import Ensemble, Member, wait_for  # noqa: E402
 from harness.fenced import SUPER, SUPER_CONFIG, hashed  # noqa: E402
+from harness.seeds import SEED  # noqa: E402
 
 # Segments and checkpoints are small, so that each round has several.
 CONFIG = SUPER_CONFIG + (
@@ -392,7 +393,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument('--rounds', type=int, default=11)
-    parser.add_argument('--seed', type=int, default=random.randrange(10 ** 6))
+    parser.add_argument('--seed', type=int, default=SEED)
     parser.add_argument('--only')
     args = parser.parse_args()
     print('seed %d' % args.seed)

@@ -16,7 +16,6 @@ import argparse
 import collections
 import logging
 import os
-import random
 import shutil
 import signal
 import sys
@@ -29,6 +28,7 @@ sys.path[:0] = [HERE, os.path.join(HERE, '..')]
 import recipes_faults  # noqa: E402
 from recipes_guard import GuardedRun  # noqa: E402
 from recipes_run import RECIPES, Rig, Run  # noqa: E402
+from harness.seeds import SEED  # noqa: E402
 
 BUGS = [
     ('lock', 'ignore-lost', 'holds on after LOST'),
@@ -68,7 +68,7 @@ def parse():
                         help='of faults in each run')
     parser.add_argument('--kind', choices=('corral', 'apache'),
                         default='corral')
-    parser.add_argument('--seed', type=int)
+    parser.add_argument('--seed', type=int, default=SEED)
     parser.add_argument('--limit', type=float, default=0,
                         help='no further run after so many seconds')
     parser.add_argument('--directory', help='of the histories that are kept')
@@ -83,8 +83,6 @@ def parse():
         if options.recipe not in ('all', 'lock'):
             parser.error('--guard is for --recipe lock')
         options.recipe = 'lock'
-    if options.seed is None:
-        options.seed = random.SystemRandom().randrange(1 << 31)
     options.say = (lambda text: print(text, flush=True)) \
         if options.verbose else (lambda text: None)
     return options

@@ -33,6 +33,7 @@ import shim_disk  # noqa: E402
 import trees  # noqa: E402
 from harness import zkwire  # noqa: E402
 from harness.ensemble import Ensemble, wait_for  # noqa: E402
+from harness.seeds import SEED  # noqa: E402
 
 # Small segments, so that the log does not reach back to the beginning: a new
 # member needs a snapshot.
@@ -401,8 +402,7 @@ TESTS = {'damaged': damaged, 'alone': alone, 'emptied': emptied,
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument('names', nargs='*', choices=list(TESTS) + [[]])
-    parser.add_argument('--seed', type=int,
-                        default=random.SystemRandom().randrange(1 << 30))
+    parser.add_argument('--seed', type=int, default=SEED)
     args = parser.parse_args()
     failed = 0
     print('--seed %d' % args.seed, flush=True)

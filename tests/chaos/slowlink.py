@@ -53,6 +53,7 @@ def main():
     target = packet_socket(back, 0)
     held = collections.deque()  # of (when it goes on, the frame)
     due = 0
+    random.seed(1)
     print('listening', flush=True)
     while True:
         now = time.monotonic()

@@ -10,11 +10,10 @@ DIR is a build directory with corrald, corral-dump and tests/shim.so. For each
 mutation the files that it changes are compiled again and the two programs
 linked anew. A try runs the test with one seed after the other until it finds
 something, or until so many CPU seconds are used. A mutation counts as found
-when the median of its tries is below the limit. With `--mutations day` one is
-drawn by the date. Exit status 1: one was not found.
+when the median of its tries is below the limit. `--mutations sample` uses
+CORRAL_TEST_SEED to choose one. Exit status 1: one was not found.
 """
 import argparse
-import datetime
 import os
 import random
 import resource
@@ -23,8 +22,9 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '../mutants'))
+sys.path[:0] = [os.path.join(HERE, '../mutants'), os.path.join(HERE, '..')]
 import mutant  # noqa: E402
+from harness.seeds import SEED  # noqa: E402
 
 # number: (what must find it, the beginning of its last line when it does)
 TESTS = {
@@ -78,9 +78,8 @@ def main():
     args = parser.parse_args()
     args.build = os.path.abspath(args.build)
     numbers = sorted(TESTS)
-    if args.mutations == 'day':
-        day = random.Random(datetime.date.today().isoformat())
-        numbers = day.sample(numbers, 1)
+    if args.mutations == 'sample':
+        numbers = random.Random(SEED).sample(numbers, 1)
     elif args.mutations != 'all':
         numbers = [int(n) for n in args.mutations.split(',')]
     missed = []

@@ -19,6 +19,7 @@ import re
 import shutil
 import signal
 import socket
+import sys
 import threading
 import time
 from typing import Callable, Counter, Dict, List, Set
@@ -27,6 +28,9 @@ import kubernetes_cluster as cluster
 from kubernetes_cluster import NODES, wait_for
 from kubernetes_installation import (
     MANIFEST, Installation, KazooClient, connect, exceptions, installation)
+
+sys.path.append(os.path.join(cluster.SOURCE, 'tests'))
+from harness.seeds import SEED  # noqa: E402
 
 
 def request(address: str, port: int, text: str) -> str:
@@ -316,7 +320,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument('--sequences', type=int, default=25)
-    parser.add_argument('--seed', type=int, default=random.randrange(1 << 30),
+    parser.add_argument('--seed', type=int, default=SEED,
                         help='the seed of the first sequence')
     options = parser.parse_args()
     cluster.enter()

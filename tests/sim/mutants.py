@@ -11,11 +11,10 @@ seeds; each try ends with the first finding or after --limit CPU seconds. Bugs
 that need a longer chain of events than seeds draw in that time, or are outside
 of the simulator, must fail other tests instead (BY_TESTS). A mutation is found
 if the median of its tries is below the limit; with --any, if one try finds it,
-which is then the last. `--mutations day` draws three by the date. Exit status
-1: one was not found.
+which is then the last. `--mutations sample` uses CORRAL_TEST_SEED to choose
+three. Exit status 1: one was not found.
 """
 import argparse
-import datetime
 import os
 import random
 import resource
@@ -23,9 +22,10 @@ import statistics
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                                '../mutants'))
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path[:0] = [os.path.join(HERE, '../mutants'), os.path.join(HERE, '..')]
 import mutant  # noqa: E402
+from harness.seeds import SEED  # noqa: E402
 
 SCENARIOS = ('unit-scenarios', 'members/*')
 BY_TESTS = {
@@ -96,9 +96,8 @@ def main():
     args = parser.parse_args()
     args.build = os.path.abspath(args.build)
     numbers = numbers_here()
-    if args.mutations == 'day':
-        day = random.Random(datetime.date.today().isoformat())
-        numbers = sorted(day.sample(numbers, 3))
+    if args.mutations == 'sample':
+        numbers = sorted(random.Random(SEED).sample(numbers, 3))
     elif args.mutations != 'all':
         numbers = [int(n) for n in args.mutations.split(',')]
     missed = []

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Part of make check: seeds that are the same for a day, so that a finding can
-# be looked into and the next day looks elsewhere. SIM_SEEDS: how many; fewer than
-# the usual number need not pass every mark of the protocol.
+# Part of make check: runs the simulator with seeds derived from
+# CORRAL_TEST_SEED. SIM_SEEDS sets the number of seeds, in which case they do not
+# have to reach every mark of the protocol.
 marks=--marks-required
 [ -z "$SIM_SEEDS" ] || marks=
-set -- --seed "$(date +%Y%m%d)000" --seeds "${SIM_SEEDS:-250}" $marks
+set -- --seed "${CORRAL_TEST_SEED:-1}000" --seeds "${SIM_SEEDS:-250}" $marks
 echo "corral-sim $*"
 exec "${builddir:-.}/tests/corral-sim" "$@"

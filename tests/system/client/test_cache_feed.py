@@ -23,6 +23,7 @@ from harness.corral_server import CorralServer, ServerFailed, wait_for
 from harness.corral_web import Api
 from harness.fenced import SUPER
 from harness.proxy import Proxy
+from harness.seeds import SEED
 from system.client.test_client_caches import picture
 from system.cli.test_follow import (LONG, end_sessions, fill, is_too_old,
                                     last_id, once, operator, server, writer)
@@ -303,8 +304,7 @@ def drawn(seed: int) -> None:
 
 
 def test_it_equals_the_tree_under_drawn_faults() -> None:
-    first = int(os.environ.get('SEED', random.randrange(10 ** 6)))
-    for seed in range(first, first + (10 if LONG else 1)):
+    for seed in range(SEED, SEED + (10 if LONG else 1)):
         drawn(seed)
 
 

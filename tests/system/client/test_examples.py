@@ -20,6 +20,7 @@ from kazoo.client import KazooClient
 from harness import apache_server
 from harness import named_tests
 from harness.corral_server import CorralServer, wait_for
+from harness.seeds import SEED
 
 EXAMPLES = os.path.join(os.environ['CLIENT_BIN'], '..', 'examples')
 RELEASED = os.path.join(os.environ['CLIENT_BIN'], 'released')
@@ -314,9 +315,9 @@ def on_apache(scenario):
             hosts = '127.0.0.1:%d' % server.port
             having = [release for release, missing in RELEASES.items()
                       if scenario.__name__ not in missing]
-            # They are in turn, a day each.
+            # The seed selects one release.
             if not os.environ.get('LONG'):
-                having = [having[int(time.time()) // 86400 % len(having)]]
+                having = [having[SEED % len(having)]]
             for release in having:
                 with kazoo(hosts) as client:
                     client.create('/' + release)

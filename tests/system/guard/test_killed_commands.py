@@ -19,8 +19,10 @@ from typing import Any
 from harness.claim_servers import each_server, main
 from harness.corral_cli import CORRAL, equal
 from harness.corral_server import wait_for
+from harness.seeds import SEED
 
 KILLS = 1000 if os.environ.get('LONG') else 40
+RNG = random.Random(SEED)
 # All of its processes share a lock of the kernel, which is free only when the
 # last of them is gone. The jobs end with the test at the latest.
 COMMAND = """exec 9>"$0/witness"
@@ -46,10 +48,10 @@ def test_never_two_commands(s: Any) -> None:
         line = [start() for _ in range(6)]
         try:
             for _ in range(KILLS):
-                time.sleep(random.uniform(0, 0.06))  # the moment is drawn
+                time.sleep(RNG.uniform(0, 0.06))  # the moment is drawn
                 # The oldest one holds, most likely.
-                victim = line.pop(random.choice((0, 0, -1, 2)))
-                random.choice((os.kill, os.killpg))(victim.pid, signal.SIGKILL)
+                victim = line.pop(RNG.choice((0, 0, -1, 2)))
+                RNG.choice((os.kill, os.killpg))(victim.pid, signal.SIGKILL)
                 victim.wait()
                 line.append(start())
             wait_for(starts, 'a command')

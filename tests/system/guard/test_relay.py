@@ -19,6 +19,7 @@ from harness.corral_cli import equal
 from harness.corral_server import CorralServer, wait_for
 from harness.ensemble import Ensemble
 from harness.guard_support import Guard, saved, state_file
+from harness.seeds import SEED
 from kazoo.client import KazooClient
 from kazoo.exceptions import NotReadOnlyCallError
 from kazoo.protocol.states import KeeperState
@@ -113,7 +114,8 @@ def test_large_frames(s: Any) -> None:
             return frame and frame[12:16]
 
     path = s.path()
-    values = [random.randbytes(1000000) for _ in range(20)]
+    rng = random.Random(SEED)
+    values = [rng.randbytes(1000000) for _ in range(20)]
     with relay_to(s.hosts) as relay:
         with kazoo(relay.hosts) as zk:
             zk.create(path)

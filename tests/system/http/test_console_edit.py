@@ -9,13 +9,13 @@ import os
 import random
 import sys
 import tempfile
-import time
 from typing import Callable, List
 
 from harness import named_tests
 from harness.browser import Browser
 from harness.corral_cli import corral, equal
 from harness.corral_web import Web
+from harness.seeds import SEED
 from selenium.webdriver.common.keys import Keys
 
 AT_ONCE = 24
@@ -128,8 +128,7 @@ def draw_bytes(rnd: random.Random) -> bytes:
 
 def test_one_character_differs() -> None:
     """In a narrow window, which draws no tree: that takes most of the time."""
-    seed = int(os.environ.get('SEED', time.time()))
-    rnd = random.Random(seed)
+    rnd = random.Random(SEED)
     kinds: List[Callable[[random.Random], bytes]] = [
         draw_text, draw_json, draw_bytes]
     paths = ['/one%d' % i for i in range(AT_ONCE)]
@@ -151,7 +150,7 @@ def test_one_character_differs() -> None:
         for path, value in zip(paths, values):
             after = data(path)
             assert after == value.replace(b'@', b'P'), (
-                'SEED=%d' % seed, first, path, value, after)
+                'seed %d' % SEED, first, path, value, after)
     page.driver.set_window_size(wide['width'], wide['height'])
 
 
