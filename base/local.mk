@@ -1,6 +1,7 @@
 noinst_LIBRARIES += base/libbase.a
 base_libbase_a_SOURCES = \
 	base/arena.c base/arena.h \
+	base/array_size.h \
 	base/base64.c base/base64.h \
 	base/blob.c base/blob.h \
 	base/budget.h \

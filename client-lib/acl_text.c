@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/array_size.h"
+
 static const struct {
     char letter;
     int perm;
@@ -11,7 +13,7 @@ static const struct {
                      {'r', CORRAL_PERM_READ},
                      {'w', CORRAL_PERM_WRITE},
                      {'a', CORRAL_PERM_ADMIN}};
-enum { LETTERS = sizeof(perms_letters) / sizeof(*perms_letters) };
+enum { LETTERS = ARRAY_SIZE(perms_letters) };
 
 int acl_perms_parse(const char *text)
 {

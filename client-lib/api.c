@@ -2,6 +2,7 @@
  * inbox. multi.c has the longest one. */
 #include "client-lib/api.h"
 
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "client-lib/client.h"
 #include "client-lib/find_nodes.h"
@@ -52,7 +53,7 @@ int acl_copy_init(struct acl_copy *copy, const struct corral *client,
         (list->count > 0 && list->items == NULL)) {
         return reason_bad("not an ACL");
     }
-    if (list->count > sizeof(copy->small) / sizeof(copy->small[0])) {
+    if (list->count > ARRAY_SIZE(copy->small)) {
         copy->owned = MEM_ARRAY(struct zk_acl, list->count);
         items = copy->owned;
     }

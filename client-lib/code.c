@@ -1,6 +1,7 @@
 /* The names and texts of result codes, states and events. */
 #include <corral/corral.h>
 
+#include "base/array_size.h"
 #include "config.h"
 
 const char *corral_code_text(int code)
@@ -41,8 +42,7 @@ const char *corral_state_text(enum corral_state state)
         [CORRAL_STATE_CLOSED] = "closed",
     };
 
-    return (size_t)state < sizeof(texts) / sizeof(texts[0]) ? texts[state]
-                                                            : "unknown";
+    return (size_t)state < ARRAY_SIZE(texts) ? texts[state] : "unknown";
 }
 
 const char *corral_event_text(enum corral_event_type type)
@@ -60,9 +60,8 @@ const char *corral_event_text(enum corral_event_type type)
             "persistent-watch-removed",
     };
 
-    return (size_t)type + 1 < sizeof(texts) / sizeof(texts[0])
-               ? texts[(size_t)type + 1]
-               : "unknown";
+    return (size_t)type + 1 < ARRAY_SIZE(texts) ? texts[(size_t)type + 1]
+                                                : "unknown";
 }
 
 const char *corral_version(void)

@@ -4,6 +4,7 @@
 #include <event2/event.h>
 #include <sys/socket.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "client-lib/client.h"
 
@@ -51,7 +52,7 @@ static void loop_free(struct loop *loop)
     struct event *events[] = {loop->wake, loop->timer, loop->sleep,
                               loop->socket};
 
-    for (size_t i = 0; i < sizeof(events) / sizeof(events[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
         if (events[i] != NULL) {
             event_free(events[i]);
         }

@@ -5,6 +5,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/array_size.h"
+
 /* Leaves *value as it is if the text is no limit. */
 static void parse_limit(const char *text, int64_t *value)
 {
@@ -28,7 +30,7 @@ static void parse_pair(struct slice pair, struct quota *quota)
                   {"countHardLimit=", &quota->hard_count},
                   {"byteHardLimit=", &quota->hard_bytes}};
 
-    for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
         struct slice name = slice_from_text(fields[i].name);
         char digits[24];
         size_t len = 0;

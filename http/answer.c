@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/json.h"
 #include "base/mem.h"
@@ -61,7 +62,7 @@ static const struct status *find_status(int number)
 {
     static const struct status unknown = {0, "Status", "ERROR"};
 
-    for (size_t i = 0; i < sizeof(statuses) / sizeof(*statuses); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(statuses); i++) {
         if (statuses[i].number == number) {
             return &statuses[i];
         }

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/array_size.h"
 #include "base/err.h"
 #include "base/text_file.h"
 
@@ -167,11 +168,10 @@ static int parse_line(char *line, struct http_head *head, const char **why)
         return 505;
     }
     head->old = version[7] == '0';
-    while (i < sizeof(methods) / sizeof(*methods) &&
-           strcmp(line, methods[i]) != 0) {
+    while (i < ARRAY_SIZE(methods) && strcmp(line, methods[i]) != 0) {
         i++;
     }
-    if (i == sizeof(methods) / sizeof(*methods)) {
+    if (i == ARRAY_SIZE(methods)) {
         *why = "this method is not known";
         return 501;
     }

@@ -3,6 +3,7 @@
 
 #include <signal.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/portable.h"
@@ -16,7 +17,7 @@ bool thread_try(pthread_t *thread, void *(*run)(void *arg), void *arg)
     int err;
 
     CHECK(sigfillset(&most) == 0);
-    for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(faults); i++) {
         CHECK(sigdelset(&most, faults[i]) == 0);
     }
     CHECK(pthread_sigmask(SIG_SETMASK, &most, &before) == 0);

@@ -12,6 +12,7 @@ const struct client_op client_ops[CLIENT_OPS_COUNT] = {
 /* Maps a number to its row plus one; 0: no such operation. */
 static const uint8_t rows[] = {
 #define OP(name, number, ...) [(number)-OP_FIRST] = CLIENT_OP_##name + 1,
+#include "base/array_size.h"
 #include "proto/client_ops.def"
 };
 
@@ -36,7 +37,7 @@ const struct client_op *client_op_find(int32_t op)
 
 const char *zk_code_text(int32_t code)
 {
-    for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(codes); i++) {
         if (codes[i].code == code) {
             return codes[i].text;
         }

@@ -1,6 +1,7 @@
 /* Finds frames and four-letter words in the bytes of a connection. */
 #include "proto/frame.h"
 
+#include "base/array_size.h"
 #include "base/bytes.h"
 
 #define LENGTH_SIZE 4
@@ -37,7 +38,7 @@ enum frame_status frame_next(struct slice bytes, uint32_t size_max,
 
 const char *frame_four_letter_word(const uint8_t first[4])
 {
-    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
         if (memcmp(words[i], first, 4) == 0) {
             return words[i];
         }

@@ -1,6 +1,7 @@
 /* Converts the bodies of messages between servers. */
 #include "proto/peer_body.h"
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -197,7 +198,7 @@ static const struct rule rules[] = {
 
 static const struct rule *rule_of(uint32_t type)
 {
-    if (type >= sizeof(rules) / sizeof(rules[0]) || !rules[type].known) {
+    if (type >= ARRAY_SIZE(rules) || !rules[type].known) {
         return NULL;
     }
     return &rules[type];

@@ -2,6 +2,7 @@
  * scheduler. */
 #include "replica/replica.h"
 
+#include "base/array_size.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/err.h"
@@ -34,7 +35,7 @@ static void config_copy(struct replica *r, const struct replica_config *config)
         r->config.members_text = SLICE_LITERAL("");
     }
     r->texts = arena_create(TEXTS_SIZE);
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         *texts[i] = arena_copy(r->texts, *texts[i]);
     }
     r->policy = (struct auth_policy){

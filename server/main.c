@@ -10,6 +10,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
@@ -151,7 +152,7 @@ static int level_of(const char *name)
                                         [LOG_INFO] = "info",
                                         [LOG_DEBUG] = "debug"};
 
-    for (int i = 0; i < (int)(sizeof(names) / sizeof(names[0])); i++) {
+    for (int i = 0; i < (int)(ARRAY_SIZE(names)); i++) {
         if (strcmp(name, names[i]) == 0) {
             return i;
         }

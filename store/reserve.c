@@ -7,6 +7,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/prng.h"
@@ -122,7 +123,7 @@ static int fill(struct reserve *reserve, int fd, const char *path)
         uint64_t left = reserve->size - reserve->filled;
         ssize_t n;
 
-        for (size_t i = 0; i < sizeof(bytes) / sizeof(bytes[0]); i++) {
+        for (size_t i = 0; i < ARRAY_SIZE(bytes); i++) {
             bytes[i] = prng_next(&prng);
         }
         n = pwrite(fd, bytes, left < sizeof(bytes) ? left : sizeof(bytes),

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text_file.h"
@@ -179,7 +180,7 @@ static bool choose_tls(struct access *access, const char *text)
         [CORRAL_TLS_INSECURE] = "insecure",
     };
 
-    for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(modes); i++) {
         if (strcmp(text, modes[i]) == 0) {
             set_tls(access, (enum corral_tls)i);
             return true;
@@ -206,7 +207,7 @@ static const struct {
     {"CORRAL_SASL_SERVICE", ACCESS_SASL_SERVICE},
     {"CORRAL_SASL_PASSWORD", ACCESS_SASL_PASSWORD},
 };
-#define VARIABLES (sizeof(variables) / sizeof(variables[0]))
+#define VARIABLES ARRAY_SIZE(variables)
 
 bool access_take_environment(struct access *access)
 {

@@ -1,6 +1,7 @@
 /* Adds, removes and fires watches. */
 #include "znode/watch.h"
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "proto/path.h"
@@ -8,7 +9,7 @@
 
 static const enum watch_kind kinds[] = {
     WATCH_DATA, WATCH_CHILD, WATCH_PERSISTENT, WATCH_PERSISTENT_RECURSIVE};
-#define KINDS (sizeof(kinds) / sizeof(kinds[0]))
+#define KINDS ARRAY_SIZE(kinds)
 /* Removing one takes up to a microsecond, and all clients may watch one
  * node. */
 #define ONE_SHOTS_PER_CALL 1000

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/array_size.h"
+
 /* The types that Java knows by name; any other is written as a number. */
 static const char *const types[] = {
     "CN",
@@ -79,7 +81,7 @@ static bool is_number(struct slice text)
 static bool type_is_valid(struct slice type)
 {
     type = slice_trim(type);
-    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(types); i++) {
         if (same_word(type, types[i])) {
             return true;
         }

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array_size.h"
+
 /* A server further behind than this shows old data. */
 #define LAG_MAX 10000
 #define CERTIFICATE_DAYS 14
@@ -238,7 +240,7 @@ static const char *advice_for_wait(const char *waits)
         return "where the data are not wanted: corrald --set-aside ZOO.CFG; "
                "docs/ensembles.md, \"From packages to an ensemble\"";
     }
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         if (strncmp(waits, rows[i].begins, strlen(rows[i].begins)) == 0) {
             return rows[i].advice;
         }

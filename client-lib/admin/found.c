@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 
 /* Approximate memory for a znode, excluding its name and its data. */
@@ -16,7 +17,7 @@ static const struct {
                    {"container", ZK_FIND_CONTAINER},
                    {"ttl", ZK_FIND_TTL},
                    {"sequential", ZK_FIND_SEQUENTIAL}};
-enum { KINDS_COUNT = sizeof(kinds_known) / sizeof(*kinds_known) };
+enum { KINDS_COUNT = ARRAY_SIZE(kinds_known) };
 
 const char *found_kind_text(int32_t kind)
 {

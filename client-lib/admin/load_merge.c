@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "client-lib/admin/json.h"
 
@@ -139,7 +140,7 @@ static void hide_clients(cJSON *server)
     cJSON_DeleteItemFromObjectCaseSensitive(server, "loudest");
     cJSON_ArrayForEach(request, json_get(server, "slowest"))
     {
-        for (size_t i = 0; i < sizeof(hidden) / sizeof(*hidden); i++) {
+        for (size_t i = 0; i < ARRAY_SIZE(hidden); i++) {
             if (json_get(request, hidden[i]) != NULL) {
                 (void)cJSON_ReplaceItemInObjectCaseSensitive(
                     request, hidden[i], cJSON_CreateNull());
@@ -170,7 +171,7 @@ static void merge_begin(struct merge *merge, const struct reports *reports,
             add_server(merge, merge->read[i]);
         }
     }
-    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
         if (lists[i]->count > 0) {
             qsort(lists[i]->items, lists[i]->count, sizeof(*lists[i]->items),
                   by_rate);
@@ -248,7 +249,7 @@ static const char *reason_of(const cJSON *steps)
     const char *reason = "";
     double most_ms = 0;
 
-    for (size_t i = 0; i < sizeof(reasons) / sizeof(*reasons); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(reasons); i++) {
         if (number(steps, reasons[i].key) > most_ms) {
             most_ms = number(steps, reasons[i].key);
             reason = reasons[i].reason;
@@ -460,7 +461,7 @@ static void put_loudest(const struct merge *merge, struct json *json)
         return;
     }
     json_open(json, "loudest", '{');
-    for (size_t i = 0; i < sizeof(lists) / sizeof(*lists); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
         json_open(json, lists[i].list, '[');
         for (size_t k = 0; k < lists[i].rates->count && k < LOUDEST_MAX; k++) {
             const struct rate *rate = &lists[i].rates->items[k];

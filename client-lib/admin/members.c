@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "client-lib/hosts.h"
 
@@ -16,7 +17,7 @@ static size_t kind_length(const char *line)
 {
     static const char *const kinds[] = {"server.", "group.", "weight."};
 
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         if (strncasecmp(line, kinds[i], strlen(kinds[i])) == 0) {
             return strlen(kinds[i]);
         }

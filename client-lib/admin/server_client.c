@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 
 #define SESSION_MS 10000
@@ -19,12 +20,11 @@ void own_access_init(struct own_access *own,
         &client->sasl_keytab,
     };
 
-    _Static_assert(sizeof(texts) / sizeof(*texts) ==
-                       sizeof(own->texts) / sizeof(*own->texts),
+    _Static_assert(ARRAY_SIZE(texts) == ARRAY_SIZE(own->texts),
                    "one place for each");
     *own = (struct own_access){
         .access = {.client = *options, .timeout_ms = timeout_ms}};
-    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         if (*texts[i] != NULL) {
             own->texts[i] = mem_copy_text(*texts[i]);
             *texts[i] = own->texts[i];
@@ -34,7 +34,7 @@ void own_access_init(struct own_access *own,
 
 void own_access_finish(struct own_access *own)
 {
-    for (size_t i = 0; i < sizeof(own->texts) / sizeof(*own->texts); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(own->texts); i++) {
         mem_free(own->texts[i]);
     }
 }

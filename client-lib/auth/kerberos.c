@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/mem.h"
@@ -63,8 +64,7 @@ static void load(void)
 #undef X
     };
 
-    library.loaded = library_load(LIBRARY, functions,
-                                  sizeof(functions) / sizeof(*functions));
+    library.loaded = library_load(LIBRARY, functions, ARRAY_SIZE(functions));
 }
 
 /* The mechanism's status says more than GSSAPI's, if there is one. */

@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/portable.h"
@@ -98,8 +99,7 @@ static void load(void)
 #undef X
     };
 
-    if (!library_load(LIBRARY, functions,
-                      sizeof(functions) / sizeof(*functions)) ||
+    if (!library_load(LIBRARY, functions, ARRAY_SIZE(functions)) ||
         library.gsasl_init(&library.context) != GSASL_OK) {
         library.context = NULL;
     }

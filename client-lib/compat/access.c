@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "client-lib/compat/handle.h"
@@ -154,7 +155,7 @@ static const char *choose_mechanism(const char *list)
     while (list != NULL && *list != '\0') {
         size_t len = strcspn(list, " ,");
 
-        for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
+        for (size_t i = 0; i < ARRAY_SIZE(known); i++) {
             if (len == strlen(known[i]) &&
                 strncasecmp(list, known[i], len) == 0) {
                 return known[i];

@@ -1,4 +1,5 @@
 /* Converts ACLs between Apache's structs and Corral's. */
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "client-lib/compat/calls.h"
 
@@ -14,7 +15,7 @@ void acls_init(struct acls *acls, const struct ACL_vector *from)
                        : (size_t)from->count;
 
     acls->items = acls->small;
-    if (count > sizeof(acls->small) / sizeof(*acls->small)) {
+    if (count > ARRAY_SIZE(acls->small)) {
         acls->items = MEM_ARRAY(struct corral_acl, count);
     }
     for (size_t i = 0; i < count; i++) {

@@ -2,6 +2,7 @@
  * its texts. */
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/portable.h"
 #include "client-lib/compat/zookeeper/zookeeper.h"
 
@@ -104,7 +105,7 @@ static const struct {
 
 const char *zerror(int c)
 {
-    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         if (texts[i].code == c) {
             return texts[i].text;
         }

@@ -8,6 +8,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
+
 #define DAY_MS INT64_C(86400000)
 #define DIGITS "0123456789"
 
@@ -96,7 +98,7 @@ static int64_t unit_ms(const char **text)
         {"w", 7 * DAY_MS},
     };
 
-    for (size_t i = 0; i < sizeof(units) / sizeof(*units); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
         if (skip(text, units[i].name)) {
             if (strlen(units[i].name) > 2) {
                 (void)skip(text, "s"); /* the plural is optional */

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "base/array_size.h"
 #include "base/bytes.h"
 #include "client-lib/result.h"
 #include "proto/txn.h"
@@ -112,8 +113,7 @@ const char *corral_entry_text(enum corral_entry_kind kind)
         [CORRAL_ENTRY_GAP] = "gap",
     };
 
-    return (size_t)kind < sizeof(texts) / sizeof(texts[0]) ? texts[kind]
-                                                           : "unknown";
+    return (size_t)kind < ARRAY_SIZE(texts) ? texts[kind] : "unknown";
 }
 
 /* ---- entries ------------------------------------------------------------- */

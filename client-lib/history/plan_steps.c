@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "client-lib/history/entries.h"
@@ -21,12 +22,12 @@ static const struct {
 
 const char *corral_why_word(enum corral_why why)
 {
-    return (size_t)why < sizeof(whys) / sizeof(*whys) ? whys[why].word : "";
+    return (size_t)why < ARRAY_SIZE(whys) ? whys[why].word : "";
 }
 
 const char *corral_why_text(enum corral_why why)
 {
-    return (size_t)why < sizeof(whys) / sizeof(*whys) ? whys[why].text : "";
+    return (size_t)why < ARRAY_SIZE(whys) ? whys[why].text : "";
 }
 
 const char *corral_action_text(enum corral_action action)
@@ -34,7 +35,7 @@ const char *corral_action_text(enum corral_action action)
     static const char *const texts[] = {"create", "set", "delete", "set-acl",
                                         "stays"};
 
-    return (size_t)action < sizeof(texts) / sizeof(*texts) ? texts[action] : "";
+    return (size_t)action < ARRAY_SIZE(texts) ? texts[action] : "";
 }
 
 /* ---- rows ---------------------------------------------------------------- */
@@ -86,7 +87,7 @@ struct plan_row *plan_add_row(struct plan *plan, struct slice path)
 static void add(struct plan_row *row, enum corral_action action,
                 enum corral_why against)
 {
-    CHECK(row->steps_count < sizeof(row->steps) / sizeof(*row->steps));
+    CHECK(row->steps_count < ARRAY_SIZE(row->steps));
     if (against != CORRAL_WHY_NONE && row->steps_count > 0 &&
         row->steps[row->steps_count - 1].why == against) {
         return;

@@ -5,6 +5,7 @@
 #include <semaphore.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
@@ -82,7 +83,7 @@ static const struct route {
     {"session", HTTP_DELETE, 0, api_session_delete, ""},
     {"session", HTTP_POST, 0, api_session_post, "timeout raw"},
 };
-enum { ROUTES_COUNT = sizeof(routes) / sizeof(*routes) };
+enum { ROUTES_COUNT = ARRAY_SIZE(routes) };
 
 /* Reads that the history answers if they have ?at=. */
 static const struct {
@@ -183,7 +184,7 @@ static bool is_one_caller(struct http_request *request)
     static const char *const headers[] = {"Authorization", "Corral-Login",
                                           "Corral-Session"};
 
-    for (size_t i = 0; i < sizeof(headers) / sizeof(*headers); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(headers); i++) {
         if (http_header_at(request, headers[i], 1) != NULL) {
             http_error(request, 400, "BAD_ARGUMENTS", "%s is there twice",
                        headers[i]);
@@ -283,7 +284,7 @@ static const struct route *find_route(struct http_request *request,
 static call_fn *choose_fn(const struct route *route,
                           const struct http_request *request)
 {
-    for (size_t i = 0; i < sizeof(reads) / sizeof(*reads); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(reads); i++) {
         if (reads[i].present == route->fn &&
             http_query(request, "at") != NULL) {
             return reads[i].past;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/base64.h"
 #include "base/mem.h"
 #include "base/text_file.h"
@@ -123,7 +124,7 @@ static const struct key *find_key(const char *name, bool *base64)
 
     *base64 = len > tail && strcmp(name + len - tail, BASE64) == 0;
     len -= *base64 ? tail : 0;
-    for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         if (strlen(keys[i].name) == len &&
             strncmp(keys[i].name, name, len) == 0) {
             return *base64 && keys[i].type != TYPE_DATA &&
@@ -252,7 +253,7 @@ bool input_check(cJSON *object, const char *needs, const char *may,
             return false;
         }
     }
-    for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         if (text_has_word(needs, keys[i].name) &&
             find(object, keys[i].name) == NULL) {
             buf_printf(why, "\"%s\" is missing", keys[i].name);

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "http/gateway/gateway_internal.h"
 #include "http/gateway/input.h"
@@ -36,8 +37,7 @@ static const struct type *find_type(const cJSON *json, struct buf *why)
     const char *name =
         cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(json, "op"));
 
-    for (size_t i = 0; name != NULL && i < sizeof(types) / sizeof(*types);
-         i++) {
+    for (size_t i = 0; name != NULL && i < ARRAY_SIZE(types); i++) {
         if (strcmp(types[i].name, name) == 0) {
             return &types[i];
         }
@@ -65,11 +65,10 @@ static const char *read_kind(const struct call *call, const cJSON *json,
     size_t i = 0;
 
     name = name == NULL ? "persistent" : name;
-    while (i < sizeof(kinds) / sizeof(*kinds) &&
-           strcmp(kinds[i].name, name) != 0) {
+    while (i < ARRAY_SIZE(kinds) && strcmp(kinds[i].name, name) != 0) {
         i++;
     }
-    if (i == sizeof(kinds) / sizeof(*kinds)) {
+    if (i == ARRAY_SIZE(kinds)) {
         return "\"kind\" must be persistent, ephemeral, container or ttl";
     }
     if (kinds[i].kind == CORRAL_CONTAINER && sequential) {

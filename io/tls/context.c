@@ -3,6 +3,7 @@
 #include <openssl/evp.h>
 #include <openssl/ssl.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -12,7 +13,7 @@
  * costs seven times the CPU. The client chooses. A client with TLS 1.2 also
  * says by this list which curves the server's certificate may have. */
 static const char *const groups[] = {"X25519", "P-256", "P-384", "P-521"};
-#define GROUPS (sizeof(groups) / sizeof(groups[0]))
+#define GROUPS ARRAY_SIZE(groups)
 #define CHEAP_GROUPS 2
 
 /* For clients that resume without a ticket, such as Java 8. */
@@ -282,7 +283,7 @@ int tls_digests_check(struct buf *why)
     const EVP_MD *const digests[] = {EVP_sha1(), EVP_sha256()};
     uint8_t digest[EVP_MAX_MD_SIZE];
 
-    for (size_t i = 0; i < sizeof(digests) / sizeof(digests[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(digests); i++) {
         if (EVP_Digest("", 0, digest, NULL, digests[i], NULL) != 1) {
             buf_printf(why,
                        "OpenSSL has no %s on this machine: see its openssl.cnf",

@@ -7,6 +7,7 @@
 #include <openssl/ssl.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/portable.h"
 #include "io/tls/tls_internal.h"
 
@@ -69,7 +70,7 @@ static const char *find(unsigned long error, const char *password)
 {
     int library = ERR_GET_LIB(error), reason = ERR_GET_REASON(error);
 
-    for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(known); i++) {
         if (known[i].library == library && known[i].reason == reason) {
             return known[i].text;
         }

@@ -2,6 +2,7 @@
  * ZooKeeper's users have that text in their ACLs. OpenSSL's is another one. */
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/utf8.h"
 #include "io/tls/tls_internal.h"
@@ -118,7 +119,7 @@ static const char *keyword(const ASN1_OBJECT *type)
 {
     int nid = OBJ_obj2nid(type);
 
-    for (size_t i = 0; i < sizeof(keywords) / sizeof(keywords[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(keywords); i++) {
         if (keywords[i].nid == nid) {
             return keywords[i].name;
         }

@@ -5,6 +5,7 @@
 #include <openssl/pem.h>
 #include <stdio.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/text_file.h"
 #include "io/tls/tls_internal.h"
@@ -204,7 +205,7 @@ static bool take_other(struct contents *contents, const struct block *block)
     struct buf plain = {0};
     bool ok = true;
 
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         if (slice_equal_text(block->label, kinds[i].label)) {
             BIO *in;
 

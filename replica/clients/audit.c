@@ -2,6 +2,7 @@
  * their names are those of ZooKeeper's audit log. The server that has the
  * client writes the line when it answers the request; every server writes a
  * line for each ephemeral that is deleted with its session. */
+#include "base/array_size.h"
 #include "base/bytes.h"
 #include "proto/text.h"
 #include "replica/replica_internal.h"
@@ -78,9 +79,8 @@ static const char *create_mode(int32_t flags)
         [ZK_PERSISTENT_SEQUENTIAL_TTL] = "persistent_sequential_with_ttl",
     };
 
-    return flags >= 0 && flags < (int32_t)(sizeof(modes) / sizeof(modes[0]))
-               ? modes[flags]
-               : "unknown";
+    return flags >= 0 && flags < (int32_t)(ARRAY_SIZE(modes)) ? modes[flags]
+                                                              : "unknown";
 }
 
 /* The path as it was created, with the number of a sequential node. */
@@ -116,7 +116,7 @@ static void put_acl(struct replica *r, const struct zk_set_acl_request *set)
         buf_append_text(line, ":");
         text_append_escaped(line, acl[i].id.id);
         buf_append_text(line, ":");
-        for (size_t k = 0; k < sizeof(perms) / sizeof(perms[0]); k++) {
+        for (size_t k = 0; k < ARRAY_SIZE(perms); k++) {
             if ((acl[i].perms & (int32_t)perms[k].perm) != 0) {
                 buf_append(line, slice_make(&perms[k].letter, 1));
             }

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "server/admin/admin_internal.h"
 
 /* By the commands' names. HACKING.md says what a new word needs. */
@@ -71,7 +72,7 @@ static const struct admin_command pages[] = {
     {NULL, {"/version"}, admin_version_page, ADMIN_JSON_ALWAYS},
 };
 
-#define COMMANDS (sizeof(commands) / sizeof(commands[0]))
+#define COMMANDS ARRAY_SIZE(commands)
 #define NAMES (sizeof(commands[0].names) / sizeof(commands[0].names[0]))
 
 const struct admin_command *admin_find_word(const char *word)
@@ -98,7 +99,7 @@ const struct admin_command *admin_find_command(const char *name)
 
 const struct admin_command *admin_find_page(const char *path)
 {
-    for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(pages); i++) {
         if (strcmp(pages[i].names[0], path) == 0) {
             return &pages[i];
         }

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "proto/server_id.h"
 #include "server/admin/admin_internal.h"
@@ -153,7 +154,7 @@ static const char *zab_state(const struct inspect_server *server)
                  {"sync", "synchronization"}, {"following", "broadcast"},
                  {"leading", "broadcast"},    {"draining", "broadcast"}};
 
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         if (strcmp(names[i].phase, server->phase) == 0) {
             return names[i].state;
         }

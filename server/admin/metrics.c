@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "server/admin/admin_internal.h"
@@ -164,7 +165,7 @@ void metric_times(struct metrics *to, const char *name,
     char text[80];
 
     if (to->format == METRICS_SCRAPE) {
-        for (size_t i = 0; i < sizeof(quantiles) / sizeof(quantiles[0]); i++) {
+        for (size_t i = 0; i < ARRAY_SIZE(quantiles); i++) {
             double value =
                 histogram_quantile(times->recent, quantiles[i].share);
 
@@ -185,7 +186,7 @@ void metric_times(struct metrics *to, const char *name,
     if (!times->percentiles) {
         return;
     }
-    for (size_t i = 0; i < sizeof(percentiles) / sizeof(percentiles[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(percentiles); i++) {
         double value = histogram_quantile(times->recent, percentiles[i].share);
 
         metric(to, part_name(percentiles[i].name, name, text),

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "server/admin/mntr.h"
 #include "server/config/config.h"
@@ -182,7 +183,7 @@ static void add_times(struct admin_job *job,
         {"propagation_latency", server->commits, &times[TIMES_COMMITS].recent},
     };
 
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         metric_times(to, kinds[i].name,
                      &(struct metric_times){.all = kinds[i].all,
                                             .recent = kinds[i].recent,

@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/clock.h"
 #include "server/admin/mntr.h"
 
@@ -92,7 +93,7 @@ static void print_histograms(const struct admin_job *job,
          .unit_s = 1e-6},
     };
 
-    for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         metrics_print_histogram(&all[i], out);
     }
 }

@@ -4,6 +4,7 @@
  * says more. */
 #include <string.h>
 
+#include "base/array_size.h"
 #include "server/admin/metrics.h"
 
 #define SAME(name, type, help)             \
@@ -218,7 +219,7 @@ const struct op_series op_series[] = {
 
 const struct series *series_find(const char *name)
 {
-    for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
         if (strcmp(table[i].name, name) == 0) {
             return &table[i];
         }

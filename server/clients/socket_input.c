@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "proto/frame.h"
@@ -65,7 +66,7 @@ const char *client_socket_other_protocol(uint32_t first)
         return "begins with the PROXY protocol, which this port does not know: "
                "turn it off at the proxy (send-proxy, proxy_protocol)";
     }
-    for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(methods); i++) {
         if (first == bytes_load32((const uint8_t *)methods[i])) {
             return "speaks HTTP, which this port does not";
         }

@@ -1,12 +1,13 @@
 /* The key administrators: a list of identities as ACLs name them. */
 #include <strings.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "proto/address.h"
 #include "server/config/config_internal.h"
 
 static const char *const schemes[] = {"digest", "sasl", "x509", "ip"};
-#define SCHEMES_COUNT (sizeof(schemes) / sizeof(schemes[0]))
+#define SCHEMES_COUNT ARRAY_SIZE(schemes)
 
 /* The scheme that text begins with; NULL: none. */
 static const char *find_scheme(const char *text)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/text_file.h"
 #include "server/config/config_internal.h"
 
@@ -43,7 +44,7 @@ static bool is_dropped(struct slice line, const struct server_line *own,
     static const char *const keys[] = {"server.", "group.", "weight.",
                                        "dynamicConfigFile", "peerType"};
 
-    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         if (has_key(line, keys[i])) {
             return true;
         }

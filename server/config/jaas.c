@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "base/array_size.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/map.h"
@@ -245,8 +246,7 @@ static bool take_flag(struct reader *reader)
                                    "behind its class");
     bool known = false;
 
-    for (size_t i = 0; flag != NULL && i < sizeof(flags) / sizeof(flags[0]);
-         i++) {
+    for (size_t i = 0; flag != NULL && i < ARRAY_SIZE(flags); i++) {
         known |= strcasecmp(flag, flags[i]) == 0;
     }
     if (flag != NULL && !known) {

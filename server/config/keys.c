@@ -1,6 +1,7 @@
 /* The table of all configuration keys. */
 #include <ctype.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "server/config/config_internal.h"
 
@@ -440,7 +441,7 @@ static const struct config_key keys[] = {
     WORKS("audit.file", CONFIG_PATH, audit_file),
 };
 
-#define KEYS_COUNT (sizeof(keys) / sizeof(keys[0]))
+#define KEYS_COUNT ARRAY_SIZE(keys)
 
 /* Keys that have one name in ZooKeeper's manual and another in its code. */
 static const struct {
@@ -508,8 +509,7 @@ const struct config_key *config_key_find(const char *name)
 {
     const struct config_key *found = NULL;
 
-    for (size_t i = 0; i < sizeof(manual_names) / sizeof(manual_names[0]);
-         i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(manual_names); i++) {
         if (strcmp(manual_names[i].manual, name) == 0) {
             name = manual_names[i].code;
             break;

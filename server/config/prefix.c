@@ -4,6 +4,7 @@
  * ZooKeeper ignores all prefixed keys in zoo.cfg, whereas Corral normally
  * applies them. Corral ignores the settings listed here, so that the same
  * configuration file is never less safe in Corral than in ZooKeeper. */
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "server/config/config_internal.h"
@@ -75,7 +76,7 @@ static const struct rule *find_rule(const char *name, const char *value)
 {
     const struct config_key *key = config_key_find(name);
 
-    for (size_t i = 0; key != NULL && i < sizeof(rules) / sizeof(*rules); i++) {
+    for (size_t i = 0; key != NULL && i < ARRAY_SIZE(rules); i++) {
         if (strcmp(rules[i].key, key->name) == 0) {
             return text_has_token(rules[i].safe_values, value) ? NULL
                                                                : &rules[i];

@@ -5,6 +5,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -88,7 +89,7 @@ static const struct {
     {"digest", PROVIDERS "DigestAuthenticationProvider", 0},
     {"ip", PROVIDERS "IPAuthenticationProvider", 0},
 };
-#define PROVIDERS_COUNT (sizeof(providers_known) / sizeof(providers_known[0]))
+#define PROVIDERS_COUNT ARRAY_SIZE(providers_known)
 
 bool config_provider_take(struct config_parser *parser, uint32_t *providers,
                           const struct config_entry *entry)

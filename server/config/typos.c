@@ -3,6 +3,7 @@
 #include <strings.h>
 #include <sys/stat.h>
 
+#include "base/array_size.h"
 #include "server/config/config_internal.h"
 
 #define SHA1_BASE64_LEN 28
@@ -64,7 +65,7 @@ static bool is_quoted(const char *text)
     static const char *const marks[] = {
         "\"", "'", "`", "\xe2\x80\x98", "\xe2\x80\x9c", "\xe2\x80\x9e"};
 
-    for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(marks); i++) {
         if (strncmp(text, marks[i], strlen(marks[i])) == 0) {
             return true;
         }
@@ -122,12 +123,12 @@ const char *config_key_typo(const char *key)
     static const char *const shell_words[] = {"export",  "set",      "setenv",
                                               "declare", "readonly", "local"};
 
-    for (size_t i = 0; i < sizeof(slips) / sizeof(slips[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(slips); i++) {
         if (strncmp(key, slips[i].start, strlen(slips[i].start)) == 0) {
             return slips[i].slip;
         }
     }
-    for (size_t i = 0; i < sizeof(shell_words) / sizeof(shell_words[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(shell_words); i++) {
         if (strcasecmp(key, shell_words[i]) == 0) {
             return ": a line begins with its key, as no shell reads it";
         }

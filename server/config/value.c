@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "proto/frame.h"
@@ -87,7 +88,7 @@ static bool is_duration(const char *text)
     const char *number = text + (*text == '-' || *text == '+' ? 1 : 0);
     size_t digits = strspn(number, "0123456789");
 
-    for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
         if (digits > 0 && digits <= 9 && same_word(number + digits, units[i])) {
             return true;
         }

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/array_size.h"
+
 bool journal_reads(int fd)
 {
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): corrald never sets variables */
@@ -36,7 +38,7 @@ static const char *prefix_of(struct slice line)
     while (at < line.len && line.ptr[at] > ' ') {
         at++;
     }
-    for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(levels); i++) {
         if (slice_starts_with(slice_after(line, at),
                               slice_from_text(levels[i].field))) {
             return levels[i].prefix;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/clock.h"
@@ -309,7 +310,7 @@ static int give_up_history(struct follow *follow)
     static const enum source_event_type events[] = {
         SOURCE_DIFF, SOURCE_UP_TO_DATE, SOURCE_BEHIND};
 
-    for (size_t i = 0; i < sizeof(events) / sizeof(events[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
         source_post(follow->source, &(struct source_event){.type = events[i]});
     }
     return fail(follow, "it lacks transactions that we have");

@@ -14,6 +14,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/portable.h"
@@ -124,7 +125,7 @@ int ephemeral_begin(struct ephemeral *ephemeral)
     const char *places[] = {"/dev/shm", getenv("TMPDIR"), "/tmp", "."};
 
     ephemeral->starter_fd = find_starter();
-    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(places); i++) {
         if (places[i] != NULL && begin_in(places[i], ephemeral)) {
             return 0;
         }

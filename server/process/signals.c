@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -21,8 +22,8 @@
 static const int harmless[] = {SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
 static const int ends[] = {SIGTERM, SIGINT};
 
-#define HARMLESS_COUNT (sizeof(harmless) / sizeof(harmless[0]))
-#define ENDS_COUNT (sizeof(ends) / sizeof(ends[0]))
+#define HARMLESS_COUNT ARRAY_SIZE(harmless)
+#define ENDS_COUNT ARRAY_SIZE(ends)
 
 struct signals {
     struct loop *loop;
@@ -58,7 +59,7 @@ void signals_prepare(void)
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     struct sigaction end = {.sa_handler = end_at_once};
 
-    for (size_t i = 0; i < sizeof(ignored) / sizeof(ignored[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(ignored); i++) {
         CHECK(sigaction(ignored[i], &ignore, NULL) == 0);
     }
     for (size_t i = 0; i < ENDS_COUNT; i++) {

@@ -4,6 +4,7 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 
+#include "base/array_size.h"
 #include "proto/digest_md5.h"
 
 #define MD5_SIZE 16
@@ -92,8 +93,7 @@ bool secret_find(struct slice response, const char *name, const char *password,
         {true, true}, {false, true}, {false, false}};
     bool found = false;
 
-    for (size_t i = 0; i < sizeof(to_hash) / sizeof(to_hash[0]) && !found;
-         i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(to_hash) && !found; i++) {
         uint8_t hash[MD5_SIZE];
         struct buf text = {0};
 

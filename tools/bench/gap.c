@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/mem.h"
@@ -615,7 +616,7 @@ static void free_gap(struct gap *gap)
         event_free(gap->writers[i].retry);
         ring_finish(&gap->writers[i].items);
     }
-    for (size_t i = 0; i < sizeof(events) / sizeof(events[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
         event_free(events[i]);
     }
     mem_free(gap->writers);

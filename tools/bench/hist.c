@@ -2,6 +2,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/array_size.h"
 #include "tools/bench/bench.h"
 
 #define STEPS 128u
@@ -58,8 +59,7 @@ uint64_t bench_hist_at(const struct bench_hist *hist, double percentile)
     if (hist->total == 0) {
         return 0;
     }
-    for (size_t i = 0; i < sizeof(hist->counts) / sizeof(hist->counts[0]);
-         i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(hist->counts); i++) {
         seen += hist->counts[i];
         if (seen > 0 && (double)seen >= wanted) {
             uint64_t value = value_of(i);

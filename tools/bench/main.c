@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "client-lib/auth/sasl.h"
 #include "client-lib/auth/secure.h"
@@ -117,7 +118,7 @@ static const struct parameter {
 };
 
 enum {
-    PARAMETERS = sizeof(parameters) / sizeof(parameters[0]),
+    PARAMETERS = ARRAY_SIZE(parameters),
     /* Codes of getopt_long() but for letters: an index in parameters, or an
      * enum access_option. */
     CODE_PARAMETER = 256,
@@ -160,7 +161,7 @@ static enum bench_to whom(const char *text)
     static const char *const names[] = {"all", "leader", "followers",
                                         "observers", "first"};
 
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         if (strcmp(text, names[i]) == 0) {
             return (enum bench_to)i;
         }

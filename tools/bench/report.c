@@ -1,6 +1,7 @@
 /* Prints the result of a run: JSON for scripts, text for people. */
 #include <inttypes.h>
 
+#include "base/array_size.h"
 #include "tools/bench/bench.h"
 
 static const struct {
@@ -14,7 +15,7 @@ static void print_hist(const struct bench_hist *hist, bool json)
     double mean = hist->total == 0 ? 0 : hist->sum / (double)hist->total / 1e3;
 
     (void)printf(json ? "{\"mean\": %.1f" : "mean %.1f", mean);
-    for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(shown); i++) {
         (void)printf(json ? ", \"%s\": %.1f" : "  %s %.1f", shown[i].name,
                      (double)bench_hist_at(hist, shown[i].percentile) / 1e3);
     }

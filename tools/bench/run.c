@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "tools/bench/bench.h"
@@ -474,7 +475,7 @@ static void on_pings(evutil_socket_t fd, short what, void *arg)
 
 static const struct work *find_work(const char *name)
 {
-    for (size_t i = 0; i < sizeof(works) / sizeof(works[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(works); i++) {
         if (strcmp(works[i].name, name) == 0) {
             return &works[i];
         }
@@ -553,7 +554,7 @@ static void free_run(struct run *run)
             bench_conn_destroy(run->conns[i]);
         }
     }
-    for (size_t i = 0; i < sizeof(events) / sizeof(events[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
         if (events[i] != NULL) {
             event_free(events[i]);
         }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "tools/container/settings.h"
 
@@ -124,7 +125,7 @@ static enum image choose(const struct settings *settings)
         IMAGE_BITNAMI,
     };
 
-    for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(signs); i++) {
         if ((signs[i] & possible) != 0) {
             return signs[i];
         }

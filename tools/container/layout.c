@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text_file.h"
@@ -48,7 +49,7 @@ static char *choose_data_dir(const char *data_dir, const char *log_dir)
     if (volumes_have_state(data_dir) && !is_temporary(data_dir)) {
         return NULL;
     }
-    for (size_t i = 0; i < sizeof(homes) / sizeof(homes[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(homes); i++) {
         char *dir = text_printf("%s/" DATA_SUBDIRECTORY, homes[i]);
 
         if (volumes_have_state(dir)) {
@@ -143,8 +144,8 @@ static char *find_other_state(const char *data_dir)
                           strcmp(data_dir, VOLUMES_BITNAMI_DATA) != 0 &&
                           strcmp(data_dir, VOLUMES_CONFLUENT_DATA) != 0;
 
-    for (size_t i = 0; i < sizeof(tops) / sizeof(tops[0]); i++) {
-        for (size_t j = 0; j < sizeof(below) / sizeof(below[0]); j++) {
+    for (size_t i = 0; i < ARRAY_SIZE(tops); i++) {
+        for (size_t j = 0; j < ARRAY_SIZE(below); j++) {
             char *dir = text_printf("%s%s", tops[i], below[j]);
 
             if (volumes_have_state(dir) &&

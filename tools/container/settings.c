@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "server/config/config.h"
@@ -69,7 +70,7 @@ static bool is_for_servers(const char *name)
         "ZOO_",     "ZOOKEEPER_",      "ZK_", "ALLOW_ANONYMOUS_LOGIN",
         "JVMFLAGS", "SERVER_JVMFLAGS", "JMX", "KAFKA_"};
 
-    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
         if (begins(name, prefixes[i])) {
             return true;
         }
@@ -212,7 +213,7 @@ bool settings_is_yes(struct settings *settings, const char *name)
     static const char *const words[] = {"no", "yes", "false", "true", "0", "1"};
     const char *value = settings_get(settings, name, "no");
 
-    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
         if (strcasecmp(value, words[i]) == 0) {
             return i % 2 == 1;
         }
@@ -428,7 +429,7 @@ void settings_take_level(struct settings *settings, const char *name)
     const char *value = settings_get(settings, name, "");
     size_t len = strcspn(value, ", ");
 
-    for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(levels); i++) {
         if (strlen(levels[i].theirs) == len &&
             strncasecmp(value, levels[i].theirs, len) == 0) {
             settings->given = true;

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 
 static const struct {
@@ -20,7 +21,7 @@ static const struct {
     {IMAGE_CONFLUENT, VOLUMES_CONFLUENT_TOP, VOLUMES_CONFLUENT_DATA},
     {IMAGE_CONFLUENT, VOLUMES_CONFLUENT_TOP, VOLUMES_CONFLUENT_LOG},
 };
-#define PLACES_COUNT (sizeof(places) / sizeof(places[0]))
+#define PLACES_COUNT ARRAY_SIZE(places)
 
 struct mount {
     char source[PATH_MAX], place[PATH_MAX];

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/array_size.h"
+
 #define NAME_MAX_LEN 32
 
 static const struct cli_alias aliases[] = {
@@ -34,8 +36,7 @@ static const struct cli_alias aliases[] = {
 
 const struct cli_alias *cli_alias_at(size_t index)
 {
-    return index < sizeof(aliases) / sizeof(aliases[0]) ? &aliases[index]
-                                                        : NULL;
+    return index < ARRAY_SIZE(aliases) ? &aliases[index] : NULL;
 }
 
 const struct cli_alias *cli_alias_find(const char *name)
@@ -55,7 +56,7 @@ bool cli_is_java_option(const char *word)
     static const char *const options[] = {"-server", "-add", "-remove",
                                           "-members", "-file"};
 
-    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
         if (strcmp(options[i], word) == 0) {
             return true;
         }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/array_size.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/utf8.h"
@@ -176,7 +177,7 @@ bool cli_parse_time(const char *text, int64_t max, int64_t *ms)
     }
     memcpy(digits, text, len);
     digits[len] = '\0';
-    for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
         if (strcmp(text + len, units[i].name) == 0) {
             int64_t count;
 
@@ -234,7 +235,7 @@ void cli_age_format(int64_t ms, char text[24])
         const char *name;
     } units[] = {{86400000, "d"}, {3600000, "h"}, {60000, "min"}, {1000, "s"}};
 
-    for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
         int64_t least = units[i].ms == 1000 ? 1 : 2; /* "90 s", not "1 min" */
 
         if (ms >= least * units[i].ms) {
@@ -349,8 +350,7 @@ static const struct letters {
 
 static bool is_unseen(uint32_t character, bool in_name)
 {
-    for (size_t i = 0;
-         i < sizeof(unseen) / sizeof(*unseen) && unseen[i].first <= character;
+    for (size_t i = 0; i < ARRAY_SIZE(unseen) && unseen[i].first <= character;
          i++) {
         if (character <= unseen[i].last) {
             return in_name || !unseen[i].in_texts;

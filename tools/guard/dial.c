@@ -10,6 +10,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -219,7 +220,7 @@ static bool is_relay(const struct servers *servers,
 
     host_address_text((const struct sockaddr *)&address->addr, text,
                       sizeof(text));
-    for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(own); i++) {
         (void)snprintf(ours, sizeof(ours), "%s:%u", own[i],
                        (unsigned)servers->settings.own_port);
         if (strcmp(text, ours) == 0) {

@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 
 void forwarder_signals(sigset_t *set)
@@ -12,7 +13,7 @@ void forwarder_signals(sigset_t *set)
                                    SIGFPE,  SIGILL,  SIGTRAP, SIGSYS};
 
     CHECK(sigfillset(set) == 0);
-    for (size_t i = 0; i < sizeof(excluded) / sizeof(excluded[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(excluded); i++) {
         CHECK(sigdelset(set, excluded[i]) == 0);
     }
 }

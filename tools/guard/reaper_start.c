@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/portable.h"
@@ -40,7 +41,7 @@ static int spawn(const struct keeper_options *options, int socket_fd,
 {
     char program[] = "corral", word[] = KEEPER_WORD, mode[8], fds[2][16];
     char *first[] = {program, word, mode, fds[0], fds[1]};
-    const size_t first_count = sizeof(first) / sizeof(first[0]);
+    const size_t first_count = ARRAY_SIZE(first);
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
     size_t count = 0;

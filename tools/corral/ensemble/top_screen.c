@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/buf.h"
 #include "client-lib/admin/json.h"
 #include "tools/corral/output.h"
@@ -127,7 +128,7 @@ static void put_loudest(const struct cli *cli, const cJSON *load, int most,
     buf_printf(line, "%8s %8s %8s  %s", "REQ/S", "SHARE", "KB/S",
                "LOUDEST CLIENTS AND SUBTREES");
     put_line(cli, CLI_DIM, line);
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         const cJSON *item;
         int count = 0;
 
@@ -171,7 +172,7 @@ static void put_step(struct buf *line, const cJSON *request)
     double longest_ms = 0;
     char step[32] = "";
 
-    for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         if (json_get_number(request, keys[i], 0) > longest_ms) {
             longest_ms = json_get_number(request, keys[i], 0);
             longest = keys[i];
@@ -218,7 +219,7 @@ static void put_slowest(const struct cli *cli, const cJSON *load, int most,
                           json_get_number(request, "time", 0));
         buf_printf(line, "  %-13s", text(request, "operation"));
         put_step(line, request);
-        for (size_t i = 0; i < sizeof(whose) / sizeof(*whose); i++) {
+        for (size_t i = 0; i < ARRAY_SIZE(whose); i++) {
             const char *name = text(request, whose[i]);
 
             buf_printf(line, "%s%s", name[0] == '\0' ? "" : " ", name);
