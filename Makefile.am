@@ -26,7 +26,7 @@ EXTRA_DIST = LICENSE README.md HACKING.md quickstart runtests \
 	contrib/test-suites/java \
 	contrib/test-suites/TestingServer.java \
 	scripts/common.sh scripts/ensemble.sh scripts/packages \
-	scripts/requirements scripts/testbuild.sh \
+	scripts/requirements scripts/same_code scripts/testbuild.sh \
 	Dockerfile .dockerignore compose.yaml .clang-format .clang-tidy
 noinst_LIBRARIES =
 noinst_LTLIBRARIES =
