@@ -5,11 +5,10 @@ and 10,000 sessions, alone and while a question is asked again and again.
 
     tests/bench/admin_query_cost.py [QUESTION...]
 
-Needs CORRALD, CORRAL and CORRAL_BENCH, 4 GB of memory. Runs with and without
-the question alternate, and the ratio is the median of those of neighbours. The
-question is asked beside the servers, with the lowest priority: it leaves them
-the CPU. Exits with 1 when the ratio is over 2, or when a server's loop took a
-step of over 20 ms.
+Needs 4 GB of memory. Runs with and without the question alternate, and the
+ratio is the median of those of neighbours. The question is asked beside the
+servers, with the lowest priority: it leaves them the CPU. Exits with 1 when
+the ratio is over 2, or when a server's loop took a step of over 20 ms.
 
 On a machine without idle CPU the p99 says little of the servers. "Wait for a
 loop" does: for so long a request finds the event loop at work (p99, of the
@@ -30,6 +29,7 @@ from typing import Dict, List, NamedTuple
 
 import rig
 from harness.ensemble import Ensemble
+from harness.programs import CORRAL, CORRAL_BENCH
 
 CONFIG = 'maxClientCnxns=0\nadministrators=ip:127.0.0.1\n'
 
@@ -51,7 +51,7 @@ class Asker:
     """Asks from with to its end."""
 
     def __init__(self, hosts: str, question: Question) -> None:
-        self.command = ['nice', '-n', '19', os.environ['CORRAL'], '--quiet',
+        self.command = ['nice', '-n', '19', CORRAL, '--quiet',
                         '-s', hosts, *question.arguments]
         self.stop = threading.Event()
         self.seconds: List[float] = []
@@ -189,7 +189,7 @@ def main() -> int:
             rig.ensemble('corral', config=CONFIG, env=loops.env))
         rig.bench(e.servers, 'populate --keep -k %d' % args.nodes)
         idle = subprocess.Popen(
-            [rig.bench_path(), '-s', rig.hosts(e.servers), '--json',
+            [CORRAL_BENCH, '-s', rig.hosts(e.servers), '--json',
              '--no-progress', '-t', '86400', 'idle', '-c',
              str(args.sessions)], stdout=subprocess.DEVNULL)
         try:

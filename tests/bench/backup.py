@@ -5,14 +5,13 @@ three servers, alone and while `corral backup` copies them again and again.
     tests/bench/backup.py [--rounds N] [--seconds S] [--znodes N] [--rate N]
                     [--place DIR]
 
-Needs CORRALD, CORRAL_BENCH and CORRAL. Short runs without and with backups
+Short runs without and with backups
 alternate, each second pair the other way round, and the ratio is the median of
 those of neighbours. The data are in memory (--place), as the latency of a disk
 differs more from run to run than by a backup. Also prints what a backup takes
 of the CPU of its server. Exits with 1 when the ratio is over 1.1."""
 
 import argparse
-import os
 import statistics
 import subprocess
 import sys
@@ -21,14 +20,14 @@ import threading
 from typing import Any, List
 
 from rig import Verdict, bench, ensemble
+from harness.programs import CORRAL
 
 
 class Backups:
     """One after the other, from with to its end."""
 
     def __init__(self, hosts: str) -> None:
-        self.command = [os.environ['CORRAL'], '--quiet', '-s', hosts, 'backup',
-                        '-']
+        self.command = [CORRAL, '--quiet', '-s', hosts, 'backup', '-']
         self.stop = threading.Event()
         self.bytes = 0
         self.thread = threading.Thread(target=self.run)
@@ -59,7 +58,7 @@ def cpu_ms(server: Any, hosts: str) -> float:
     """Of a server without other work, for each megabyte of a backup."""
     before = server.cpu_s()
     size = len(subprocess.run(
-        [os.environ['CORRAL'], '--quiet', '-s', hosts, 'backup', '--rate', '0',
+        [CORRAL, '--quiet', '-s', hosts, 'backup', '--rate', '0',
          '-'], stdout=subprocess.PIPE, check=True).stdout)
     spent: float = server.cpu_s() - before
     return spent * 1000 / (size / 1e6)

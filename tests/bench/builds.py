@@ -39,7 +39,7 @@ Bench = Callable[[CorralServer, str, float], Dict[str, float]]
 
 
 class Build(CorralServer):  # type: ignore[misc]
-    """A corrald of a given path instead of $CORRALD."""
+    """A corrald of a given path instead of the built one."""
 
     def __init__(self, program: str, config: str) -> None:
         self.program = os.path.abspath(program)

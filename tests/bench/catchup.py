@@ -15,7 +15,7 @@ dead    a follower is killed, frozen, or cut off without a word (its own network
         namespace): CPU of the others for each write and p99, against whole
         ensembles, alternately.
 
-Needs CORRALD and CORRAL_BENCH. Exits 1 when a bar does not hold."""
+Exits 1 when a bar does not hold."""
 
 import argparse
 import contextlib

@@ -3,7 +3,7 @@
 alternately on the same server: the client's rows of docs/bench.md.
 
     make -C build-tests/gcc bench-clients
-    CORRALD=build-tests/gcc/corrald tests/bench/client.py --build build-tests/gcc
+    tests/bench/client.py --build build-tests/gcc
 
 CPU is that of the client's process by getrusage(), user and system together,
 for each operation. As it comes, Apache's client resolves the servers' names

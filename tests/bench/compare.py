@@ -4,7 +4,7 @@ rows of docs/bench.md as a Markdown table.
 
     tests/bench/compare.py [--rounds N] [--seconds S] [--only NAME[,NAME]] [--big]
 
-Needs CORRALD and CORRAL_BENCH. Each row is measured --rounds times on each
+Each row is measured --rounds times on each
 server, A B A B, and the medians are printed with their ratio. The million-znode
 rows take minutes and run with --big. Absolute figures are this machine's;
 ratios and server CPU are what travels.
@@ -12,10 +12,9 @@ ratios and server CPU are what travels.
     tests/bench/compare.py --against OLD_CORRALD [--rounds N] [--seconds S]
                      [--only NAME[,NAME]]
 
-compares $CORRALD with another build of it instead, in about five minutes, and
-exits with 1 when a row takes over 5 % more CPU (tests/bench/builds.py says how that is
-told from noise). It needs no Apache.
-"""
+compares corrald with another build of it instead, in about five minutes, and
+exits with 1 when a row takes over 5 % more CPU (tests/bench/builds.py says how
+that is told from noise). It needs no Apache. """
 
 import argparse
 import json
@@ -28,9 +27,9 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                 '..'))
-from harness import apache_server  # noqa: E402
+from harness import apache_server, corral_server  # noqa: E402
+from harness.programs import CORRALD, CORRAL_BENCH  # noqa: E402
 import builds  # noqa: E402
-from harness import corral_server  # noqa: E402
 
 CONFIG = 'tickTime=2000\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n'
 MILLION = 1000000
@@ -64,7 +63,7 @@ def rss(pid):
 
 
 def bench(server, arguments, seconds=None):
-    command = [os.environ['CORRAL_BENCH'], '-s', '127.0.0.1:%d' % server.port,
+    command = [CORRAL_BENCH, '-s', '127.0.0.1:%d' % server.port,
                '-p', str(server.pid), '--json', '--no-progress']
     if seconds is not None:
         command += ['-t', str(seconds)]
@@ -273,7 +272,7 @@ def main():
     parser.add_argument('--against', metavar='OLD_CORRALD')
     args = parser.parse_args()
     if args.against:
-        return builds.compare(bench, args.against, corral_server.binary(),
+        return builds.compare(bench, args.against, CORRALD,
                               CONFIG, args.rounds or 10, args.seconds or 1,
                               args.only or ())
     args.rounds, args.seconds = args.rounds or 3, args.seconds or 5

@@ -6,7 +6,7 @@ the end, sessions are counted, and a leader that thaws is asked for old news.
 
     tests/bench/failover.py [--apache] [--names] [--tls] [--check] [--only kill,...] ...
 
-Needs CORRALD and CORRAL_BENCH. --tls: the same beside it with TLS and a shared
+--tls: the same beside it with TLS and a shared
 secret between the servers. --names: the same beside it with servers that
 know each other by names, and no name server from before each fault until there
 is another leader; for that it needs root and namespaces of its own. --check: a
@@ -32,7 +32,6 @@ FAULTS = {
     'term': ('SIGTERM of the leader', 50, None),
     'stop': ('SIGSTOP of the leader', None, 1000),
 }
-
 
 NO_NAMES_MS = 10000
 

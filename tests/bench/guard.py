@@ -19,9 +19,8 @@ A holder dies in one of these ways:
 `corral lock` with a command and libcorral with a helper need no guard; they
 are measured with kill -9.
 
-Needs root, CORRALD, CORRAL and CORRAL_BENCH; cc, mvn, go and npm install the
-clients and Apache's server into --directory. Exit status 1: a target was
-missed."""
+Needs root; cc, mvn, go and npm install the clients and Apache's server into
+--directory. Exit status 1: a target was missed."""
 
 import argparse
 import contextlib
@@ -39,9 +38,9 @@ from typing import Any, Dict, Iterator, List, NamedTuple, Optional
 import rig
 import holders
 from harness.corral_server import CorralServer, next_line
+from harness.programs import CORRAL
 from kazoo.client import KazooClient
 
-CORRAL = os.environ.get('CORRAL', 'corral')
 TARGET_MS = {'corral': 50, 'apache': 150}
 RELAY_US, RELAY_CPU = 60, 2.5
 DEATHS = ('kill', 'memory', 'container', 'restart')

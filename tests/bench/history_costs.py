@@ -4,7 +4,7 @@
     history_costs.py [--only PART[,PART]] [--rounds N] [--seconds S]
                            [--changes N] [--count N]
 
-Needs CORRALD and CORRAL_BENCH. The parts:
+The parts:
 
   instructions  of a set, with the history and without; needs valgrind
   latency       p99 of 5,000 sets/s, with it and without, in alternating rounds
@@ -29,9 +29,9 @@ from typing import Any, Dict, List, Optional, Tuple
 import instructions
 import rig
 
-from harness import history_wire as h  # rig has put its folder on the path
-from harness import zkwire
+from harness import history_wire as h, zkwire
 from harness.corral_server import CorralServer
+from harness.programs import CORRALD
 
 CONFIG = 'maxClientCnxns=0\n4lw.commands.whitelist=*\n'
 OFF = 'historyBytes=0\n'
@@ -58,7 +58,7 @@ def count_instructions(args: Any, verdict: rig.Verdict) -> None:
             assert wire.page(h.LOG, '/n', limit=1)['entries']
 
     off, on, indexed = [
-        min(instructions.per_request(os.environ['CORRALD'], load, args.count,
+        min(instructions.per_request(CORRALD, load, args.count,
                                      config) for _ in range(3))
         for load, config in ((instructions.set_data, OFF),
                              (instructions.set_data, ''), (set_and_ask, ''))]

@@ -12,6 +12,7 @@ import sys
 from typing import Callable, Dict, List
 
 from harness import maven
+from harness.programs import LIBRARIES
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                     'guard_holders')
@@ -41,12 +42,10 @@ def apache_server(directory: str) -> str:
 
 
 def c(directory: str) -> List[str]:
-    """With the libcorral that was built beside CORRAL."""
-    library = os.path.join(
-        os.path.dirname(os.path.abspath(os.environ['CORRAL'])), '.libs')
+    """With the libcorral of the build."""
     run(directory, 'cc', '-O2', '-o', 'holder', os.path.join(HERE, 'holder.c'),
-        '-I', os.path.join(HERE, '../../../client-lib'), '-L', library,
-        '-Wl,-rpath,' + library, '-lcorral')
+        '-I', os.path.join(HERE, '../../../client-lib'), '-L', LIBRARIES,
+        '-Wl,-rpath,' + LIBRARIES, '-lcorral')
     return [os.path.join(directory, 'holder')]
 
 

@@ -7,8 +7,8 @@ and how much memory.
 A corrald is filled; corrald --export writes its tree, ZooKeeper starts from
 that, writes a snapshot of its own and some transactions, and is killed;
 corrald --import reads its directory, and corrald serves it. Nothing may be
-lost. Needs CORRALD and CORRAL_BENCH; for a million znodes 4 GB of memory and
-2 GB of disk. Not in CI."""
+lost. For a million znodes, it needs 4 GB of memory and 2 GB of disk. Not in
+CI."""
 
 import argparse
 import os
@@ -21,9 +21,9 @@ from typing import Tuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, '..'))
-from harness import apache_server  # noqa: E402
-from harness import zkwire  # noqa: E402
-from harness.corral_server import CorralServer, binary  # noqa: E402
+from harness import apache_server, zkwire  # noqa: E402
+from harness.corral_server import CorralServer  # noqa: E402
+from harness.programs import CORRALD, CORRAL_BENCH  # noqa: E402
 
 
 def timed(*command: str) -> None:
@@ -67,7 +67,7 @@ def main() -> None:
 
 
 def fill(port: int, path: str, znodes: int, size: int) -> None:
-    subprocess.run([os.environ['CORRAL_BENCH'], '-s', '127.0.0.1:%d' % port,
+    subprocess.run([CORRAL_BENCH, '-s', '127.0.0.1:%d' % port,
                     '-d', '100', '-b', str(size), '-k', str(znodes), '--path',
                     path, '--keep', '--no-progress', 'populate'], check=True)
 
@@ -90,7 +90,7 @@ def run(place: str, args: argparse.Namespace) -> None:
         properties=('zookeeper.forceSync=no',), heap='4g')
     wrote = os.path.join(zookeeper.dir, 'data')
     try:
-        peak((binary(), '--export', wrote, config_of(place, 'first')))
+        peak((CORRALD, '--export', wrote, config_of(place, 'first')))
         began = time.monotonic()
         zookeeper.start(600)
         print('== ZooKeeper serves it after %.1f s' % (
@@ -100,7 +100,7 @@ def run(place: str, args: argparse.Namespace) -> None:
         assert expected > args.znodes
         zookeeper.process.kill()
         zookeeper.process.wait()
-        peak((binary(), '--import', wrote, config_of(place, 'second')))
+        peak((CORRALD, '--import', wrote, config_of(place, 'second')))
     finally:
         zookeeper.stop()
     began = time.monotonic()

@@ -3,7 +3,7 @@
 
     tests/bench/instructions.py OLD_CORRALD [--count N] [--rounds N]
 
-Needs CORRALD, which is compared with OLD_CORRALD, and valgrind. callgrind
+Compares the built corrald with OLD_CORRALD, and needs valgrind. callgrind
 counts the instructions of a whole process. So each server runs twice, with N
 and with 3 N requests, one after the other on one connection; the difference
 belongs to the requests. Timers run meanwhile and can only add to it, so the
@@ -22,6 +22,7 @@ ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 sys.path.insert(0, os.path.join(ROOT, 'tests'))
 from harness import zkwire  # noqa: E402
 from harness.corral_server import CorralServer  # noqa: E402
+from harness.programs import CORRALD  # noqa: E402
 
 MOST, MOST_WITH_A_FENCE = 1.03, 1.05
 DATA = b'x' * 100
@@ -133,7 +134,7 @@ def main() -> int:
         old, new = [min(per_request(corrald, load, args.count)
                         for _ in range(args.rounds))
                     for corrald, load in
-                    zip((args.old, os.environ['CORRALD']), loads)]
+                    zip((args.old, CORRALD), loads)]
         more |= new / old > (MOST if loads[0] is loads[1]
                              else MOST_WITH_A_FENCE)
         print('| %s | %.0f | %.0f | %.3f |' % (name, old, new, new / old),

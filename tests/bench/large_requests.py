@@ -9,9 +9,9 @@ to three servers, alone and while
 
     tests/bench/large_requests.py [list] [close] [expire]
 
-Needs CORRALD and CORRAL_BENCH, 3 GB of memory. Exits 1 when a write was lost,
-when a p99 is over twice that of the calm load before, or when a server's loop
-took a step of over 20 ms."""
+Needs 3 GB of memory. Exits 1 when a write was lost, when a p99 is over twice
+that of the calm load before, or when a server's loop took a step of over 20
+ms."""
 
 import argparse
 import os

@@ -5,7 +5,7 @@
     light_load.py --only set-1000 --rounds 3 --seconds 1 --against OLD
     light_load.py --calls
 
-Needs CORRALD and CORRAL_BENCH. CPU is that of all servers for an operation.
+CPU is that of all servers for an operation.
 The ensembles are measured in turn in each round, and figures are medians of
 the rounds; so are ratios, of the two figures of one round. With --against the
 exit status is 1 when a bar is missed.
@@ -25,6 +25,7 @@ from typing import Callable, Dict, List, NamedTuple, Optional, Tuple
 
 import rig
 from harness.ensemble import Ensemble
+from harness.programs import CORRAL_BENCH
 
 WARMUP_S = 0.3
 
@@ -143,7 +144,7 @@ def count(e: Ensemble, work: Work, seconds: float) -> Dict[str, List[float]]:
     done = subprocess.run(
         ['perf', 'stat', '--per-thread', '-x', ',', '-e', ','.join(events),
          '-p', ','.join(str(m.pid) for m in e.servers), '--',
-         rig.bench_path(), '-s', rig.hosts(e.servers), '--no-progress',
+         CORRAL_BENCH, '-s', rig.hosts(e.servers), '--no-progress',
          '--json', '--keep', '-k', '10', '-w', '0', '-t', str(seconds),
          *work.arguments.split()],
         stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)

@@ -5,11 +5,11 @@ without a change.
 
     members.py [--rounds N] [--rate N] [--connections N] [--verbose]
 
-Needs CORRALD, CORRAL_BENCH and kazoo. In each round one server becomes three,
-then five; a follower and the leader are removed; each of the three others is
-replaced by an empty machine. All by `corral member`. Each acknowledged write
-is looked for behind each change. Exits with 1 when a median is over its bar,
-or something was lost."""
+Needs kazoo. In each round one server becomes three, then five; a follower and
+the leader are removed; each of the three others is replaced by an empty
+machine. All by `corral member`. Each acknowledged write is looked for behind
+each change. Exits with 1 when a median is over its bar, or something was
+lost."""
 
 import argparse
 import statistics

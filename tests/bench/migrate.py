@@ -6,8 +6,8 @@ first on a fresh connection, and the longest time without one that clients had.
 
     tests/bench/migrate.py [--clients N] [--znodes N] [--check]
 
-Needs CORRALD, CORRAL, Debian's zookeeper and kazoo, and a JDK for clients in
-Java. --check: fails above two seconds."""
+Needs Debian's zookeeper and kazoo, and a JDK for clients in Java. --check:
+fails above two seconds."""
 
 import argparse
 import os
@@ -24,10 +24,10 @@ from typing import Any, List, Tuple
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 sys.path.insert(0, os.path.join(ROOT, 'tests'))
-from harness import apache_server  # noqa: E402
-from system.ensemble import test_migrate  # noqa: E402
-from harness import zkwire  # noqa: E402
+from harness import apache_server, zkwire  # noqa: E402
 from harness.migration import Migration, wait_for  # noqa: E402
+from harness.programs import CORRAL  # noqa: E402
+from system.ensemble import test_migrate  # noqa: E402
 
 LOCKS = 5
 SLOWEST_MS = 2000
@@ -145,7 +145,7 @@ def start_lines(m: Migration, count: int, java: List[str]) -> List[Lines]:
                 'set /lines/%d x -1' % i))
         else:
             found.append(Lines(
-                [os.path.abspath(os.environ['CORRAL']), '-s', m.hosts, '-t',
+                [CORRAL, '-s', m.hosts, '-t',
                  '15s'], ['create -e ' + node], 'counter /lines/%d 1' % i))
     return found
 

@@ -11,7 +11,7 @@ servers, alone and while
 
     monitoring_cost.py [--rounds N] [--seconds S] [--watches N] [--rate N]
 
-Needs CORRALD and CORRAL_BENCH. Runs without and with them alternate, and the
+Runs without and with them alternate, and the
 ratio is the median of those of neighbours. Exits with 1 when it is over 2, or
 when a server's loop took a step of over 20 ms."""
 

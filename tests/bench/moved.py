@@ -5,8 +5,8 @@ until each is resumed, of Apache and of Corral.
     tests/bench/moved.py [--sessions 5000] [--corral-only] [--rounds N]
 
 All sessions are on one server of three, which is killed: a follower, then the
-leader. A few of them write all the time. Needs CORRALD and CORRAL_BENCH. Exits
-1 when a session of Corral's expired or a write was lost."""
+leader. A few of them write all the time. Exits 1 when a session of Corral's
+expired or a write was lost."""
 
 import argparse
 import sys

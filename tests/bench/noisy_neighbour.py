@@ -7,12 +7,12 @@ The loud identity has 1,000 connections, which ask as fast as they get answers.
 The quiet one has one connection, with 1,000 gets or sets a second; its latency
 counts from the time when a request was due. The ratio compares its p99 beside
 the loud one with its p99 on the same servers without any other client, which
-is measured before and after. Exits with 1 when a ratio of CORRALD is over 3.
+is measured before and after. Exits with 1 when a ratio of corrald is over 3.
 
-Needs CORRALD and CORRAL_BENCH, and root. Clients and servers share a machine
-here, and their fight for it must not be what is measured. So the event loop of
-the quiet one's server has a core to itself. On the other cores the quiet one
-runs at real-time priority, and the loud one in the time that is left."""
+Needs root. Clients and servers share a machine here, and their fight for it
+must not be what is measured. So the event loop of the quiet one's server has a
+core to itself. On the other cores the quiet one runs at real-time priority,
+and the loud one in the time that is left."""
 
 import argparse
 import contextlib
@@ -27,6 +27,7 @@ from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 import rig
 from harness.ensemble import Ensemble, Member, wait_for
+from harness.programs import CORRALD, CORRAL_BENCH
 
 MOST = 3.0
 CONFIG = 'maxClientCnxns=0\nmaxSessionTimeout=3600000\n'
@@ -67,7 +68,7 @@ class Figures(NamedTuple):
 
 def command(member: Member, user: str, *words: object) -> List[str]:
     """Sessions that a run leaves must not expire during a later one."""
-    return [rig.bench_path(), '-s', member.hosts, '--json', '--no-progress',
+    return [CORRAL_BENCH, '-s', member.hosts, '--json', '--no-progress',
             '--keep', '--digest', user + ':secret', '--timeout', '3600000',
             *map(str, words)]
 
@@ -277,7 +278,7 @@ def arguments() -> argparse.Namespace:
 
 def main() -> int:
     args = arguments()
-    new = os.environ['CORRALD']
+    new = CORRALD
     old = args.against and os.path.abspath(args.against)
     missed = False
     if not OTHER_CORES:

@@ -14,6 +14,7 @@ for folder in ('', 'chaos'):
     sys.path.insert(0, os.path.join(ROOT, 'tests', folder))
 from harness import apache_server  # noqa: E402
 from harness.ensemble import Ensemble, EnsembleFailed, wait_for  # noqa: E402
+from harness.programs import CORRAL_BENCH  # noqa: E402
 
 # As users have them, not as the tests: segments of the usual size.
 CONFIG = 'preAllocSize=65536\n'
@@ -26,17 +27,10 @@ def kinds(with_apache):
     return ('apache', 'corral') if with_apache else ('corral',)
 
 
-def bench_path():
-    path = os.environ.get('CORRAL_BENCH')
-    if not path:
-        raise SystemExit('set CORRAL_BENCH to the path of corral-bench')
-    return os.path.abspath(path)
-
-
 @contextlib.contextmanager
 def ensemble(kind, servers=3, observers=0, heap='1g', config='', binary=None,
              **more):
-    """Started and serving; binary is another corrald than $CORRALD."""
+    """Started and serving; binary is another corrald than the built one."""
     with Ensemble(servers=servers, observers=observers, kind=kind, heap=heap,
                   config=CONFIG + config, **more) as e:
         for member in e.servers:
@@ -54,7 +48,7 @@ def bench(members, arguments, pids_of=None, seconds=None, warmup=None):
     """One run of corral-bench on these servers; its JSON. The CPU is that of
     pids_of, else of the members."""
     pids = ','.join(str(m.pid) for m in pids_of or members)
-    command = [bench_path(), '-s', hosts(members), '-p', pids, '--json',
+    command = [CORRAL_BENCH, '-s', hosts(members), '-p', pids, '--json',
                '--no-progress']
     if seconds is not None:
         command += ['-t', str(seconds)]
@@ -72,7 +66,7 @@ class Gap:
 
     def __init__(self, members, arguments):
         self.process = subprocess.Popen(
-            [bench_path(), '-s', hosts(members), '--json', '--no-progress',
+            [CORRAL_BENCH, '-s', hosts(members), '--json', '--no-progress',
              '--marks', '--keep', 'gap'] + arguments.split(),
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         if self.process.stdout.readline() != 'running\n':

@@ -6,8 +6,8 @@ and how long they take to move to the others of three when theirs is killed.
 
 Each session is a connection, so that a process must be allowed as many files
 (ulimit -n). Where it is not, there are as many sessions as it may have; to see
-what the pings of all cost, these then ping more often. Needs CORRALD and
-CORRAL_BENCH. Exits 1 when a target is missed."""
+what the pings of all cost, these then ping more often. Exits 1 when a target
+is missed."""
 
 import argparse
 import resource
@@ -17,7 +17,7 @@ import moved
 import rig
 from builds import Build  # rig knows where the next ones are
 from compare import CONFIG
-from harness.corral_server import binary
+from harness.programs import CORRALD
 
 TIMEOUT_MS = 30000
 OTHER_FILES = 1000
@@ -32,7 +32,7 @@ def allowed(wanted: int) -> int:
 
 
 def idle(count: int, args: argparse.Namespace, verdict: rig.Verdict) -> None:
-    with Build(binary(), CONFIG) as server:
+    with Build(CORRALD, CONFIG) as server:
         rig.bench([server], 'idle -c 100', seconds=0.5)
         before = server.rss_bytes()
         result = rig.bench([server], 'idle -c %d --timeout %d' % (

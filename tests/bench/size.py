@@ -7,9 +7,8 @@ data.
 For each size a fresh corrald is filled by 10 x 100 creates of 100 B, changes
 znodes at a fixed rate for a minute, so that the checkpoint's files are merged,
 is killed and starts again. --against does the same with an older build, whose
-figures stand in brackets. Needs CORRALD and CORRAL_BENCH; for ten
-million znodes 5 GB of memory, 20 GB of disk, and 4 minutes for each build.
-Exits 1 when a target is missed.
+figures stand in brackets. For ten million znodes, it needs 5 GB of memory, 20
+GB of disk, and 4 minutes for each build. Exits 1 when a target is missed.
 
     tests/bench/size.py --curve docs/size.svg
 
@@ -26,6 +25,7 @@ import plot
 import rig
 from builds import Build  # rig knows where what it needs is
 from compare import CONFIG, written_bytes
+from harness.programs import CORRALD
 
 # A step of the loop that takes longer is in the server's log.
 LOGGED_MS = 20
@@ -150,7 +150,7 @@ def draw(path: str) -> None:
         keys = '-c 10 -d 100 --keep -k %d ' % znodes
         # So few take no time that can be measured.
         count = min(max(znodes, 100000), 1000000)
-        with Build(os.environ['CORRALD'], CONFIG) as server:
+        with Build(CORRALD, CONFIG) as server:
             server.deadline_s = 600
             rig.bench([server], 'set -c 10 -d 100 --path /first --keep',
                       seconds=1)
@@ -193,7 +193,7 @@ def main() -> int:
     for size in args.sizes:
         if args.against:
             old.append(measure(args.against, size, args))
-        new.append(measure(os.environ['CORRALD'], size, args))
+        new.append(measure(CORRALD, size, args))
     return show(args.sizes, new, old)
 
 

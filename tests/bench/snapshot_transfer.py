@@ -4,9 +4,9 @@ the two others serve 2,000 writes a second.
 
     tests/bench/snapshot_transfer.py [--znodes 10000000] [--rate 2000]
 
-Needs CORRALD and CORRAL_BENCH; for ten million znodes 10 GB of memory and 20
-GB of disk. Exits 1 when it takes over 15 s, when the p99 of the writes more
-than doubles, or when a write is lost."""
+For ten million znodes, it needs 10 GB of memory and 20 GB of disk. Exits 1
+when it takes over 15 s, when the p99 of the writes more than doubles, or when
+a write is lost."""
 
 import argparse
 import os

@@ -4,7 +4,7 @@ cause, with the requests of tests/harness/expensive_requests.py.
 
     tests/bench/steps.py [--no-audit] [OPERATION...]
 
-Needs CORRALD. A step is all work between two waits for events, and is measured
+A step is all work between two waits for events, and is measured
 in CPU time on each of three servers. Each operation is sent to the leader and
 to a follower, in three rounds, and the table shows the median of the rounds.
 The audit log is enabled unless --no-audit is given. Exits with 1 if an

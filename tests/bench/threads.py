@@ -3,7 +3,7 @@
 
     tests/bench/threads.py [--rounds N] [--seconds S] [--threads N[,N]]
 
-Needs CORRALD and CORRAL_BENCH. For each clientThreads, in turns: the CPU time
+For each clientThreads, in turns: the CPU time
 of the loop's thread for a request and how many requests it takes each time it
 is woken up, both from /proc/PID/task, the CPU of the whole server, and the
 latency of a single client. The medians of the rounds are printed. CPU times
@@ -21,6 +21,7 @@ from typing import Dict, List, NamedTuple, Optional, Tuple
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 sys.path.insert(0, os.path.join(ROOT, 'tests'))
 from harness.corral_server import CorralServer, wait_for  # noqa: E402
+from harness.programs import CORRAL_BENCH  # noqa: E402
 
 CONFIG = 'tickTime=2000\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n' \
          'clientThreads=%d\n'
@@ -73,7 +74,7 @@ def loop_of(server: Server) -> Loop:
 def measure(server: Server, arguments: str, seconds: float) -> Figures:
     """The loop is watched while all sessions are open and all keys there."""
     bench = subprocess.Popen(
-        [os.environ['CORRAL_BENCH'], '-s', server.hosts, '-p', str(server.pid),
+        [CORRAL_BENCH, '-s', server.hosts, '-p', str(server.pid),
          '--json', '--no-progress', '--keep', '-w', str(WARMUP_S),
          '-t', str(seconds)] + arguments.split(), stdout=subprocess.PIPE)
     opened = int(arguments.split()[2])

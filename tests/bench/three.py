@@ -5,7 +5,7 @@ Markdown table.
 
     tests/bench/three.py [--rounds N] [--seconds S] [--only NAME[,NAME]] [--bars]
 
-Needs CORRALD and CORRAL_BENCH. Each row is measured --rounds times on each
+Each row is measured --rounds times on each
 ensemble, A B A B, and the medians are printed with their ratio. CPU is that of
 all servers of an ensemble together. Both ensembles run all the time: idle they
 cost next to nothing."""

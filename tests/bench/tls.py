@@ -5,7 +5,7 @@ corrald. Prints rows for docs/bench.md.
 
     tests/bench/tls.py [--rounds N] [--seconds S] [--bars]
 
-Needs CORRALD and CORRAL_BENCH. --bars: exits with 1 if a target is missed."""
+--bars: exits with 1 if a target is missed."""
 
 import argparse
 import json
@@ -21,6 +21,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
 from harness import apache_server  # noqa: E402
 from harness.certificates import Authority  # noqa: E402
 from harness.corral_server import CorralServer  # noqa: E402
+from harness.programs import CORRAL_BENCH  # noqa: E402
 
 LOADS = [('get 100 B, 10 x 100', 'get -c 10 -d 100'),
          ('get 100 B, 50 x 1', 'get -c 50 -d 1'),
@@ -50,7 +51,7 @@ class Bench:
     def begin(self, server: Any, port: int, arguments: str,
               *prefix: str) -> 'subprocess.Popen[str]':
         return subprocess.Popen(
-            [*prefix, os.environ['CORRAL_BENCH'],
+            [*prefix, CORRAL_BENCH,
              '-s', 'localhost:%d' % port, '-p', str(server.pid), '--json',
              '--no-progress', '--tls-ca', self.trust,
              '--tls-cert', self.client] + arguments.split(),

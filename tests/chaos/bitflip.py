@@ -9,7 +9,6 @@ use of every file. `corral-dump --verify` must name the file and an offset, or,
 but for the log, what it finds must be whole; a server started on each tenth of them must refuse
 with the file's name, or serve exactly what was there. Files that hold nothing
 of the data (the lock) may be flipped without notice.
-Needs CORRALD and CORRAL_DUMP.
 """
 
 import argparse
@@ -21,8 +20,8 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, '..'))
-from harness import corral_server  # noqa: E402
-from harness import zkwire  # noqa: E402
+from harness import corral_server, zkwire  # noqa: E402
+from harness.programs import CORRAL_DUMP  # noqa: E402
 
 CONFIG = 'tickTime=2000\npreAllocSize=1024\ndiskReserve=0\n' \
          '4lw.commands.whitelist=*\n'
@@ -100,7 +99,7 @@ class Failed(Exception):
 
 def verify(directory, path, offset):
     """True: whole; False: damage named."""
-    done = subprocess.run([os.environ['CORRAL_DUMP'], '--verify', directory],
+    done = subprocess.run([CORRAL_DUMP, '--verify', directory],
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           timeout=60)
     text = done.stdout.decode(errors='replace')

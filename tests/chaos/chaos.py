@@ -5,12 +5,13 @@ correct service could have answered.
 
     chaos.py [--servers 3] [--observers 1] [--seconds 90] [--seed N]
 
-Needs CORRALD; SHIM (tests/support/shim.c, built) for what disks do. As root, or
-where users may make namespaces, each server has a network of its own; elsewhere
-all are on the loopback and the faults of the network are left out. The seed
-gives the schedule, the workload and the small limits in the configuration; the
-machine's own timing is not repeated. Exit status 1: something was found; all
-logs, data and histories are kept in the directory that is printed last."""
+Faults of disks and clocks need the built tests/support/shim.c. As root, or
+where users may make namespaces, each server has a network of its own;
+elsewhere all are on the loopback and the faults of the network are left out.
+The seed gives the schedule, the workload and the small limits in the
+configuration; the machine's own timing is not repeated. Exit status 1:
+something was found; all logs, data and histories are kept in the directory
+that is printed last."""
 
 import argparse
 import os
@@ -29,6 +30,7 @@ import nemesis as nemeses  # noqa: E402
 import netns  # noqa: E402
 import trees  # noqa: E402
 import workload as workloads  # noqa: E402
+from harness.programs import SHIM  # noqa: E402
 from harness.seeds import SEED  # noqa: E402
 
 STOP_S = 30
@@ -57,7 +59,7 @@ def abilities(args, network):
     if args.kind == 'corral':
         able.add('repair')  # Apache takes an emptied server for a new one
         able.add('members')
-        if os.environ.get('SHIM'):
+        if os.path.exists(SHIM):
             able |= {'disk', 'clock'}
     return able - set(args.without)
 
@@ -72,7 +74,7 @@ def run(args, directory, log):
         network = netns.Network(args.servers + args.observers)
     cluster = clusters.Cluster(args.servers, args.observers, directory,
                                args.seed, args.kind, network,
-                               os.environ.get('SHIM'))
+                               SHIM if os.path.exists(SHIM) else None)
     load = None
     try:
         able = abilities(args, network)

@@ -8,10 +8,9 @@ import struct
 import threading
 import time
 
-from harness import ensemble
-import member_faults
-import shim_disk
+from harness import ensemble, shim_disk
 from harness.certificates import between_servers
+import member_faults
 
 POLL_S = 0.1
 ANSWER_S = 0.5

@@ -5,7 +5,7 @@ what its identity can read by walking the tree; who and times are right.
 
     history_faults.py [--rounds N] [--seed S] [--only FAULT]
 
-Needs CORRALD and SHIM. A round has writes, one fault amid them, and questions
+A round has writes, one fault amid them, and questions
 to each server. The faults come in turn, in a drawn order."""
 
 import argparse
@@ -20,11 +20,10 @@ from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, '..'))
-from harness import history_wire as h  # noqa: E402
-import shim_disk  # noqa: E402
-from harness import zkwire  # noqa: E402
+from harness import history_wire as h, shim_disk, zkwire  # noqa: E402
 from harness.ensemble import Ensemble, Member, wait_for  # noqa: E402
 from harness.fenced import SUPER, SUPER_CONFIG, hashed  # noqa: E402
+from harness.programs import SHIM  # noqa: E402
 from harness.seeds import SEED  # noqa: E402
 
 # Segments and checkpoints are small, so that each round has several.
@@ -400,8 +399,7 @@ def main() -> int:
     with Ensemble(config=CONFIG) as ensemble:
         run = Run(ensemble, args.seed)
         for member in ensemble.servers:
-            run.disks[member] = shim_disk.ShimDisk(os.environ['SHIM'],
-                                                   member.data_dir)
+            run.disks[member] = shim_disk.ShimDisk(SHIM, member.data_dir)
             member.env.update(run.disks[member].env)
         ensemble.start().wait_serving()
         ensemble.leader().corral('upgrade', 'finish')

@@ -18,6 +18,7 @@ sys.path.insert(0, os.path.join(HERE, '..'))
 from harness import corral_server  # noqa: E402
 from harness.apache_server import free_port  # noqa: E402
 from harness.certificates import Authority  # noqa: E402
+from harness.programs import CORRAL_BENCH  # noqa: E402
 
 CONFIG = 'tickTime=2000\nmaxClientCnxns=0\npreAllocSize=4096\n' \
          '4lw.commands.whitelist=*\nnio.sessionlessCnxnTimeout=60000\n'
@@ -58,7 +59,7 @@ def main():
                     (LOADS[(number + 3) % len(LOADS)], over_tls)):
                 path = ' --path /load-%d-%d' % (number, len(running))
                 running.append(subprocess.Popen(
-                    [os.environ['CORRAL_BENCH'], *where, '--no-progress',
+                    [CORRAL_BENCH, *where, '--no-progress',
                      '--json', '-t', '3', '-w', '0'] +
                     (arguments + path).split(), stdout=subprocess.PIPE))
             number += 1

@@ -7,7 +7,7 @@ import subprocess
 import time
 from typing import Any, Generator, Iterator, List, Set
 
-from harness import ensemble
+from harness.programs import CORRAL
 
 SUPER = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='  # of "super:test"
 CONFIG = 'DigestAuthenticationProvider.superDigest=%s\n' % SUPER
@@ -37,7 +37,7 @@ class Members:
 
     def command(self, wait_s: int, words: List[str]) -> subprocess.Popen[str]:
         return subprocess.Popen(
-            [ensemble.corral(), '-s', self.cluster.hosts,
+            [CORRAL, '-s', self.cluster.hosts,
              '--auth', 'digest:super:test',
              *words[:2], '--wait', '%ds' % wait_s, *words[2:]],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,

@@ -14,7 +14,7 @@ import signal
 import time
 
 import member_faults
-import shim_disk
+from harness import shim_disk
 
 STEP_S = 0.02
 BACK_S = 60      # mended and not all back in service: a finding
@@ -630,4 +630,3 @@ def damage(directory, rng):
             f.seek(offset)
             f.write(bytes([old ^ 1 << rng.randrange(8)]))
     return '%s: bits at %s' % (path, offsets[:8])
-

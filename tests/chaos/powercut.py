@@ -9,7 +9,7 @@
     powercut.py sync-slow                      slow syncs are told of
     powercut.py disk-full                      no space left, deletes make room
 
-Needs CORRALD (the server) and SHIM (tests/support/shim.c, built). Each client
+Each client
 works in its own subtree with a sequence of operations that its seed fixes. One
 session's operations are applied in order, so what is found after a restart must
 be the subtree after the first k of them, for some k between the number that was
@@ -28,15 +28,13 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 sys.path.insert(0, os.path.join(HERE, '..'))
-from harness import corral_server  # noqa: E402
-import shim_disk  # noqa: E402
-from harness import zkwire  # noqa: E402
+from harness import corral_server, shim_disk, zkwire  # noqa: E402
+from harness.programs import SHIM  # noqa: E402
 
 CLIENTS = 8
 DEPTH = 16
 CONFIG = 'tickTime=2000\nmaxClientCnxns=0\npreAllocSize=1024\n' \
          '4lw.commands.whitelist=*\ndiskReserve=%d\n'
-
 
 # Where the power goes, and how many such places are passed by at most.
 PLACES = {0: ('at any moment', 0),
@@ -243,7 +241,7 @@ class World:
     def __init__(self, reserve=0, sync_delay_us=1500, config=''):
         self.top = tempfile.mkdtemp(prefix='powercut-')
         self.data = os.path.join(self.top, 'data')
-        self.disk = shim_disk.ShimDisk(os.environ['SHIM'], self.data)
+        self.disk = shim_disk.ShimDisk(SHIM, self.data)
         self.disk.delay_syncs(sync_delay_us)
         self.server = corral_server.CorralServer(
             config=CONFIG % reserve + config + 'dataDir=%s\n' % self.data,

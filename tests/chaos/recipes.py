@@ -3,8 +3,7 @@
 run on an ensemble of three, of Corral or of Apache ZooKeeper. Servers and
 workers are killed and paused, connections cut at every point.
 
-    CORRALD=build/corrald CLIENT_BIN=build/tests \\
-        tests/chaos/recipes.py --recipe lock --runs 20 --kind apache
+    tests/chaos/recipes.py --recipe lock --runs 20 --kind apache
 
 Everything is drawn from --seed. A violation is printed with the command that
 draws the same again, the histories are kept, and the exit status is 1.
@@ -28,6 +27,7 @@ sys.path[:0] = [HERE, os.path.join(HERE, '..')]
 import recipes_faults  # noqa: E402
 from recipes_guard import GuardedRun  # noqa: E402
 from recipes_run import RECIPES, Rig, Run  # noqa: E402
+from harness.programs import built_test  # noqa: E402
 from harness.seeds import SEED  # noqa: E402
 
 BUGS = [
@@ -86,13 +86,6 @@ def parse():
     options.say = (lambda text: print(text, flush=True)) \
         if options.verbose else (lambda text: None)
     return options
-
-
-def worker_path():
-    directory = os.environ.get('CLIENT_BIN')
-    if not directory:
-        raise SystemExit('set CLIENT_BIN to the directory of client-worker')
-    return os.path.join(os.path.abspath(directory), 'client-worker')
 
 
 class Totals:
@@ -217,7 +210,7 @@ def main():
     options = parse()
     logging.disable()  # kazoo tells of each connection
     signal.signal(signal.SIGTERM, lambda *_: sys.exit('ended by a signal'))
-    worker = worker_path()
+    worker = built_test('client-worker')
     if options.directory:
         os.makedirs(options.directory, exist_ok=True)
     directory = tempfile.mkdtemp(prefix='recipes-', dir=options.directory)

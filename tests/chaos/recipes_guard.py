@@ -14,7 +14,7 @@ from typing import Any, Dict, Optional
 
 import recipes_check as check
 import recipes_faults as faults
-from harness.ensemble import corral
+from harness.programs import CORRAL
 from recipes_run import STEP_S, STOP_S, Run, Worker, now_us
 
 TIMEOUTS_MS = (4000, 4000, 1200)
@@ -77,7 +77,7 @@ class GuardedWorker(Worker):
                    JOB='true' if run.bug == 'stray-job' else ' '.join(JOB))
         with open(self.path, 'ab') as out, open(self.errors, 'ab') as err:
             self.process = subprocess.Popen(
-                ['setpriv', '--pdeathsig', 'KILL', corral(), 'guard',
+                ['setpriv', '--pdeathsig', 'KILL', CORRAL, 'guard',
                  '--servers', self.door.hosts, '--state', self.state, '--',
                  'sh', '-c', TREE, self.trees] + self.command(),
                 stdin=self.input, stdout=out, stderr=err, env=env,

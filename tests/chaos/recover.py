@@ -11,9 +11,7 @@
     promised   committed on A and B, B loses its data, A is down: B and C serve
                nothing; when A is back everything acknowledged is there
     killed     a new member is killed, and the power cut, at any moment while it
-               receives a copy and the others go on: never a mixture
-
-Needs CORRALD, CORRAL_DUMP and SHIM (tests/support/shim.c, built)."""
+               receives a copy and the others go on: never a mixture"""
 
 import argparse
 import os
@@ -29,10 +27,10 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 sys.path.insert(0, os.path.join(HERE, '..'))
-import shim_disk  # noqa: E402
 import trees  # noqa: E402
-from harness import zkwire  # noqa: E402
+from harness import shim_disk, zkwire  # noqa: E402
 from harness.ensemble import Ensemble, wait_for  # noqa: E402
+from harness.programs import CORRAL_DUMP, SHIM  # noqa: E402
 from harness.seeds import SEED  # noqa: E402
 
 # Small segments, so that the log does not reach back to the beginning: a new
@@ -327,7 +325,7 @@ def promised(_):
 
 
 def verify(directory):
-    done = subprocess.run([os.environ['CORRAL_DUMP'], '--verify', directory],
+    done = subprocess.run([CORRAL_DUMP, '--verify', directory],
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           timeout=60)
     return done.returncode, done.stdout.decode(errors='replace')
@@ -351,7 +349,7 @@ def killed(seed):
         member = ensemble.followers()[0]
         member.kill()
         member.wipe()
-        disk = shim_disk.ShimDisk(os.environ['SHIM'], member.data_dir)
+        disk = shim_disk.ShimDisk(SHIM, member.data_dir)
         member.env.update(disk.env)
         disk.delay_syncs(20000)
         small = Writer('w', b'y' * 100)
@@ -378,8 +376,7 @@ def killed(seed):
                 if draw.random() < 0.3:
                     member.wipe()  # once more from the beginning
                     disk.close()
-                    disk = shim_disk.ShimDisk(os.environ['SHIM'],
-                                              member.data_dir)
+                    disk = shim_disk.ShimDisk(SHIM, member.data_dir)
                     disk.delay_syncs(20000)
                     member.env.update(disk.env)
             member.start()

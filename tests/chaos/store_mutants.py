@@ -45,10 +45,7 @@ def cpu_s():
 def one_try(args, number, directory, seed):
     """(CPU seconds, the line that says what was found, or '')"""
     command, beginning = TESTS[number]
-    environment = dict(
-        os.environ, CORRALD=os.path.join(directory, 'corrald'),
-        CORRAL_DUMP=os.path.join(directory, 'corral-dump'),
-        SHIM=os.path.join(args.build, 'tests/shim.so'))
+    environment = dict(os.environ, CORRAL_BUILD=directory)
     before = cpu_s()
     while True:
         more = ['--seed', str(seed)] if command[0] == 'powercut.py' else []
@@ -86,6 +83,9 @@ def main():
     for number in numbers:
         with mutant.built(args.build, number,
                           ['corrald', 'corral-dump']) as directory:
+            # The mutant needs the shim of the original build.
+            os.symlink(os.path.join(args.build, 'tests'),
+                       os.path.join(directory, 'tests'))
             tries = [one_try(args, number, directory, args.seed + 100 * i)
                      for i in range(args.tries)]
         found = [t for t in tries if t[1]]

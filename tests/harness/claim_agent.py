@@ -9,12 +9,7 @@ import subprocess
 import threading
 import time
 
-
-def binary(name):
-    folder = os.environ.get('CLIENT_BIN')
-    if not folder:
-        raise SystemExit('set CLIENT_BIN to the directory of the built tests')
-    return os.path.join(os.path.abspath(folder), name)
+from harness.programs import built_test
 
 
 class AgentFailed(Exception):
@@ -31,7 +26,7 @@ class Agent:
     def __init__(self, hosts, timeout_ms=10000, deadline_s=30, command=None):
         self.deadline_s = deadline_s
         self.process = subprocess.Popen(
-            command or [binary('client-claims'), hosts, str(timeout_ms)],
+            command or [built_test('client-claims'), hosts, str(timeout_ms)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.answers = queue.Queue()
         self.events = []

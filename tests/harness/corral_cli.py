@@ -1,5 +1,5 @@
 """corral, the command line, under test: run to its end, followed while it
-prints, or typed to at a terminal. CORRAL is its path."""
+prints, or typed to at a terminal."""
 
 import atexit
 import json
@@ -14,13 +14,12 @@ import subprocess
 import threading
 
 from harness.corral_server import CorralServer, wait_for
+from harness.programs import CORRAL
 
 # A shell's background job ignores it, and so would all that is started here: no
 # Ctrl-C would end a command.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
-CORRAL = os.path.abspath(os.environ['CORRAL'])
-SOURCE = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 CONFIG = ('tickTime=200\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n'
           'extendedTypesEnabled=true\nenforceQuota=true\n')
 

@@ -1,6 +1,6 @@
 """One corrald under test: a fresh directory, a free port, started, stopped,
-killed and restarted by a test. The binary's path is in the environment
-variable CORRALD, its clientThreads in CLIENT_THREADS. Needs nothing but Python.
+killed and restarted by a test. The environment variable CLIENT_THREADS sets
+its clientThreads. Needs nothing but Python.
 
     with CorralServer() as server:
         socket.create_connection(server.address)
@@ -22,14 +22,9 @@ import tempfile
 import threading
 import time
 
+from harness.programs import CORRALD
+
 SERVING = re.compile(r"corrald: serving on (.*):(\d+)$")
-
-
-def binary():
-    path = os.environ.get("CORRALD")
-    if not path:
-        raise SystemExit("set CORRALD to the path of corrald")
-    return os.path.abspath(path)
 
 
 class ServerFailed(Exception):
@@ -234,7 +229,7 @@ class CorralServer:
 
     def command(self):
         if self.config is None:
-            return [binary(), "--data-dir", self.data_dir,
+            return [CORRALD, "--data-dir", self.data_dir,
                     "--port", str(self.port)] + self.args
         lines = self.config if self.config.endswith("\n") or \
             not self.config else self.config + "\n"
@@ -254,7 +249,7 @@ class CorralServer:
         path = os.path.join(self.directory, "zoo.cfg")
         with open(path, "w") as f:
             f.write(lines)
-        return [binary()] + self.args + [path]
+        return [CORRALD] + self.args + [path]
 
     def _read_stdout(self, process):
         for line in process.stdout:

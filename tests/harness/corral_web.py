@@ -2,7 +2,6 @@
 
 import http.client
 import json
-import os
 import signal
 import subprocess
 from types import TracebackType
@@ -10,8 +9,7 @@ from typing import (Any, Dict, Generator, NamedTuple, Optional, Tuple, Type,
                     Union)
 
 from harness.corral_server import next_line
-
-CORRAL = os.path.abspath(os.environ['CORRAL'])
+from harness.programs import CORRAL
 
 
 class Answer(NamedTuple):

@@ -13,9 +13,8 @@ import termios
 import threading
 import time
 
-from harness import ensemble
-from harness import named_tests
-from harness import zkwire
+from harness import ensemble, named_tests, zkwire
+from harness.programs import LIBRARIES
 from harness.proxy import Proxy
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -29,17 +28,8 @@ DEADLINE_S = 120  # of a whole program
 ANSWER_S = 20
 
 
-def our_dir():
-    """Where libtool puts libzookeeper_mt.so.2 while it is not installed."""
-    given = os.environ.get('DROPIN_DIR')
-    if not given:
-        build = os.path.dirname(os.path.abspath(os.environ['CLIENT_BIN']))
-        given = os.path.join(build, '.libs')
-    return os.path.abspath(given)
-
-
 def library(kind, name):
-    path = os.path.join(APACHE_DIR if kind == 'apache' else our_dir(),
+    path = os.path.join(APACHE_DIR if kind == 'apache' else LIBRARIES,
                         'libzookeeper_%s.so.2' % name)
     if not os.path.exists(path):
         raise named_tests.Skip('%s is not there' % path)
@@ -172,7 +162,7 @@ def environment(kind):
     env = dict(os.environ)
     env.pop('LD_LIBRARY_PATH', None)
     if kind == 'ours':
-        env['LD_LIBRARY_PATH'] = our_dir()
+        env['LD_LIBRARY_PATH'] = LIBRARIES
     else:  # Apache's leaks are not our matter
         env['ASAN_OPTIONS'] = env.get('ASAN_OPTIONS', '') + ':detect_leaks=0'
     return env

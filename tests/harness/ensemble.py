@@ -8,9 +8,9 @@ free ports that are kept, every process killed with the test that started it.
         e.leader().kill()           # -9
         e.leader(deadline_s=10)     # the next one
 
-Needs CORRALD for kind="corral". Nothing sleeps for a fixed time: everything is
-waited for with a deadline. After a failure e.log_tails() is what they said, and
-e.keep() makes close() leave the directories."""
+Nothing sleeps for a fixed time: everything is waited for with a deadline.
+After a failure e.log_tails() is what they said, and e.keep() makes close()
+leave the directories."""
 
 import concurrent.futures
 import os
@@ -24,8 +24,8 @@ import tempfile
 import time
 
 from harness import apache_server
-from harness.corral_server import ServerFailed as EnsembleFailed
-from harness.corral_server import binary as corrald, wait_for
+from harness.corral_server import ServerFailed as EnsembleFailed, wait_for
+from harness.programs import CORRAL, CORRALD
 
 # Outside of what the system gives outgoing connections, which would take the
 # port of a server while it is down.
@@ -34,11 +34,6 @@ IN_USE = re.compile(r'address already in use|bindexception', re.I)
 # The death signal comes when the *thread* that started a process ends: this one
 # lasts as long as the test.
 SPAWNER = concurrent.futures.ThreadPoolExecutor(max_workers=1)
-
-
-def corral():
-    """The command line, which is built beside corrald."""
-    return os.path.join(os.path.dirname(corrald()), 'corral')
 
 
 class Ports:
@@ -233,7 +228,7 @@ class Member:
     def corral(self, *words, status=0):
         """What the command line prints, as its operator on its machine."""
         done = subprocess.run(
-            [corral(), '-s', self.hosts, '--auth-file',
+            [CORRAL, '-s', self.hosts, '--auth-file',
              os.path.join(self.data_dir, 'operator.auth')] + list(words),
             capture_output=True, text=True, timeout=120)
         assert done.returncode == status, (words, done)
@@ -439,7 +434,7 @@ class Ensemble:
 
     def command(self, member):
         if self.kind == 'corral':
-            return [member.binary or corrald()] + member.args + \
+            return [member.binary or CORRALD] + member.args + \
                 [member.config_path]
         return ['java', '-Xmx' + self.heap] + member.args + [
             '-cp', apache_server.class_path(),

@@ -14,8 +14,9 @@ import time
 import uuid
 from typing import Any, Dict, Iterator, List, Optional, TypeVar
 
-from harness.corral_cli import CORRAL, end_hard, equal
+from harness.corral_cli import end_hard, equal
 from harness.corral_server import next_line, wait_for
+from harness.programs import BUILD, CORRAL, built_test
 
 HOLDER = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                       'guard_holder.py')
@@ -95,10 +96,9 @@ class Client(Program):
     def __init__(self, hosts: str, path: str, **options: str) -> None:
         self.mark = str(uuid.uuid4())  # of all that it starts
         super().__init__(
-            os.path.join(os.path.abspath(os.environ['CLIENT_BIN']),
-                         'guarded-client'), hosts, path,
+            built_test('guarded-client'), hosts, path,
             *('%s=%s' % option for option in options.items()),
-            env={'PATH': os.path.dirname(CORRAL) + ':' + os.environ['PATH'],
+            env={'PATH': BUILD + ':' + os.environ['PATH'],
                  'GUARDED_MARK': self.mark})
 
     def answer(self, line: str) -> str:

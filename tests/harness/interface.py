@@ -6,7 +6,7 @@ the source files nor on the wording of help and error messages. Log events, and
 the JSON fields and other documented names that appear only in rare situations,
 are looked up among the string constants of the programs and of the source.
 
-To record a release, set CORRALD and CORRAL to its programs and run:
+To record a release, set CORRAL_BUILD to its build directory and run:
 
     interface.py SOURCE_DIR >tests/released/VERSION/interface.txt
 
@@ -25,17 +25,18 @@ import sys
 import tempfile
 from typing import Any, Callable, Dict, Iterable, Iterator, List, Set
 
-from harness.corral_cli import CONFIG, SOURCE, Cli, Follower
-from harness.corral_server import binary, wait_for
+from harness import SOURCE
+from harness.corral_cli import CONFIG, Cli, Follower
+from harness.corral_server import wait_for
 from harness.corral_web import Api
 from harness.ensemble import Ensemble
 from harness.fenced import SUPER, SUPER_CONFIG, basic
+from harness.programs import BUILD
 from system.server.test_web_admin import ADMIN, http_port
 
-BUILD = os.path.dirname(binary())
 UNKNOWN = 'zzunknown'
 PROGRAMS = 'corral', 'corrald', 'corral-dump', 'corral-bench'
-LIBRARIES = 'libcorral.so.0', 'libzookeeper_mt.so.2', 'libzookeeper_st.so.2'
+SONAMES = 'libcorral.so.0', 'libzookeeper_mt.so.2', 'libzookeeper_st.so.2'
 
 # These run in order. The name of the command is before the bar.
 JSON_COMMANDS = '''create|-p /a/b one
@@ -249,7 +250,7 @@ class Build:
         return set(filter(exists, names))
 
     def symbol(self, _: Iterable[str]) -> Set[str]:
-        return {'%s %s' % (library, name) for library in LIBRARIES
+        return {'%s %s' % (library, name) for library in SONAMES
                 for name in re.findall(r' [TDRB] (\S+)', subprocess.run(
                     ['nm', '-D', os.path.join(BUILD, '.libs', library)],
                     capture_output=True, text=True, check=True).stdout)}

@@ -4,6 +4,8 @@ import ctypes
 import os
 from typing import Any, List
 
+from harness.programs import LIBRARIES
+
 OK, CONNECTION_LOSS, MARSHALLING_ERROR, TIMEOUT, BAD_ARGUMENTS = \
     0, -4, -5, -7, -8
 NO_AUTH, EXPIRED, QUOTA, LOST = -102, -112, -125, -1003
@@ -37,8 +39,7 @@ class Session(ctypes.Structure):
     _fields_ = [('id', ctypes.c_int64), ('password', ctypes.c_uint8 * 16)]
 
 
-library = ctypes.CDLL(os.path.join(os.environ['CLIENT_BIN'], '..', '.libs',
-                                   'libcorral.so.0'))
+library = ctypes.CDLL(os.path.join(LIBRARIES, 'libcorral.so.0'))
 library.corral_reason.restype = ctypes.c_char_p
 library.corral_code_text.restype = ctypes.c_char_p
 library.corral_session.restype = Session

@@ -1,5 +1,5 @@
 """A ZooKeeper ensemble that runs, and one of Corral's that is to take its
-place, for tests and tests/bench/migrate.py. Needs CORRALD and CORRAL.
+place, for tests and tests/bench/migrate.py.
 
     with Migration() as m:
         m.old.start().wait_serving()
@@ -15,6 +15,7 @@ from typing import Any, Dict, List, Optional
 from harness import ensemble
 from harness.corral_server import next_line
 from harness.ensemble import Ensemble, wait_for
+from harness.programs import CORRAL
 
 
 class Migration:
@@ -88,7 +89,7 @@ class Migration:
                pages: str = '') -> 'subprocess.CompletedProcess[str]':
         try:
             return subprocess.run(
-                [os.path.abspath(os.environ['CORRAL']), 'migrate', args[0],
+                [CORRAL, 'migrate', args[0],
                  pages or self.pages, *args[1:]], stdout=subprocess.PIPE,
                 stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, text=True,
                 timeout=60)
@@ -113,7 +114,7 @@ class Migration:
     def finish_by_hand(self) -> str:
         """Does what the command says; at first not all of it."""
         process = subprocess.Popen(
-            [os.path.abspath(os.environ['CORRAL']), 'migrate', 'finish',
+            [CORRAL, 'migrate', 'finish',
              self.pages, '--copies',
              os.path.join(self.old.directory, '{id}', 'data')],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)

@@ -10,8 +10,8 @@ import subprocess
 from typing import (Any, Dict, Iterator, List, NamedTuple, Optional, Sequence,
                     Set, Tuple)
 
-from harness import zkwire
-from harness.corral_cli import SOURCE, Cli
+from harness import SOURCE, zkwire
+from harness.corral_cli import Cli
 from harness.corral_server import wait_for
 from harness.corral_web import Api
 from harness.ensemble import Ensemble

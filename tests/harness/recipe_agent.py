@@ -1,22 +1,16 @@
 """A client of ours that does what a test tells it (tests/client-recipes), and a
 proxy that cuts its connection."""
 
-import os
 import queue
 import subprocess
 import threading
 import time
 
+from harness.programs import built_test
+
 
 class AgentFailed(Exception):
     pass
-
-
-def binary():
-    directory = os.environ.get('CLIENT_BIN')
-    if not directory:
-        raise SystemExit('set CLIENT_BIN to the directory of client-recipes')
-    return os.path.join(os.path.abspath(directory), 'client-recipes')
 
 
 class Call:
@@ -45,8 +39,9 @@ class Call:
 class Agent:
     def __init__(self, hosts, timeout_ms=6000):
         self.process = subprocess.Popen(
-            [binary(), hosts, str(timeout_ms)], stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            [built_test('client-recipes'), hosts, str(timeout_ms)],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE, text=True)
         self.number = 0
         self.calls = {}
         self.events = []

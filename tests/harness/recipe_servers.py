@@ -2,7 +2,6 @@
 share: each runs with Corral and with Apache ZooKeeper, with kazoo as the other
 party where it has the same layout.
 
-CORRALD: the server's binary. CLIENT_BIN: the directory of client-recipes.
 SERVERS: "corral", "apache" or both with a comma (the default)."""
 
 import contextlib
@@ -16,6 +15,7 @@ import kazoo.exceptions
 from kazoo.client import KazooClient
 
 from harness import claim_servers
+from harness.programs import built_test
 from harness.proxy import Proxy
 from harness.recipe_agent import Agent
 
@@ -112,9 +112,9 @@ def children(zk: KazooClient, path: str) -> List[str]:
 
 
 def run_program(name: str, *words: str) -> str:
-    """Of CLIENT_BIN, which must succeed; what it prints."""
+    """Runs a test program, which must succeed. Returns its output."""
     done = subprocess.run(
-        [os.path.join(os.environ['CLIENT_BIN'], name), *words], timeout=120,
+        [built_test(name), *words], timeout=120,
         text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     same(done.returncode, 0, done.stdout[-2000:])
     return done.stdout

@@ -18,8 +18,9 @@ import uuid
 from typing import (Any, Callable, Dict, Iterable, Iterator, List, Optional,
                     Sequence, Tuple)
 
-from harness.corral_cli import CORRAL, equal
+from harness.corral_cli import equal
 from harness.corral_server import CorralServer, wait_for
+from harness.programs import CORRAL
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
 

@@ -2,10 +2,7 @@
 """libzookeeper_mt and libzookeeper_st, ours, in the place of Apache's: the same
 symbols, the same header, the same behaviour of programs that know nothing of it
 - Debian's cli_mt and load_gen as they are, and two of ours that call every
-function and print what comes of it - against corrald and Apache's server.
-
-Needs CORRALD and CLIENT_BIN (BUILD/tests); the libraries are looked for in
-BUILD/.libs or DROPIN_DIR."""
+function and print what comes of it - against corrald and Apache's server."""
 
 import os
 import re

@@ -4,7 +4,7 @@ with nothing but a login. Then the quota is full, each of Corral's servers dies
 in turn, and Patroni's primary: they recover. ClickHouse needs a spare node for
 each replica to do so by itself.
 
-    LONG=yes CORRALD=... CORRAL=... test_fenced_systems.py [NAME...]
+    LONG=yes test_fenced_systems.py [NAME...]
 
 Takes Debian's clickhouse-server, patroni and postgresql. Exit status 77
 without LONG."""

@@ -3,8 +3,6 @@
 whose servers die: it keeps its connection through an election, its session
 moves, its watches are set again. kazoo keeps its connection beside it.
 
-    CORRALD=path /usr/bin/python3 tests/interop/test_java.py [name...]
-
 ENSEMBLE_KIND=apache runs what Apache ZooKeeper can do, too."""
 
 import os

@@ -2,7 +2,6 @@
 use in between: kazoo's locks, elections, queues, barriers, party, counters and
 watchers, and Apache's Java client.
 
-Run with CORRALD=path /usr/bin/python3 tests/interop/test_recipes.py [name...]
 ENSEMBLE_KIND=apache runs them against Apache ZooKeeper."""
 
 import os

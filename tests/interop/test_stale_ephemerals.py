@@ -3,7 +3,7 @@
 Without corral guard they meet the nodes of their last run; under it they do
 not, whether the guard was killed with them or not.
 
-    LONG=yes CORRALD=... CORRAL=... test_ghosts.py [NAME...]
+    LONG=yes test_ghosts.py [NAME...]
 
 Takes Kafka as test_kafka.py does, and Debian 12's clickhouse-server from PATH.
 Exit status 77 without LONG."""
@@ -18,10 +18,11 @@ import urllib.request
 from typing import Any, List, Optional
 
 from harness import named_tests
-from interop import test_kafka as kafka
-from harness.corral_cli import CORRAL, equal
+from harness.corral_cli import equal
 from harness.ensemble import Ensemble, Ports, wait_for
 from harness.guard_support import process_ids
+from harness.programs import CORRAL
+from interop import test_kafka as kafka
 from kazoo.client import KazooClient
 
 DEADLINE = 180

@@ -21,10 +21,9 @@ from typing import Callable, Dict, List, Set
 from xml.etree import ElementTree
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-from harness import apache_server  # noqa: E402
-from harness import maven  # noqa: E402
-from harness import named_tests  # noqa: E402
-from harness.corral_server import binary, next_line, wait_for  # noqa: E402
+from harness import apache_server, maven, named_tests  # noqa: E402
+from harness.corral_server import next_line, wait_for  # noqa: E402
+from harness.programs import BUILD  # noqa: E402
 from kazoo.client import KazooClient  # noqa: E402
 
 OURS = os.path.join(HERE, '..', '..', 'contrib', 'test-suites')
@@ -61,7 +60,7 @@ PROGRAMS = {
 
 def with_path(*directories: str) -> Dict[str, str]:
     return dict(os.environ, PATH=':'.join(
-        (*directories, os.path.dirname(binary()), os.environ['PATH'])))
+        (*directories, BUILD, os.environ['PATH'])))
 
 
 def cpu_s() -> float:

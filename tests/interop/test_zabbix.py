@@ -1,9 +1,6 @@
 #!/usr/bin/python3
 """Tests the metrics that Zabbix's template "Zookeeper by HTTP" (version 7.2)
-reads from /commands/monitor and /commands/connections.
-
-Run with CORRALD=path /usr/bin/python3 tests/interop/test_zabbix.py [name...]
-"""
+reads from /commands/monitor and /commands/connections."""
 
 import re
 import sys

@@ -2,10 +2,7 @@
 """What `make install` leaves is enough for a user: pkg-config finds it, an
 example and the README's first program compile and run, shared and static, the
 headers stand alone in C and in C++, and the shared library exports its own
-names only.
-
-Run with CORRALD=path CLIENT_BIN=BUILD/tests
-/usr/bin/python3 tests/packages/test_install.py [name...]"""
+names only."""
 
 import fnmatch
 import functools
@@ -21,11 +18,10 @@ import tempfile
 import time
 import typing
 
-from harness import named_tests
+from harness import SOURCE, named_tests
 from harness.corral_server import CorralServer, next_line
+from harness.programs import BUILD
 
-BUILD = os.path.abspath(os.path.join(os.environ['CLIENT_BIN'], '..'))
-SOURCE = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 PLACE = tempfile.mkdtemp(prefix='corral-install-')
 WARNINGS = '-Wall -Wextra -Wpedantic -Werror'.split()
 

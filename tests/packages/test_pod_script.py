@@ -14,12 +14,12 @@ import sys
 import tempfile
 from typing import Iterator, Optional
 
-from harness import SOURCE
+from harness import SOURCE, named_tests
+from harness.corral_server import wait_for
+from harness.programs import BUILD
 
 sys.path.insert(0, os.path.join(SOURCE, 'tests', 'bench'))
-from harness import named_tests  # noqa: E402
 import names  # noqa: E402
-from harness.corral_server import binary, wait_for  # noqa: E402
 
 SCRIPT = os.path.join(SOURCE, 'contrib', 'kubernetes', 'corral-pod')
 
@@ -32,7 +32,7 @@ class Pod:
         self.log = os.path.join(directory, 'log')
         self.process: Optional[subprocess.Popen[bytes]] = None
         self.env = {
-            'PATH': os.path.dirname(binary()) + ':' + os.environ['PATH'],
+            'PATH': BUILD + ':' + os.environ['PATH'],
             'POD': 'corral-0', 'SERVICE': 'headless', 'DATA': self.data,
             'CORRAL_AUTH': 'digest:super:test', 'CONFIG': 'preAllocSize=1024',
             **variables}

@@ -1,8 +1,5 @@
 """./quickstart --servers N: an ensemble on this machine with one command, in the
-foreground, until Ctrl-C.
-
-Run with CORRALD=path /usr/bin/python3 tests/packages/test_quickstart.py [name...]
-"""
+foreground, until Ctrl-C."""
 
 import contextlib
 import os
@@ -20,7 +17,8 @@ from typing import Iterator
 from kazoo.client import KazooClient
 
 from harness import named_tests
-from harness.ensemble import PORT_FIRST, PORT_LAST, corrald, wait_for
+from harness.ensemble import PORT_FIRST, PORT_LAST, wait_for
+from harness.programs import CORRALD
 
 QUICKSTART = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                           '..', '..', 'quickstart')
@@ -54,7 +52,7 @@ class Run:
         self.lines = []
         self.reads = reads
         self.process = subprocess.Popen(
-            [QUICKSTART, '--bin', corrald(), '--servers', str(servers),
+            [QUICKSTART, '--bin', CORRALD, '--servers', str(servers),
              '--observers', str(observers), '--base-port', str(base),
              '--data', os.path.join(directory, 'data')],
             cwd=directory, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
@@ -186,7 +184,7 @@ def test_a_first_server_is_small_and_says_what_to_type() -> None:
     with tempfile.TemporaryDirectory(prefix='corral-test-') as place:
         ours, its = os.openpty()
         with subprocess.Popen(
-                [QUICKSTART, '--bin', corrald(), '--port', '0'], cwd=place,
+                [QUICKSTART, '--bin', CORRALD, '--port', '0'], cwd=place,
                 stdin=its, stdout=its, stderr=subprocess.DEVNULL) as process:
             os.close(its)
             said = b''
@@ -213,7 +211,7 @@ def test_help_does_not_wait_for_a_build() -> None:
             check=True, capture_output=True, text=True)
         assert 'usage: quickstart' in told.stdout, told
         assert os.listdir(directory).count('build') == 0
-    told = subprocess.run([QUICKSTART, '--bin', corrald(), '--help'],
+    told = subprocess.run([QUICKSTART, '--bin', CORRALD, '--help'],
                           check=True, capture_output=True, text=True)
     assert 'usage: corrald' in told.stdout, told
 

@@ -63,8 +63,7 @@ def test_everything_runs_with_glibc_2_28_and_protobuf_c_1_3() -> None:
                        'cli/test_corral_recipes.py'):
             run(sys.executable, SOURCE + '/tests/system/' + script, env={
                 'PYTHONPATH': SOURCE + '/tests',
-                'CORRALD': programs + 'corrald',
-                'CORRAL': programs + 'corral'})
+                'CORRAL_BUILD': programs})
 
 
 def compile_with_musl(build: str, file: str) -> None:

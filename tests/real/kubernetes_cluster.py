@@ -10,6 +10,9 @@ from typing import Any, Callable, NoReturn, Optional, TypeVar
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCE = os.path.dirname(os.path.dirname(HERE))
+sys.path.append(os.path.join(SOURCE, 'tests'))
+from harness.programs import BUILD  # noqa: E402
+
 SCRIPT = os.path.join(HERE, 'kubernetes-cluster.sh')
 # The script sets this variable for the commands that run in the cluster.
 RUNNING = os.environ.get('CORRAL_TEST_CLUSTER')
@@ -101,7 +104,7 @@ def load_image(source: str, *options: str) -> None:
 
 
 def load_current_image() -> None:
-    load_image(SOURCE, '--build', os.path.dirname(os.environ['CORRALD']))
+    load_image(SOURCE, '--build', BUILD)
 
 
 def skip(reason: str) -> NoReturn:
@@ -111,7 +114,7 @@ def skip(reason: str) -> NoReturn:
 
 def enter() -> None:
     """Starts a cluster and runs this program again inside it. Returns only
-    there, after loading the image of the programs next to $CORRALD."""
+    there, after loading the image of the programs in $CORRAL_BUILD."""
     if RUNNING:
         load_current_image()
         return

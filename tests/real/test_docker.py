@@ -2,7 +2,7 @@
 """Runs the image on a real Docker engine, in place of ZooKeeper's official
 image, Bitnami's and Confluent's.
 
-Run as root: CORRALD=.../corrald tests/real/test_docker.py [TEST...]
+Run as root: tests/real/test_docker.py [TEST...]
 
 Most upgrade tests also need CORRALD_RELEASED, the absolute path of the corrald
 in the build directory of an earlier release."""
@@ -18,10 +18,9 @@ import time
 from typing import Any, Callable, Dict, Iterator, List, Tuple
 
 import docker_compose  # This import makes the modules below available.
-from harness import apache_server
-from harness import certificates
-from harness import named_tests
-from harness.corral_server import binary, wait_for
+from harness import apache_server, certificates, named_tests
+from harness.corral_server import wait_for
+from harness.programs import BUILD, CORRAL
 from docker_compose import IMAGE, Project, Server, client, read_services
 from docker_compose import single
 from kazoo.client import KazooClient
@@ -92,7 +91,7 @@ def test_confluent() -> None:
 
 def test_compose_file_of_the_repository() -> None:
     compose = ['docker-compose', '--project-directory', SOURCE]
-    corral = [os.environ['CORRAL'], '--servers']
+    corral = [CORRAL, '--servers']
     try:
         run(*compose, 'up', '--detach', '--wait')
         run(*corral, 'localhost:2181', 'create', '/a', 'value')
@@ -712,5 +711,5 @@ if __name__ == '__main__':
     os.environ['JAVA_TOOL_OPTIONS'] = '-XX:-UseContainerSupport'
     if HAS_RELEASED_IMAGE:
         docker_compose.load_image(os.path.dirname(RELEASED), RELEASED_IMAGE)
-    docker_compose.load_image(os.path.dirname(binary()), IMAGE)
+    docker_compose.load_image(BUILD, IMAGE)
     sys.exit(named_tests.main(globals()))

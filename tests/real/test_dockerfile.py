@@ -2,7 +2,7 @@
 """Builds the Dockerfile on a real Docker engine, with a base image that
 debootstrap has made, and runs the result.
 
-Run as root: CORRALD=.../corrald tests/real/test_dockerfile.py"""
+Run as root: tests/real/test_dockerfile.py"""
 
 import json
 import os
@@ -11,7 +11,7 @@ import subprocess
 import docker_compose  # This import makes the modules below available.
 import debian
 import real_system
-from harness.corral_server import binary
+from harness.programs import BUILD
 from docker_compose import Project, client, read_services
 from real_system import SOURCE, run
 
@@ -43,7 +43,7 @@ def build() -> None:
 
 def check_same_settings() -> None:
     """The Dockerfile and image.py must define the same image."""
-    docker_compose.load_image(os.path.dirname(binary()), 'corral-archive')
+    docker_compose.load_image(BUILD, 'corral-archive')
     built, archive = (image['Config'] for image in json.loads(
         run('docker', 'inspect', BUILT, 'corral-archive')))
     for key in ('Entrypoint', 'Cmd', 'WorkingDir', 'ExposedPorts', 'Volumes',

@@ -2,7 +2,7 @@
 """Tests the chart and the manifest on a real three-node Kubernetes cluster,
 under the "restricted" Pod Security profile.
 
-    CORRALD=BUILD/corrald test_kubernetes.py [TEST...]
+    test_kubernetes.py [TEST...]
 
 The upgrade tests build release 0.3.0 from the Git history, unless
 CORRALD_RELEASED is the path of that release's corrald. The exit status is 77
@@ -23,10 +23,8 @@ import kubernetes_cluster as cluster
 from kubernetes_cluster import CommandFailed, run, wait_for
 from kubernetes_installation import (
     CHART, MANIFEST, Installation, Session, installation, is_ready)
-
-sys.path.append(os.path.join(cluster.SOURCE, 'tests'))
-from harness import named_tests  # noqa: E402
-from harness.certificates import Authority  # noqa: E402
+from harness import named_tests
+from harness.certificates import Authority
 
 RELEASE_COMMIT = '765da80d'  # 0.3.0
 CHART_PATH = 'contrib/kubernetes/chart'

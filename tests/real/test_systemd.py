@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Runs corral.service, corral guard and corral lock under a real systemd.
 
-Run as root: CORRALD=.../corrald tests/real/test_systemd.py [TEST...]"""
+Run as root: tests/real/test_systemd.py [TEST...]"""
 
 import contextlib
 import json
@@ -13,7 +13,8 @@ from typing import Any, Dict, Iterator, List
 
 import real_system  # This import makes the modules below available.
 from harness import named_tests
-from harness.corral_server import binary, wait_for
+from harness.corral_server import wait_for
+from harness.programs import BUILD
 from real_system import SOURCE, Result, attempt
 
 PATHS = {'@bindir@': '/usr/local/bin', '@sysconfdir@': '/etc',
@@ -56,7 +57,7 @@ def read(path: str) -> bytes:
 def install() -> None:
     """Installs the programs with this machine's libraries, and the service."""
     for name in 'corrald', 'corral':
-        program = os.path.join(os.path.dirname(binary()), name)
+        program = os.path.join(BUILD, name)
         put('/usr/local/bin/' + name, read(program))
         for library in re.findall(r'=> (/\S+)',
                                   real_system.run('ldd', program)):

@@ -1,7 +1,7 @@
 /* A disk that can lose power, fail, fill up and be slow, and a wall clock that
  * jumps, as a preload library.
  *
- * Environment (tests/chaos/shim_disk.py makes all of it; each process of an
+ * Environment (tests/harness/shim_disk.py makes all of it; each process of an
  * ensemble has its own):
  *   SHIM_CONTROL  a file of struct control, shared with the test, which may
  *                 change any of its fields at any time

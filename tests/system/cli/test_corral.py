@@ -13,11 +13,11 @@ import sys
 import tempfile
 import time
 
-from harness import named_tests
+from harness import SOURCE, named_tests
 from harness.apache_server import ApacheServer, available
-from harness.corral_cli import (CORRAL, SOURCE, Cli, Follower, Terminal,
-                                corral, equal)
+from harness.corral_cli import Cli, Follower, Terminal, corral, equal
 from harness.corral_server import next_line, wait_for
+from harness.programs import CORRAL, CORRALD
 from system.cli.test_export_import import closed_parents, copies, sequences
 
 
@@ -293,7 +293,7 @@ def test_a_full_disk_is_no_quota() -> None:
              'mount -t tmpfs -o size=8m none "$0" && '
              'head -c 7700000 /dev/zero >"$0/others" && '
              'exec "$1" --data-dir "$0/data" --port 0', place,
-             os.path.abspath(os.environ['CORRALD'])],
+             CORRALD],
             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as server:
         cli = Cli(next_line(server, 'the server').split()[-1].decode())
         try:

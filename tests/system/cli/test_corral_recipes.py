@@ -14,10 +14,10 @@ import tempfile
 import time
 from typing import List
 
-from harness import apache_server
-from harness import named_tests
-from harness.corral_cli import CORRAL, Cli, Follower, corral, equal
+from harness import apache_server, named_tests
+from harness.corral_cli import Cli, Follower, corral, equal
 from harness.corral_server import wait_for
+from harness.programs import CORRAL
 
 # Of a session whose end is waited for. A third of it passes between two pings.
 TIMEOUT_S = 4.0

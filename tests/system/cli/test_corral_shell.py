@@ -9,10 +9,10 @@ import subprocess
 import sys
 import tempfile
 
-from harness import named_tests
-from harness.corral_cli import (CORRAL, SOURCE, Cli, FakeServer, Terminal,
-                                corral, equal)
+from harness import SOURCE, named_tests
+from harness.corral_cli import Cli, FakeServer, Terminal, corral, equal
 from harness.corral_server import wait_for
+from harness.programs import CORRAL
 
 
 def test_shell_at_a_terminal():

@@ -19,15 +19,13 @@ from typing import Any, Dict, Iterator, List, Tuple
 import kazoo.exceptions
 from kazoo.client import KazooClient
 
-from harness import apache_server
-from harness import dropin
-from harness import named_tests
-from harness import zkwire
+from harness import apache_server, dropin, named_tests, zkwire
 from harness.corral_cli import CONFIG, Cli, Follower, equal
 from harness.corral_server import CorralServer, wait_for
 from harness.corral_web import Api, Web
 from harness.ensemble import Ensemble
 from harness.fenced import SHOP, SHOP_ACL, SUPER, SUPER_CONFIG, basic
+from harness.programs import BUILD
 from harness.proxy import Proxy
 
 LONG = bool(os.environ.get('LONG'))
@@ -201,7 +199,7 @@ def test_too_old_after_a_restore() -> None:
 
         def example() -> List[str]:
             return subprocess.check_output(
-                [os.environ['CLIENT_BIN'] + '/../examples/follow', own.hosts,
+                [BUILD + '/examples/follow', own.hosts,
                  '/app', place + '/id'], text=True, timeout=60).splitlines()
 
         equal(example(), ['node /app later'])

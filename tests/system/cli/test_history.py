@@ -13,15 +13,12 @@ from typing import Any, Dict, Generator, List, NamedTuple, Tuple
 from kazoo.client import KazooClient  # type: ignore
 from kazoo.security import make_acl, make_digest_acl  # type: ignore
 
-import harness
-
-sys.path.insert(0, os.path.join(harness.SOURCE, 'tests', 'chaos'))
-from harness import named_tests  # noqa: E402
-from harness.corral_cli import (  # noqa: E402
-    CONFIG, SOURCE, Cli, Terminal, equal)
-from harness.corral_server import CorralServer, wait_for  # noqa: E402
-from harness.ensemble import Ensemble  # noqa: E402
-from shim_disk import ShimDisk  # noqa: E402
+from harness import SOURCE, named_tests
+from harness.corral_cli import CONFIG, Cli, Terminal, equal
+from harness.corral_server import CorralServer, wait_for
+from harness.ensemble import Ensemble
+from harness.programs import SHIM
+from harness.shim_disk import ShimDisk
 
 BOB = ('--auth', 'digest:bob:secret')
 BOB_ALL = make_digest_acl('bob', 'secret', all=True)
@@ -473,7 +470,7 @@ def test_undo_below_an_unreadable_root() -> None:
 def shifting() -> Generator[Tuple[ShimDisk, KazooClient, Cli], None, None]:
     """A server whose clock the test sets."""
     with CorralServer(CONFIG, start=False) as server:
-        disk = ShimDisk(os.environ['SHIM'], server.data_dir, power=False)
+        disk = ShimDisk(SHIM, server.data_dir, power=False)
         server.env.update(disk.env)
         server.start()
         with contextlib.closing(disk), bob(server.hosts) as zk:

@@ -9,8 +9,8 @@ import sys
 import tempfile
 from typing import List, Set
 
-from harness import named_tests
-from harness.corral_cli import SOURCE, Cli, Terminal, corral, equal
+from harness import SOURCE, named_tests
+from harness.corral_cli import Cli, Terminal, corral, equal
 
 # visible() of each letter, and what the properties say.
 SCRIPT = r"""

@@ -13,12 +13,9 @@ import tarfile
 import termios
 import threading
 
-from harness import SOURCE
-from harness import zkwire
+from harness import SOURCE, zkwire
 from harness.corral_server import CorralServer, next_line, wait_for
-
-BENCH = os.environ['CORRAL_BENCH']
-DUMP = os.environ['CORRAL_DUMP']
+from harness.programs import CORRAL, CORRAL_BENCH, CORRAL_DUMP
 
 
 def run(*command, status=0):
@@ -31,8 +28,9 @@ def run(*command, status=0):
 
 
 def bench(server, arguments):
-    out, _ = run(BENCH, '-s', server.hosts, '-p', str(server.pid), '--json',
-                 '--no-progress', '-w', '0.1', '-t', '0.4', *arguments.split())
+    out, _ = run(CORRAL_BENCH, '-s', server.hosts, '-p', str(server.pid),
+                 '--json', '--no-progress', '-w', '0.1', '-t', '0.4',
+                 *arguments.split())
     result = json.loads(out)
     assert result['errors'] == 0
     return result
@@ -74,8 +72,9 @@ def several_servers():
             CorralServer('maxClientCnxns=0\n') as b:
         hosts = '%s,%s' % (a.hosts, b.hosts)
         pids = '%d,%d' % (a.pid, b.pid)
-        out, _ = run(BENCH, '--hosts', hosts, '-p', pids, '-c', '4', '--json',
-                     '--no-progress', '-w', '0.1', '-t', '0.4', 'connect')
+        out, _ = run(CORRAL_BENCH, '--hosts', hosts, '-p', pids, '-c', '4',
+                     '--json', '--no-progress', '-w', '0.1', '-t', '0.4',
+                     'connect')
         result = json.loads(out)
         assert result['operations'] > 0 and result['errors'] == 0
         assert result['server_rss_bytes'] > a.rss_bytes() / 2 + \
@@ -84,12 +83,13 @@ def several_servers():
         shares = received(a), received(b)
         assert min(shares) > max(shares) / 3 > 10, shares
         before = received(b)
-        run(BENCH, '-s', hosts, '--to', 'first', '-p', pids, '-n', '9', '-w',
-            '0', '--no-progress', 'get')
+        run(CORRAL_BENCH, '-s', hosts, '--to', 'first', '-p', pids, '-n', '9',
+            '-w', '0', '--no-progress', 'get')
         assert received(b) - before <= 2, (before, received(b))
         # Alone they lead nobody.
         for whom in ('leader', 'followers', 'observers'):
-            _, err = run(BENCH, '-s', hosts, '--to', whom, 'get', status=1)
+            _, err = run(CORRAL_BENCH, '-s', hosts, '--to', whom, 'get',
+                         status=1)
             assert 'none of the servers' in err, err
 
 
@@ -98,9 +98,9 @@ class Gap:
 
     def __init__(self, hosts, arguments):
         self.process = subprocess.Popen(
-            [BENCH, '-s', hosts, 'gap', '--marks', '--json', '--no-progress',
-             '-w', '0.1'] + arguments.split(), stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE, text=True)
+            [CORRAL_BENCH, '-s', hosts, 'gap', '--marks', '--json',
+             '--no-progress', '-w', '0.1'] + arguments.split(),
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         assert next_line(self.process, 'the gap') == 'running\n'
 
     def mark(self, name):
@@ -227,8 +227,8 @@ def gap_finds():
             # Replies of an older state.
             ({'zxid': lambda n: 5 + n - 2 * (n == 20)}, {'zxids_back': 1})):
         server = Liar(**dict(honest, **wrong))
-        out, _ = run(BENCH, '-s', server.hosts, 'gap', '-c', '1', '-r', '200',
-                     '-w', '0', '-t', '0.5', '--json', '--no-progress',
+        out, _ = run(CORRAL_BENCH, '-s', server.hosts, 'gap', '-c', '1', '-r',
+                     '200', '-w', '0', '-t', '0.5', '--json', '--no-progress',
                      '--keep', status=1 if found else 0)
         server.finish()
         result = json.loads(out)
@@ -238,17 +238,17 @@ def gap_finds():
 
 
 def wrong_arguments():
-    run(BENCH, status=2)
-    run(BENCH, 'get', '--to', 'nobody', status=2)
-    run(BENCH, 'get', '-p', '1,x', status=2)
-    run(BENCH, 'get', '-s', ',', status=1)
-    run(BENCH, 'get', '-s', '127.0.0.1', status=1)
-    run(BENCH, 'nonsense', '-s', '127.0.0.1:1', status=1)
-    run(BENCH, 'get', '-c', 'x', status=2)
-    run(BENCH, 'get', '-s', '127.0.0.1:1', status=1)
-    assert 'usage' in run(BENCH, '--help')[0]
-    assert 'usage' in run(DUMP, '--help')[0].lower()
-    for program in (BENCH, DUMP):
+    run(CORRAL_BENCH, status=2)
+    run(CORRAL_BENCH, 'get', '--to', 'nobody', status=2)
+    run(CORRAL_BENCH, 'get', '-p', '1,x', status=2)
+    run(CORRAL_BENCH, 'get', '-s', ',', status=1)
+    run(CORRAL_BENCH, 'get', '-s', '127.0.0.1', status=1)
+    run(CORRAL_BENCH, 'nonsense', '-s', '127.0.0.1:1', status=1)
+    run(CORRAL_BENCH, 'get', '-c', 'x', status=2)
+    run(CORRAL_BENCH, 'get', '-s', '127.0.0.1:1', status=1)
+    assert 'usage' in run(CORRAL_BENCH, '--help')[0]
+    assert 'usage' in run(CORRAL_DUMP, '--help')[0].lower()
+    for program in (CORRAL_BENCH, CORRAL_DUMP):
         said = run(program, '--version')[0]
         assert re.search(r' \d+\.\d+\.\d+$', said.strip()), said
 
@@ -262,24 +262,26 @@ def dump():
         conn.call(3, 'setData', path='/shown', data=b'more')
         # A running server's directory is not torn out of its hands.
         assert server.stop() == 0
-        out, _ = run(DUMP, server.data_dir)
+        out, _ = run(CORRAL_DUMP, server.data_dir)
         for expected in ('/shown', '/shown/here', '0x%x' % conn.session):
             assert expected in out, (expected, out[-2000:])
         assert conn.password.hex() not in out
         before = sorted(os.listdir(server.data_dir))
-        run(DUMP, '--verify', server.data_dir)
+        run(CORRAL_DUMP, '--verify', server.data_dir)
         assert sorted(os.listdir(server.data_dir)) == before
         segment = [n for n in before if n.startswith('log.')][0]
         with open(os.path.join(server.data_dir, segment), 'r+b') as f:
             f.seek(100)
             f.write(b'X')
-        out, err = run(DUMP, '--verify', server.data_dir, status=1)
+        out, err = run(CORRAL_DUMP, '--verify', server.data_dir, status=1)
         assert segment in out + err and 'offset' in out + err, out + err
-    run(DUMP, '--verify', '/nowhere', status=2)
+    run(CORRAL_DUMP, '--verify', '/nowhere', status=2)
     for word in ('--only=lgo', '--path=app'):
-        err = run(DUMP, '--only', 'state', word, '/nowhere', status=2)[1]
+        err = run(CORRAL_DUMP, '--only', 'state', word, '/nowhere',
+                  status=2)[1]
         assert word.partition('=')[2] in err, err
-    assert 'no data of Corral' in run(DUMP, '--verify', '/usr', status=2)[1]
+    assert 'no data of Corral' in run(CORRAL_DUMP, '--verify', '/usr',
+                                      status=2)[1]
 
 
 def released_data():
@@ -298,7 +300,7 @@ def released_data():
 
 
 def has_history_and_subtree_acl(server):
-    corral = os.environ['CORRAL'], '-s', server.hosts
+    corral = CORRAL, '-s', server.hosts
     shop = *corral, '--auth', 'digest:shop:secret'
     operator = *corral, '--auth-file', server.data_dir + '/operator.auth'
 
@@ -334,7 +336,7 @@ def serves_released_data(server, release):
         expected[b'kinds/s-0000000003'] = b''
         expected[b'zookeeper/quota/kinds/zookeeper_limits'] = \
             b'count=10,bytes=-1'
-    run(DUMP, '--verify', server.data_dir)
+    run(CORRAL_DUMP, '--verify', server.data_dir)
     for _ in range(2):
         server.start()
         conn = zkwire.Conn(server.address)
@@ -353,7 +355,7 @@ def serves_released_data(server, release):
             reply, _ = conn.call(3, 'getData', path='/kinds/secret')
             assert reply[2] == -102, reply  # NoAuth
         assert server.stop() == 0
-    run(DUMP, '--verify', server.data_dir)
+    run(CORRAL_DUMP, '--verify', server.data_dir)
 
 
 def main():

@@ -14,13 +14,12 @@ import tempfile
 import termios
 from typing import Any
 
-from harness import apache_server
-from harness import named_tests
-from harness import zkwire
-from harness.corral_cli import CORRAL, Cli, Terminal, equal
+from harness import apache_server, named_tests, zkwire
+from harness.corral_cli import Cli, Terminal, equal
 from harness.corral_server import wait_for
 from harness.corral_web import Api, Web
 from harness.ensemble import Ensemble
+from harness.programs import CORRAL
 
 SUPER = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='  # of "super:test"
 LOUD = '127.0.0.7'

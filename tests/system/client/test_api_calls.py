@@ -13,9 +13,9 @@ import sys
 import tempfile
 from typing import Dict, Iterator, List, NamedTuple, Optional, Tuple
 
-from harness import dropin
-from harness import named_tests
+from harness import dropin, named_tests
 from harness.corral_server import CorralServer
+from harness.programs import LIBRARIES
 
 BAD_ARGUMENTS, INVALID_STATE = -8, -9
 SCRATCH = tempfile.TemporaryDirectory(prefix='api-calls-')
@@ -121,7 +121,7 @@ def output_of(*command: str, text: str = '') -> str:
 
 
 def path_of(library: Library) -> str:
-    return os.path.join(dropin.our_dir(), library.name)
+    return os.path.join(LIBRARIES, library.name)
 
 
 @functools.lru_cache
@@ -198,7 +198,7 @@ def program(library: Library) -> str:
     output_of(dropin.compiler(), '-o', path, '-D_GNU_SOURCE', '-pthread',
               *library.flags, *dropin.sanitized(), '-I', dropin.CLIENT,
               path + '.c', os.path.join(dropin.CLIENT, 'api_calls.c'),
-              path_of(library), '-Wl,-rpath,' + dropin.our_dir())
+              path_of(library), '-Wl,-rpath,' + LIBRARIES)
     return path
 
 

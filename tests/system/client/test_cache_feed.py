@@ -3,7 +3,6 @@
 and equal the tree. LONG=yes: a larger tree, more seeds."""
 
 import contextlib
-import os
 import random
 import re
 import subprocess
@@ -16,12 +15,12 @@ import kazoo.exceptions
 from kazoo.client import KazooClient
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
-from harness import apache_server
-from harness import named_tests
+from harness import apache_server, named_tests
 from harness.corral_cli import equal
 from harness.corral_server import CorralServer, ServerFailed, wait_for
 from harness.corral_web import Api
 from harness.fenced import SUPER
+from harness.programs import BUILD
 from harness.proxy import Proxy
 from harness.seeds import SEED
 from system.client.test_client_caches import picture
@@ -39,7 +38,7 @@ class Mirror:
         self.known = False
         self.told: List[List[str]] = []
         self.process = subprocess.Popen(
-            [os.environ['CLIENT_BIN'] + '/../examples/mirror', proxy.hosts,
+            [BUILD + '/examples/mirror', proxy.hosts,
              path], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
             text=True)
         threading.Thread(target=self.read, daemon=True).start()

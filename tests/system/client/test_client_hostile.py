@@ -3,8 +3,6 @@
 oversized, reordered and wrong answers, silence, slowness. It never crashes or
 hangs, calls each callback once, and its memory stays within bounds.
 
-    CLIENT_BIN=BUILD/tests test_client_hostile.py [NAME...]
-
 HOSTILE_SECONDS (20) and HOSTILE_SEED change how long and which.
 """
 
@@ -14,17 +12,12 @@ import sys
 
 from harness import named_tests
 from harness.hostile_server import GREETINGS, TRICKS, HostileServer
+from harness.programs import built_test
 
 # Four clients that take replies of 4 MB, each decoded and copied.
+PROGRAM = built_test('hostile-client')
 PEAK_MB = 250
 PEAK_SANITIZED_MB = 1500
-
-
-def program():
-    folder = os.environ.get('CLIENT_BIN')
-    if not folder:
-        raise SystemExit('set CLIENT_BIN to the directory of the built tests')
-    return os.path.join(os.path.abspath(folder), 'hostile-client')
 
 
 def is_sanitized(path):
@@ -34,7 +27,7 @@ def is_sanitized(path):
 
 def run(servers, seconds):
     hosts = ','.join('127.0.0.1:%d' % s.port for s in servers)
-    command = [program(), hosts, str(seconds)]
+    command = [PROGRAM, hosts, str(seconds)]
     done = subprocess.run(command, stdout=subprocess.PIPE,
                           stderr=subprocess.PIPE, timeout=seconds + 60)
     said = done.stdout.decode()
@@ -62,7 +55,7 @@ def test_tricks():
     never = [t.__name__ for t in TRICKS + GREETINGS if t.__name__ not in played]
     print('    %d connections, not played: %s' %
           (sum(played.values()), ' '.join(never) or 'none'))
-    limit = PEAK_SANITIZED_MB if is_sanitized(program()) else PEAK_MB
+    limit = PEAK_SANITIZED_MB if is_sanitized(PROGRAM) else PEAK_MB
     assert seen['peak_kb'] < limit * 1024, '%(peak_kb)d kB' % seen
     # It did more than fail: between the tricks it was served.
     assert seen['answered'] > 1000, seen

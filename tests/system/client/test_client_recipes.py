@@ -10,10 +10,11 @@ import sys
 import threading
 import time
 
-from harness.claim_agent import Agent, binary
+from harness.claim_agent import Agent
 from harness.claim_servers import (KINDS, PATIENT_MS, TIMEOUT_MS, Contest,
                                    Server, each_server, expect, main)
 from harness.corral_server import RawClient, wait_for
+from harness.programs import built_test
 from harness.proxy import Proxy
 from harness.recipe_servers import pressed
 
@@ -277,7 +278,7 @@ def test_numbers_below_zero_are_later(s):
 @each_server
 def test_on_an_event_base(s):
     path = s.path()
-    command = [binary('client-claims'), s.hosts, str(TIMEOUT_MS), 'base']
+    command = [built_test('client-claims'), s.hosts, str(TIMEOUT_MS), 'base']
     with s.agent(command=command) as a, s.agent() as b:
         a.new('l', path=path)
         b.new('l', path=path)

@@ -1,10 +1,7 @@
 #!/usr/bin/python3
 """The programs of examples/, as their readers would try them: each against
 corrald and, where it is installed, against Apache ZooKeeper. There they are as
-each release compiled them, with today's library.
-
-Run with CORRALD=path CLIENT_BIN=BUILD/tests
-/usr/bin/python3 tests/system/client/test_examples.py [name...]"""
+each release compiled them, with today's library."""
 
 import contextlib
 import os
@@ -17,13 +14,13 @@ import time
 
 from kazoo.client import KazooClient
 
-from harness import apache_server
-from harness import named_tests
+from harness import apache_server, named_tests
 from harness.corral_server import CorralServer, wait_for
+from harness.programs import BUILD, built_test
 from harness.seeds import SEED
 
-EXAMPLES = os.path.join(os.environ['CLIENT_BIN'], '..', 'examples')
-RELEASED = os.path.join(os.environ['CLIENT_BIN'], 'released')
+EXAMPLES = os.path.join(BUILD, 'examples')
+RELEASED = built_test('released')
 # Each release, and the scenarios whose programs it did not have yet.
 RELEASES = {'0.1.0': {'shares_go_to_the_members'}, '0.2.0': set(),
             '0.3.0': set()}

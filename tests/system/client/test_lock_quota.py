@@ -6,8 +6,9 @@ import atexit
 import sys
 
 from harness import named_tests
-from harness.corral_cli import CORRAL, Cli, corral, equal
+from harness.corral_cli import Cli, corral, equal
 from harness.corral_web import Web
+from harness.programs import CORRAL
 
 server = corral()
 atexit.register(server.close)

@@ -16,20 +16,16 @@ import tempfile
 import threading
 from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional
 
-import harness
+from harness import SOURCE, libcorral, named_tests
+from harness.corral_cli import CONFIG, Cli, equal
+from harness.corral_server import CorralServer, RawClient, wait_for
+from harness.fenced import SUPER, SUPER_CONFIG
+from harness.libcorral import (EXPIRED, LOST, NO_AUTH, OK, QUOTA, Client, call,
+                               check, create, reason)
+from harness.programs import SHIM
+from harness.shim_disk import ShimDisk
 
-sys.path.insert(0, os.path.join(harness.SOURCE, 'tests', 'chaos'))
-from harness import libcorral  # noqa: E402
-from harness import named_tests  # noqa: E402
-from harness.corral_cli import CONFIG, SOURCE, Cli, equal  # noqa: E402
-from harness.corral_server import (  # noqa: E402
-    CorralServer, RawClient, wait_for)
-from harness.fenced import SUPER, SUPER_CONFIG  # noqa: E402
-from harness.libcorral import (  # noqa: E402
-    EXPIRED, LOST, NO_AUTH, OK, QUOTA, Client, call, check, create, reason)
-from shim_disk import ShimDisk  # noqa: E402
-
-from kazoo.client import KazooClient  # noqa: E402
+from kazoo.client import KazooClient
 
 DEADLINE_S = 30
 CLOSED = 'digest:other:secret:cdrwa'
@@ -42,7 +38,7 @@ class World:
 
     def __init__(self, stack: contextlib.ExitStack, config: str) -> None:
         directory = stack.enter_context(tempfile.TemporaryDirectory())
-        self.disk = ShimDisk(os.environ['SHIM'], directory + '/data', False)
+        self.disk = ShimDisk(SHIM, directory + '/data', False)
         self.server = stack.enter_context(CorralServer(
             CONFIG + SUPER_CONFIG + config +
             'maxSessionTimeout=30000\nforceSync=no\n',

@@ -3,7 +3,7 @@ kind of server, with slow disks, and beside servers of an older release.
 
     [CORRALD_RELEASED=PATH] test_commits.py
 
-Needs CORRALD and SHIM. CORRALD_RELEASED is an older release's corrald; without
+CORRALD_RELEASED is an older release's corrald; without
 it, servers of this release that speak the protocol of 0.1.0 stand in."""
 
 import contextlib
@@ -12,13 +12,10 @@ import os
 import sys
 from typing import Any, Dict, List
 
-from harness import SOURCE
-from harness import named_tests
-from harness import zkwire
+from harness import named_tests, zkwire
 from harness.ensemble import Ensemble, Member, wait_for
-
-sys.path.insert(0, os.path.join(SOURCE, 'tests', 'chaos'))
-from shim_disk import ShimDisk  # noqa: E402
+from harness.programs import SHIM
+from harness.shim_disk import ShimDisk
 
 RELEASED = os.environ.get('CORRALD_RELEASED')
 BURST = 5
@@ -144,7 +141,7 @@ def test_slow_disks() -> None:
         e = stack.enter_context(Ensemble(observers=1))
         disks = {}
         for member in e.servers:
-            disk = ShimDisk(os.environ['SHIM'], member.data_dir, power=False)
+            disk = ShimDisk(SHIM, member.data_dir, power=False)
             stack.callback(disk.close)
             member.env.update(disk.env)
             disks[member] = disk

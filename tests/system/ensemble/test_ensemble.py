@@ -1,7 +1,6 @@
 """Clients of an ensemble: reads anywhere, writes through every server, sessions
 that move and survive their server, ephemerals, watches, ACLs, a lost quorum.
 
-Run with CORRALD=path /usr/bin/python3 tests/system/ensemble/test_ensemble.py [name...]
 ENSEMBLE_KIND=apache runs what both must do against Apache ZooKeeper."""
 
 import os

@@ -11,7 +11,8 @@ from typing import List
 
 from harness import named_tests
 from harness.corral_server import wait_for
-from harness.ensemble import Ensemble, Member, corral, corrald
+from harness.ensemble import Ensemble, Member
+from harness.programs import CORRAL, CORRALD
 
 
 def shell(*command: str) -> str:
@@ -25,12 +26,12 @@ def alone(member: Member, *commands: List[str]) -> None:
     """It runs without others, and gets these commands."""
     member.write_files()
     with subprocess.Popen(
-            [corrald(), '--data-dir', member.data_dir, '--port',
+            [CORRALD, '--data-dir', member.data_dir, '--port',
              str(member.port)], stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL, cwd=member.directory) as process:
         assert process.stdout and process.stdout.readline()
         for command in commands:
-            shell(corral(), '-s', member.hosts, *command)
+            shell(CORRAL, '-s', member.hosts, *command)
         process.terminate()
         assert process.wait(60) == 0
 
@@ -41,7 +42,7 @@ def test_who_was_only_looked_at_joins() -> None:
             alone(member, ['ls', '/'], ['status'], ['whoami'])
         e.start()
         e.wait_serving()
-        shell(corral(), '-s', e.servers[0].hosts, 'create', '/x', 'y')
+        shell(CORRAL, '-s', e.servers[0].hosts, 'create', '/x', 'y')
         for member in e.servers:
             member.corral('sync')
             assert member.corral('get', '/x') == 'y'
@@ -67,14 +68,14 @@ def test_znodes_stay_until_somebody_says_whose_count() -> None:
                      '%r to say why' % member)
         for member in two, three:
             member.stop()
-            said = shell(corrald(), '--set-aside', member.config_path)
+            said = shell(CORRALD, '--set-aside', member.config_path)
             assert member.data_dir + '/left.1 now' in said, said
             assert 'no room for both, remove left.1 before' in said, said
             member.start()
         wait_for(lambda: 'only this server has data' in
                  one.log_text(), 'it to say what helps')
         one.stop()
-        said = shell(corrald(), '--new-ensemble', one.config_path)
+        said = shell(CORRALD, '--new-ensemble', one.config_path)
         one.start().wait_serving()
         for member in two, three:
             words = 'member promote %d\n' % member.id
@@ -90,7 +91,7 @@ def test_alone_there_is_nobody_to_copy_from() -> None:
     with Ensemble(servers=1) as e:
         alone(e.servers[0], ['create', '/a'])
         done = subprocess.run(
-            [corrald(), '--set-aside', e.servers[0].config_path],
+            [CORRALD, '--set-aside', e.servers[0].config_path],
             stderr=subprocess.PIPE, text=True, timeout=60)
         assert (done.returncode, 'names no other servers' in done.stderr) == \
             (1, True), done

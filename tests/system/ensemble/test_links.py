@@ -1,22 +1,16 @@
 #!/usr/bin/python3
 """What a member of an ensemble does when it sleeps, hangs or leaves: against
-three corralds.
-
-    test_links.py [NAME...]
-
-Needs CORRALD, and SHIM (tests/shim.so) for the disk that hangs; without it that
-part is skipped, with a line that says so."""
+three corralds."""
 
 import os
 import signal
 import sys
 import time
 
-from harness import SOURCE
-
-sys.path.insert(0, os.path.join(SOURCE, 'tests', 'chaos'))
-from harness import zkwire  # noqa: E402
-from harness.ensemble import Ensemble, EnsembleFailed, wait_for  # noqa: E402
+from harness import zkwire
+from harness.ensemble import Ensemble, EnsembleFailed, wait_for
+from harness.programs import SHIM
+from harness.shim_disk import ShimDisk
 
 STALL_S = 5  # syncLimit 5 of tickTime 1000
 
@@ -109,12 +103,11 @@ def doubts_itself(server, shim):
 
 
 def a_hanging_disk_ends_a_member():
-    from shim_disk import ShimDisk
     with Ensemble(servers=3, kind='corral',
                   config='tickTime=1000\nsyncLimit=5\n') as e:
         shims = {}
         for s in e.servers:
-            shims[s.id] = ShimDisk(os.environ['SHIM'], s.data_dir, power=False)
+            shims[s.id] = ShimDisk(SHIM, s.data_dir, power=False)
             s.env = shims[s.id].env
         e.start()
         e.wait_serving()
@@ -143,10 +136,9 @@ def a_hanging_disk_ends_a_member():
 
 
 def a_hanging_disk_does_not_end_a_lone_server():
-    from shim_disk import ShimDisk
     with Ensemble(servers=1, kind='corral') as e:
         server = e.servers[0]
-        shim = ShimDisk(os.environ['SHIM'], server.data_dir, power=False)
+        shim = ShimDisk(SHIM, server.data_dir, power=False)
         server.env = shim.env
         e.start()
         e.wait_serving()
@@ -165,13 +157,12 @@ def a_hanging_disk_does_not_end_a_lone_server():
 
 
 def a_slow_disk_that_moves_ends_nobody():
-    from shim_disk import ShimDisk
     with Ensemble(servers=3, kind='corral',
                   config='tickTime=1000\nsyncLimit=5\n') as e:
         follower = None
         shims = {}
         for s in e.servers:
-            shims[s.id] = ShimDisk(os.environ['SHIM'], s.data_dir, power=False)
+            shims[s.id] = ShimDisk(SHIM, s.data_dir, power=False)
             s.env = shims[s.id].env
         e.start()
         e.wait_serving()
@@ -228,9 +219,6 @@ def main():
     failed = ran = 0
     for test in TESTS:
         if wanted and test.__name__ not in wanted:
-            continue
-        if 'disk' in test.__name__ and not os.environ.get('SHIM'):
-            print('%s: skipped: SHIM is not set' % test.__name__)
             continue
         ran += 1
         began = time.monotonic()

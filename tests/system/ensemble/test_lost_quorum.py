@@ -15,7 +15,8 @@ import sys
 import time
 from typing import List, Union
 
-from harness.ensemble import Ensemble, Member, corrald, wait_for
+from harness.ensemble import Ensemble, Member, wait_for
+from harness.programs import CORRALD
 
 try:
     import logging
@@ -30,7 +31,7 @@ except ImportError:
 def run(member: Member, *words: str, answer: str = '') -> str:
     """Of the stopped server; gives what it prints, and its exit status."""
     done = subprocess.run(
-        [corrald(), '--new-ensemble', *words, member.config_path],
+        [CORRALD, '--new-ensemble', *words, member.config_path],
         input=answer, capture_output=True, text=True, timeout=60)
     return '%s%s= %d' % (done.stdout, done.stderr, done.returncode)
 

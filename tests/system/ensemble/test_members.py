@@ -18,8 +18,8 @@ from typing import List, Optional
 from unittest import mock
 
 from harness import apache_server
-from harness import ensemble
 from harness.ensemble import Ensemble, Member, wait_for
+from harness.programs import CORRAL
 
 try:
     import logging
@@ -301,7 +301,7 @@ def reconfig() -> None:
 
 def change(e: Ensemble, *words: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
-        [ensemble.corral(), '-s', e.hosts, '--auth', 'digest:super:test',
+        [CORRAL, '-s', e.hosts, '--auth', 'digest:super:test',
          'member'] + list(words), capture_output=True, text=True, timeout=60)
 
 
@@ -401,7 +401,7 @@ def slips(e: Ensemble, whole: str) -> None:
             ('--add', '', 'no server is named'),
             ('--remove', ',', 'no server is named')):
         done = subprocess.run(
-            [ensemble.corral(), '-s', e.hosts, '--auth', 'digest:super:test',
+            [CORRAL, '-s', e.hosts, '--auth', 'digest:super:test',
              'reconfig', option, value],
             capture_output=True, text=True, timeout=60)
         assert done.returncode != 0 and named in done.stderr, (value, done)

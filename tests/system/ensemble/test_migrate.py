@@ -20,6 +20,7 @@ from harness import apache_server
 from harness.certificates import Authority
 from harness.corral_server import CorralServer
 from harness.migration import Migration, wait_for
+from harness.programs import CORRAL, CORRALD
 
 try:
     from kazoo.client import KazooClient
@@ -204,7 +205,7 @@ def needs_its_lines(member: Any) -> None:
     kept = os.path.join(member.directory, 'kept')
     shutil.copytree(member.data_dir, os.path.join(kept, 'data'))
     done = subprocess.run(
-        [os.path.abspath(os.environ['CORRALD']), '--port', '0', '--data-dir',
+        [CORRALD, '--port', '0', '--data-dir',
          member.data_dir], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
         text=True, timeout=60)
     assert done.returncode == 1 and 'migrateFrom' in done.stderr, done
@@ -215,7 +216,7 @@ def needs_its_lines(member: Any) -> None:
              (member.id, member.quorum_port, member.election_port))
     with open(alone, 'w') as out:
         out.write('dataDir=%s/data\nclientPort=0\n%s' % (kept, lines))
-    subprocess.run([os.path.abspath(os.environ['CORRALD']), '--new-ensemble',
+    subprocess.run([CORRALD, '--new-ensemble',
                     '--yes', alone], check=True, timeout=60,
                    stdout=subprocess.DEVNULL)
     with CorralServer(lines, directory=kept) as server:
@@ -344,7 +345,7 @@ def is_known_by_any_name() -> None:
     with http.server.HTTPServer(('127.0.0.1', 0), Listener) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         done = subprocess.run(
-            [os.path.abspath(os.environ['CORRAL']), 'migrate', 'status',
+            [CORRAL, 'migrate', 'status',
              '127.0.0.1:%d' % server.server_port], stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT, text=True, timeout=60)
         server.shutdown()

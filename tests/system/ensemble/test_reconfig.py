@@ -15,14 +15,13 @@ import subprocess
 import sys
 from typing import List, Tuple
 
-from harness import SOURCE
+from harness import SOURCE, dropin, named_tests
+from harness.corral_server import next_line, wait_for
+from harness.ensemble import Ensemble, Member
+from harness.programs import CORRALD
 
 sys.path.insert(0, os.path.join(SOURCE, 'tests', 'bench'))
-from harness import dropin  # noqa: E402
-from harness import named_tests  # noqa: E402
 import names  # noqa: E402
-from harness.corral_server import next_line, wait_for  # noqa: E402
-from harness.ensemble import Ensemble, Member, corrald  # noqa: E402
 
 OK, NO_AUTH = 0, -102
 RECONFIG = 'reconfigEnabled=true\n'
@@ -147,7 +146,6 @@ int main() {
 }
 '''
 
-
 SERVER = r'''#!/bin/bash
 # zkServer.sh start|stop|status CONFIG, with a corrald.
 data=$(sed -n 's/^dataDir=//p' "$2")
@@ -201,7 +199,7 @@ def upstream(source: str) -> int:
             cwd=root, check=True, timeout=300)
         return subprocess.run(
             ['./tests'], cwd=root, env=dict(
-                dropin.environment('ours'), ZKROOT=root, CORRALD=corrald()),
+                dropin.environment('ours'), ZKROOT=root, CORRALD=CORRALD),
             timeout=300).returncode
 
 

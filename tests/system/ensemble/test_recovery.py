@@ -9,10 +9,10 @@ import subprocess
 import sys
 from typing import Any, Union
 
-from harness import named_tests
-from harness import zkwire
+from harness import named_tests, zkwire
 from harness.corral_server import CorralServer, wait_for
-from harness.ensemble import Ensemble, Member, corral, corrald
+from harness.ensemble import Ensemble, Member
+from harness.programs import CORRAL, CORRALD
 
 Server = Union[CorralServer, Member]
 
@@ -21,7 +21,7 @@ TOO_OLD = 11  # the exit status of corral follow
 
 def run(server: Server, *words: str, status: int = 0) -> str:
     done = subprocess.run(
-        [corral(), '-s', server.hosts, '--auth-file',
+        [CORRAL, '-s', server.hosts, '--auth-file',
          os.path.join(server.data_dir, 'operator.auth'), *words],
         capture_output=True, text=True, timeout=120)
     assert done.returncode == status, done
@@ -30,7 +30,7 @@ def run(server: Server, *words: str, status: int = 0) -> str:
 
 def recover(server: Server, *words: str, status: int = 0) -> str:
     done = subprocess.run(
-        [corrald(), '--new-ensemble', '--yes', *words,
+        [CORRALD, '--new-ensemble', '--yes', *words,
          os.path.join(server.directory, 'zoo.cfg')],
         capture_output=True, text=True, timeout=60)
     assert done.returncode == status, done
@@ -231,7 +231,7 @@ def test_refusals_name_the_next_step() -> None:
         assert 'stop that server first' in recover(server, status=1)
         server.stop()
         unconfirmed = subprocess.run(
-            [corrald(), '--new-ensemble',
+            [CORRALD, '--new-ensemble',
              os.path.join(server.directory, 'zoo.cfg')],
             input='', capture_output=True, text=True, timeout=60)
         assert 'use --yes' in unconfirmed.stderr, unconfirmed

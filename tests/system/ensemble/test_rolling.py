@@ -24,9 +24,9 @@ import time
 from typing import Callable, List
 
 from harness.corral_cli import Cli
-from harness.corral_server import binary as corrald
 from harness.corral_server import next_line
 from harness.ensemble import Ensemble, Member, wait_for
+from harness.programs import CORRALD, CORRAL_BENCH
 
 try:
     import logging
@@ -39,7 +39,6 @@ except ImportError:
     print('skipped: no kazoo')
     sys.exit(77)
 
-BENCH = os.path.abspath(os.environ['CORRAL_BENCH'])
 RELEASED = os.environ.get('CORRALD_RELEASED')
 PEER_VERSIONS = {'0.1.0': 2, '0.2.0': 3, '0.3.0': 5}
 TIMEOUT_S = 20
@@ -146,7 +145,7 @@ def put_back(member: Member) -> None:
     if READS_ALL:
         older(member)
         return
-    said = subprocess.run([corrald(), '--downgrade', member.config_path],
+    said = subprocess.run([CORRALD, '--downgrade', member.config_path],
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, timeout=120)
     assert said.returncode == 0 and 'may start now' in said.stdout, said
@@ -288,9 +287,10 @@ def main():
         for client in clients:
             client.open()
         load = subprocess.Popen(
-            [BENCH, '-s', e.hosts, '-c', str(count), '-r', '500', '--timeout',
-             str(TIMEOUT_S * 1000), '--json', '--no-progress', '--marks',
-             'gap'], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            [CORRAL_BENCH, '-s', e.hosts, '-c', str(count), '-r', '500',
+             '--timeout', str(TIMEOUT_S * 1000), '--json', '--no-progress',
+             '--marks', 'gap'], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            text=True)
         try:
             assert next_line(load, 'the load') == 'running\n'
             for client in clients:

@@ -1,8 +1,6 @@
 #!/usr/bin/python3
 """corral guard: a dead program's sessions end at once, those of a living one
-never. On Corral and on Apache ZooKeeper.
-
-    CORRALD=... CORRAL=... test_guard.py [NAME...]"""
+never. On Corral and on Apache ZooKeeper."""
 
 import os
 import re
@@ -19,13 +17,14 @@ from typing import Any
 from harness import named_tests
 from harness.apache_server import free_port
 from harness.claim_servers import KINDS, Server, each_server, main, servers
-from harness.corral_cli import CORRAL, Cli, equal
+from harness.corral_cli import Cli, equal
 from harness.corral_server import RawClient, next_line, wait_for
 from harness.ensemble import Ensemble
 from harness.guard_support import (HOLDER, Guard, holder, process_ids, saved,
                                    state_file, stop, wait_gone)
-from kazoo.client import KazooClient
+from harness.programs import CORRAL
 from harness.proxy import Proxy
+from kazoo.client import KazooClient
 
 CPU = min(os.sched_getaffinity(0))
 PING = b'\xff\xff\xff\xfe\0\0\0\x0b'
@@ -170,7 +169,6 @@ def test_release_delay(s: Any) -> None:
 # Each with an ephemeral node of its own: create "/hang-up-N".
 HANG_UP = """
 import os, sys
-sys.path.insert(0, sys.argv[2])
 from harness.corral_server import RawClient
 host, port = os.environ['CORRAL_SERVERS'].split(',')[0].split(':')
 for i in range(int(sys.argv[1])):
@@ -213,9 +211,8 @@ def test_many_that_hang_up(s: Any) -> None:
     ended while their program lives, and all are when it is gone."""
     count = 70
     before = len(s.zk.get_children('/'))
-    with state_file() as state, Guard(
-            s.hosts, state, sys.executable, '-c', HANG_UP, str(count),
-            os.path.dirname(HOLDER)) as guard:
+    with state_file() as state, Guard(s.hosts, state, sys.executable, '-c',
+                                      HANG_UP, str(count)) as guard:
         equal(guard.line(), 'done')
         equal(len(s.zk.get_children('/')), before + count)
         guard.tell('end')

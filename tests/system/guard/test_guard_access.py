@@ -1,9 +1,7 @@
 #!/usr/bin/python3
 """TLS and logins: corral guard adds them for a program that has none, and
 whoever ends a dead program's session uses them. On servers of both kinds that
-want a client certificate and a login.
-
-    CORRALD=... CORRAL=... CLIENT_BIN=... test_guard_access.py [NAME...]"""
+want a client certificate and a login."""
 
 import contextlib
 import functools
@@ -17,16 +15,15 @@ import sys
 import tempfile
 from typing import Any, Dict, Iterator, List, Tuple
 
-from harness import apache_server
-from harness import kerberos
-from harness import named_tests
+from harness import apache_server, kerberos, named_tests
 from harness.certificates import Authority
-from harness.corral_cli import CORRAL, equal
+from harness.corral_cli import equal
 from harness.corral_server import CorralServer, RawClient, next_line, wait_for
 from harness.guard_support import (Client, Guard, Program, holder, process_ids,
                                    saved, state_file, wait_gone)
-from kazoo.client import KazooClient
+from harness.programs import CORRAL
 from harness.proxy import Proxy
+from kazoo.client import KazooClient
 
 STACK = contextlib.ExitStack()
 AUTH = ('--auth', 'digest:alice:hers')

@@ -1,8 +1,6 @@
 #!/usr/bin/python3
 """corral lock and its like, killed: all that the command has started is gone,
-and then the session, at once. On Corral and on Apache ZooKeeper.
-
-    CORRALD=... CORRAL=... test_guard_commands.py [NAME...]"""
+and then the session, at once. On Corral and on Apache ZooKeeper."""
 
 import ctypes
 import os
@@ -18,9 +16,10 @@ from typing import Any, List
 
 from harness import named_tests
 from harness.claim_servers import each_server, main, servers
-from harness.corral_cli import CORRAL, Cli, equal
+from harness.corral_cli import Cli, equal
 from harness.corral_server import wait_for
 from harness.guard_support import Program, children, lives, stop
+from harness.programs import CORRAL
 from kazoo.exceptions import NoNodeError
 
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207

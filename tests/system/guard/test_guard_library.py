@@ -1,9 +1,7 @@
 #!/usr/bin/python3
 """libcorral's state_file and helper: the sessions of a dead C program end at
 once or at its next start, those of a living one never. On Corral and on Apache
-ZooKeeper.
-
-    CORRALD=... CORRAL=... CLIENT_BIN=... test_guard_library.py [NAME...]"""
+ZooKeeper."""
 
 import os
 import signal
@@ -11,10 +9,11 @@ import sys
 from typing import Any, List
 
 from harness.claim_servers import Server, each_server, main, servers
-from harness.corral_cli import CORRAL, Cli, equal
+from harness.corral_cli import Cli, equal
 from harness.corral_server import RawClient, wait_for
 from harness.guard_support import (Client, Guard, lives, saved, state_file,
                                    wait_gone)
+from harness.programs import CORRAL
 from harness.proxy import Proxy
 
 

@@ -3,7 +3,7 @@
 moment: while they connect, wait, start their commands and hold. No command may
 start while a process of another one lives.
 
-    CORRALD=... CORRAL=... [LONG=yes] test_killed_commands.py
+    [LONG=yes] test_killed_commands.py
 
 40 kills on each kind of server, with LONG 1,000."""
 
@@ -17,8 +17,9 @@ import time
 from typing import Any
 
 from harness.claim_servers import each_server, main
-from harness.corral_cli import CORRAL, equal
+from harness.corral_cli import equal
 from harness.corral_server import wait_for
+from harness.programs import CORRAL
 from harness.seeds import SEED
 
 KILLS = 1000 if os.environ.get('LONG') else 40

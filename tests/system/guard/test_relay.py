@@ -2,7 +2,7 @@
 """Through the relay of corral guard, clients meet the servers as they do
 without it. test_guard.py has the stalled server and other users.
 
-    CORRALD=... CORRAL=... [LONG=yes] test_relay.py [NAME...]"""
+    [LONG=yes] test_relay.py [NAME...]"""
 
 import contextlib
 import logging

@@ -2,7 +2,7 @@
 """Under corral guard a living client never loses its session: the cases that
 need an ensemble or many rounds. test_guard.py has the others.
 
-    CORRALD=... CORRAL=... [LONG=yes] test_living.py [NAME...]
+    [LONG=yes] test_living.py [NAME...]
 
 Clients change servers 12 times, with LONG 1,000 times and on Apache's
 ensembles, too."""
@@ -191,7 +191,6 @@ def test_stopped_for_long(s: Any) -> None:
 # connection of its parent, which exits.
 FORKS = """
 import os, signal, sys
-sys.path.insert(0, sys.argv[2])
 from harness import zkwire
 host, port = os.environ['CORRAL_SERVERS'].split(',')[0].split(':')
 
@@ -218,8 +217,7 @@ def test_forked_workers(s: Any) -> None:
     path = s.path()
     s.zk.create(path)
     with state_file() as state, Guard(s.hosts, state, sys.executable, '-c',
-                                      FORKS, path,
-                                      os.path.dirname(HOLDER)) as guard:
+                                      FORKS, path) as guard:
         guard.others += [int(guard.line()) for _ in range(3)]
         for pid in guard.others:
             os.kill(pid, signal.SIGKILL)

@@ -1,8 +1,6 @@
 #!/usr/bin/python3
 """The guard's file of sessions as other people write, copy and mistake it, and
-after a black-out.
-
-    CORRALD=... CORRAL=... test_state_file.py [NAME...]"""
+after a black-out."""
 
 import os
 import shutil

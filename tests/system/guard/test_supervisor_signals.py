@@ -2,7 +2,7 @@
 """Checks how the commands that take "-- COMMAND" forward signals, and that
 they release what they hold only after a stopped command's last process.
 
-    CORRALD=... CORRAL=... [LONG=yes] test_supervisor_signals.py [NAME...]"""
+    [LONG=yes] test_supervisor_signals.py [NAME...]"""
 
 import itertools
 import os
@@ -15,8 +15,9 @@ from signal import SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1
 from typing import Sequence
 
 from harness import named_tests
-from harness.corral_cli import CORRAL, equal
+from harness.corral_cli import equal
 from harness.corral_server import wait_for
+from harness.programs import CORRAL
 from harness.supervised import (DEADLINE_S, SHELL, WRAPPERS, Case, Worker,
                                 run_table, state_of, wait_state)
 

@@ -1,8 +1,6 @@
 #!/usr/bin/python3
 """Checks terminal access and job control for the commands that take
-"-- COMMAND". Where flock(1) behaves the same way, it runs as a reference.
-
-    CORRALD=... CORRAL=... test_supervisor_terminal.py [NAME...]"""
+"-- COMMAND". Where flock(1) behaves the same way, it runs as a reference."""
 
 import itertools
 import os

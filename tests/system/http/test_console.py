@@ -12,19 +12,17 @@ import tempfile
 from typing import Any
 from urllib.parse import quote
 
-from harness import SOURCE
+from harness import apache_server, named_tests
+from harness.browser import Browser
+from harness.corral_cli import equal
+from harness.corral_server import CorralServer
+from harness.corral_web import Web
+from harness.ensemble import Ensemble
+from harness.programs import SHIM
+from harness.shim_disk import ShimDisk
+from harness.web_proxy import WebProxy
 
-sys.path.insert(0, os.path.join(SOURCE, 'tests', 'chaos'))
-from harness import apache_server  # noqa: E402
-from harness import named_tests  # noqa: E402
-from harness.browser import Browser  # noqa: E402
-from harness.corral_cli import equal  # noqa: E402
-from harness.corral_server import CorralServer  # noqa: E402
-from harness.corral_web import Web  # noqa: E402
-from harness.ensemble import Ensemble  # noqa: E402
-from shim_disk import ShimDisk  # noqa: E402
-from harness.web_proxy import WebProxy  # noqa: E402
-from selenium.webdriver.common.keys import Keys  # noqa: E402
+from selenium.webdriver.common.keys import Keys
 
 MANY = 10000
 # Progress may be gone before anybody looks: the page keeps what it showed.
@@ -288,8 +286,7 @@ def test_without_a_quorum() -> None:
 
 def test_full_disks_are_said_on_each_page() -> None:
     with tempfile.TemporaryDirectory() as directory:
-        disk = ShimDisk(os.environ['SHIM'], os.path.join(directory, 'data'),
-                        power=False)
+        disk = ShimDisk(SHIM, os.path.join(directory, 'data'), power=False)
         with CorralServer('4lw.commands.whitelist=*\n', directory=directory,
                           env=disk.env) as server, \
                 Web('--servers', server.hosts) as web:

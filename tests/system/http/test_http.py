@@ -19,9 +19,8 @@ import threading
 import urllib.request
 from typing import Any, List
 
-from harness import apache_server
-from harness import named_tests
-from harness.corral_cli import SOURCE, Cli, corral, equal
+from harness import SOURCE, apache_server, named_tests
+from harness.corral_cli import Cli, corral, equal
 from harness.corral_server import CorralServer, wait_for
 from harness.corral_web import Api, Web
 

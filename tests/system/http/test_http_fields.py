@@ -13,8 +13,8 @@ import sys
 from typing import Any, Dict, Generator, List, NamedTuple, Tuple, Union
 from urllib.parse import quote
 
-from harness import named_tests
-from harness.corral_cli import CONFIG, SOURCE, equal
+from harness import SOURCE, named_tests
+from harness.corral_cli import CONFIG, equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Answer, Web
 from harness.fenced import SUPER, SUPER_CONFIG, basic

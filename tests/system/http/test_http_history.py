@@ -5,23 +5,20 @@ forgetting, and the answers of servers that do not know."""
 import atexit
 import contextlib
 import json
-import os
 import socket
 import sys
 import tempfile
 from typing import Any, Dict, List, Tuple
 from urllib.parse import quote
 
-from harness import SOURCE
-
-sys.path.insert(0, os.path.join(SOURCE, 'tests', 'chaos'))
-from harness import named_tests  # noqa: E402
-from harness.corral_cli import CONFIG, Cli, equal  # noqa: E402
-from harness.corral_server import CorralServer, wait_for  # noqa: E402
-from harness.corral_web import Answer, Api, Web  # noqa: E402
-from harness.ensemble import NamedPorts  # noqa: E402
-from harness.fenced import SUPER, SUPER_CONFIG, basic, hashed  # noqa: E402
-from shim_disk import ShimDisk  # noqa: E402
+from harness import named_tests
+from harness.corral_cli import CONFIG, Cli, equal
+from harness.corral_server import CorralServer, wait_for
+from harness.corral_web import Answer, Api, Web
+from harness.ensemble import NamedPorts
+from harness.fenced import SUPER, SUPER_CONFIG, basic, hashed
+from harness.programs import SHIM
+from harness.shim_disk import ShimDisk
 
 ANNA = 'anna:hers'
 
@@ -157,7 +154,7 @@ def test_a_time_is_answered_with_its_zxid() -> None:
 
 def test_a_clock_that_went_back_is_named() -> None:
     with CorralServer(CONFIG, start=False) as shifted, contextlib.closing(
-            ShimDisk(os.environ['SHIM'], shifted.data_dir,
+            ShimDisk(SHIM, shifted.data_dir,
                      power=False)) as clock:
         shifted.env.update(clock.env)
         shifted.start()

@@ -16,12 +16,11 @@ import tempfile
 import threading
 from typing import Any, Dict, List
 
-from harness import apache_server
-from harness import named_tests
-from harness import zkwire
-from harness.corral_cli import CORRAL, Cli, equal
+from harness import apache_server, named_tests, zkwire
+from harness.corral_cli import Cli, equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Api
+from harness.programs import CORRAL
 
 NO_AUTH, NO_NODE, NEEDS_SASL = -102, -101, -124
 BAD_ARGUMENTS, BEGIN_AGAIN = -8, -7

@@ -16,10 +16,11 @@ from typing import Dict, List, Optional
 from harness import named_tests
 from harness.certificates import Authority
 from harness.corral_cli import Cli, equal
-from harness.corral_server import CorralServer, binary, wait_for
+from harness.corral_server import CorralServer, wait_for
 from harness.corral_web import Api
 from harness.ensemble import Ports
 from harness.fenced import SUPER, SUPER_CONFIG, basic, hashed
+from harness.programs import BUILD, CORRALD
 
 directory = tempfile.mkdtemp()
 atexit.register(shutil.rmtree, directory)
@@ -44,7 +45,7 @@ class Server(CorralServer):
         path = os.path.join(self.directory, 'zoo.cfg')
         with open(path, 'w') as file:
             file.write('dataDir=%s\n%s' % (self.data_dir, self.config))
-        return [binary(), path]
+        return [CORRALD, path]
 
     def api(self, host: str = '127.0.0.1') -> Api:
         found = wait_for(lambda: re.search(
@@ -160,7 +161,7 @@ def check_config(lines: str) -> Dict[str, str]:
     path = os.path.join(directory, 'check.cfg')
     with open(path, 'w') as file:
         file.write('dataDir=%s/data\n%s\n' % (directory, lines))
-    done = subprocess.run([binary(), '--check-config', path], timeout=60,
+    done = subprocess.run([CORRALD, '--check-config', path], timeout=60,
                           capture_output=True, text=True)
     assert done.returncode == 0, done
     return {'': done.stderr, **dict(
@@ -206,7 +207,7 @@ def test_prefixed_skip_acl_leaves_znodes_protected() -> None:
 
 
 def test_container_ignores_unsafe_java_properties_without_prefix() -> None:
-    program = os.path.join(os.path.dirname(binary()), 'corral-container')
+    program = os.path.join(BUILD, 'corral-container')
     for flag, applied in (('-DskipACL=yes', False),
                           ('-Dzookeeper.skipACL=yes', True)):
         done = subprocess.run([program, '--check'], env={'JVMFLAGS': flag},

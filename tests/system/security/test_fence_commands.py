@@ -12,14 +12,14 @@ import subprocess
 import sys
 from typing import Any, Iterator, List, Tuple
 
-from harness import apache_server
-from harness import named_tests
-from harness.corral_cli import CONFIG, CORRAL, SOURCE, Cli, equal
-from harness.corral_server import CorralServer, binary
+from harness import SOURCE, apache_server, named_tests
+from harness.corral_cli import CONFIG, Cli, equal
+from harness.corral_server import CorralServer
 from harness.corral_web import Api, Web
 from harness.ensemble import Ensemble, NamedPorts
 from harness.fenced import (SHOP, SHOP_ACL, STRANGER, SUPER, SUPER_CONFIG,
                             basic, hashed)
+from harness.programs import BUILD, CORRALD
 
 SHOP_ENTRY = {'scheme': 'digest', 'id': hashed(SHOP), 'perms': 'cdrwa'}
 READERS = {'scheme': 'world', 'id': 'anyone', 'perms': 'r'}
@@ -249,7 +249,7 @@ def test_the_commands_of_the_docs() -> None:
             subprocess.run(['bash', '-ec', script], check=True, timeout=120,
                            stdout=subprocess.DEVNULL, env=dict(
                                people.anybody.env, PATH='%s:%s' % (
-                                   os.path.dirname(CORRAL),
+                                   BUILD,
                                    os.environ['PATH'])))
 
 
@@ -345,7 +345,7 @@ def test_copies_say_that_fences_stay_behind() -> None:
 
 def corrald(server: CorralServer, *words: str) -> str:
     return subprocess.run(
-        [binary(), *words, os.path.join(server.directory, 'zoo.cfg')],
+        [CORRALD, *words, os.path.join(server.directory, 'zoo.cfg')],
         check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout
 
 

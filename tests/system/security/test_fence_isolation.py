@@ -22,16 +22,15 @@ import re
 import sys
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple
 
-from harness import history_wire as h
-from harness import named_tests
-from harness import zkwire
-from harness.corral_cli import SOURCE, equal
+from harness import SOURCE, history_wire as h, named_tests, zkwire
+from harness.corral_cli import equal
 from harness.corral_web import Web
 from harness.outsider_worlds import (ABOVE, ADMINISTRATOR, ANONYMOUS, BELL,
                                      CLOSED, COUNTER, FENCE, FENCED, FENCES,
                                      GONE, HERE, INSIDER, LIMITS, LOCK,
                                      OPCODES, OTHER_TEAM, QUEUE, QUOTA, SECRET,
                                      SUPER, Asker, Client, World, source)
+from harness.programs import CORRAL
 
 OUTSIDERS = (ANONYMOUS, OTHER_TEAM, ADMINISTRATOR)
 # The insider of what has no login: anybody, without the fence.
@@ -567,7 +566,7 @@ COMMANDS = {
     'backup verify': FROM_A_FILE,
     'backup export': FROM_A_FILE,
     'guard': Row(lambda asker: asker.run(
-        'guard', '--', os.path.abspath(os.environ['CORRAL']), 'get', HERE)),
+        'guard', '--', CORRAL, 'get', HERE)),
     'lock': Row(run('lock --wait 0 {lock} -- true')),
     'semaphore': Row(run('semaphore -n 1 --wait 0 {here} -- true')),
     'elect': Row(run('elect --wait 0 {lock} -- true')),

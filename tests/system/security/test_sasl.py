@@ -1,10 +1,7 @@
 #!/usr/bin/python3
 """SASL with unmodified clients: kazoo, and Apache's Java shell with a
 password, a keytab and the tickets of kinit; and with corral. The KDC is the
-test's own.
-
-    export CORRALD=path CORRAL=path
-    /usr/bin/python3 tests/system/security/test_sasl.py [name...]"""
+test's own."""
 
 import base64
 import ctypes
@@ -17,12 +14,10 @@ import sys
 import time
 from typing import Any, List, Optional, Sequence
 
-from harness import apache_server
-from harness import kerberos
-from harness import named_tests
-from harness import zkwire
+from harness import apache_server, kerberos, named_tests, zkwire
 from harness.corral_server import CorralServer, wait_for
 from harness.corral_web import Answer, Web
+from harness.programs import CORRAL
 
 from kazoo.client import KazooClient, KazooState
 import kazoo.exceptions
@@ -220,7 +215,7 @@ def corral(*options: str, status: int = 0, port: int = 0,
            **env: str) -> str:
     """What whoami says, or the error."""
     done = subprocess.run(
-        [os.environ['CORRAL'],
+        [CORRAL,
          '-s', 'localhost:%d' % (port or scene.server.port),
          '-t', '%ds' % DEADLINE, *options, 'whoami'],
         env={**os.environ, **scene.realm.env, **env}, text=True,

@@ -20,8 +20,8 @@ from typing import Any, Dict, List
 from harness.certificates import Authority
 from harness.corral_server import next_line
 from harness.ensemble import Ensemble, Member, wait_for
+from harness.programs import CORRAL_BENCH
 
-BENCH = os.path.abspath(os.environ['CORRAL_BENCH'])
 SESSIONS = 6
 TIMEOUT_MS = 20000
 SECRET = 'the secret of this ensemble'
@@ -104,7 +104,7 @@ def main() -> int:
         e.start()
         e.wait_serving()
         load = subprocess.Popen(
-            [BENCH, '-s', e.hosts, '-c', str(SESSIONS), '-r', '200',
+            [CORRAL_BENCH, '-s', e.hosts, '-c', str(SESSIONS), '-r', '200',
              '--timeout', str(TIMEOUT_MS), '--json', '--no-progress',
              '--marks', 'gap'],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)

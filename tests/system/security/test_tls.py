@@ -15,11 +15,10 @@ import tempfile
 import time
 from typing import Any, List, Optional
 
-from harness import SOURCE
-from harness import apache_server
-from harness import named_tests
+from harness import SOURCE, apache_server, named_tests
 from harness.certificates import Authority
-from harness.corral_server import CorralServer, RawClient, binary, wait_for
+from harness.corral_server import CorralServer, RawClient, wait_for
+from harness.programs import BUILD, CORRAL, CORRALD
 
 from kazoo.client import KazooClient
 from kazoo.security import make_acl
@@ -311,7 +310,7 @@ def test_a_key_with_a_password_of_its_own_is_named() -> None:
                      'ssl.keyStore.location=%s\nssl.keyStore.password=%s\n'
                      'ssl.clientAuth=none\n'
                      % (scene.directory, store, PASSWORD))
-    ran = subprocess.run([binary(), '--check-config', file], text=True,
+    ran = subprocess.run([CORRALD, '--check-config', file], text=True,
                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                          timeout=DEADLINE_S)
     assert ran.returncode != 0 and 'keytool -keypasswd' in ran.stdout, ran
@@ -365,7 +364,7 @@ def test_certificates_change_under_connected_clients() -> None:
 
 def status_by(certificate: str) -> str:
     ran = subprocess.run(
-        [os.path.join(os.path.dirname(binary()), 'corral'), '-s',
+        [CORRAL, '-s',
          '127.0.0.1:%d' % scene.secure_port, '--tls-any-name', '--tls-ca',
          scene.authority.file, '--tls-cert', certificate, 'status'],
         stdout=subprocess.PIPE, text=True, timeout=DEADLINE_S)
@@ -402,7 +401,7 @@ def test_the_page() -> None:
     block = block[:block.index('\n\n', 1)].replace(
         '2281', str(apache_server.free_port()))
     here = tempfile.mkdtemp(dir=scene.directory)
-    path = os.path.dirname(binary()) + ':' + os.environ['PATH']
+    path = BUILD + ':' + os.environ['PATH']
     ran = subprocess.run(
         ['sh', '-euc', block + '\nkill $!\nwait $!'], cwd=here,
         env=dict(os.environ, PATH=path), stdout=subprocess.PIPE,

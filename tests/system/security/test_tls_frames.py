@@ -3,9 +3,7 @@
 
 Such a client misses a frame that shares a TLS record with the previous frame
 until more data arrives. The sessions here have such a long timeout that no
-ping is sent before a test's deadline.
-
-    CORRALD=path test_tls_frames.py [NAME...]"""
+ping is sent before a test's deadline."""
 
 import contextlib
 import os

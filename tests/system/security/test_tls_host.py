@@ -8,12 +8,12 @@ import subprocess
 import sys
 import tempfile
 
-from harness import dropin
-from harness import named_tests
+from harness import dropin, named_tests
 from harness.certificates import Authority
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.ensemble import Ports
+from harness.programs import LIBRARIES
 
 SCRATCH = tempfile.TemporaryDirectory(prefix='tls-host-')
 
@@ -25,8 +25,8 @@ def program() -> str:
         [dropin.compiler(), '-o', path, '-pthread', *dropin.sanitized(), '-I',
          os.path.dirname(dropin.COMPAT),
          os.path.join(dropin.CLIENT, 'tls_host.c'),
-         os.path.join(dropin.our_dir(), 'libcorral.so.0'), '-lssl', '-lcrypto',
-         '-Wl,-rpath,' + dropin.our_dir()], check=True, timeout=120)
+         os.path.join(LIBRARIES, 'libcorral.so.0'), '-lssl', '-lcrypto',
+         '-Wl,-rpath,' + LIBRARIES], check=True, timeout=120)
     return path
 
 

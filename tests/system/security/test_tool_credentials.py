@@ -1,10 +1,7 @@
 #!/usr/bin/python3
 """Clients that come by TLS and SASL: corral, corral-bench, libcorral with its
 own thread and on an event loop, and both drop-ins, on Apache's server with
-Netty and on ours. One of each for all.
-
-Run with CORRALD, CORRAL, CORRAL_BENCH and CLIENT_BIN=BUILD/tests
-/usr/bin/python3 tests/system/security/test_tool_credentials.py [name...]"""
+Netty and on ours. One of each for all."""
 
 import functools
 import os
@@ -15,10 +12,8 @@ import tempfile
 import time
 from typing import Dict, List, Tuple
 
-from harness import apache_server
-from harness import corral_cli
-from harness import corral_server
-from harness import named_tests
+from harness import apache_server, corral_cli, corral_server, named_tests
+from harness.programs import CORRAL, CORRAL_BENCH, built_test
 
 DEADLINE_S = 60
 JAAS = '''Server {
@@ -36,10 +31,6 @@ def run(*command: str, **env: str) -> Tuple[int, str, str]:
                           stdin=subprocess.DEVNULL, timeout=DEADLINE_S,
                           env=dict(clean, **env))
     return done.returncode, done.stdout, done.stderr
-
-
-def program(name: str) -> str:
-    return os.path.join(os.path.abspath(os.environ['CLIENT_BIN']), name)
 
 
 class Place:
@@ -114,7 +105,7 @@ class Place:
         shutil.rmtree(self.dir, ignore_errors=True)
 
     def corral(self, *words: str, **env: str) -> Tuple[int, str, str]:
-        return run(os.environ['CORRAL'], '-t', '10s', *words, **env)
+        return run(CORRAL, '-t', '10s', *words, **env)
 
 
 @functools.lru_cache(maxsize=None)
@@ -216,7 +207,7 @@ def test_bench() -> None:
     loads: List[List[str]] = [[], ['--depth', '20', '--size', '20000']]
     for load in loads:
         status, out, err = run(
-            os.environ['CORRAL_BENCH'], '-s', here.hosts, '--no-progress',
+            CORRAL_BENCH, '-s', here.hosts, '--no-progress',
             '-c', '3', '-k', '10', '-n', '40', '-w', '0', *here.tls,
             '--sasl', 'DIGEST-MD5:bob', '--sasl-password-file', here.password,
             *load, 'mixed')
@@ -227,9 +218,9 @@ def test_libcorral_with_each_driver() -> None:
     here = place()
     for driver in ('thread', 'base'):
         for hosts, _ in here.both:
-            status, out, err = run(
-                program('access-client'), driver, hosts, here.path('ca.pem'),
-                here.path('me.crt'), here.path('me.key'), 'bob', 'secret')
+            status, out, err = run(built_test('access-client'), driver, hosts,
+                                   here.path('ca.pem'), here.path('me.crt'),
+                                   here.path('me.key'), 'bob', 'secret')
             assert status == 0, (driver, hosts, out, err)
             assert 'sasl:bob\n' in out and out.endswith('the same\n'), out
 
@@ -242,7 +233,7 @@ def test_dropins() -> None:
         for hosts, plain in here.both:
             for given in ([hosts, 'tls', files + ',hush'],
                           [plain, 'sasl', 'bob', here.password]):
-                status, out, err = run(program(name), *given)
+                status, out, err = run(built_test(name), *given)
                 assert (status, out) == (0, 'state 3\nset 1, got 1\n'), \
                     (name, given, out, err)
 

@@ -10,9 +10,9 @@ import subprocess
 import sys
 import threading
 
-from harness import named_tests
-from harness import zkwire
+from harness import named_tests, zkwire
 from harness.corral_server import CorralServer, wait_for
+from harness.programs import CORRALD
 
 LONG = 'x' * 1000
 
@@ -184,7 +184,7 @@ def test_a_file_that_cannot_be_opened_stops_the_start() -> None:
     with open(config, 'w', encoding='ascii') as file:
         file.write('dataDir=%s\nclientPort=0\n%s' %
                    (server.data_dir, server.config))
-    ended = subprocess.run([os.environ['CORRALD'], config], text=True,
+    ended = subprocess.run([CORRALD, config], text=True,
                            capture_output=True, timeout=30, check=False)
     assert ended.returncode == 1
     assert 'audit_not_opened file=/nowhere/audit' in ended.stderr

@@ -1,7 +1,5 @@
 """corrald's command line and zoo.cfg, from the outside: what stops a start and
-what it says then, what is warned of, what --check-config prints.
-
-Run: CORRALD=path /usr/bin/python3 tests/system/server/test_config.py [name...]"""
+what it says then, what is warned of, what --check-config prints."""
 
 import os
 import re
@@ -11,8 +9,9 @@ import sys
 import tempfile
 
 from harness import named_tests
-from harness.corral_server import CorralServer, binary
+from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
+from harness.programs import CORRALD
 
 SECRETS = ('D/InIHSb7yEEbrWz8b9l71RjZJU=', 'quietpassword', 'quietname')
 
@@ -31,7 +30,7 @@ class Directory:
         file is called zoo.cfg in both."""
         with open(os.path.join(self.path, 'zoo.cfg'), 'w') as f:
             f.write(lines)
-        done = subprocess.run([binary()] + list(args) + ['zoo.cfg'],
+        done = subprocess.run([CORRALD] + list(args) + ['zoo.cfg'],
                               cwd=self.path, stdin=subprocess.DEVNULL,
                               env=dict(os.environ, **more_env),
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE,
@@ -355,7 +354,7 @@ def test_port_in_use_is_tried_again_and_named():
 
 def test_command_line():
     def run(*args):
-        done = subprocess.run([binary()] + list(args), timeout=60,
+        done = subprocess.run([CORRALD] + list(args), timeout=60,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE)
         return done.returncode, done.stdout.decode(), done.stderr.decode()

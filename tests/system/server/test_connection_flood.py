@@ -19,11 +19,10 @@ import tempfile
 import time
 from typing import List
 
-from harness import apache_server
-from harness import named_tests
-from harness import zkwire
+from harness import apache_server, named_tests, zkwire
 from harness.certificates import Authority
-from harness.corral_server import CorralServer, binary, wait_for
+from harness.corral_server import CorralServer, wait_for
+from harness.programs import CORRALD
 
 COUNT, FILES = (2000, 1024) if os.environ.get('LONG') else (300, 400)
 MEMORY = 1 << 30
@@ -33,7 +32,7 @@ HOST = b' HTTP/1.1\r\nHost: localhost\r\n'
 
 def limit() -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (FILES, FILES))
-    with open(binary(), 'rb') as program:
+    with open(CORRALD, 'rb') as program:
         if b'__asan_init' not in program.read():  # which takes terabytes
             resource.setrlimit(resource.RLIMIT_AS, (MEMORY, MEMORY))
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""corrald --ephemeral, as test suites start it. Needs CORRALD."""
+"""corrald --ephemeral, as test suites start it."""
 
 import os
 import signal
@@ -8,14 +8,12 @@ import sys
 import tempfile
 from typing import List
 
-from harness import SOURCE
-from harness import apache_server
-from harness import named_tests
+from harness import SOURCE, apache_server, named_tests
 from harness.corral_server import wait_for
+from harness.programs import BUILD, CORRALD
 from kazoo.client import KazooClient
 
-PROGRAM = os.environ['CORRALD']
-COMMAND = [PROGRAM, '--ephemeral']
+COMMAND = [CORRALD, '--ephemeral']
 
 
 def directory_of(pid: int) -> str:
@@ -111,7 +109,7 @@ def test_it_ends_with_the_program_that_reads_its_address() -> None:
         os.mkfifo(pipe)
         pid = started_by_a_shell(
             '%s --ephemeral >%s & read address <%s; echo $!' % (
-                PROGRAM, pipe, pipe))
+                CORRALD, pipe, pipe))
         wait_for(lambda: has_ended(pid), 'its end')
 
 
@@ -131,7 +129,7 @@ def test_it_outlives_a_shell_that_wrote_its_address_to_a_file() -> None:
     with tempfile.TemporaryDirectory() as place:
         address = os.path.join(place, 'address')
         pid = started_by_a_shell('%s --ephemeral >%s & echo $!' % (
-            PROGRAM, address))
+            CORRALD, address))
         try:
             wait_for(lambda: os.path.getsize(address) > 0, 'the address')
             with open(address) as text:
@@ -158,8 +156,7 @@ def test_suites_that_call_java_get_corral() -> None:
         with open(java, 'w') as file:
             file.write('#!/bin/sh\necho "the next java: $*"\n')
         os.chmod(java, 0o755)
-        path = ':'.join((ours, os.path.dirname(PROGRAM), place,
-                         os.environ['PATH']))
+        path = ':'.join((ours, BUILD, place, os.environ['PATH']))
         environment = dict(os.environ, PATH=path)
         assert subprocess.run(
             ['java', '-jar', 'other program'], check=True, text=True,

@@ -12,8 +12,9 @@ from typing import Dict, Tuple
 
 from harness import named_tests
 from harness.corral_cli import Cli, equal
-from harness.corral_server import CorralServer, binary, next_line, wait_for
+from harness.corral_server import CorralServer, next_line, wait_for
 from harness.ensemble import Ensemble, NamedPorts
+from harness.programs import BUILD, CORRALD
 
 SMALL = 'diskReserve=0\npreAllocSize=1024\n'
 TEXT = 'This file belongs to somebody else.\n'
@@ -36,7 +37,7 @@ def read(path: str) -> str:
 
 
 def corrald(*arguments: str) -> Tuple[int, str]:
-    done = subprocess.run([binary(), *arguments], timeout=20, text=True,
+    done = subprocess.run([CORRALD, *arguments], timeout=20, text=True,
                           stdin=subprocess.DEVNULL, capture_output=True)
     return done.returncode, done.stderr
 
@@ -116,7 +117,7 @@ def test_an_ephemeral_server_keeps_saved_directories() -> None:
     saved = tempfile.mkdtemp('.saved', 'corral-ephemeral.', '/dev/shm')
     atexit.register(shutil.rmtree, saved, True)
     path = plant(saved, 'notes')
-    with subprocess.Popen([binary(), '--ephemeral'], stdout=subprocess.PIPE,
+    with subprocess.Popen([CORRALD, '--ephemeral'], stdout=subprocess.PIPE,
                           stderr=subprocess.DEVNULL) as process:
         next_line(process, 'its address')
         process.terminate()
@@ -124,7 +125,7 @@ def test_an_ephemeral_server_keeps_saved_directories() -> None:
 
 
 def prepare_container(variables: Dict[str, str]) -> int:
-    program = os.path.join(os.path.dirname(binary()), 'corral-container')
+    program = os.path.join(BUILD, 'corral-container')
     return subprocess.run([program, '/bin/true'], env=variables, timeout=20,
                           stderr=subprocess.DEVNULL).returncode
 
@@ -147,7 +148,7 @@ def test_the_container_keeps_a_zoo_cfg_in_the_data_directory() -> None:
 def test_the_container_keeps_a_mounted_jaas_conf() -> None:
     if os.geteuid() != 0:
         raise named_tests.Skip("Bitnami's fixed paths need a mount namespace")
-    program = os.path.join(os.path.dirname(binary()), 'corral-container')
+    program = os.path.join(BUILD, 'corral-container')
     directory = tempfile.mkdtemp(dir=top)
     os.chmod(directory, 0o755)
     path = plant(directory, 'bitnami/zookeeper/conf/jaas.conf')

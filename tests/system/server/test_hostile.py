@@ -3,7 +3,6 @@
 attacks that broke others. After each, an ordinary client is served at once, the
 server's memory has not grown beyond reason, and no step of its loop was slow.
 
-    test_hostile.py [NAME...]
 """
 
 import os
@@ -11,11 +10,13 @@ import random
 import re
 import socket
 import struct
+import subprocess
 import sys
 import time
 
 from harness import zkwire
 from harness.corral_server import CorralServer, wait_for
+from harness.programs import CORRAL_DUMP
 
 CONFIG = ('tickTime=2000\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n'
           'DigestAuthenticationProvider.superDigest='
@@ -538,15 +539,12 @@ def no_secrets(_):
             assert secret not in text.encode(errors='replace'), secret
             assert secret.hex() not in text, secret
         assert server.stop() == 0
-        dump = os.environ.get('CORRAL_DUMP')
-        if dump:
-            import subprocess
-            out = subprocess.run([dump, server.data_dir],
-                                 stdout=subprocess.PIPE, timeout=60).stdout
-            assert out
-            for secret in secrets:
-                assert secret not in out, secret
-                assert secret.hex().encode() not in out, secret
+        out = subprocess.run([CORRAL_DUMP, server.data_dir],
+                             stdout=subprocess.PIPE, timeout=60).stdout
+        assert out
+        for secret in secrets:
+            assert secret not in out, secret
+            assert secret.hex().encode() not in out, secret
 
 
 TESTS = (frame_lengths, length_bombs, random_bytes, short_frames, handshakes,

@@ -19,12 +19,9 @@ import tempfile
 import time
 from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
 
-from harness import SOURCE
-from harness import apache_server
-from harness import ensemble
-from harness import named_tests
-from harness import zkwire
-from harness.corral_server import CorralServer, binary
+from harness import SOURCE, apache_server, ensemble, named_tests, zkwire
+from harness.corral_server import CorralServer
+from harness.programs import CORRALD
 
 SAMPLES = os.path.join(SOURCE, '../shared/zookeeper-data')
 SUPER = 'DigestAuthenticationProvider.superDigest'
@@ -39,7 +36,7 @@ Tree = Dict[str, Dict[str, Any]]
 
 
 def corrald(*args: str, status: int = 0) -> str:
-    done = subprocess.run([binary(), *args], capture_output=True, text=True,
+    done = subprocess.run([CORRALD, *args], capture_output=True, text=True,
                           timeout=120, errors='replace')
     assert done.returncode == status, (args, done.returncode, done.stdout,
                                        done.stderr)
@@ -277,7 +274,7 @@ def test_two_at_once() -> None:
                 return False
             return True
 
-        with subprocess.Popen([binary(), '--import', slow, place.config],
+        with subprocess.Popen([CORRALD, '--import', slow, place.config],
                               stdout=subprocess.DEVNULL, text=True,
                               stderr=subprocess.PIPE) as late:
             ensemble.wait_for(is_read, 'the import to read its last log')
@@ -406,7 +403,7 @@ def kill_export(out: str, config: str) -> None:
     os.mkfifo(unfinished)
     pipe = os.open(unfinished, os.O_RDONLY | os.O_NONBLOCK)
     fcntl.fcntl(pipe, 1031, 4096)  # F_SETPIPE_SZ
-    process = subprocess.Popen([binary(), '--export', out, config])
+    process = subprocess.Popen([CORRALD, '--export', out, config])
     assert select.select([pipe], [], [], 60)[0], 'it writes elsewhere'
     process.kill()
     assert process.wait(30) == -signal.SIGKILL
@@ -525,7 +522,7 @@ def damage(wrote: str) -> None:
 
 
 def look(wrote: str, place: Place) -> str:
-    done = subprocess.run([binary(), '--import', wrote, '--check',
+    done = subprocess.run([CORRALD, '--import', wrote, '--check',
                            place.config], capture_output=True, text=True,
                           timeout=60)
     assert done.returncode in (0, 1), done

@@ -13,11 +13,10 @@ import sys
 import tempfile
 from typing import Any, Dict, Optional, Tuple
 
-from harness import named_tests
-from harness import zkwire
+from harness import named_tests, zkwire
 from harness.corral_server import CorralServer
-from harness.corral_server import binary as corrald
 from harness.ensemble import Ensemble, Member, wait_for
+from harness.programs import CORRALD
 from system.server.test_web_admin import http_port
 
 LIMIT = 10485760
@@ -84,11 +83,11 @@ def test_up_to_the_limit() -> None:
 def export_and_import(e: Ensemble, wrote: str) -> None:
     for member in e.servers:
         assert member.stop() == 0
-    subprocess.run([corrald(), '--export', wrote, e.servers[0].config_path],
+    subprocess.run([CORRALD, '--export', wrote, e.servers[0].config_path],
                    check=True, stdout=subprocess.DEVNULL, timeout=60)
     for member in e.servers:
         member.wipe()
-        subprocess.run([corrald(), '--import',
+        subprocess.run([CORRALD, '--import',
                         os.path.join(wrote, str(member.id)), '--import-log',
                         'none', member.config_path],
                        check=True, stdout=subprocess.DEVNULL, timeout=60)
@@ -106,14 +105,14 @@ def test_an_import_names_what_nobody_could_read() -> None:
         conn.close()
         assert server.stop() == 0
         out, config = place + '/zookeeper', place + '/zoo.cfg'
-        subprocess.run([corrald(), '--export', out,
+        subprocess.run([CORRALD, '--export', out,
                         server.directory + '/zoo.cfg'],
                        check=True, stdout=subprocess.DEVNULL, timeout=60)
         for lines, status in (('', 1), (big, 0)):
             with open(config, 'w') as file:
                 file.write('clientPort=2181\ndataDir=%s/data\n%s' % (
                     place, lines))
-            said = subprocess.run([corrald(), '--import', out, '--import-log',
+            said = subprocess.run([CORRALD, '--import', out, '--import-log',
                                    'none', config], capture_output=True,
                                   text=True, timeout=60)
             assert said.returncode == status, said

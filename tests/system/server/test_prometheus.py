@@ -1,10 +1,7 @@
 """Prometheus scrapes an ensemble, and every expression of contrib/ is asked:
 each panel of the dashboard shows something, alerts are quiet, and speak when a
 server is gone. Needs Debian's package prometheus; without it only the names of
-the metrics are looked at.
-
-Run with CORRALD=path python3 tests/system/server/test_prometheus.py [name...]
-"""
+the metrics are looked at."""
 
 import json
 import os

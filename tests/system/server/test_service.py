@@ -1,9 +1,6 @@
 #!/usr/bin/python3
 """What corrald tells a service manager, and that the unit's filter of system
-calls lets it work. The test has the manager's socket.
-
-Run with CORRALD=path
-/usr/bin/python3 tests/system/server/test_service.py [name...]"""
+calls lets it work. The test has the manager's socket."""
 
 import contextlib
 import ctypes
@@ -17,10 +14,10 @@ import tempfile
 import time
 import typing
 
-from harness import SOURCE
-from harness import named_tests
+from harness import SOURCE, named_tests
 from harness.corral_server import CorralServer, wait_for
 from harness.ensemble import Ensemble
+from harness.programs import CORRALD
 
 UNIT = os.path.join(SOURCE, 'contrib', 'systemd', 'corral.service.in')
 PORTS = os.path.join(SOURCE, 'contrib', 'systemd', 'corral-ports')
@@ -125,7 +122,7 @@ def test_systemd_takes_the_unit() -> None:
         path = os.path.join(place, 'corral.service')
         with open(UNIT) as template, open(path, 'w') as unit:
             unit.write(template.read().replace(
-                '@bindir@/corrald', os.path.abspath(os.environ['CORRALD'])
+                '@bindir@/corrald', CORRALD
             ).replace('@pkglibexecdir@/corral-ports', PORTS))
         for command in (['verify', '--man=no'],
                         # Its exposure: at most 2.0 of 10.
@@ -154,7 +151,7 @@ def test_it_leaves_ports_to_zookeeper() -> None:
             done = subprocess.run(
                 ['unshare', '--mount', *more, 'sh', '-c',
                  'mount --bind "$0" /etc/systemd/system && exec "$@"', place,
-                 PORTS, os.path.abspath(os.environ['CORRALD']), path],
+                 PORTS, CORRALD, path],
                 stderr=subprocess.PIPE, text=True, timeout=60)
             return done.returncode == 0, done.stderr
 

@@ -1,7 +1,5 @@
 """A whole corrald, from the outside: it serves raw frames and kazoo, keeps its
-data and sessions over kill -9, refuses what it must, and ends cleanly.
-
-Run with CORRALD=path /usr/bin/python3 tests/system/server/test_smoke.py [name...]"""
+data and sessions over kill -9, refuses what it must, and ends cleanly."""
 
 import os
 import resource
@@ -16,8 +14,8 @@ import threading
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError, NodeExistsError
 
-from harness import corral_server
 from harness.corral_server import CorralServer, RawClient, wait_for
+from harness.programs import CORRALD
 
 OPEN_ACL = struct.pack(">ii", 1, 31) + b"\0\0\0\5world\0\0\0\6anyone"
 CREATE, GET_DATA, PING, CLOSE = 1, 4, 11, -11
@@ -167,7 +165,7 @@ def test_ends_cleanly_at_any_moment():
 
 
 def run_to_the_end(args):
-    done = subprocess.run([corral_server.binary()] + args, timeout=20,
+    done = subprocess.run([CORRALD] + args, timeout=20,
                           stdin=subprocess.DEVNULL, capture_output=True,
                           text=True)
     return done.returncode, done.stdout, done.stderr

@@ -1,10 +1,7 @@
 #!/usr/bin/python3
 """Tests the journal priorities of corrald, and corral guard and corral lock as
 the main process of a unit. This script plays the service manager, so that it
-can run everywhere; tests/real/test_systemd.py uses a real systemd.
-
-Run with CORRALD=path CORRAL=path
-/usr/bin/python3 tests/system/server/test_systemd_protocols.py [name...]"""
+can run everywhere; tests/real/test_systemd.py uses a real systemd."""
 
 import contextlib
 import os
@@ -17,7 +14,8 @@ import tempfile
 from typing import Dict, Iterator, List
 
 from harness import named_tests
-from harness.corral_server import CorralServer, binary, next_line
+from harness.corral_server import CorralServer, next_line
+from harness.programs import CORRAL, CORRALD
 from system.server.test_service import Manager
 
 UNIT = {'INVOCATION_ID': '1', 'MANAGERPID': str(os.getpid())}
@@ -41,7 +39,7 @@ def log_of(config: str, is_journal: bool) -> List[str]:
                        (place, config.replace('PLACE', place)))
         with theirs:
             server = subprocess.Popen(
-                [binary(), file.name], stdout=theirs.fileno(),
+                [CORRALD, file.name], stdout=theirs.fileno(),
                 stderr=theirs.fileno(), env=dict(
                     os.environ,
                     JOURNAL_STREAM='%d:%d' % (stream.st_dev, stream.st_ino)))
@@ -85,7 +83,7 @@ def wrapped(server: CorralServer, wrapper: str, command: List[str],
             if wrapper == 'guard' else ['lock', '/lock']
         process = subprocess.Popen(
             ['sh', '-c', 'WATCHDOG_PID=$$ exec "$@"', 'sh',
-             os.environ['CORRAL'], '--servers', server.hosts, *words, '--',
+             CORRAL, '--servers', server.hosts, *words, '--',
              *command], env={**os.environ, **env}, bufsize=0,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         try:

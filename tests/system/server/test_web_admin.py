@@ -1,9 +1,6 @@
 """HTTP of corrald: /commands as ZooKeeper has them, health, metrics. Where
 Apache ZooKeeper is installed with what its AdminServer needs, the fields of
-each command are compared with what it answers.
-
-Run with CORRALD=path CORRAL=path python3 tests/system/server/test_web_admin.py
-"""
+each command are compared with what it answers."""
 
 import http.client
 import json
@@ -22,11 +19,11 @@ from typing import (Any, Dict, Iterator, List, NamedTuple, Optional, Protocol,
 
 from kazoo.client import KazooClient
 
-from harness import apache_server
-from harness import named_tests
+from harness import apache_server, named_tests
 from harness.certificates import Authority
 from harness.corral_server import CorralServer, RawClient, wait_for
 from harness.ensemble import Ensemble
+from harness.programs import CORRAL
 
 ADMIN = 'admin.serverPort=0\n'
 WORDS = '4lw.commands.whitelist=*\n'
@@ -340,7 +337,7 @@ def test_how_servers_are_that_speak_tls_alone() -> None:
 
 
 def corral_status(hosts: str) -> Tuple[int, Dict[str, Any]]:
-    done = subprocess.run([os.environ['CORRAL'], '-s', hosts, '-t', '3s', '-j',
+    done = subprocess.run([CORRAL, '-s', hosts, '-t', '3s', '-j',
                            'status'], stdout=subprocess.PIPE, check=False,
                           timeout=60)
     return done.returncode, json.loads(done.stdout)
@@ -392,7 +389,7 @@ def test_pages_and_status_of_an_ensemble() -> None:
         assert ask(port, '/livez?verbose').text == \
             '[+]loop ok\nlivez check passed\n'
         assert '\ncorral_serving 0\n' in ask(port, '/metrics').text
-        wide = subprocess.run([os.environ['CORRAL'], '-s', hosts.replace(
+        wide = subprocess.run([CORRAL, '-s', hosts.replace(
             '127.0.0.1', 'a-long-name.of-this-machine.localhost'), 'status'],
                               stdout=subprocess.PIPE, text=True, check=False,
                               timeout=60).stdout.partition('\nN')[0]

@@ -1,9 +1,7 @@
 """Every four-letter word, line by line: what corrald prints has the form of
 what ZooKeeper prints, with the right numbers in it, alone and in every role of
 an ensemble. Where Apache ZooKeeper is installed the same words are asked of it
-too, must fit the same forms, and differ in nothing but values.
-
-Run with CORRALD=path /usr/bin/python3 tests/system/server/test_words.py [name...]"""
+too, must fit the same forms, and differ in nothing but values."""
 
 import re
 import socket

@@ -1,0 +1,23 @@
+"""The locations of the programs under test.
+
+All programs come from one build directory. Set CORRAL_BUILD to test another
+directory than build-tests/gcc, for example a build with sanitizers."""
+
+import os
+
+from harness import SOURCE
+
+BUILD = os.path.abspath(os.environ.get('CORRAL_BUILD') or
+                        os.path.join(SOURCE, 'build-tests', 'gcc'))
+
+CORRALD = os.path.join(BUILD, 'corrald')
+CORRAL = os.path.join(BUILD, 'corral')
+CORRAL_BENCH = os.path.join(BUILD, 'corral-bench')
+CORRAL_DUMP = os.path.join(BUILD, 'corral-dump')
+LIBRARIES = os.path.join(BUILD, '.libs')  # libtool's shared libraries
+SHIM = os.path.join(BUILD, 'tests', 'shim.so')
+
+
+def built_test(name: str) -> str:
+    """Returns the path of a program that `make check-programs` builds."""
+    return os.path.join(BUILD, 'tests', name)
