@@ -6,8 +6,9 @@
 #include "proto/address.h"
 #include "znode/x500.h"
 
-/* Each access check may read the whole list, so its length is limited.
- * ZooKeeper's only limit is the frame. */
+/* The maximum number of entries in an ACL. The length is limited because each
+ * permission check may read the entire list. ZooKeeper limits it only by the
+ * frame size. */
 #define ENTRIES_MAX ((size_t)1000)
 /* Approximate size of a stored entry without its scheme and id. */
 #define ENTRY_OVERHEAD 8
@@ -132,8 +133,9 @@ uint64_t acl_allows_cost(size_t count, size_t stored_bytes, size_t auth_count)
            COMPARED_BYTES_PER_UNIT;
 }
 
-/* Like Java's id.split(":"), which must give two parts. It drops empty parts at
- * the end, so "a:b:" is valid and "a:" is not. */
+/* Returns true if a digest ID has exactly two colon-separated parts. Like
+ * Java's id.split(":"), this ignores trailing empty parts, so "a:b:" is valid
+ * and "a:" is not. */
 static bool digest_id_is_valid(struct slice id)
 {
     const uint8_t *colon;
@@ -149,7 +151,8 @@ static bool digest_id_is_valid(struct slice id)
     return memchr(id.ptr, ':', id.len) == NULL;
 }
 
-/* user[/host]@REALM, or anything without an @, as ZooKeeper's KerberosName. */
+/* Returns true if the ID has the form user[/host]@REALM or contains no "@".
+ * ZooKeeper's KerberosName applies the same rule. */
 static bool principal_is_valid(struct slice id)
 {
     const uint8_t *at = id.len == 0 ? NULL : memchr(id.ptr, '@', id.len);
@@ -169,7 +172,8 @@ static bool principal_is_valid(struct slice id)
     return slashes <= 1;
 }
 
-/* "super" is not a scheme for ACLs. */
+/* Returns true if the ID may appear in an ACL, given the enabled optional
+ * schemes. The scheme "super" is never valid in an ACL. */
 static bool id_is_valid(const struct zk_id *id, unsigned schemes)
 {
     struct address_prefix prefix;
@@ -196,13 +200,16 @@ static bool acl_equal(const struct zk_acl *a, const struct zk_acl *b)
            slice_equal(a->id.id, b->id.id);
 }
 
-/* Keeps the first of equal entries. A client may send many, so this uses a hash
- * table with open addressing, at most half full. */
+/* Copies the ACL to `to`, keeping only the first of any equal entries, and
+ * returns the number of entries copied. A client may send many entries, so
+ * duplicates are found with an open-addressing hash table that is at most half
+ * full. */
 static size_t without_duplicates(const struct zk_acl *acl, size_t count,
                                  struct zk_acl *to, struct arena *arena)
 {
     size_t slots = 4, made = 0;
-    uint16_t *table; /* index in to + 1; 0: free */
+    /* Each slot holds an index into `to` plus 1, or 0 if the slot is free. */
+    uint16_t *table;
     /* The hashes of the entries in `to`. */
     uint64_t *hashes = ARENA_NEW(arena, uint64_t, count);
 
@@ -229,9 +236,11 @@ static size_t without_duplicates(const struct zk_acl *acl, size_t count,
     return made;
 }
 
-/* Replaces "auth" by the ids that the connection has authenticated, except for
- * its address and "super". Of a certificate's ids only the first is used:
- * others may belong to other names, too. 0: no ids, or no room. */
+/* Expands an "auth" entry into one entry for each authenticated ID of the
+ * connection, except its address and "super". Only the first x509 ID is used,
+ * because the other IDs of a certificate may be shared with other subjects.
+ * Returns the number of entries written, or 0 if there are no such IDs or they
+ * do not fit. */
 static size_t expand_auth(int32_t perms, const struct zk_auth *auth,
                           size_t auth_count, struct zk_acl *to, size_t room)
 {
@@ -268,7 +277,8 @@ enum zk_code acl_fix(const struct zk_acl *acl, size_t count,
         return ZK_INVALID_ACL;
     }
     if (count == 1 && acl_id_is_world(&acl[0].id)) {
-        *fixed = acl; /* nearly every request has one entry */
+        /* This is the fast path: nearly every request has this one entry. */
+        *fixed = acl;
         *fixed_count = 1;
         return ZK_OK;
     }

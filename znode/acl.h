@@ -1,14 +1,17 @@
-/* Access control: checks lists of (perms, scheme, id) against a connection's
- * auth ids. Pure functions. session/auth.c turns addresses into ids of the
- * scheme "ip" in canonical text, which are matched by prefix here. */
+/* Access control: checks an ACL, which is a list of (perms, scheme, id)
+ * entries, against the auth IDs of a connection. All functions are pure.
+ *
+ * session/auth.c represents a client's address as an auth ID of the scheme "ip"
+ * in canonical form. This module matches such IDs by address prefix. */
 #ifndef CORRAL_ZNODE_ACL_H
 #define CORRAL_ZNODE_ACL_H
 
 #include "base/arena.h"
 #include "proto/client.h"
 
-/* True if entries grant all of perm's bits, or an auth id is super. An empty
- * list allows everything. */
+/* Returns true if an entry of the ACL grants all permissions in perm to one of
+ * the auth IDs, or if the client is the superuser. An empty ACL allows
+ * everything. */
 bool acl_allows(const struct zk_acl *acl, size_t count, enum zk_perm perm,
                 const struct zk_auth *auth, size_t auth_count);
 
@@ -22,36 +25,45 @@ size_t acl_stored_bytes(const struct zk_acl *acl, size_t count);
 bool acl_id_is_world(const struct zk_id *id);
 /* Returns true for the SASL user "super", who matches every sasl entry. */
 bool acl_is_sasl_super(const struct zk_auth *auth);
+/* Returns true if one of the auth IDs has superuser privileges. */
 bool acl_is_super(const struct zk_auth *auth, size_t auth_count);
-/* True for the super user, and for the ids that names has: a line
- * "scheme:id\n" for each, which matches as an entry of an ACL does. */
+/* Returns true if the client is the superuser or matches one of the IDs in
+ * names. names contains one line "scheme:id\n" per ID, and each line is matched
+ * like an ACL entry. */
 bool acl_is_named(struct slice names, const struct zk_auth *auth,
                   size_t auth_count);
 
-/* Schemes that an ACL may name only where the server is configured for them. */
+/* Optional schemes, which an ACL may use only if the server is configured for
+ * them. */
 enum acl_scheme {
     ACL_SASL = 1,
     ACL_X509 = 2,
-    ACL_X509_ANY = 4 /* with ACL_X509: ids need not be subjects */
+    /* Together with ACL_X509: accept IDs that are not valid X.500 subject
+     * names. */
+    ACL_X509_ANY = 4
 };
 
-/* The connection that sets an ACL. */
+/* The credentials of the connection that sets an ACL. */
 struct acl_author {
     const struct zk_auth *auth;
     size_t auth_count;
-    unsigned schemes; /* bits of enum acl_scheme */
+    unsigned schemes; /* the enabled schemes, as bits of enum acl_scheme */
 };
 
-/* As ZooKeeper's fixupACL: removes duplicates, expands "auth" to the
- * connection's authenticated ids (not ip), and checks every id by its scheme.
- * ZK_OK, with the list in the arena (or acl itself), or ZK_INVALID_ACL, also
- * for more than 1,000 entries before or after the expansion. */
+/* Validates and normalizes an ACL like ZooKeeper's fixupACL(). Removes
+ * duplicates, expands "auth" to the connection's authenticated IDs (except ip),
+ * and validates each ID according to its scheme.
+ *
+ * On success, returns ZK_OK and sets *fixed to acl itself or to a list in the
+ * arena. Returns ZK_INVALID_ACL if the ACL is invalid, or if it has more than
+ * 1,000 entries before or after the expansion. */
 enum zk_code acl_fix(const struct zk_acl *acl, size_t count,
                      const struct acl_author *author, struct arena *arena,
                      const struct zk_acl **fixed, size_t *fixed_count);
 
-/* For getACL without ADMIN permission: digest ids become "user:x". Allocated in
- * the arena. */
+/* Returns a copy of the ACL in which digest IDs are masked as "user:x", for
+ * getACL requests without ADMIN permission. The copy is allocated in the
+ * arena. */
 const struct zk_acl *acl_mask_digests(const struct zk_acl *acl, size_t count,
                                       struct arena *arena);
 

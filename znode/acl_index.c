@@ -16,7 +16,7 @@
 typedef uint32_t grant_set;
 
 struct named_grant {
-    uint64_t suffix; /* the last bytes of the id */
+    uint64_t suffix; /* the last 8 bytes of the ID, for fast comparisons */
     const struct zk_id *id;
     grant_set grants;
 };
@@ -30,7 +30,8 @@ struct acl_index {
     grant_set anyone; /* the grants of world:anyone */
     /* The grants of all sasl entries, which apply to the SASL superuser. */
     grant_set any_sasl;
-    struct address_grant *addresses; /* stored after the names */
+    /* points into this allocation, after names[] */
+    struct address_grant *addresses;
     size_t addresses_count;
     size_t names_count;
     struct named_grant names[]; /* sorted, without duplicates */

@@ -11,11 +11,12 @@
 #define DIGEST_SEED UINT64_C(0x452821e638d01377)
 
 struct acl_entry {
-    struct map_link link; /* key: the list as bytes, behind the array */
+    /* Keyed by the encoded ACL, which is stored after list[]. */
+    struct map_link link;
     uint64_t refs;
     uint64_t digest;
     struct acl_index *index; /* NULL if the list has at most one entry */
-    size_t stored_bytes;     /* see acl_stored_bytes() */
+    size_t stored_bytes;     /* the result of acl_stored_bytes() for the list */
     uint32_t id;
     size_t count;
     struct zk_acl list[];

@@ -8,12 +8,14 @@
 /* Costs in the units of base/budget.h, measured with a cold cache. */
 #define UNITS_PER_SLICE 4000
 #define COST_CHANGE 5 /* for changing one znode */
-/* A quota counts this many znodes for the cost of one change. */
+/* The number of znodes that can be counted for a new quota at the cost of one
+ * change. */
 #define COUNTED_PER_CHANGE 8
 #define ACCOUNTS_PER_UNIT 2
 #define FREED_PER_TXN 16
-/* How many ephemeral nodes ahead of their deletion to prefetch: each costs a
- * cache miss for the node and one for its place in the table. */
+/* While a session's ephemeral znodes are being deleted, prefetch this many
+ * znodes ahead. Each deletion otherwise costs one cache miss for the znode and
+ * one for its hash bucket. */
 #define EXPECTED_AHEAD 4
 
 struct applying {
@@ -31,7 +33,8 @@ static void begin(struct tree *tree, zxid_t zxid, const struct txn *txn,
     CHECK(tree->dirty.taken == 0);
     CHECK(!tree->loading);
     acl_table_flush(&tree->acls);
-    (void)tree_free_retired(tree, FREED_PER_TXN); /* the rest is freed later */
+    /* Free a few znodes of a replaced tree. Later calls free the rest. */
+    (void)tree_free_retired(tree, FREED_PER_TXN);
     *work = (struct apply_work){.txn = txn, .zxid = zxid};
     if (txn->op == ZK_OP_MULTI) {
         changes = txn->multi.count;
@@ -39,7 +42,8 @@ static void begin(struct tree *tree, zxid_t zxid, const struct txn *txn,
     } else if (txn->op == ZK_OP_CLOSE_SESSION) {
         changes = tree_ephemeral_count(tree, txn->session_id);
     }
-    /* A create or delete has an event for the node and one for its parent. */
+    /* A create or delete produces two events: one for the znode and one for its
+     * parent. */
     work->events_max = 2 * changes;
     work->events = ARENA_NEW(arena, struct tree_event, work->events_max);
 }
@@ -153,7 +157,9 @@ static void apply_delete(struct applying *applying, struct znode *node,
 
     CHECK((node->flags & ZNODE_BUILTIN) == 0);
     CHECK(node->children_count == 0);
-    /* The ACL of a fence says nothing about its own node. */
+    /* Report the deletion of a znode that defines a subtree ACL with its
+     * parent's ACL, because the znode's own ACL describes access to the
+     * protected subtree and not to the znode itself. */
     add_event(tree, ZK_EVENT_DELETED, path,
               (parent->flags & ZNODE_FENCES) != 0 ? parent->acl_id
                                                   : node->acl_id);
@@ -249,12 +255,16 @@ static void apply_op(struct applying *applying, const struct txn *op,
         case ZK_OP_CHECK:
         case ZK_OP_CREATE_SESSION:
         case ZK_OP_MOVE_SESSION:
-            return; /* it only has an entry in the reply; session/ applies it */
+            /* These operations do not change the tree. A check only appears in
+             * the reply, and session/ applies the session operations. */
+            return;
         default:
             UNREACHABLE();
     }
 }
 
+/* Applies the next change of the current transaction: one operation, or the
+ * deletion of one ephemeral znode of a closed session. */
 static void step(struct applying *applying, struct apply_result *result)
 {
     struct tree *tree = applying->tree;

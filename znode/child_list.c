@@ -4,13 +4,14 @@
 #include "base/mem.h"
 #include "znode/node.h"
 
-/* Below both limits, a list's length is computed on request. */
+/* A list's size is tracked once it has CHILDREN_MIN children or a name of
+ * NAME_MIN bytes. The size of smaller lists is computed on demand. */
 #define CHILDREN_MIN 128
 #define NAME_MIN ((size_t)4096)
-#define LENGTH_SIZE 4 /* in front of each name */
+#define LENGTH_SIZE 4 /* the length prefix of each name in a reply */
 
 struct child_list {
-    struct map_link link; /* key: its parent's address */
+    struct map_link link; /* keyed by the address of the parent znode */
     struct list newly_long;
     const struct znode *parent;
     size_t bytes;
@@ -46,7 +47,8 @@ void child_lists_finish(struct child_lists *child_lists)
     map_finish(&child_lists->by_parent);
 }
 
-/* Successive changes often have the same parent. */
+/* Returns the tracked list of a parent. Checks the most recently changed list
+ * first, because consecutive changes often have the same parent. */
 static struct child_list *find(const struct child_lists *child_lists,
                                const struct znode *parent)
 {
@@ -69,7 +71,8 @@ static size_t sum(const struct znode *parent)
     return bytes;
 }
 
-/* A list must become clearly shorter before it is reported as long again. */
+/* Updates whether the list counts as long. A long list must shrink to 3/4 of
+ * the threshold before it can be reported again. */
 static void update_long(struct child_lists *child_lists,
                         struct child_list *child_list)
 {
@@ -124,7 +127,8 @@ void child_lists_remove(struct child_lists *child_lists, struct znode *parent,
     child_list->bytes -= LENGTH_SIZE + child->link.len;
     child_lists->last = child_list;
     update_long(child_lists, child_list);
-    if (parent->children_count == 1) { /* it is the last child */
+    /* The last child is being removed, so stop tracking the list. */
+    if (parent->children_count == 1) {
         parent->flags &= (uint16_t)~ZNODE_LIST_COUNTED;
         drop(child_lists, child_list);
     }

@@ -1,5 +1,7 @@
-/* The length of a parent's list of children in a reply, kept up to date for
- * parents with many children or a very long name. Belongs to a tree. */
+/* Tracks the encoded size of a znode's list of children in a getChildren reply.
+ * The size is maintained incrementally for znodes that have many children or a
+ * child with a very long name, and is computed on demand for other znodes. The
+ * tracker is owned by the tree. */
 #ifndef CORRAL_ZNODE_CHILD_LIST_H
 #define CORRAL_ZNODE_CHILD_LIST_H
 
@@ -12,23 +14,27 @@ struct child_list;
 struct child_lists {
     struct map by_parent;
     struct child_list *last; /* the list that changed last, or NULL */
-    size_t long_bytes;       /* a list is long from this size; 0: never */
+    /* The size at which a list is reported as long, or 0 to report none. */
+    size_t long_bytes;
     size_t long_count;
     struct list newly_long; /* long lists that child_lists_next_long() has not
                                returned yet */
 };
 
 void child_lists_init(struct child_lists *child_lists, uint64_t hash_seed);
-/* May be called after the nodes are freed; keeps long_bytes. */
+/* Frees the tracker's contents but preserves long_bytes. May be called after
+ * the znodes have been freed. */
 void child_lists_finish(struct child_lists *child_lists);
-/* A child was linked below parent, or is about to be unlinked. */
+/* Update the size of the parent's list. Call child_lists_add() after linking a
+ * child, and child_lists_remove() before unlinking it. */
 void child_lists_add(struct child_lists *child_lists, struct znode *parent,
                      const struct znode *child);
 void child_lists_remove(struct child_lists *child_lists, struct znode *parent,
                         const struct znode *child);
 size_t child_lists_bytes(const struct child_lists *child_lists,
                          const struct znode *parent);
-/* A parent whose list has become long, each once; NULL: no more. */
+/* Returns the next znode whose list of children has become long, or NULL if
+ * there is none. Each such znode is returned once. */
 const struct znode *child_lists_next_long(struct child_lists *child_lists);
 
 #endif

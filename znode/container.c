@@ -71,8 +71,8 @@ static void heap_remove(struct collect *collect, struct collect_heap *heap,
     }
 }
 
-/* A node's place is 1 + twice its index in the heap; 1 more in the second heap.
- */
+/* Removes the znode from its heap, if it is in one. The stored position is 1 +
+ * 2 * index for the heap `due`, and 2 + 2 * index for the heap `unused`. */
 void collect_remove(struct collect *collect, struct znode *node)
 {
     uint32_t place;
@@ -172,8 +172,10 @@ static size_t frontier_take(const struct collect_heap *heap, size_t *frontier,
     return top;
 }
 
-/* Lists the earliest items in order without changing the heap: a second, small
- * heap holds the children of items taken so far. */
+/* Stores the paths of up to max znodes whose time is earlier than before_ms,
+ * earliest first, and returns their number. To leave the heap unchanged, the
+ * search uses a small auxiliary heap, the frontier, which holds the heap
+ * children of the items visited so far. */
 static size_t find_due(const struct collect_heap *heap, int64_t before_ms,
                        size_t max, struct arena *arena, struct slice *paths)
 {

@@ -1,6 +1,7 @@
-/* Container and TTL nodes without children, ordered by the time at which they
- * may be deleted, so that no search walks the tree. Each such node knows its
- * place in one of two heaps. */
+/* Tracks childless container and TTL znodes in the order in which they become
+ * eligible for deletion, so that finding them does not require a walk of the
+ * tree. Each of these znodes is in one of two min-heaps and stores its position
+ * in that heap. */
 #ifndef CORRAL_ZNODE_CONTAINER_H
 #define CORRAL_ZNODE_CONTAINER_H
 
@@ -15,20 +16,23 @@ struct collect_item {
 };
 
 struct collect_heap {
-    struct collect_item *items; /* the earliest first */
+    struct collect_item *items; /* a min-heap ordered by time_ms */
     size_t count, capacity;
 };
 
 struct collect {
-    /* due: containers that had children (at once), and TTL nodes (after their
-     * time). unused: containers that never had a child, by mtime. */
+    /* The heap `due` holds TTL znodes, ordered by expiry time, and containers
+     * that have had children, which can be deleted immediately. The heap
+     * `unused` holds containers that have never had a child, ordered by
+     * mtime. */
     struct collect_heap due, unused;
 };
 
-/* collect may be zeroed; leaves it empty. */
+/* Frees the heaps and leaves them empty. collect may be zero-initialized. */
 void collect_finish(struct collect *collect);
-/* To be called after a node's creation and any change of its mtime, children or
- * sequence; ignores other kinds of nodes. */
+/* Updates the heap position of a container or TTL znode, and ignores other
+ * znodes. Call this after creating a znode and after changing its mtime,
+ * children or sequence counter. */
 void collect_update(struct collect *collect, struct znode *node);
 void collect_remove(struct collect *collect, struct znode *node);
 

@@ -1,4 +1,4 @@
-/* Walks over a tree that changes meanwhile. */
+/* Implements cursors, which walk a tree while it is being modified. */
 #include "znode/cursor.h"
 
 #include "znode/tree_internal.h"
@@ -45,7 +45,8 @@ void cursors_leave(struct tree *tree, const struct znode *node)
     LIST_EACH (&tree->cursors, at, after) {
         struct tree_cursor *cursor = LIST_ENTRY(at, struct tree_cursor, link);
 
-        if (cursor->next == node) { /* it has no children */
+        /* A deleted znode has no children to descend into. */
+        if (cursor->next == node) {
             tree_cursor_move(cursor, false);
         }
     }

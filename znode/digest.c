@@ -20,7 +20,8 @@ uint64_t digest_of_data(uint64_t path, const struct znode *node)
     struct slice data = znode_data(node);
 
     if ((node->flags & ZNODE_USAGE) != 0) {
-        /* Each server counts its own usage, which is not replicated. */
+        /* Exclude quota usage, because each server computes it locally instead
+         * of replicating it. */
         return 0;
     }
     if (slice_is_absent(data)) {

@@ -1,8 +1,10 @@
-/* The digest of a tree is a sum over its nodes: each change updates it, and
- * order does not matter. A node has two summands, one for its data and one for
- * all other fields of its record, so that a new child does not hash its
- * parent's data again. Part of the disk format, as the checkpoint's marker
- * holds it. Not cryptographic. */
+/* Computes the tree's digest, a non-cryptographic checksum of all znodes.
+ *
+ * The digest is a sum, so it can be updated with each change and does not
+ * depend on order. Each znode contributes two terms, one for its data and one
+ * for the other fields of its record, so that creating a child does not require
+ * hashing the parent's data again. The algorithm is part of the disk format,
+ * because the checkpoint's marker record stores the digest. */
 #ifndef CORRAL_ZNODE_DIGEST_H
 #define CORRAL_ZNODE_DIGEST_H
 
@@ -11,7 +13,8 @@
 struct znode;
 
 uint64_t digest_path(struct slice path);
-/* path is the digest_path() of the node's path. */
+/* Return the two terms that a znode contributes to the tree's digest. path is
+ * the result of digest_path() for the znode's path. */
 uint64_t digest_of_data(uint64_t path, const struct znode *node);
 uint64_t digest_of_stat(uint64_t path, const struct znode *node,
                         uint64_t acl_digest);

@@ -1,4 +1,5 @@
-/* The list of changes since the last checkpoint, and their records. */
+/* Maintains the list of changes since the last checkpoint and encodes them as
+ * checkpoint records. */
 #include "znode/dirty.h"
 
 #include "base/check.h"
@@ -6,16 +7,18 @@
 #include "proto/record.h"
 #include "znode/tree_internal.h"
 
-/* Limits one call in time, for large znodes and for deep ones: a path is
- * assembled from its ancestors' names, and a byte of it takes as long as
- * several of data. */
+/* Limits the work of one call of tree_dirty_take(), measured in bytes of znode
+ * data. A byte of a path costs several times as much, because the path must be
+ * assembled from the names of the znode's ancestors. */
 #define TAKE_BYTES_MAX ((size_t)1024 * 1024)
 #define PATH_BYTE_COST 8
-#define ACL_BYTE_COST 4 /* entries are encoded one by one */
+/* ACL bytes cost more than data bytes because entries are encoded one by
+ * one. */
+#define ACL_BYTE_COST 4
 
 /* Approximate size of a record without path and data. */
 #define RECORD_FIXED 64
-/* Memory that an idle list may keep. */
+/* The amount of memory that an empty list may keep allocated. */
 #define KEPT_MAX ((size_t)65536)
 
 void dirty_finish(struct dirty *dirty)
@@ -72,8 +75,8 @@ void dirty_unmark(struct dirty *dirty, struct znode *node)
     node->dirty = 0;
 }
 
-/* A node that was never on disk needs no delete there. If its path was deleted
- * earlier, that entry is still in the list. */
+/* A znode that was never written to disk needs no delete record. If an earlier
+ * znode with the same path was deleted, that deletion is still in the list. */
 void dirty_deleted(struct dirty *dirty, struct znode *node, struct slice path)
 {
     struct dirty_entry *entry;
@@ -102,7 +105,8 @@ static size_t put_node(struct tree *tree, struct znode *node, struct buf *list)
            tree_acl_bytes(tree, node->acl_id) * ACL_BYTE_COST;
 }
 
-/* Returns the bytes copied. */
+/* Appends the entry's checkpoint record to list and marks the entry as clean.
+ * Returns the cost of the work, in the units of TAKE_BYTES_MAX. */
 static size_t take_entry(struct tree *tree, struct dirty_entry *entry,
                          struct buf *list)
 {

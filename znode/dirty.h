@@ -1,6 +1,6 @@
-/* What changed since the last checkpoint, in order: nodes to write and paths to
- * delete. A node knows its place here, so that marking it again costs nothing.
- */
+/* The dirty list, which records in order what has changed since the last
+ * checkpoint: the znodes to write and the paths to delete. Each znode stores
+ * its position in the list, so marking a znode again takes constant time. */
 #ifndef CORRAL_ZNODE_DIRTY_H
 #define CORRAL_ZNODE_DIRTY_H
 
@@ -10,29 +10,32 @@ struct tree;
 struct znode;
 
 struct dirty_entry {
-    struct znode *node;        /* NULL: a deleted path, or an empty entry */
-    uint32_t bytes;            /* approximate size of the record */
-    uint32_t deleted_path_len; /* 0: no deleted path */
+    /* The changed znode, or NULL if the entry is a deletion or is empty. */
+    struct znode *node;
+    uint32_t bytes; /* approximate size of the record */
+    /* The length of the deleted path, or 0 if the entry is not a deletion. */
+    uint32_t deleted_path_len;
 };
 
 struct dirty {
     struct dirty_entry *entries;
     size_t count, capacity;
-    size_t taken;     /* entries returned by the current take */
-    size_t live;      /* entries that are not empty */
-    size_t bytes;     /* of the live entries */
-    struct buf paths; /* of deleted nodes, one after the other */
+    /* The number of entries that tree_dirty_take() has consumed so far. */
+    size_t taken;
+    size_t live;      /* the number of entries that are not empty */
+    size_t bytes;     /* the approximate total size of their records */
+    struct buf paths; /* the paths of deleted znodes, concatenated */
     size_t paths_taken;
 };
 
-/* dirty may be zeroed; leaves it empty. */
+/* Frees the list and leaves it empty. The list may be zero-initialized. */
 void dirty_finish(struct dirty *dirty);
 /* Records that the znode has changed. Its path and its ACL count toward the
  * size of the next checkpoint, because every record contains both. */
 void dirty_mark(struct tree *tree, struct znode *node, size_t path_len);
-/* The node on disk is up to date. */
+/* Removes the znode from the list because its record on disk is up to date. */
 void dirty_unmark(struct dirty *dirty, struct znode *node);
-/* Called before the node is destroyed. */
+/* Records the deletion of a znode. Call this before the znode is destroyed. */
 void dirty_deleted(struct dirty *dirty, struct znode *node, struct slice path);
 
 #endif

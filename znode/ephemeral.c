@@ -1,4 +1,4 @@
-/* The index of ephemeral nodes by session. */
+/* Maintains the index of ephemeral znodes by session. */
 #include "znode/ephemeral.h"
 
 #include <stdlib.h>
@@ -119,7 +119,8 @@ static int by_age(const void *left, const void *right)
     return a->place < b->place ? -1 : a->place > b->place;
 }
 
-/* Sorts by czxid. Nodes of one multi stay in the order of their paths. */
+/* Sorts a session's ephemeral znodes by czxid. The sort is stable, so znodes
+ * created by the same multi remain in path order. */
 static void sort_owner(struct owner *owner)
 {
     struct sort_item *items = MEM_ARRAY(struct sort_item, owner->count);

@@ -50,7 +50,8 @@ void fences_finish(struct fences *fences)
     arena_destroy(fences->arena);
 }
 
-/* The path whose fences apply to this one. */
+/* Returns the path whose fences control access to path. For a quota znode this
+ * is the path that the quota limits, and otherwise it is path itself. */
 static struct slice subject_of(struct slice path)
 {
     return path_is_within(path, QUOTA_ROOT) ? slice_after(path, QUOTA_ROOT.len)
@@ -89,7 +90,8 @@ static void add_length(struct fences *fences, size_t len)
     }
 }
 
-/* Marks the fenced node and the place of its quotas, where they exist. */
+/* Sets ZNODE_FENCED on the protected znode and on its counterpart below
+ * /zookeeper/quota, if they exist. */
 static void mark_nodes(struct tree *tree, struct slice key)
 {
     uint8_t text[FENCE_PATH_MAX + 32];
@@ -117,7 +119,8 @@ static struct fence *create(struct tree *tree, struct slice key)
         fence->nests |= path_is_within(link->key.bytes, key);
         fence_of(link)->nests |= path_is_within(key, link->key.bytes);
     }
-    /* Paths in /zookeeper have rules of their own. */
+    /* Treat a fence on the root as having nested fences, because paths in
+     * /zookeeper have separate rules. */
     fence->nests |= key.len == 0;
     memcpy(fence->path, key.ptr, key.len);
     map_add_bytes(&fences->by_path, &fence->link,
@@ -130,7 +133,8 @@ static struct fence *create(struct tree *tree, struct slice key)
     return fence;
 }
 
-/* False: the node is no fence; only a damaged backup can have such a name. */
+/* Parses the name of a fence's znode into the index key and the kind. Returns
+ * false if the name is invalid, which can happen only with a corrupt backup. */
 static bool read_name(struct fences *fences, const struct znode *node,
                       struct slice *key, enum fence_kind *kind)
 {
@@ -210,7 +214,8 @@ const struct fences *tree_fences(const struct tree *tree)
 const struct fence *fences_next_over(const struct fences *fences,
                                      struct slice path, size_t *at)
 {
-    /* Clients find the servers by it, and tools do before they log in. */
+    /* Exempt /zookeeper/config, because clients read it to discover the
+     * servers, and tools do so before they authenticate. */
     if (slice_equal(path, CONFIG)) {
         return NULL;
     }
@@ -227,7 +232,8 @@ bool fence_allows(const struct tree *tree, const struct fence *fence,
         return true;
     }
     (void)tree_acl(tree, node->acl_id, &count);
-    /* Data are rules of a later release, which may refuse anybody. */
+    /* Allow only the superuser if the znode has data or an empty ACL. The data
+     * is reserved for rules of a later release, which might deny any client. */
     if (node->data_len > 0 || count == 0) {
         return acl_is_super(request->auth, request->auth_count);
     }

@@ -4,10 +4,11 @@
 #include "base/mem.h"
 #include "znode/tree_internal.h"
 
-/* Limit for room that is allocated in advance, as an expected count may be
- * wrong. */
+/* The maximum number of hash table slots to preallocate, because the expected
+ * znode count may be wrong. */
 #define EXPECTED_MAX ((size_t)1 << 24)
-/* Old nodes that are freed for each new one, and in one slice of their own. */
+/* The number of znodes of a replaced tree that are freed for each loaded
+ * record, and in each call of tree_load_free(). */
 #define FREED_PER_RECORD 4
 #define FREED_PER_SLICE 1024
 
@@ -60,8 +61,9 @@ static void set_fields(struct tree *tree, struct znode *node,
     node->acl_id = acl_table_ref(&tree->acls, record->acl, record->acl_count);
 }
 
-/* The built-in nodes exist already, and their first record sets their fields. A
- * second record for any other node is an error. */
+/* Loads a record for a znode that already exists. This is valid only for the
+ * first record of a built-in znode, which sets that znode's fields. Any other
+ * duplicate returns ERR_CORRUPT. */
 static int load_builtin(struct tree *tree, struct znode *node,
                         const struct znode_record *record)
 {
@@ -86,8 +88,9 @@ static int load_builtin(struct tree *tree, struct znode *node,
     return 0;
 }
 
-/* If path sorts after all loaded so far, only a built-in node can have it. This
- * saves the look-up, which is most of a load's time. */
+/* Returns true if a znode with this path already exists. If the path sorts
+ * after all paths loaded so far, only a built-in znode can match, so the lookup
+ * is usually skipped. Lookups would otherwise dominate the load time. */
 static bool is_known(struct tree *tree, struct slice path)
 {
     const struct slice builtin = SLICE_LITERAL("/zookeeper");
@@ -101,8 +104,9 @@ static bool is_known(struct tree *tree, struct slice path)
            tree_find_own(tree, path) != NULL;
 }
 
-/* Records come in the order of their keys, so most have the same parent as the
- * one before. parent_path ends in a slash here. */
+/* Returns the parent znode, or NULL if it does not exist. parent_path includes
+ * a trailing slash. The result is cached, because records arrive in key order
+ * and most have the same parent as the previous record. */
 static struct znode *find_parent(struct tree *tree, struct slice parent_path)
 {
     struct slice known = buf_bytes(&tree->load_parent_path);
@@ -112,7 +116,8 @@ static struct znode *find_parent(struct tree *tree, struct slice parent_path)
         return tree->load_parent;
     }
     if (plain.len == 2) {
-        return NULL; /* the parent's path would end in a slash */
+        /* The parent's path would end in a slash, which is invalid. */
+        return NULL;
     }
     plain.len -= plain.len > 1;
     tree->load_parent = tree_find_own(tree, plain);
@@ -121,8 +126,8 @@ static struct znode *find_parent(struct tree *tree, struct slice parent_path)
     return tree->load_parent;
 }
 
-/* Adds the node to the side tables. Its parent may be a container, which can
- * then no longer be deleted. */
+/* Adds a loaded znode to the secondary indexes. If the parent is a container,
+ * it is no longer eligible for deletion. */
 static void link_new(struct tree *tree, struct znode *node, struct slice path)
 {
     if (node_is_ephemeral(node)) {
@@ -145,7 +150,7 @@ int tree_load(struct tree *tree, const struct znode_record *record)
     size_t slash = path.len;
 
     tree->loading = true;
-    /* The rest is freed later. */
+    /* Free a few znodes of the replaced tree. Later calls free the rest. */
     (void)tree_free_retired(tree, FREED_PER_RECORD);
     while (slash > 0 && path.ptr[slash - 1] != '/') {
         slash--;

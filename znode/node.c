@@ -1,11 +1,13 @@
-/* Creates znodes and changes their data. */
+/* Allocates znodes, links them to their parents, and implements their
+ * accessors. */
 #include "znode/node.h"
 
 #include "base/check.h"
 #include "base/mem.h"
 
 #define DATA_INLINE_MAX ((size_t)1024)
-/* A pointer's size, plus alignment: the tail begins at 4 mod 8. */
+/* The inline data area must be able to hold an aligned pointer. This takes 4
+ * bytes of padding, because the tail begins at an offset of 4 modulo 8. */
 #define CAPACITY_MIN ((size_t)12)
 #define PLACE_SIZE sizeof(uint32_t)
 
@@ -18,9 +20,10 @@ static uint8_t *room(const struct znode *node)
     return (uint8_t *)(uintptr_t)node->tail + place;
 }
 
-/* Address of the pointer to large data. It is aligned, so that leak checkers
- * find it: the room begins aligned after a heap place, and 4 bytes earlier
- * without one. */
+/* Returns the address of the pointer to separately allocated data. The pointer
+ * is aligned so that leak checkers can find it. It lies at the start of the
+ * inline data area if the znode stores a heap position, and 4 bytes into that
+ * area otherwise. */
 static uint8_t **apart(const struct znode *node)
 {
     return (uint8_t **)(void *)((uint8_t *)(uintptr_t)node->tail + 4);
@@ -30,7 +33,8 @@ void node_set_data(struct znode *node, struct slice data)
 {
     CHECK(data.len <= UINT32_MAX);
     if ((node->flags & ZNODE_DATA_OUTSIDE) != 0 && data.len == node->data_len) {
-        /* The new data often have the same length. */
+        /* Reuse the allocation, because the new data often has the same
+         * length. */
         memcpy(*apart(node), data.ptr, data.len);
         return;
     }
@@ -68,7 +72,8 @@ struct znode *node_create(struct pool *pool, struct slice name,
     if (capacity < CAPACITY_MIN) {
         capacity = CAPACITY_MIN;
     }
-    /* The pool rounds up to 8 bytes: data can grow a little in place. */
+    /* The pool rounds sizes up to a multiple of 8 bytes, so let the data grow
+     * into the padding. */
     capacity = ((fixed + capacity + 7) & ~(size_t)7) - fixed;
     CHECK(capacity <= UINT16_MAX);
     CHECK(name.len <= UINT32_MAX);

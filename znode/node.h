@@ -1,9 +1,11 @@
-/* One znode: header, data and name in one block of memory, which never moves.
+/* The memory layout of a znode. The header, data and name share one allocation,
+ * which never moves:
  *
- * header | place in a heap (container and TTL nodes) | room for data | name
+ *     header | heap position (container and TTL znodes only) | data | name
  *
- * The room fits the data at creation (up to 1 KB). Data that do not fit are
- * allocated apart, and the room holds a pointer to them. */
+ * The inline data area is sized for the initial data, up to 1 KB. Data that
+ * does not fit is allocated separately, and the inline area then holds a
+ * pointer to it. */
 #ifndef CORRAL_ZNODE_NODE_H
 #define CORRAL_ZNODE_NODE_H
 
@@ -13,68 +15,83 @@
 #include "znode/tree.h"
 
 enum znode_flag {
-    ZNODE_NULL = 1,         /* data is null, not empty */
-    ZNODE_DATA_OUTSIDE = 2, /* data are allocated separately */
-    ZNODE_BUILTIN = 4,      /* one of the four built-in nodes */
-    ZNODE_FRESH = 8,        /* no record on disk yet */
-    ZNODE_USAGE = 16,       /* zookeeper_stats of a quota */
-    ZNODE_LIMITS = 32,      /* zookeeper_limits of a quota */
-    ZNODE_COLLECT = 64,     /* container or TTL node, with a place in a heap */
-    /* child_list.h tracks the length of its list of children. */
+    ZNODE_NULL = 1,         /* the data is null rather than empty */
+    ZNODE_DATA_OUTSIDE = 2, /* the data is allocated separately */
+    ZNODE_BUILTIN = 4,      /* one of the four built-in znodes */
+    ZNODE_FRESH = 8,        /* not yet written to a checkpoint */
+    ZNODE_USAGE = 16,       /* a quota's zookeeper_stats znode */
+    ZNODE_LIMITS = 32,      /* a quota's zookeeper_limits znode */
+    /* A container or TTL znode, which stores a heap position (see
+     * container.h). */
+    ZNODE_COLLECT = 64,
+    /* The encoded size of the list of children is tracked (see
+     * child_list.h). */
     ZNODE_LIST_COUNTED = 128,
-    ZNODE_ACCOUNT = 256, /* the place of a quota's account: quota.h */
-    /* While accounts are counted: an account in this subtree was counted. */
+    /* The parent of a quota's limits or stats znode (see quota.h). */
+    ZNODE_ACCOUNT = 256,
+    /* Set temporarily by quota_count_all() on the root of a subtree that has
+     * already been counted. */
     ZNODE_COUNTED = 512,
-    ZNODE_FENCES = 1024, /* its children are fences: fence.h */
-    ZNODE_FENCED = 2048, /* a fence is, or was, at its path */
+    /* The children of this znode define subtree ACLs (see fence.h). */
+    ZNODE_FENCES = 1024,
+    ZNODE_FENCED = 2048, /* a subtree ACL is or was attached to this path */
 };
 
 struct znode {
-    struct hash_link link; /* len: of the name */
-    struct znode *parent;  /* NULL: the root */
-    /* Siblings, oldest first; the first one's prev is the last one. */
+    struct hash_link link; /* link.len holds the length of the name */
+    struct znode *parent;  /* NULL for the root */
+    /* The list of siblings, oldest first. The first sibling's prev points to
+     * the last sibling. */
     struct znode *next, *prev;
-    /* Ephemerals have no children, so they use these for their session's list.
-     */
+    /* Ephemeral znodes cannot have children, so they reuse the following two
+     * fields as links in their session's list. */
     union {
         struct znode *first_child;
         struct znode *ephemeral_next;
     };
     union {
-        uint64_t sequence; /* number of creates below this node */
+        uint64_t sequence; /* the number of children ever created */
         struct znode *ephemeral_prev;
     };
     zxid_t czxid, mzxid, pzxid;
     int64_t ctime_ms, mtime_ms;
-    uint64_t owner; /* stored form: zk_owner_kind() */
+    /* The ephemeralOwner as stored, which also encodes the container and TTL
+     * types. See zk_owner_kind(). */
+    uint64_t owner;
     int32_t version, aversion;
     uint32_t children_count;
     uint32_t acl_id;
     uint32_t data_len;
-    uint32_t dirty;    /* place in the list of changes + 1; 0: unchanged */
-    uint16_t capacity; /* room for data */
+    /* The index in the dirty list plus 1, or 0 if the znode is unchanged since
+     * the last checkpoint. */
+    uint32_t dirty;
+    uint16_t capacity; /* the size of the inline data area */
     uint16_t flags;
     uint8_t tail[];
 };
 
-/* Returns a new node with name, data, owner and flags; the rest is zero. */
+/* Allocates a znode and sets its name, data, owner and flags. All other fields
+ * are zero. The caller must free the znode with node_destroy(). */
 struct znode *node_create(struct pool *pool, struct slice name,
                           struct slice data, uint64_t owner);
-/* The node must not be in any list. */
+/* Frees a znode, which must not be linked into any list. */
 void node_destroy(struct pool *pool, struct znode *node);
 void node_set_data(struct znode *node, struct slice data);
 void node_link_child(struct znode *parent, struct znode *child);
 void node_unlink_child(struct znode *child);
-/* True if the names from the root to node spell path. The root's name is "". */
+/* Returns true if path is the znode's full path. The root's name is "". */
 bool node_has_path(const struct znode *node, struct slice path);
-/* The same if the first len bytes of path are known to be the path of above. */
+/* Returns true if path is the znode's full path, given that the first len bytes
+ * of path are the path of `above`. Only the names below `above` are
+ * compared. */
 bool node_continues(const struct znode *node, struct slice path,
                     const struct znode *above, size_t len);
 size_t node_path_len(const struct znode *node);
 void node_write_path(const struct znode *node, uint8_t *to, size_t len);
 bool node_is_ephemeral(const struct znode *node);
 
-/* Place in container.c's heaps + 1; 0: none. For ZNODE_COLLECT only. */
+/* Returns the znode's encoded position in the heaps of container.c, or 0 if it
+ * is in neither heap. The znode must have the flag ZNODE_COLLECT. */
 static inline uint32_t node_place(const struct znode *node)
 {
     uint32_t place;

@@ -1,4 +1,5 @@
-/* Finds and changes nodes as they will be when all proposals are committed. */
+/* Looks up and modifies the pending state of znodes, which is their state after
+ * all proposed transactions have been committed. */
 #include "znode/pending_internal.h"
 
 #include "base/check.h"
@@ -86,7 +87,8 @@ bool pending_allows(const struct pending *pending,
     return acl_allows(acl->items, acl->count, perm, auth, auth_count);
 }
 
-/* node is path's node in the tree, or NULL. */
+/* Returns the number of children of path, including in-flight changes. node is
+ * the znode at path in the tree, or NULL if there is none. */
 static size_t children_of(const struct pending *pending, struct slice path,
                           const struct znode *node)
 {
@@ -105,7 +107,8 @@ size_t pending_children(const struct pending *pending, struct slice path)
     return children_of(pending, path, tree_find(pending->tree, path));
 }
 
-/* True if no child is left when all proposals are committed. */
+/* Returns true if the znode will have no children once all proposed
+ * transactions are committed. */
 static bool children_all_gone(const struct pending *pending, struct slice path,
                               const struct znode *node)
 {
@@ -120,7 +123,8 @@ static bool children_all_gone(const struct pending *pending, struct slice path,
         left += closes(pending, znode_owner(child)) ? 0 : 1;
     }
     if (left > entries) {
-        return false; /* each deletion has an entry */
+        /* Each pending deletion has an entry, so some children must remain. */
+        return false;
     }
     for (struct map_link *link = map_first(&pending->entries); link != NULL;
          link = map_next(&pending->entries, link)) {
@@ -179,6 +183,7 @@ static void remember(struct pending *pending, struct pending_undo undo)
     pending->undo[pending->undo_count++] = undo;
 }
 
+/* Adds the entry's state to the undo log, at most once per savepoint. */
 static void save(struct pending *pending, struct pending_entry *entry)
 {
     if (entry->savepoint != pending->savepoint) {
@@ -225,7 +230,8 @@ struct pending_entry *pending_open(struct pending *pending, struct slice path)
     return entry->exists ? entry : NULL;
 }
 
-/* Finds or adds the path's entry, and saves its state for an undo. */
+/* Returns the entry for path, creating it if necessary, and saves its state in
+ * the undo log. */
 static struct pending_entry *touch(struct pending *pending, struct slice path)
 {
     struct pending_entry *entry = find(pending, path);
@@ -250,7 +256,9 @@ const struct pending_view *pending_view(const struct pending_entry *entry)
     return &entry->view;
 }
 
-/* Changes the number of children of a parent, and of owner's ephemerals. */
+/* Adds change to the parent's number of children and, if the child is
+ * ephemeral, to its owner's number of ephemeral znodes. Queues the delta so
+ * that it can be reverted on commit or undo. */
 static void count(struct pending *pending, struct pending_entry *parent,
                   uint64_t owner, int64_t change)
 {
@@ -367,7 +375,8 @@ static void take_off(struct pending *pending, struct pending_entry *entry)
 
     entry->exists = false;
     entry->detached = true;
-    /* Count while the entry is still in the owner's list. */
+    /* Update the counts first, because pending_set_owner() may free the owner
+     * when it removes the entry from the owner's list. */
     parent = touch(pending, path_parent(entry->link.key.bytes));
     count_rewrite(pending, parent);
     count(pending, parent, owner, -1);
@@ -400,8 +409,9 @@ void pending_set_acl(struct pending *pending, const struct txn *txn)
     set_acl(pending, entry, txn->set_acl.acl, txn->set_acl.acl_count);
 }
 
-/* The cost depends on the session's nodes in flight, not on those in the tree.
- */
+/* Records that a session is closing. The cost depends on the number of the
+ * session's ephemeral znodes that have an entry, not on the number in the
+ * tree. */
 void pending_close(struct pending *pending, uint64_t session_id)
 {
     struct pending_owner *owner = pending_owner_get(pending, session_id);
@@ -414,7 +424,7 @@ void pending_close(struct pending *pending, uint64_t session_id)
             LIST_ENTRY(at, struct pending_entry, owned);
 
         take_off(pending,
-                 /* Removes the entry from the list. */
+                 /* This removes the entry from owner->entries. */
                  touch(pending, entry->link.key.bytes));
     }
     owner->zxid = pending->zxid;
@@ -423,9 +433,10 @@ void pending_close(struct pending *pending, uint64_t session_id)
     list_push_back(&pending->closing, &owner->closing);
 }
 
-/* The entry now stands for the tree's node, so the close must subtract the node
- * from its parent's count. It does so until it is committed, even if the
- * current txn is undone. */
+/* Handles a new entry whose znode is owned by a closing session. The entry now
+ * hides the znode in the tree, so the znode must be subtracted from its
+ * parent's number of children. The adjustment belongs to the close: it lasts
+ * until the close is committed, even if the current transaction is undone. */
 static void detach_closing(struct pending *pending, struct pending_entry *entry)
 {
     struct pending_owner *owner = pending_owner_find(
@@ -444,7 +455,8 @@ static void detach_closing(struct pending *pending, struct pending_entry *entry)
              (struct pending_undo){.entry = parent, .closing_owner = owner});
 }
 
-/* node is path's node in the tree, or NULL. */
+/* Creates the entry for path and initializes it from node, which is the znode
+ * at path in the tree, or NULL if there is none. */
 static struct pending_entry *make(struct pending *pending, struct slice path,
                                   const struct znode *node)
 {

@@ -1,15 +1,18 @@
-/* Changes that are proposed and not yet committed: for each path that a txn in
- * flight changes, the node as it will be. The leader's prep looks here first,
- * then in the tree. For znode/prep*.c only.
+/* Tracks the changes that the leader has proposed but not yet committed, like
+ * outstandingChanges in ZooKeeper. For each path that an in-flight transaction
+ * changes, an entry describes the znode as it will be after the commit. When
+ * the leader prepares a request, it consults these entries first and then the
+ * tree. Only znode/prep*.c uses this module.
  *
- * An entry counts children as a difference from the tree's number, which
- * changes as txns are committed. Each difference is queued with its zxid until
- * then.
+ * An entry stores its number of children as a delta from the number in the
+ * tree, which changes as transactions commit. Each delta is queued with its
+ * zxid until it is committed.
  *
- * Closing a session is one record, however many ephemerals it deletes. Nodes of
- * the tree whose owner is closing count as deleted. Ephemerals in flight are
- * marked one by one. The others are looked up only when a parent that still has
- * children is to be deleted. */
+ * Closing a session takes a single record, regardless of how many ephemeral
+ * znodes it deletes. A znode in the tree counts as deleted if its owner is
+ * closing. Ephemeral znodes that already have an entry are marked as deleted
+ * individually. The remaining ones are examined only when a request tries to
+ * delete a parent that still has children. */
 #ifndef CORRAL_ZNODE_PENDING_H
 #define CORRAL_ZNODE_PENDING_H
 
@@ -17,7 +20,8 @@
 #include "base/map.h"
 #include "znode/tree.h"
 
-/* view.mtime_ms: unchanged in flight, use the tree's. */
+/* A value of pending_view.mtime_ms which means that no in-flight transaction
+ * changes the mtime, so the value in the tree applies. */
 #define PENDING_MTIME_OF_TREE INT64_MIN
 
 struct pending_acl;
@@ -25,33 +29,40 @@ struct pending_entry;
 struct pending_undo;
 struct pending_change;
 
-/* A node as later requests must see it. */
+/* The state of a znode after all in-flight transactions have been applied. */
 struct pending_view {
     uint64_t sequence, owner;
     zxid_t czxid;
     int64_t mtime_ms;
     size_t data_len;
     int32_t version, aversion;
-    uint32_t acl_id;         /* valid if acl is NULL */
-    struct pending_acl *acl; /* changed in flight, or NULL */
+    uint32_t acl_id; /* the ACL's ID in the tree, used if acl is NULL */
+    /* The ACL that an in-flight transaction sets, or NULL. */
+    struct pending_acl *acl;
 };
 
 struct pending {
     const struct tree *tree;
-    struct map entries;  /* by path */
-    struct list queue;   /* entries, by the zxid that last changed them */
-    struct map owners;   /* by session */
-    struct list closing; /* owners, by the zxid of their close */
-    struct pending_acl *last_acl; /* most creates use the same one */
-    /* Upper limit for the number of their nodes in the tree. */
+    struct map entries; /* struct pending_entry, keyed by path */
+    /* All entries, ordered by the zxid that last changed them. */
+    struct list queue;
+    struct map owners; /* struct pending_owner, keyed by session ID */
+    /* Sessions that are closing, ordered by the zxid of the close. */
+    struct list closing;
+    /* The most recently set ACL, cached because most creates use the same
+     * ACL. */
+    struct pending_acl *last_acl;
+    /* An upper bound for the number of znodes in the tree that are owned by
+     * closing sessions. */
     uint64_t closing_in_tree;
-    /* Changes in the number of children and ephemerals, by zxid; the first ones
-     * are committed. */
+    /* A queue of deltas to the numbers of children and of ephemeral znodes, in
+     * zxid order. The elements before changes_first are already committed. */
     struct pending_change *changes;
     size_t changes_first, changes_count, changes_capacity;
-    /* The savepoint. */
+    /* The remaining fields describe the current savepoint, which lasts from
+     * pending_begin() to pending_keep() or pending_undo(). */
     zxid_t zxid;
-    uint64_t savepoint; /* number of the savepoint, which rises */
+    uint64_t savepoint; /* incremented by each pending_begin() */
     struct pending_undo *undo;
     size_t undo_count, undo_capacity, changes_kept;
     /* Total size of the ACLs of the existing znodes that the savepoint has
@@ -63,7 +74,8 @@ void pending_init(struct pending *pending, const struct tree *tree,
                   uint64_t hash_seed);
 void pending_finish(struct pending *pending);
 
-/* False: the node does not exist. */
+/* Stores the pending state of the znode in *view. Returns false if the znode
+ * does not exist once all in-flight transactions are applied. */
 bool pending_find(const struct pending *pending, struct slice path,
                   struct pending_view *view);
 const struct zk_acl *pending_acl(const struct pending *pending,
@@ -73,28 +85,33 @@ const struct zk_acl *pending_acl(const struct pending *pending,
 bool pending_allows(const struct pending *pending,
                     const struct pending_view *view, enum zk_perm perm,
                     const struct zk_auth *auth, size_t auth_count);
-/* Includes ephemerals of a closing session until the close is committed. */
+/* Returns the znode's number of children, including in-flight changes.
+ * Ephemeral znodes of a closing session are counted until the close is
+ * committed. */
 size_t pending_children(const struct pending *pending, struct slice path);
 bool pending_has_children(const struct pending *pending, struct slice path);
 uint64_t pending_ephemerals(const struct pending *pending, uint64_t session_id);
 bool pending_is_closing(const struct pending *pending, uint64_t session_id);
 
-/* Changes are made between pending_begin() and keep or undo; zxid is above all
- * earlier ones. Whether the node exists must match the change. */
+/* Starts a savepoint for one transaction. zxid must be greater than that of all
+ * earlier transactions. Make the changes, and then call pending_keep() to keep
+ * them or pending_undo() to roll them back. A znode must exist to be changed or
+ * deleted, and must not exist to be created. */
 void pending_begin(struct pending *pending, zxid_t zxid);
 void pending_keep(struct pending *pending);
 void pending_undo(struct pending *pending);
 
-/* The entry of an existing node that will be changed, so that its path is
- * looked up once. NULL: it does not exist. */
+/* Returns the entry of a znode that is about to be changed, or NULL if the
+ * znode does not exist. The caller uses the entry to avoid a second lookup. */
 struct pending_entry *pending_open(struct pending *pending, struct slice path);
-/* The same for a node that will be created. NULL: it exists. */
+/* Returns the entry for a znode that is about to be created, or NULL if the
+ * znode already exists. */
 struct pending_entry *pending_open_new(struct pending *pending,
                                        struct slice path);
 const struct pending_view *pending_view(const struct pending_entry *entry);
 
-/* txn is a CREATE or a CREATE part of a multi; entry is from
- * pending_open_new(). */
+/* Records the creation of a znode. txn is a create transaction or a create
+ * operation of a multi, and entry is the result of pending_open_new(). */
 void pending_create(struct pending *pending, struct pending_entry *parent,
                     struct pending_entry *entry, const struct txn *txn,
                     int64_t time_ms);
@@ -104,7 +121,8 @@ void pending_set_data(struct pending_entry *entry, const struct txn *txn,
 void pending_set_acl(struct pending *pending, const struct txn *txn);
 void pending_close(struct pending *pending, uint64_t session_id);
 
-/* Drops changes up to zxid, which are now in the tree. */
+/* Discards the changes up to and including zxid, which have been applied to the
+ * tree. */
 void pending_committed(struct pending *pending, zxid_t zxid);
 size_t pending_count(const struct pending *pending);
 

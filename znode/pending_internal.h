@@ -1,4 +1,5 @@
-/* The records behind pending.h, for pending*.c only. */
+/* Internal data structures of pending.h. Only pending*.c may include this
+ * file. */
 #ifndef CORRAL_ZNODE_PENDING_INTERNAL_H
 #define CORRAL_ZNODE_PENDING_INTERNAL_H
 
@@ -6,39 +7,49 @@
 
 struct pending_acl {
     size_t refs, count;
-    size_t stored_bytes;   /* see acl_stored_bytes() */
-    struct zk_acl items[]; /* followed by their bytes */
+    size_t stored_bytes;   /* the result of acl_stored_bytes() for the items */
+    struct zk_acl items[]; /* followed in memory by the schemes and IDs */
 };
 
-/* A session that has ephemerals among the entries, or is closing. */
+/* A session that owns an ephemeral znode with a pending entry, or that is
+ * closing. */
 struct pending_owner {
-    struct map_link link; /* its key is the session id */
-    struct list entries;  /* its existing ephemerals */
-    size_t changes;       /* changes in the queue that refer to it */
-    /* Difference to the number of ephemerals in the tree. */
+    struct map_link link; /* keyed by session ID */
+    struct list entries;  /* the entries of the session's ephemeral znodes */
+    size_t changes; /* the number of queued deltas that refer to this session */
+    /* The pending change in the session's number of ephemeral znodes, relative
+     * to the tree. */
     int64_t count_change;
-    /* The rest is used while the session is closing. */
-    struct list closing; /* in pending.closing; an empty list: not closing */
+    /* The remaining fields are used only while the session is closing. */
+    /* The link in pending.closing. It is unlinked unless the session is
+     * closing. */
+    struct list closing;
     zxid_t zxid;
     uint64_t in_tree;
-    /* Parents of ephemerals that got an entry after the close was proposed: the
-     * close takes one child from each. */
+    /* The parents of the ephemeral znodes whose entries were created after the
+     * close was proposed. The close subtracts one child from each parent. */
     struct pending_entry **parents;
     size_t parents_count, parents_capacity;
 };
 
 struct pending_entry {
     struct map_link link;
-    struct list queue;           /* an empty list: created in this savepoint */
-    struct list owned;           /* in owner's list */
-    struct pending_owner *owner; /* set for an existing ephemeral, else NULL */
+    /* The link in pending.queue. It is unlinked if the current savepoint
+     * created the entry. */
+    struct list queue;
+    struct list owned; /* the link in owner->entries */
+    /* The owning session if the znode exists and is ephemeral, otherwise
+     * NULL. */
+    struct pending_owner *owner;
     zxid_t zxid;
-    uint64_t savepoint;    /* the last savepoint that saved it for an undo */
-    uint64_t rewritten_in; /* the last savepoint that counted its ACL */
+    /* The last savepoint that saved this entry in the undo log. */
+    uint64_t savepoint;
+    /* The last savepoint that added this entry's ACL to rewritten_acl_bytes. */
+    uint64_t rewritten_in;
     int64_t children_change;
     bool exists;
-    /* A queued change, or the close, subtracts the tree's node at this path
-     * from its parent's number of children. */
+    /* True if a queued delta or a session close already subtracts the tree's
+     * znode at this path from its parent's number of children. */
     bool detached;
     struct pending_view view;
     uint8_t path[];
@@ -47,16 +58,22 @@ struct pending_entry {
 struct pending_change {
     zxid_t zxid;
     struct pending_entry *parent;
-    struct pending_owner *owner; /* NULL: not an ephemeral */
-    int64_t change;              /* +1, -1, or several of one txn */
+    struct pending_owner *owner; /* NULL unless the child is ephemeral */
+    /* The number of children added (or removed, if negative) by one
+     * transaction. */
+    int64_t change;
 };
 
 struct pending_undo {
     struct pending_entry *entry;
-    bool made; /* created in this savepoint, and removed by its undo */
+    /* True if the current savepoint created the entry, so that an undo removes
+     * it. */
+    bool made;
     bool exists, detached;
-    struct pending_view view; /* holds a reference to its acl */
-    /* The close that added this parent to its list. */
+    /* the saved state; holds a reference to its ACL */
+    struct pending_view view;
+    /* If not NULL, this record undoes the addition of entry to
+     * closing_owner->parents. */
     struct pending_owner *closing_owner;
 };
 
@@ -75,12 +92,15 @@ static inline bool pending_owner_closes(const struct pending_owner *owner)
 
 struct pending_owner *pending_owner_get(struct pending *pending,
                                         uint64_t session_id);
-/* Frees the owner if no entry or change refers to it. */
+/* Frees the owner unless it is closing or an entry or a queued delta refers to
+ * it. */
 void pending_owner_release(struct pending *pending,
                            struct pending_owner *owner);
 
-/* Moves the entry to its owner's list, according to exists and view. */
+/* Updates entry->owner from entry->exists and entry->view, and moves the entry
+ * to that owner's list. */
 void pending_set_owner(struct pending *pending, struct pending_entry *entry);
-void pending_acl_unref(struct pending_acl *acl); /* acl may be NULL */
+/* Releases a reference to acl, which may be NULL. */
+void pending_acl_unref(struct pending_acl *acl);
 
 #endif

@@ -3,7 +3,8 @@
 #include "base/mem.h"
 #include "znode/pending_internal.h"
 
-/* Larger arrays, left by a large multi, are freed. */
+/* Arrays with a larger capacity than this, which result from a large multi, are
+ * freed when they become empty. */
 #define CAPACITY_KEPT ((size_t)4096)
 
 void pending_init(struct pending *pending, const struct tree *tree,
@@ -47,8 +48,8 @@ static void committed_changes(struct pending *pending, zxid_t zxid)
            pending->changes[pending->changes_first].zxid <= zxid) {
         count_back(pending, &pending->changes[pending->changes_first++]);
     }
-    /* Compacts only when more than half is done, so that each item moves about
-     * once. */
+    /* Compact the queue only when more than half of it is committed, so that
+     * each element is moved about once. */
     if (pending->changes_first <= pending->changes_count / 2) {
         return;
     }
@@ -195,7 +196,8 @@ void pending_keep(struct pending *pending)
     end(pending);
 }
 
-/* Undo changes before entries, as each refers to its parent's entry. */
+/* Reverts the count deltas of the current savepoint. This must precede undoing
+ * the entries, because each delta refers to its parent's entry. */
 static void undo_changes(struct pending *pending)
 {
     while (pending->changes_count > pending->changes_kept) {

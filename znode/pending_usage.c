@@ -9,12 +9,17 @@
 struct account {
     struct map_link link;
     struct tree_usage in_flight;
-    size_t changes; /* in the queue that refer to it */
-    /* The rest is about the current request. */
-    struct list touched; /* an empty list: it does not change this account */
+    /* the number of queued changes that refer to this account */
+    size_t changes;
+    /* The remaining fields describe the current request. */
+    /* The link in pending_usage.touched. It is unlinked unless the request
+     * changes this account. */
+    struct list touched;
     struct tree_limit limit;
     struct tree_usage asked;
-    size_t over_since; /* the part; NO_PART: it is within the hard limits */
+    /* The multi operation from which onward a hard limit is exceeded, or
+     * NO_PART if the request is within the hard limits. */
+    size_t over_since;
 };
 
 struct change {
@@ -62,7 +67,8 @@ static struct account *touch(struct pending_usage *usage,
     return account;
 }
 
-/* A limit below 0 is none. */
+/* Returns true if the requested increase would raise the usage above max. A
+ * negative max means that there is no limit. */
 static bool exceeds(int64_t used, int64_t asked, int64_t max)
 {
     return max >= 0 && asked > 0 && asked > max - used;

@@ -1,9 +1,10 @@
-/* What the proposals in flight add to subtrees that have a quota, so that the
- * leader checks a request against the usage at its place in the order. For
- * znode/prep*.c only.
+/* Tracks how in-flight proposals change the usage of quotas, so that the leader
+ * checks each request against the usage that results from all earlier
+ * proposals. Only znode/prep*.c uses this module.
  *
- * What the leader deletes by itself (ephemerals, containers) counts until that
- * is committed: the usage is never too low. */
+ * Znodes that the leader deletes on its own initiative (ephemeral and container
+ * znodes) count until the deletion is committed, so the usage is never
+ * underestimated. */
 #ifndef CORRAL_ZNODE_PENDING_USAGE_H
 #define CORRAL_ZNODE_PENDING_USAGE_H
 
@@ -13,33 +14,39 @@
 
 struct pending_usage {
     const struct tree *tree;
-    struct map accounts; /* by the id of a tree_limit */
-    struct list touched; /* accounts that the current request changes */
-    struct ring changes; /* of proposals, by zxid */
-    size_t part;         /* of a multi: the one that is added now */
+    struct map accounts; /* in-flight usage per quota, keyed by tree_limit.id */
+    struct list touched; /* the accounts that the current request changes */
+    struct ring changes; /* the usage changes of proposals, in zxid order */
+    size_t part; /* The index of the multi operation that is being prepared. */
 };
 
 void pending_usage_init(struct pending_usage *usage, const struct tree *tree,
                         uint64_t hash_seed);
 void pending_usage_finish(struct pending_usage *usage);
 
-/* Adds a change at path to the current request. */
+/* Adds the usage of a change at path to the current request, for every quota
+ * that covers path. */
 void pending_usage_add(struct pending_usage *usage, struct slice path,
                        struct tree_usage change);
 
-/* A limit that the current request passes by its net result. What does not grow
- * passes none. */
+/* Describes a quota limit that the net effect of the current request exceeds. A
+ * request that does not increase the usage never exceeds a limit. */
 struct usage_excess {
-    struct slice path; /* of the quota; ptr NULL: none is passed */
+    /* The path of the quota. path.ptr is NULL if no limit is exceeded. */
+    struct slice path;
     bool hard;
-    size_t part; /* from which on the request is over a hard limit */
+    /* The index of the multi operation from which onward a hard limit is
+     * exceeded. */
+    size_t part;
 };
 struct usage_excess pending_usage_excess(const struct pending_usage *usage);
 
-/* The current request is proposed, or refused. */
+/* Finish the current request: pending_usage_keep() if it was proposed, and
+ * pending_usage_undo() if it was rejected. */
 void pending_usage_keep(struct pending_usage *usage, zxid_t zxid);
 void pending_usage_undo(struct pending_usage *usage);
-/* Drops changes up to zxid, which are now in the tree. */
+/* Discards the changes up to and including zxid, which have been applied to the
+ * tree. */
 void pending_usage_committed(struct pending_usage *usage, zxid_t zxid);
 
 #endif

@@ -1,4 +1,4 @@
-/* On a leader: turns requests into transactions, or refuses them. */
+/* Validates write requests on the leader and turns them into transactions. */
 #include "znode/prep_internal.h"
 
 #include "base/check.h"
@@ -7,8 +7,8 @@
 #include "proto/redaction.h"
 #include "znode/acl.h"
 
-/* An upper limit for the encoded size of a txn, part or ACL entry without its
- * texts. */
+/* Upper bounds for the encoded size of a transaction, a multi operation and an
+ * ACL entry, excluding their paths, data and IDs. */
 #define TXN_OVERHEAD ((size_t)128)
 #define PART_OVERHEAD ((size_t)96)
 #define ACL_OVERHEAD ((size_t)32)
@@ -17,7 +17,7 @@
  * ephemerals_max, or EPHEMERAL_BYTES_MIN, whichever is greater. */
 #define EPHEMERAL_PATH_BYTES ((size_t)320)
 #define EPHEMERAL_BYTES_MIN ((size_t)32 * 1024 * 1024)
-#define LENGTH_SIZE ((size_t)4) /* written before each name in a list */
+#define LENGTH_SIZE ((size_t)4) /* the length prefix of each child's name */
 
 struct prep *prep_create(const struct tree *tree, uint64_t hash_seed)
 {
@@ -41,8 +41,9 @@ void prep_destroy(struct prep *prep)
     mem_free(prep);
 }
 
-/* In a multi, ZooKeeper's reply has a stat unless the part has created a plain
- * node by create or createTTL. */
+/* Returns the opcode that determines the format of the reply to a create.
+ * Within a multi, ZooKeeper's reply includes a stat unless the operation
+ * created an ordinary znode with create or createTTL. */
 static enum zk_op answered_as(const struct prep_work *work, enum zk_op op,
                               uint64_t owner)
 {
@@ -57,9 +58,12 @@ static enum zk_op answered_as(const struct prep_work *work, enum zk_op op,
                : op;
 }
 
-/* As in ZooKeeper: createContainer makes a container whatever the flags, and no
- * other op does. TTL nodes need createTTL, which makes nothing else. In a multi
- * the flags can make a container, too, and createTTL makes all kinds. */
+/* Validates the flags of a create and computes the ephemeralOwner to store.
+ *
+ * The rules follow ZooKeeper. Outside a multi, only createContainer creates a
+ * container, and it does so regardless of the flags. A TTL znode requires
+ * createTTL, which cannot create any other type. Within a multi, the flags can
+ * also request a container, and createTTL can create every type. */
 static enum zk_code create_flags(const struct prep_work *work,
                                  const struct client_request *request,
                                  uint64_t *owner)
@@ -104,7 +108,9 @@ static enum zk_code create_flags(const struct prep_work *work,
     return ZK_OK;
 }
 
-/* Assumes that the names of pending children are as long as this one. */
+/* Returns true if the parent can have another child without exceeding
+ * children_max or children_bytes_max. Assumes that the names of pending
+ * children are as long as the new name. */
 static bool has_room(const struct prep_work *work, struct slice parent,
                      size_t name_len)
 {
@@ -133,7 +139,9 @@ static bool has_room(const struct prep_work *work, struct slice parent,
            context->children_bytes_max;
 }
 
-/* Checks what the request has added so far. *part: the one that is refused. */
+/* Checks the usage that the request has added so far against the quotas. If a
+ * hard limit is exceeded, sets *part to the index of the operation to
+ * reject. */
 static enum zk_code check_quotas(const struct prep_work *work, size_t *part)
 {
     struct usage_excess excess = pending_usage_excess(&work->prep->usage);
@@ -146,7 +154,8 @@ static enum zk_code check_quotas(const struct prep_work *work, size_t *part)
     return ZK_QUOTA_EXCEEDED;
 }
 
-/* A multi is checked at its end, by its net result. */
+/* Adds a change to the request's quota usage and checks the limits. A multi is
+ * checked only after its last operation, based on its net effect. */
 static enum zk_code quota(const struct prep_work *work, struct slice path,
                           int64_t count_change, int64_t bytes_change)
 {
@@ -217,7 +226,8 @@ static void add_size(struct prep_work *work, size_t texts,
     for (size_t i = 0; i < acl_count; i++) {
         size_t len = acl[i].id.scheme.len + acl[i].id.id.len;
 
-        /* The open ACL is not written into the txn. */
+        /* The open ACL is omitted from the encoded transaction, so a single
+         * entry may take no space. */
         work->size_min += acl_count > 1 ? len : 0;
         work->size_max += len + ACL_OVERHEAD;
     }
@@ -226,7 +236,8 @@ static void add_size(struct prep_work *work, size_t texts,
                         work->size_max - size_before);
 }
 
-/* Follows PrepRequestProcessor.pRequest2TxnCreate(). */
+/* Prepares a create, following ZooKeeper's
+ * PrepRequestProcessor.pRequest2TxnCreate(). */
 static enum zk_code create(struct prep_work *work,
                            const struct client_request *request,
                            struct txn *txn)
@@ -249,7 +260,8 @@ static enum zk_code create(struct prep_work *work,
         return slice_is_absent(path) ? ZK_MARSHALLING_ERROR : ZK_BAD_ARGUMENTS;
     }
     tree_prefetch(work->prep->tree, path);
-    /* The name of a sequential node is not known yet: it is checked again. */
+    /* The name of a sequential znode is not known yet, so check the parent now
+     * and the full path later. */
     code =
         prep_admit(work, sequential ? path_parent(path) : path, ZK_PERM_CREATE);
     if (code == ZK_OK) {
@@ -296,8 +308,9 @@ static enum zk_code create(struct prep_work *work,
     return ZK_OK;
 }
 
-/* A version of -1 in a request means any, so the counter skips -1. Only the
- * configuration node begins with it. */
+/* Checks the expected version and computes the next version. The counter skips
+ * -1, which means "any version" in a request. Only the configuration znode
+ * starts with a version of -1. */
 static enum zk_code next_version(int32_t current, int32_t expected,
                                  int32_t *next)
 {
@@ -364,7 +377,9 @@ static enum zk_code set_data(struct prep_work *work,
         return code;
     }
     entry = pending_open(pending, set->path);
-    if (entry == NULL) { /* nodes' paths are valid */
+    /* Validate the path only now, because the path of an existing znode is
+     * always valid. */
+    if (entry == NULL) {
         return path_is_valid(set->path) ? ZK_NO_NODE : ZK_BAD_ARGUMENTS;
     }
     node = pending_view(entry);
@@ -425,12 +440,14 @@ static enum zk_code set_acl(struct prep_work *work,
     return ZK_OK;
 }
 
-/* Both kinds of check become the same txn, which older releases can apply. */
+/* Prepares a check or checkStat operation. Both produce the same transaction,
+ * so that older releases can apply it. */
 static enum zk_code check(struct prep_work *work,
                           const struct client_request *request, struct txn *txn)
 {
     const struct zk_check_stat_request *stat = &request->check_stat;
-    struct slice path = request->path.path; /* both records begin with it */
+    /* The records of both operations begin with the path. */
+    struct slice path = request->path.path;
     struct pending_view node;
     int32_t next;
 
@@ -480,7 +497,7 @@ enum zk_code prep_part(struct prep_work *work,
             return check(work, request, txn);
         case ZK_OP_RECONFIG:
             return ZK_RECONFIG_DISABLED;
-        default: /* the client sent an unknown operation */
+        default: /* The client sent an unknown operation. */
             return ZK_UNIMPLEMENTED;
     }
 }
@@ -558,7 +575,7 @@ bool prep_continue(struct prep *prep, uint64_t units,
             result->code = check_quotas(work, &result->failed_index);
         }
     } else if (request->op == ZK_OP_CHECK || request->op == ZK_OP_CHECK_STAT) {
-        /* These are valid only inside a multi: ZOOKEEPER-2623. */
+        /* Checks are valid only inside a multi (ZOOKEEPER-2623). */
         result->code = ZK_UNIMPLEMENTED;
     } else {
         result->code = prep_part(work, request, work->txn);
@@ -632,8 +649,9 @@ void prep_move_session(struct prep *prep, struct prep_context *context,
     (void)end(prep, ZK_OK);
 }
 
-/* True if the candidate may still be deleted. For a container that never had a
- * child this depends on its age. */
+/* Returns true if a container or TTL znode is still eligible for deletion. For
+ * a TTL znode, and for a container that never had a child, this depends on the
+ * time since its last modification. */
 static bool is_due(const struct prep *prep, const struct prep_context *context,
                    struct slice path, const struct pending_view *view)
 {

@@ -1,12 +1,16 @@
-/* Leader only: turns a request into a txn, from the tree and the changes
- * already proposed and not yet committed (znode/pending.c). Pure. Checks run in
- * ZooKeeper's order, as clients depend on which error comes first.
+/* Turns client requests into transactions on the leader, like ZooKeeper's
+ * PrepRequestProcessor. Each request is validated against the tree and the
+ * changes that are proposed but not yet committed (see pending.h). The checks
+ * run in the same order as in ZooKeeper, because clients depend on which error
+ * is reported first. This module performs no I/O.
  *
- * The tree must not change between tree_apply() and prep_committed(), and an
- * unfinished tree_apply() must be finished before any call here. A close costs
- * what the session has in flight, however many ephemerals it has in the tree,
- * and later writes can be prepared at once. Only a change of fences or limits
- * delays them: prep_is_ready(). */
+ * The tree must not change between tree_apply() and prep_committed(), and no
+ * function here may be called while a tree_apply() is incomplete.
+ *
+ * The cost of closing a session depends only on the session's in-flight
+ * changes, not on its number of ephemeral znodes, and later writes can be
+ * prepared immediately. Only a change to subtree ACLs or quota limits delays
+ * later writes; see prep_is_ready(). */
 #ifndef CORRAL_ZNODE_PREP_H
 #define CORRAL_ZNODE_PREP_H
 
@@ -17,39 +21,53 @@
 struct prep;
 
 struct prep_context {
-    uint32_t txn_size_max; /* encoded size in bytes */
+    uint32_t txn_size_max; /* the maximum encoded size of a transaction */
     bool ttl_nodes, hard_quotas, skip_acl;
-    bool fences_known;           /* by the release of every member */
-    struct slice administrators; /* for acl_is_named() */
-    size_t ephemerals_max;       /* per session */
-    /* Limits for one parent: number of children, and bytes of the list of their
-     * names; 0: no limit. Above them: ZK_QUOTA_EXCEEDED. */
+    /* True if every server runs a release that supports subtree ACLs. */
+    bool fences_known;
+    /* The IDs that may change quotas, in the format of acl_is_named(). */
+    struct slice administrators;
+    /* the maximum number of ephemeral znodes per session */
+    size_t ephemerals_max;
+    /* The maximum number of children of a znode, and the maximum encoded size
+     * of the list of their names. 0 means unlimited. A create that exceeds a
+     * limit fails with ZK_QUOTA_EXCEEDED. */
     size_t children_max, children_bytes_max;
     uint64_t session_id;
-    /* Its close is proposed: it gets ZK_SESSION_EXPIRED if it creates
-     * ephemerals. */
+    /* True if closing the session has been proposed. Creating an ephemeral
+     * znode then fails with ZK_SESSION_EXPIRED. */
     bool session_closing;
-    bool session_local; /* it gets ZK_EPHEMERAL_ON_LOCAL_SESSION */
+    /* True for a local session, for which creating an ephemeral znode fails
+     * with ZK_EPHEMERAL_ON_LOCAL_SESSION. */
+    bool session_local;
     uint64_t origin_id, origin_request;
     int32_t cxid;
     struct acl_author author;
-    zxid_t zxid;     /* zxid of the new txn */
-    int64_t time_ms; /* leader's wall clock */
-    /* For delete_container: minimum age for deleting containers that never had
-     * a child; 0: never. As in tree_container_candidates(). */
+    zxid_t zxid;     /* the zxid of the new transaction */
+    int64_t time_ms; /* the leader's wall-clock time */
+    /* The age after which prep_delete_container() may delete a container that
+     * never had a child, or 0 to keep such containers. See
+     * tree_container_candidates(). */
     int64_t container_never_used_ms;
-    /* Results, for the log. A path with ptr NULL: none. */
-    struct slice quota_path; /* the quota whose limit the request passes */
-    struct slice full_path;  /* the parent that is full */
+    /* The remaining fields are outputs, which the caller uses for logging. A
+     * path whose ptr is NULL is unset. */
+    struct slice quota_path; /* the quota whose limit the request exceeds */
+    /* the parent that has reached a limit on children */
+    struct slice full_path;
     const char *over_budget; /* why the request is too expensive, or NULL */
-    enum fence_verdict fence_verdict; /* the worst of its parts */
-    struct fence_request fenced;      /* that part, unless it passes */
+    /* The most restrictive result of the subtree ACL checks of all
+     * operations. */
+    enum fence_verdict fence_verdict;
+    /* The check that produced fence_verdict, unless the verdict is
+     * FENCE_PASSES. */
+    struct fence_request fenced;
 };
 
 struct prep *prep_create(const struct tree *tree, uint64_t hash_seed);
 void prep_destroy(struct prep *prep); /* prep may be NULL */
 
-/* True if the request changes fences or limits, should it succeed. */
+/* Returns true if the request would change subtree ACLs or quota limits if it
+ * succeeded. */
 bool prep_changes_rules(const struct client_request *request);
 /* Returns true if the request changes subtree ACLs or quotas, and the client is
  * authorized to make that change. */
@@ -57,11 +75,13 @@ bool prep_may_change_rules(const struct tree *tree,
                            const struct client_request *request,
                            struct slice administrators,
                            const struct zk_auth *auth, size_t auth_count);
-/* False while such a change is in flight: prep_request() must not be called,
- * because the tree alone says which rules there are. */
+/* Returns false while a change to subtree ACLs or quota limits is in flight.
+ * prep_request() must not be called during that time, because it reads these
+ * rules from the committed tree only. */
 bool prep_is_ready(const struct prep *prep);
-/* True while anybody may change limits, as in ZooKeeper: no administrator is
- * named, and nothing is fenced. */
+/* Returns true if any client may change quota limits, as in ZooKeeper. This is
+ * the case while no administrator is configured and no subtree ACL is
+ * enforced. */
 bool prep_limits_are_open(const struct tree *tree, struct slice administrators);
 
 /* Prepares a request. On success, returns ZK_OK and fills in txn, whose slices
@@ -95,33 +115,36 @@ bool prep_continue(struct prep *prep, uint64_t units,
                    struct prep_result *result);
 void prep_cancel(struct prep *prep);
 
-/* True if the context's author may change the data of this node. */
+/* Returns true if the znode exists and its ACL grants WRITE permission to
+ * context->author. */
 bool prep_may_write(struct prep *prep, struct prep_context *context,
                     struct slice path);
 
-/* Transactions of the leader itself: sessions, and deletes of container and TTL
- * nodes. After a close, later requests do not see the session's ephemerals.
- * delete_container refuses with ZK_NOT_EMPTY, ZK_NO_NODE or ZK_BAD_VERSION
- * (changed since, or not due). */
+/* Prepare the transactions that create and close a session. Requests that are
+ * prepared after a close no longer see the session's ephemeral znodes. */
 void prep_create_session(struct prep *prep, struct prep_context *context,
                          int32_t timeout_ms, const uint8_t password[16],
                          struct txn *txn);
 void prep_close_session(struct prep *prep, struct prep_context *context,
                         struct txn *txn);
-/* This transaction changes no data. All servers learn from it, in order with
- * all others, that the session has moved to another connection. */
+/* Prepares a transaction that changes no data but notifies all servers, in zxid
+ * order, that the session has moved to another connection. */
 void prep_move_session(struct prep *prep, struct prep_context *context,
                        struct txn *txn);
+/* Prepares the leader's deletion of an expired container or TTL znode. Fails
+ * with ZK_NOT_EMPTY, ZK_NO_NODE, or ZK_BAD_VERSION if the znode has changed in
+ * the meantime or has not expired. */
 enum zk_code prep_delete_container(struct prep *prep,
                                    struct prep_context *context,
                                    struct slice path, struct txn *txn);
 
-/* Drops changes up to zxid; call after tree_apply(). */
+/* Discards the pending changes up to and including zxid. Call this after
+ * tree_apply(). */
 void prep_committed(struct prep *prep, zxid_t zxid);
-/* Leadership has ended: drops all changes. */
+/* Discards all pending changes. Call this when the server loses leadership. */
 void prep_abandon(struct prep *prep);
-/* Number of pending entries; large after a big multi, when the caller may delay
- * writes. */
+/* Returns the number of paths with pending changes. The number is high after a
+ * large multi, and the caller may then delay further writes. */
 size_t prep_pending_count(const struct prep *prep);
 
 #endif

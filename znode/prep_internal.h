@@ -1,4 +1,4 @@
-/* Shared by the files of prep. */
+/* Internal declarations that are shared by the prep*.c files. */
 #ifndef CORRAL_ZNODE_PREP_INTERNAL_H
 #define CORRAL_ZNODE_PREP_INTERNAL_H
 
@@ -13,8 +13,8 @@ struct prep_work {
     struct arena *arena;
     const struct client_request *request;
     struct txn *txn;
-    bool nested; /* a part of a multi */
-    /* Encoded bytes of the txn so far: a lower and an upper limit. */
+    bool nested; /* true while preparing the operations of a multi */
+    /* Lower and upper bounds for the encoded size of the transaction so far. */
     size_t size_min, size_max;
     /* The remaining fields are used only for a multi. */
     struct txn *parts;
@@ -27,31 +27,32 @@ struct prep {
     struct pending pending;
     struct pending_usage usage;
     struct prep_work work; /* work.request is NULL between requests */
-    zxid_t rules_zxid;     /* of a change of fences or limits in flight, or 0 */
+    /* The zxid of an in-flight change to subtree ACLs or quota limits, or 0. */
+    zxid_t rules_zxid;
     const struct tree *tree;
     uint64_t hash_seed;
 };
 
-/* Prepares any op but a multi, or one part of a multi: checks, the txn's op,
- * request_op and union, and the pending changes, within the caller's savepoint.
- */
+/* Prepares a single operation, which may be part of a multi. Validates the
+ * operation, fills in the op, request_op and body of txn, and records the
+ * pending changes in the caller's savepoint. */
 enum zk_code prep_part(struct prep_work *work,
                        const struct client_request *request, struct txn *txn);
 /* Continues to prepare a multi within the caller's savepoint. See
  * prep_continue(). */
 bool prep_multi(struct prep_work *work, uint64_t units,
                 struct prep_result *result);
-/* True if the txn is within its limit. Its exact size is computed only near the
- * limit. */
+/* Returns true if the encoded transaction does not exceed txn_size_max. The
+ * exact size is computed only if the bounds are inconclusive. */
 bool prep_fits(const struct prep_work *work, const struct txn *txn);
 
-/* ---- prep_rules.c */
-/* Checks that the author may use this permission at path, as far as fences and
- * the rules for /zookeeper say. It comes before any look at the tree. */
+/* ---- Functions defined in prep_rules.c. */
+/* Checks the client's permission for path against the subtree ACLs and the
+ * special rules for /zookeeper. Call this before looking up the znode. */
 enum zk_code prep_admit(struct prep_work *work, struct slice path,
                         enum zk_perm perm);
-/* Puts the ACL of a create into its txn. A fence's node is checked as a whole.
- */
+/* Validates the ACL of a create and stores it in txn. For a znode that defines
+ * a subtree ACL, this also validates the rest of the request. */
 enum zk_code prep_create_acl(struct prep_work *work,
                              const struct client_request *request,
                              struct txn *txn);

@@ -52,8 +52,8 @@ static const char *check_cost(const struct prep_work *work)
     return NULL;
 }
 
-/* Prepares the next part, which sees the pending changes of the parts before
- * it. */
+/* Prepares the next operation of the multi, which sees the pending changes of
+ * the preceding operations. */
 static void prepare_next(struct prep_work *work, struct prep_result *result)
 {
     struct budget *budget = tree_budget(work->prep->tree);
@@ -70,8 +70,9 @@ static void prepare_next(struct prep_work *work, struct prep_result *result)
         result->failed_index = index;
         return;
     }
-    /* Stop early: "auth" in an ACL expands to all ids of the connection, so
-     * that a part may become many times as long as its request. */
+    /* Stop as soon as the transaction is too large. An "auth" ACL entry expands
+     * to all IDs of the connection, so an operation can become many times
+     * larger than its request. */
     if (work->size_min > work->context->txn_size_max) {
         result->code = ZK_MARSHALLING_ERROR;
         return;

@@ -1,5 +1,5 @@
-/* On a leader: checks a write against the fences, and guards the nodes that say
- * what fences and quotas there are. */
+/* Checks writes against the subtree ACLs on the leader, and protects the znodes
+ * that define subtree ACLs, quotas and redactions. */
 #include "proto/path.h"
 #include "proto/redaction.h"
 #include "znode/prep_internal.h"
@@ -8,6 +8,8 @@
 #define FENCES SLICE_LITERAL(FENCES_PATH)
 #define REDACTIONS SLICE_LITERAL(REDACTIONS_PATH)
 
+/* Returns true unless an enforced subtree ACL denies the access. Records the
+ * most restrictive verdict in the context for logging. */
 static bool passes(struct prep_work *work, struct slice path, enum zk_perm perm)
 {
     struct prep_context *context = work->context;
@@ -130,6 +132,8 @@ enum zk_code prep_admit(struct prep_work *work, struct slice path,
                                                           : ZK_OK;
 }
 
+/* Validates the path of a new znode that defines a subtree ACL, and enforces
+ * the limit on the number of such znodes. */
 static enum zk_code check_fence(struct prep_work *work, struct slice path)
 {
     const struct pending *pending = &work->prep->pending;

@@ -1,15 +1,15 @@
-/* Recognizes requests that mark an item of a queue as taken. */
+/* Recognizes requests that lock an item of a queue. */
 #include "znode/queue_mark.h"
 
 #include <string.h>
 
 #include "proto/path.h"
 
-#define MARK_DATA_MAX 32 /* the ID of the consumer */
+#define MARK_DATA_MAX 32 /* enough for the ID of the consumer */
 #define MARK_ACL_ENTRIES_MAX 8
 #define MARK_ACL_BYTES_MAX 1024
-/* Marks may exceed a hard quota up to a ceiling, which is twice the hard limit
- * plus these amounts. */
+/* Lock znodes may exceed a hard quota up to a ceiling, which is twice the hard
+ * limit plus these amounts. */
 #define CEILING_EXTRA_COUNT 1000
 #define CEILING_EXTRA_BYTES ((int64_t)1024 * 1024)
 #define TAKEN SLICE_LITERAL("/taken")
@@ -35,8 +35,9 @@ static bool at_ceiling(int64_t used, int64_t limit, int64_t extra)
     return limit >= 0 && used >= extra && (used - extra) / 2 >= limit;
 }
 
-/* Returns true if no quota that covers the mark has reached its ceiling. Only
- * committed usage is checked, so proposals in flight can exceed the ceiling. */
+/* Returns true if no quota that covers the lock znode has reached its ceiling.
+ * Only committed usage is checked, so proposals in flight can exceed the
+ * ceiling. */
 static bool below_ceilings(const struct tree *tree, struct slice mark)
 {
     struct tree_limit limit = {0};

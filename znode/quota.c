@@ -16,13 +16,14 @@
 #define TEXT_MAX 64
 
 struct quota_account {
-    /* The account of the nearest ancestor, if known_at is current. */
+    /* The account of the nearest ancestor that has one. This is a cache, which
+     * is valid while known_at equals quotas.changes. */
     struct quota_account *above;
-    uint64_t known_at; /* quotas.changes */
+    uint64_t known_at; /* the value of quotas.changes when `above` was set */
     int64_t count, bytes;
     struct znode *usage_node, *limits_node, *place;
     struct quota_limits limits;
-    struct map_link link; /* key: its place's address */
+    struct map_link link; /* keyed by the address of the anchor znode */
     size_t path_len;
     uint8_t path[];
 };
@@ -47,7 +48,8 @@ void quotas_finish(struct quotas *quotas)
     *quotas = (struct quotas){0};
 }
 
-/* /zookeeper has no quotas: they would count their own counters. */
+/* Returns true for /zookeeper and its descendants. They cannot have quotas,
+ * because such a quota would count its own stats znodes. */
 static bool is_system(struct slice path)
 {
     return path_is_within(path, ROOT);
@@ -93,7 +95,8 @@ static struct quota_account *find(const struct quotas *quotas,
     return MAP_ENTRY(link, struct quota_account, link);
 }
 
-/* snprintf() would be half of the work below many accounts. */
+/* Writes a number in decimal and returns the end of the text. snprintf() would
+ * take half the time of a change that many quotas cover. */
 static char *write_number(char *to, int64_t number)
 {
     uint64_t left = number < 0 ? -(uint64_t)number : (uint64_t)number;
@@ -111,8 +114,9 @@ static char *write_number(char *to, int64_t number)
     return to + (sizeof(digits) - at);
 }
 
-/* Does not change a zxid or version, and is not part of a checkpoint: a load
- * counts again. */
+/* Writes the account's usage into its zookeeper_stats znode. This changes no
+ * zxid or version and does not mark the znode as dirty, because the usage is
+ * recomputed when a checkpoint is loaded. */
 static void show_usage(struct tree *tree, struct quota_account *account)
 {
     struct znode *node = account->usage_node;
@@ -161,7 +165,8 @@ static struct slice path_of(const struct quota_account *account)
     return slice_make(account->path, account->path_len);
 }
 
-/* While a tree is loaded, accounts are counted at the end. */
+/* Starts counting the subtree of a new account. Does nothing during a load,
+ * because quota_count_all() counts all accounts afterward. */
 static void start_counting(struct tree *tree, struct quota_account *account)
 {
     if (tree->loading) {
@@ -209,7 +214,8 @@ void quota_node_removed(struct tree *tree, struct znode *node)
     }
 }
 
-/* The first account at this place or above it, or NULL. */
+/* Returns the account that is attached to the given znode or to its nearest
+ * ancestor with an account, or NULL if there is none. */
 static struct quota_account *at_or_above(const struct quotas *quotas,
                                          const struct znode *place)
 {
@@ -219,8 +225,8 @@ static struct quota_account *at_or_above(const struct quotas *quotas,
     return place == NULL ? NULL : find(quotas, place);
 }
 
-/* Accounts are rarely created or deleted, so each caches the next one above
- * it. */
+/* Returns the next enclosing account, or NULL. The result is cached, because
+ * accounts are rarely created or deleted. */
 static struct quota_account *above(const struct quotas *quotas,
                                    struct quota_account *account)
 {
@@ -231,8 +237,8 @@ static struct quota_account *above(const struct quotas *quotas,
     return account->above;
 }
 
-/* The end of a name of the path, near the middle between the two; 0: no name
- * ends there. */
+/* Returns an offset between low and high (exclusive) at which a component of
+ * the path ends, close to the midpoint. Returns 0 if there is none. */
 static size_t end_between(struct slice path, size_t low, size_t high)
 {
     size_t middle = low + (high - low) / 2;
@@ -252,16 +258,21 @@ static size_t end_between(struct slice path, size_t low, size_t high)
     return 0;
 }
 
-/* The account of the longest prefix that has one, or NULL. If a prefix has a
- * place, all shorter ones have one, too: so a binary search needs few look-ups,
- * and a deep path costs little more than its length. */
+/* Returns the account of the longest prefix of path that has one, or NULL.
+ *
+ * If a prefix exists below /zookeeper/quota, so do all shorter prefixes. A
+ * binary search therefore needs only a few lookups, and the cost stays roughly
+ * proportional to the length of the path. */
 static struct quota_account *nearest(const struct tree *tree, struct slice path)
 {
     uint8_t few[256];
     uint8_t *text = few;
     const struct znode *place = tree->quota_root;
-    size_t there = 0;              /* longest prefix known to have a place */
-    size_t missing = path.len + 1; /* shortest prefix known to have none */
+    /* The length of the longest prefix known to exist below
+     * /zookeeper/quota. */
+    size_t there = 0;
+    /* The length of the shortest prefix known not to exist there. */
+    size_t missing = path.len + 1;
     size_t len;
 
     if (map_count(&tree->quotas.accounts) == 0 || is_system(path)) {
@@ -324,7 +335,8 @@ void quota_count_some(struct tree *tree, size_t nodes_max)
     }
 }
 
-/* Adds the account's nodes, except those that another account has counted. */
+/* Adds the znodes of the account's subtree to its usage, skipping the subtrees
+ * that nested accounts have already counted. */
 static void count_apart(struct tree *tree, struct quota_account *account)
 {
     struct znode *root = tree_find_own(tree, path_of(account));
@@ -353,8 +365,9 @@ static int longer_first(const void *left, const void *right)
                                              : 0;
 }
 
-/* Counts each node once, however many accounts are above it: the longest paths
- * come first, and each adds what it has to the next account above. */
+/* Visits each znode only once, regardless of how many quotas cover it. The
+ * accounts are processed in order of decreasing path length, and each account
+ * adds its totals to the enclosing account. */
 void quota_count_all(struct tree *tree)
 {
     struct map *map = &tree->quotas.accounts;

@@ -1,12 +1,16 @@
-/* Quotas: the limits that clients write below /zookeeper/quota, and the usage
- * that each server counts for itself and shows in zookeeper_stats.
+/* Quota accounting. Clients write limits to zookeeper_limits znodes below
+ * /zookeeper/quota. Each server computes the usage locally and publishes it in
+ * the corresponding zookeeper_stats znodes.
  *
- * A path has an account while one of its two nodes exists. Each account counts
- * its whole subtree, so it does not matter when counting began. A change counts
- * for all accounts above it. The root and /zookeeper have none.
+ * A path has an account, which holds its limits and usage, while either of
+ * those two znodes exists. An account always covers its entire subtree, so the
+ * usage does not depend on when the quota was created. A change counts toward
+ * the accounts of all ancestors. The root and /zookeeper cannot have an
+ * account.
  *
- * The node /zookeeper/quota/a/b is the place of /a/b's account, and its
- * ancestors those of all accounts above: one walk up finds them. */
+ * The account of /a/b is attached to the znode /zookeeper/quota/a/b, which is
+ * called its anchor. The accounts of the ancestors of /a/b can therefore be
+ * found by walking up from that znode. */
 #ifndef CORRAL_ZNODE_QUOTA_H
 #define CORRAL_ZNODE_QUOTA_H
 
@@ -19,7 +23,8 @@ struct znode;
 struct quota_account;
 
 struct quotas {
-    struct map accounts; /* by their place's address */
+    /* keyed by the address of the account's anchor znode */
+    struct map accounts;
     /* Number of accounts created and deleted so far. */
     uint64_t changes;
     /* The account whose subtree is being counted. */
@@ -30,15 +35,21 @@ struct quotas {
 void quotas_init(struct quotas *quotas, uint64_t hash_seed);
 void quotas_finish(struct quotas *quotas);
 
-/* ZNODE_LIMITS, ZNODE_USAGE or 0 of a node with this path. */
+/* Returns ZNODE_LIMITS if path names a quota's zookeeper_limits znode,
+ * ZNODE_USAGE if it names a zookeeper_stats znode, and 0 otherwise. */
 uint16_t quota_flags(struct slice path);
-bool quota_is_limits(struct slice path); /* it has ZNODE_LIMITS */
-/* For nodes with one of those flags. `added` may start a count: call
- * quota_count_some() until it is complete, before the tree changes again. */
+/* Returns true if path names a quota's zookeeper_limits znode. */
+bool quota_is_limits(struct slice path);
+/* Update the accounts when a znode with the flag ZNODE_LIMITS or ZNODE_USAGE is
+ * added, changed or removed. quota_node_added() may start counting a subtree.
+ * In that case, call quota_count_some() until quota_is_counting() returns
+ * false, before changing the tree again. */
 void quota_node_added(struct tree *tree, struct znode *node, struct slice path);
 void quota_node_changed(struct tree *tree, struct znode *node);
 void quota_node_removed(struct tree *tree, struct znode *node);
-/* To be called for every other change. Returns the number of accounts above. */
+/* Adds a change at path to the usage of all accounts that cover it, and returns
+ * their number. Call this for every change except those of the limits and stats
+ * znodes. */
 size_t quota_use(struct tree *tree, struct slice path, int64_t count_change,
                  int64_t bytes_change);
 
@@ -47,7 +58,9 @@ static inline bool quota_is_counting(const struct quotas *quotas)
     return quotas->counting != NULL;
 }
 
+/* Counts up to nodes_max more znodes of the subtree of a new account. */
 void quota_count_some(struct tree *tree, size_t nodes_max);
-void quota_count_all(struct tree *tree); /* counts all accounts, after a load */
+/* Computes the usage of all accounts after the tree has been loaded. */
+void quota_count_all(struct tree *tree);
 
 #endif

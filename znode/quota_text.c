@@ -1,7 +1,8 @@
-/* Parses and writes the text of quotas. */
+/* Parses ZooKeeper's text format for quota limits. */
 #include "znode/quota_text.h"
 
-/* Returns the text before the first separator; *rest gets the text after it. */
+/* Returns the text before the first separator, and advances *rest past that
+ * separator. */
 static struct slice cut(struct slice *rest, const char *separators)
 {
     struct slice part = {rest->ptr, 0};
@@ -48,8 +49,8 @@ void quota_limits_parse(struct slice text, struct quota_limits *limits)
     while (text.len > 0) {
         struct slice pair = cut(&text, ",;");
         struct slice key = cut(&pair, "=");
-        /* A stray "=" follows the value of bytes, so that old parsers stop
-         * there. */
+        /* Ignore the extra "=" after the value of bytes, which ZooKeeper writes
+         * so that old parsers stop there. */
         struct slice value = cut(&pair, "=");
 
         if (slice_equal_text(key, "count")) {

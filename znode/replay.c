@@ -1,7 +1,11 @@
-/* Replays transactions over a fuzzy snapshot. If a replayed txn creates a node
- * that the snapshot has, this is a later state of the same path, and all
- * transactions that led to it will be replayed as well. Likewise a missing node
- * is deleted by a later txn. */
+/* Replays transactions over a fuzzy snapshot, which may already contain the
+ * effects of later transactions.
+ *
+ * If a transaction creates a znode that is already in the snapshot, the
+ * snapshot holds a later state of that path. The znode can be replaced, because
+ * all transactions that led to that state will also be replayed. Similarly, if
+ * a transaction refers to a missing znode, a later transaction deletes that
+ * znode, so the change can be skipped. */
 #include "base/check.h"
 #include "proto/path.h"
 #include "znode/tree_internal.h"
@@ -10,7 +14,9 @@ struct replaying {
     struct tree *tree;
     struct arena *arena;
     zxid_t zxid;
-    const struct txn *txn; /* time and session of its parts */
+    /* The enclosing transaction, which supplies the time and the session ID of
+     * each operation. */
+    const struct txn *txn;
 };
 
 static void apply(const struct replaying *replaying, const struct txn *op)
@@ -25,7 +31,8 @@ static void apply(const struct replaying *replaying, const struct txn *op)
     }
 }
 
-/* Its children come from later txns, too. */
+/* Deletes a znode and its descendants. The descendants were created by later
+ * transactions, which will be replayed. */
 static void delete_all(const struct replaying *replaying, struct znode *node)
 {
     struct znode *top = node->parent;
@@ -57,8 +64,8 @@ static void replay_create(const struct replaying *replaying,
     struct znode *node = tree_find_own(tree, op->create.path);
     struct txn create = *op;
 
-    /* An ephemeral parent was created later than the one that had this
-     * child. */
+    /* If the parent is ephemeral, it is a later incarnation of the znode that
+     * had this child, so skip the create. */
     if (parent == NULL || node_is_ephemeral(parent) ||
         path_is_builtin(op->create.path)) {
         return;
@@ -113,7 +120,7 @@ static void replay_op(const struct replaying *replaying, const struct txn *op)
         case ZK_OP_CHECK:
         case ZK_OP_CREATE_SESSION:
         case ZK_OP_MOVE_SESSION:
-            break; /* changes no node */
+            break; /* These operations do not change the tree. */
         default:
             UNREACHABLE();
     }

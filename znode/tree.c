@@ -39,7 +39,7 @@ static struct znode *find(const struct tree *tree, struct slice path,
          link != NULL; link = link->chain) {
         struct znode *node = node_of(link);
 
-        /* The caller will read these next. */
+        /* Prefetch the rest of the znode, which the caller will read next. */
         prefetch((const char *)link + CACHE_LINE, EXPECTED_SIZE - CACHE_LINE);
         if (link->hash == hash && node_has_path(node, path)) {
             return node;
@@ -103,8 +103,9 @@ static void create_one(struct tree *tree, struct slice path,
     dirty_mark(tree, node, path.len);
 }
 
-/* Stats as in ZooKeeper's fresh tree, where these nodes exist without a create.
- * The first checkpoint writes them. */
+/* Creates the built-in znodes with the stats that they have in a new ZooKeeper
+ * tree, where no transaction creates them. They are marked as dirty, so the
+ * first checkpoint writes them. */
 void tree_create_builtin(struct tree *tree)
 {
     create_one(tree, SLICE_LITERAL("/"), open_acl, 0);
@@ -188,7 +189,8 @@ void tree_destroy(struct tree *tree)
     ephemerals_finish(&tree->ephemerals);
     free_nodes(tree->pool, &tree->nodes, &at, SIZE_MAX);
     hash_table_finish(&tree->nodes);
-    (void)tree_free_retired(tree, SIZE_MAX); /* frees all of them */
+    /* With SIZE_MAX, this frees every znode of the replaced trees. */
+    (void)tree_free_retired(tree, SIZE_MAX);
     acl_table_finish(&tree->acls);
     collect_finish(&tree->collect);
     child_lists_finish(&tree->child_lists);
@@ -225,8 +227,8 @@ void tree_prefetch_node(const struct tree *tree, struct slice path)
     }
 }
 
-/* ZooKeeper's table of paths has the root twice, as "" and "/", and its count
- * includes both. */
+/* Adds 1 to match ZooKeeper, whose table of paths contains the root twice, as
+ * "" and as "/". */
 size_t tree_count(const struct tree *tree)
 {
     return tree->nodes.count + 1;
@@ -350,7 +352,9 @@ void tree_raise(struct tree *tree, struct znode *node, struct slice path,
 
     dirty_mark(tree, node, path.len);
     if (sequence <= node->sequence && pzxid <= node->pzxid) {
-        return; /* another part of the same transaction has raised them */
+        /* Another operation of the same transaction has already updated both
+         * fields. */
+        return;
     }
     path_digest = digest_path(path);
     tree->digest -= tree_stat_digest(tree, node, path_digest);

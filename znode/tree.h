@@ -1,8 +1,10 @@
-/* The znode tree in memory. Pure: no I/O, no clock. One thread.
+/* The in-memory tree of znodes, which corresponds to ZooKeeper's DataTree. It
+ * performs no I/O, reads no clock, and is not thread-safe.
  *
- * Only tree_apply() changes it, with committed txns in zxid order, and
- * tree_load_...(). Owns the nodes, the ACLs, the index of ephemerals, the quota
- * accounts, and the list of changes since the last checkpoint. */
+ * The tree is modified only by tree_apply(), which applies committed
+ * transactions in zxid order, and by the tree_load_...() functions. It owns the
+ * znodes, the ACLs, the index of ephemeral znodes, the quota accounts, and the
+ * list of changes since the last checkpoint. */
 #ifndef CORRAL_ZNODE_TREE_H
 #define CORRAL_ZNODE_TREE_H
 
@@ -17,9 +19,9 @@ struct quota_account;
 struct tree;
 struct znode;
 
-/* Creates a tree with "/", "/zookeeper", "/zookeeper/quota" and
- * "/zookeeper/config". The seed is for hash tables only, and has no visible
- * effect. */
+/* Creates a tree that contains "/", "/zookeeper", "/zookeeper/quota" and
+ * "/zookeeper/config". The seed is used only for hash tables and has no
+ * observable effect. The caller must free the tree with tree_destroy(). */
 struct tree *tree_create(uint64_t hash_seed);
 void tree_destroy(struct tree *tree); /* tree may be NULL */
 
@@ -29,27 +31,38 @@ void tree_destroy(struct tree *tree); /* tree may be NULL */
 void tree_set_budget(struct tree *tree, struct budget *budget);
 struct budget *tree_budget(const struct tree *tree);
 
-/* ---- Reads. Returned pointers and slices are valid until the next change. */
+/* ---- Reading. The returned pointers and slices are valid until the tree is
+ * next modified. */
 
 const struct znode *tree_find(const struct tree *tree, struct slice path);
-/* Prefetches what a look-up of this path will need first, and then, when that
- * is there, the node that it will probably find. */
+/* Prefetch memory for a lookup of path in two stages. tree_prefetch() loads the
+ * hash bucket. Once the bucket is cached, tree_prefetch_node() loads the znode
+ * that the lookup will probably find. */
 void tree_prefetch(const struct tree *tree, struct slice path);
 void tree_prefetch_node(const struct tree *tree, struct slice path);
-/* As ZooKeeper counts: the root twice, so one more than a checkpoint's records;
- * 5 for a fresh tree. */
+/* Returns the number of znodes as ZooKeeper reports it, which counts the root
+ * twice. The result is one more than the number of znode records in a
+ * checkpoint, and is 5 for a new tree. */
 size_t tree_count(const struct tree *tree);
 size_t tree_ephemerals_count(const struct tree *tree);
-uint64_t tree_data_size(const struct tree *tree); /* bytes of paths and data */
-uint64_t tree_digest(const struct tree *tree);    /* equal for equal trees */
+/* Returns the total size of all paths and data in bytes. */
+uint64_t tree_data_size(const struct tree *tree);
+/* Returns a checksum that is equal for trees with equal contents. */
+uint64_t tree_digest(const struct tree *tree);
 /* Returns the approximate size of the ACLs in the records of all znodes. */
 uint64_t tree_acls_size(const struct tree *tree);
 
-struct slice znode_data(const struct znode *node); /* ptr NULL: data are null */
-struct slice znode_name(const struct znode *node); /* "" for the root */
-void znode_stat(const struct znode *node, struct zk_stat *stat); /* visible */
-uint64_t znode_owner(const struct znode *node); /* stored form: zk_owner_kind */
-/* Number of creates below it. */
+/* Returns the znode's data. The slice's ptr is NULL if the data is null. */
+struct slice znode_data(const struct znode *node);
+/* Returns the last component of the znode's path, or "" for the root. */
+struct slice znode_name(const struct znode *node);
+/* Fills in the znode's stat as clients see it. */
+void znode_stat(const struct znode *node, struct zk_stat *stat);
+/* Returns the ephemeralOwner as stored, which also encodes the container and
+ * TTL types. See zk_owner_kind(). */
+uint64_t znode_owner(const struct znode *node);
+/* Returns the number of children that have ever been created under the
+ * znode. */
 uint64_t znode_sequence(const struct znode *node);
 int32_t znode_version(const struct znode *node);
 int32_t znode_aversion(const struct znode *node);
@@ -58,38 +71,45 @@ zxid_t znode_mzxid(const struct znode *node);
 zxid_t znode_pzxid(const struct znode *node);
 uint32_t znode_acl_id(const struct znode *node);
 size_t znode_children_count(const struct znode *node);
-const struct znode *znode_parent(const struct znode *node); /* NULL: root */
-/* Children in no promised order; after = NULL for the first. */
+/* Returns the znode's parent, or NULL for the root. */
+const struct znode *znode_parent(const struct znode *node);
+/* Iterates over the znode's children in an unspecified order. Pass NULL as
+ * after to get the first child. Returns NULL at the end. */
 const struct znode *znode_child_next(const struct znode *node,
                                      const struct znode *after);
-const struct znode *znode_child_last(const struct znode *node); /* or NULL */
-/* The next node in preorder below root (at = root for the first); NULL: the
- * end. For walks in slices while nothing changes. */
+/* Returns the last child in iteration order, or NULL if there are no
+ * children. */
+const struct znode *znode_child_last(const struct znode *node);
+/* Returns the znode that follows `at` in a preorder walk of root's subtree, or
+ * NULL at the end. Start with at = root. The walk may be spread over several
+ * steps, provided that the tree does not change. */
 const struct znode *znode_walk_next(const struct znode *root,
                                     const struct znode *at);
-/* The same, but skips the subtree of at. */
+/* Advances a walk like znode_walk_next(), but skips the descendants of `at`. */
 const struct znode *znode_walk_past(const struct znode *root,
                                     const struct znode *at);
 struct slice znode_path(const struct znode *node, struct arena *arena);
 /* Returns znode_path() and charges the work to the tree's budget. */
 struct slice tree_path(const struct tree *tree, const struct znode *node,
                        struct arena *arena);
-/* Everything that a checkpoint stores of a node. Its path is written into the
- * buffer. */
+/* Fills in the checkpoint record of a znode. record->path points into the
+ * buffer `path`, which is overwritten. */
 void tree_record(const struct tree *tree, const struct znode *node,
                  struct buf *path, struct znode_record *record);
 
-/* Size of a reply's list of all children. */
+/* Returns the encoded size of the list of the znode's children in a reply. */
 size_t tree_list_bytes(const struct tree *tree, const struct znode *node);
-/* Sets the size from which a list counts as long; at most once. The functions
- * below return the number of long lists, and each parent once whose list has
- * become long; NULL: no more. */
+/* Sets the encoded size at which a list of children is reported as long. May be
+ * called at most once. */
 void tree_warn_lists(struct tree *tree, size_t bytes);
+/* Returns the number of znodes whose list of children is long. */
 size_t tree_long_lists(const struct tree *tree);
+/* Returns the next znode whose list of children has become long, or NULL if
+ * there is none. Each such znode is returned once. */
 const struct znode *tree_long_list_next(struct tree *tree);
 
-/* The list of an interned id; also of a deleted node's id, until the next
- * tree_apply(). */
+/* Returns the ACL with the given ID. The ID of a deleted znode's ACL remains
+ * valid until the next tree_apply(). */
 const struct zk_acl *tree_acl(const struct tree *tree, uint32_t acl_id,
                               size_t *count);
 
@@ -100,19 +120,21 @@ bool tree_acl_allows(const struct tree *tree, uint32_t acl_id,
 /* Returns acl_stored_bytes() of the ACL. */
 size_t tree_acl_bytes(const struct tree *tree, uint32_t acl_id);
 
-/* True if the ACLs of all znodes grant this permission. */
+/* Returns true if the ACLs of all znodes grant the permission to these auth
+ * IDs. */
 bool tree_all_allow(const struct tree *tree, enum zk_perm perm,
                     const struct zk_auth *auth, size_t auth_count);
 
-/* A session's ephemerals, oldest first; after = NULL for the first. */
+/* Iterates over a session's ephemeral znodes, oldest first. Pass NULL as after
+ * to get the first znode. Returns NULL at the end. */
 const struct znode *tree_ephemeral_next(const struct tree *tree,
                                         uint64_t session_id,
                                         const struct znode *after);
 size_t tree_ephemeral_count(const struct tree *tree, uint64_t session_id);
 /* Returns the total length of the paths of a session's ephemeral znodes. */
 size_t tree_ephemeral_bytes(const struct tree *tree, uint64_t session_id);
-/* The next session that owns ephemerals, in no particular order; 0 for the
- * first and at the end. */
+/* Iterates over the sessions that own ephemeral znodes, in an unspecified
+ * order. Pass 0 as after to get the first session. Returns 0 at the end. */
 uint64_t tree_ephemeral_session_next(const struct tree *tree, uint64_t after);
 
 /* Finds up to max container and TTL znodes that may be deleted now, starting
@@ -123,85 +145,108 @@ size_t tree_container_candidates(const struct tree *tree, int64_t wall_ms,
                                  int64_t never_used_ms, size_t max,
                                  struct arena *arena, struct slice **paths);
 
-/* The quotas that a change at path counts for, innermost first. *limit is
- * zeroed for the first, and keeps what the last call put there. False: no more.
- */
+/* The usage or the limit of a quota, as a number of znodes and of data
+ * bytes. */
 struct tree_usage {
     int64_t count, bytes;
 };
 struct tree_limit {
-    uint64_t id; /* no other quota has it while this one exists */
+    uint64_t id; /* unique among the quotas that currently exist */
     struct slice path;
     struct tree_usage used;
-    struct tree_usage hard, soft; /* below 0: none */
+    struct tree_usage hard, soft; /* a negative value means no limit */
     struct quota_account *account;
 };
+/* Iterates over the quotas that cover path, innermost first. Zero *limit before
+ * the first call, and leave it unchanged between calls. Returns false at the
+ * end. */
 bool tree_limit_next(const struct tree *tree, struct slice path,
                      struct tree_limit *limit);
 
-/* Every path that has an account; *cursor NULL to begin. */
+/* The limits and the usage of one quota, for reporting. */
 struct tree_quota {
     struct slice path;
-    int64_t count_limit, bytes_limit; /* hard limits if set, else soft ones;
-                                       * below 0: none */
-    int64_t count, bytes;             /* current usage */
+    /* The hard limits if they are set, otherwise the soft limits. A negative
+     * value means no limit. */
+    int64_t count_limit, bytes_limit;
+    int64_t count, bytes; /* current usage */
 };
 size_t tree_quotas_count(const struct tree *tree);
+/* Iterates over all quotas. Set *cursor to NULL before the first call. Returns
+ * false at the end. */
 bool tree_quota_next(const struct tree *tree, const void **cursor,
                      struct tree_quota *quota);
 
-/* ---- The only function that changes the tree. It always succeeds: the leader
- * has checked the txn, and one that does not fit is a CHECK. */
+/* ---- Applying transactions. Applying cannot fail, because the leader has
+ * validated each transaction. A transaction that is inconsistent with the tree
+ * triggers an assertion failure. */
 
 struct tree_event {
     enum zk_event_type type;
     struct slice path;
-    uint32_t acl_id; /* of the node; of a deleted node, its last one */
+    /* The ID of the znode's ACL. For a deletion, this is the ACL that the znode
+     * last had. */
+    uint32_t acl_id;
 };
 
 struct apply_result {
-    enum zk_op op;       /* the txn's request_op */
-    struct slice path;   /* of a create: as created */
-    struct zk_stat stat; /* create, setData, setACL: the stat after it */
-    /* In the order in which clients receive them. */
+    enum zk_op op;     /* the request_op of the transaction */
+    struct slice path; /* for a create, the path of the new znode */
+    /* The resulting stat of a create, setData or setACL. */
+    struct zk_stat stat;
+    /* The watch events, in the order in which clients must receive them. */
     const struct tree_event *events;
     size_t events_count;
     const struct apply_result *multi;
     size_t multi_count;
 };
 
-/* Does one slice of work (about 1 ms). False: more to do; call again with the
- * same arguments before any other use of the tree. Slices in result point into
- * the arena or the txn. */
+/* Applies a committed transaction, performing about 1 ms of work per call.
+ * Returns false if work remains, in which case the caller must call it again
+ * with the same arguments before using the tree in any other way. The slices in
+ * result point into the arena or into txn. */
 bool tree_apply(struct tree *tree, zxid_t zxid, const struct txn *txn,
                 struct arena *arena, struct apply_result *result);
 
-/* ---- Replay over a fuzzy snapshot (Apache's: proto/apache/snapshot.h), which
- * contains some changes of later txns. The tree is consistent when all txns
- * after its zxid are replayed. Any txn is accepted: its changes are undone
- * first, or skipped if a later txn deletes the node. parent_sequence 0: one
- * more than the parent has. For loaded trees without watches; not sliced. */
+/* Replays a transaction over a fuzzy ZooKeeper snapshot (see
+ * proto/apache/snapshot.h), which may already contain changes of later
+ * transactions. The tree is consistent once all transactions after the
+ * snapshot's zxid have been replayed.
+ *
+ * Every transaction is accepted. Its changes are undone first if the snapshot
+ * already contains them, and skipped if a later transaction deletes the znode.
+ * A parent_sequence of 0 increments the parent's current counter. The tree must
+ * be fully loaded and have no watches. The work is completed in a single
+ * call. */
 void tree_replay(struct tree *tree, zxid_t zxid, const struct txn *txn,
                  struct arena *arena);
 
-/* ---- Checkpoint: records of changes since the last take, deletes included.
- * Appends at most max records, or about 1 MB. False: more to do; call again
- * before the next tree_apply(). */
+/* Appends checkpoint records to list for the changes and deletions since the
+ * last checkpoint, and marks them as clean. Each call appends at most max
+ * records or about 1 MB. Returns false if changes remain, in which case the
+ * caller must call it again before the next tree_apply(). */
 bool tree_dirty_take(struct tree *tree, size_t max, struct buf *list);
 size_t tree_dirty_count(const struct tree *tree);
-/* Approximate size of the records. */
+/* Returns the approximate size of the records that the next checkpoint will
+ * write. */
 size_t tree_dirty_bytes(const struct tree *tree);
 
-/* ---- Loading. tree_load_begin() drops everything but the built-in nodes. It
- * is cheap: old nodes are freed a few at a time by later loads and applies, or
- * in slices by tree_load_free(), false = more to do. Records come parents
- * first, the built-in nodes among them; the order of keys is fastest.
- * ERR_CORRUPT: no parent, a duplicate, or a child of an ephemeral. */
+/* Starts loading a checkpoint by resetting the tree to the built-in znodes.
+ * This is fast, because the old znodes are freed incrementally by later calls
+ * of tree_load(), tree_apply() and tree_load_free(). */
 void tree_load_begin(struct tree *tree);
-/* Expected number of nodes: optional, makes loading faster. */
+/* Preallocates space for the expected number of znodes. This call is optional,
+ * but it makes loading faster. */
 void tree_load_expect(struct tree *tree, uint64_t count);
+/* Adds the znode of one checkpoint record. The records include the built-in
+ * znodes. Parents must precede their children, and key order is fastest.
+ * Returns ERR_CORRUPT if the znode is a duplicate, or if its parent is missing
+ * or ephemeral. */
 int tree_load(struct tree *tree, const struct znode_record *record);
+/* Frees a batch of the znodes that tree_load_begin() discarded. Returns false
+ * if more remain. */
 bool tree_load_free(struct tree *tree);
-void tree_load_end(struct tree *tree); /* counts the quota accounts */
+/* Finishes loading and computes the usage of all quotas. */
+void tree_load_end(struct tree *tree);
 
 #endif

@@ -1,5 +1,5 @@
-/* struct tree, for the files of znode/ that implement it; prep and watches use
- * tree.h only. */
+/* Defines struct tree for the files in znode/ that implement it. Request
+ * preparation and watches use only tree.h. */
 #ifndef CORRAL_ZNODE_TREE_INTERNAL_H
 #define CORRAL_ZNODE_TREE_INTERNAL_H
 
@@ -15,17 +15,20 @@
 #include "znode/quota.h"
 #include "znode/tree.h"
 
-/* The txn being applied: tree_apply() continues it until it is complete. */
+/* The progress of the transaction that is being applied, which is kept between
+ * calls of tree_apply(). */
 struct apply_work {
-    const struct txn *txn; /* NULL: no txn */
+    const struct txn *txn; /* NULL if no transaction is in progress */
     zxid_t zxid;
-    size_t next; /* next part of a multi; 1: a single op is done */
+    /* The index of the next operation of a multi. For a single operation, it is
+     * 1 once the operation has been applied. */
+    size_t next;
     struct tree_event *events;
     size_t events_count, events_max;
     struct apply_result *parts;
 };
 
-/* Nodes of a replaced tree that are not freed yet. */
+/* The znodes of a replaced tree that have not been freed yet. */
 struct retired_nodes {
     struct retired_nodes *next;
     struct hash_table nodes;
@@ -36,8 +39,8 @@ struct tree {
     uint64_t hash_seed;
     struct budget *budget; /* own_budget, unless tree_set_budget() was called */
     struct budget own_budget;
-    struct pool *pool;       /* for its nodes and the retired ones */
-    struct hash_table nodes; /* by path; the root too */
+    struct pool *pool;       /* allocates the current and the retired znodes */
+    struct hash_table nodes; /* all znodes including the root, keyed by path */
     struct znode *root, *quota_root;
     uint64_t data_size, digest;
     struct acl_table acls;
@@ -47,42 +50,47 @@ struct tree {
     struct quotas quotas;
     struct fences fences;
     struct dirty dirty;
-    struct list cursors; /* struct tree_cursor */
+    struct list cursors; /* the open cursors (struct tree_cursor) */
     struct apply_work work;
     bool loading;
-    struct buf load_last;        /* the greatest path loaded so far */
-    struct buf load_parent_path; /* parent's path of the last record */
-    struct znode *load_parent;   /* NULL: unknown */
+    struct buf load_last; /* the greatest path loaded so far */
+    /* The parent path of the most recently loaded record. */
+    struct buf load_parent_path;
+    struct znode *load_parent; /* the znode at load_parent_path, or NULL */
     struct retired_nodes *retired;
     struct buf scratch;
 };
 
-/* Links a new node below parent (NULL: it is the root) and adds it to table,
- * data size and digest. Its fields must be final, and path must be free. */
+/* Links a new znode under parent, which is NULL for the root, and adds it to
+ * the hash table, the data size and the digest. The znode's fields must be
+ * final, and path must not exist yet. */
 void tree_insert(struct tree *tree, struct znode *parent, struct znode *node,
                  struct slice path);
-/* Unlinks and destroys the node. path must not point into it. */
+/* Unlinks and frees the znode. path must not point into the znode's memory. */
 void tree_remove(struct tree *tree, struct znode *node, struct slice path);
-/* The node's summands in the digest: subtract them before its fields change,
- * and add them after. */
+/* Returns the term that the znode's stat and ACL contribute to the tree's
+ * digest. Subtract it from the digest before changing those fields, and add the
+ * new value afterward. */
 uint64_t tree_stat_digest(const struct tree *tree, const struct znode *node,
                           uint64_t path_digest);
-/* A child was created or deleted: raises sequence and pzxid if they are
- * lower. */
+/* Advances the znode's sequence counter and pzxid after a child was created or
+ * deleted, and marks the znode as dirty. Neither value ever decreases. */
 void tree_raise(struct tree *tree, struct znode *node, struct slice path,
                 uint64_t sequence, zxid_t pzxid);
 struct znode *tree_find_own(struct tree *tree, struct slice path);
-/* For a path whose first len bytes are those of above: a search down a deep
- * path compares each name once. */
+/* Looks up path, given that its first len bytes are the path of `above`. Only
+ * the remaining components are compared, so a search that descends a deep path
+ * compares each component once. */
 const struct znode *tree_find_below(const struct tree *tree,
                                     const struct znode *above, size_t len,
                                     struct slice path);
 void tree_create_builtin(struct tree *tree);
-/* Moves the cursors at this node, which is deleted, to the next one. */
+/* Advances every cursor that points to node, which is about to be deleted. */
 void cursors_leave(struct tree *tree, const struct znode *node);
-/* Ends all cursors: the tree is replaced. */
+/* Terminates all open cursors because the tree is being replaced or
+ * destroyed. */
 void cursors_end(struct tree *tree);
-/* Frees up to max nodes of old trees; false: there are more. */
+/* Frees up to max znodes of replaced trees. Returns false if more remain. */
 bool tree_free_retired(struct tree *tree, size_t max);
 
 #endif

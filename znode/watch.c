@@ -10,8 +10,9 @@
 static const enum watch_kind kinds[] = {
     WATCH_DATA, WATCH_CHILD, WATCH_PERSISTENT, WATCH_PERSISTENT_RECURSIVE};
 #define KINDS ARRAY_SIZE(kinds)
-/* Removing one takes up to a microsecond, and all clients may watch one
- * node. */
+/* The maximum number of one-shot watches that one call of watch_fire() removes.
+ * Each removal takes up to a microsecond, and every client may be watching the
+ * same znode. */
 #define ONE_SHOTS_PER_CALL 1000
 
 struct watch_table *watch_table_create(uint64_t hash_seed)
@@ -123,7 +124,8 @@ static void add_notified(struct watch_table *table, struct watch_conn *conn)
     table->notified[table->notified_count++] = conn->link.key.number;
 }
 
-/* Returns false if there are more than max. */
+/* Triggers and removes up to *max one-shot watches on path, and subtracts their
+ * number from *max. Returns false if more remain. */
 static bool notify_once(struct watch_table *table, enum watch_kind kind,
                         struct slice path, size_t *max)
 {
@@ -134,7 +136,8 @@ static bool notify_once(struct watch_table *table, enum watch_kind kind,
         uint32_t next = watch_at(table, number)->next;
 
         add_notified(table, watch_at(table, number)->conn);
-        watch_unlink(table, number); /* entry is freed with its last watch */
+        /* This frees entry when it removes the last watch on the path. */
+        watch_unlink(table, number);
         number = next;
     }
     return number == 0;
@@ -156,8 +159,8 @@ static void notify_always(struct watch_table *table, enum watch_kind kind,
     notify_entry(table, kind, watch_path_find(table, watch_side(kind), path));
 }
 
-/* Hashes the path up to each slash in one pass: hashing every ancestor by
- * itself would take the square of the depth. */
+/* Returns the hashes of all ancestors of path, computed in one pass. Hashing
+ * each ancestor separately would take time quadratic in the depth. */
 static uint64_t *hashes_above(const struct watch_table *table,
                               struct slice path, struct arena *arena,
                               size_t *count)
@@ -182,7 +185,8 @@ static uint64_t *hashes_above(const struct watch_table *table,
     return hashes;
 }
 
-/* Fires recursive watches, from the path itself up to the root. */
+/* Triggers the recursive watches on path and on each of its ancestors up to the
+ * root. */
 static void notify_above(struct watch_table *table, struct slice path,
                          struct arena *arena)
 {

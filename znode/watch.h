@@ -1,6 +1,6 @@
-/* Watches: the connections that receive the events of a path. They belong to a
- * connection of this server, and are neither replicated nor stored. The key is
- * (path, kind, connection). */
+/* The watch table, which determines the connections that receive the events of
+ * a path. A watch is identified by (path, kind, connection). Watches belong to
+ * connections of this server and are neither replicated nor persisted. */
 #ifndef CORRAL_ZNODE_WATCH_H
 #define CORRAL_ZNODE_WATCH_H
 
@@ -9,7 +9,7 @@
 
 enum watch_kind {
     WATCH_DATA = 1, /* one-shot, set by exists and getData */
-    WATCH_CHILD,    /* one-shot */
+    WATCH_CHILD,    /* one-shot, set by getChildren */
     WATCH_PERSISTENT,
     WATCH_PERSISTENT_RECURSIVE,
 };
@@ -19,22 +19,28 @@ struct watch_table;
 struct watch_table *watch_table_create(uint64_t hash_seed);
 void watch_table_destroy(struct watch_table *table); /* table may be NULL */
 
-/* Adding an existing watch does nothing. */
+/* Registers a watch. Does nothing if the watch already exists. */
 void watch_add(struct watch_table *table, enum watch_kind kind,
                struct slice path, uint64_t conn_id);
-/* type is as in removeWatches; ANY means data, child and both persistent kinds.
- * False: there was no such watch. */
+/* Removes the connection's watches of the given type on path, like
+ * removeWatches. ZK_WATCHER_ANY matches data watches, child watches and both
+ * persistent kinds. Returns false if no watch matched. */
 bool watch_remove(struct watch_table *table, struct slice path,
                   enum zk_watcher_type type, uint64_t conn_id);
 bool watch_exists(const struct watch_table *table, struct slice path,
                   enum zk_watcher_type type, uint64_t conn_id);
-/* Removes at most max of a closed connection's watches; false: more to do. */
+/* Removes up to max watches of a closed connection. Returns false if more
+ * remain. */
 bool watch_remove_conn(struct watch_table *table, uint64_t conn_id, size_t max);
 
-/* Returns the connections that receive the event, each once, in order of
- * registration; allocated in the arena. Removes one-shot watches, a limited
- * number in each call. more is false in the first call; if it is true then,
- * call again with the same event. */
+/* Triggers the watches for an event and removes the one-shot watches among
+ * them. Stores the IDs of the connections to notify in *conn_ids, which is
+ * allocated in the arena, and returns their number. Each connection appears
+ * once, in order of registration.
+ *
+ * Each call removes a limited number of one-shot watches. Set *more to false
+ * before the first call, and repeat the call with the same event while *more is
+ * true. */
 size_t watch_fire(struct watch_table *table, enum zk_event_type type,
                   struct slice path, bool *more, struct arena *arena,
                   uint64_t **conn_ids);
@@ -43,37 +49,43 @@ size_t watch_fire(struct watch_table *table, enum zk_event_type type,
  * a one-shot watch. These connections come first in the result. */
 size_t watch_fired_one_shots(const struct watch_table *table);
 
-/* As in ZooKeeper, several kinds of one connection on one path count once in
- * each of two tables. The data table has one-shot data and both persistent
- * kinds, the other one child and persistent. watch_count() is the sum (mntr);
- * wchs, wchp and wchc use the data table only. watch_conn_count() counts each
- * kind of a connection's watches. */
+/* Return watch counts that match those of ZooKeeper, which has a data table and
+ * a child table. The data table holds one-shot data watches and both persistent
+ * kinds. The child table holds child watches and non-recursive persistent
+ * watches. Each (path, connection) pair counts once per table.
+ *
+ * watch_count() returns the sum of both tables, as reported by mntr. The
+ * commands wchs, wchp and wchc use only the data table. watch_conn_count()
+ * counts each of a connection's watches separately. */
 size_t watch_count(const struct watch_table *table);
 size_t watch_count_data(const struct watch_table *table);
 size_t watch_count_paths_data(const struct watch_table *table);
 size_t watch_count_conns_data(const struct watch_table *table);
 size_t watch_conn_count(const struct watch_table *table, uint64_t conn_id);
-/* Approximate memory of all connections' watches, and of one connection's. A
- * path with several watches counts once. Closed connections do not count. */
+/* Return the approximate memory usage of the watches of all open connections,
+ * and of one connection. A path with several watches is counted once. */
 size_t watch_bytes(const struct watch_table *table);
 size_t watch_conn_bytes(const struct watch_table *table, uint64_t conn_id);
-/* The connection is closed: its watches no longer count, and are removed later.
- */
+/* Marks a connection as closed, so that its watches no longer count toward
+ * watch_bytes(). The watches are removed later by watch_remove_conn(). */
 void watch_conn_left(struct watch_table *table, uint64_t conn_id);
 
-/* Walks in slices, while nothing changes; *cursor NULL begins. by_path visits
- * every (path, conn) of the data table grouped by path, by_conn grouped by
- * connection. False: the end. */
+/* A (path, connection) pair, as returned by the following iterators. */
 struct watch_view {
     struct slice path;
     uint64_t conn_id;
 };
+/* Iterate over the (path, connection) pairs of the data table, grouped by path
+ * or by connection. Set *cursor to NULL before the first call. They return
+ * false at the end. The iteration may be spread over several steps, provided
+ * that the table does not change. */
 bool watch_next_by_path(const struct watch_table *table, const void **cursor,
                         struct watch_view *view);
 bool watch_next_by_conn(const struct watch_table *table, const void **cursor,
                         struct watch_view *view);
-/* For walks while watches come and go. A watch of any kind keeps its slot, a
- * number below watch_slots(). False: the slot is free. */
+/* Support iteration while watches are being added and removed. A watch of any
+ * kind occupies a fixed slot, whose number is less than watch_slots().
+ * watch_in_slot() returns false if the slot is free. */
 size_t watch_slots(const struct watch_table *table);
 bool watch_in_slot(const struct watch_table *table, size_t slot,
                    struct watch_view *view);

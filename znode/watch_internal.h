@@ -1,10 +1,11 @@
-/* struct watch_table, for watch*.c only.
+/* Defines struct watch_table. Only watch*.c may include this file.
  *
- * A watch takes 40 bytes in chunks that never move, and is named by a 32-bit
- * number (0: none). Each is in three places: the list of its (path, kind), its
- * connection's list, and a chain of the index by (path, kind, connection). As
- * in ZooKeeper there are two tables of paths: one for data and both persistent
- * kinds, one for child watches. */
+ * Each watch occupies 40 bytes in a chunk that never moves, and is identified
+ * by a 32-bit number, where 0 means no watch. A watch is linked into three
+ * structures: the list for its path and kind, its connection's list, and a hash
+ * chain of the index by (path, kind, connection). As in ZooKeeper, there are
+ * two tables of paths: one for data watches and both persistent kinds, and one
+ * for child watches. */
 #ifndef CORRAL_ZNODE_WATCH_INTERNAL_H
 #define CORRAL_ZNODE_WATCH_INTERNAL_H
 
@@ -14,38 +15,49 @@
 
 enum watch_side { SIDE_DATA, SIDE_CHILD, SIDES };
 
-/* Lists of a path: DATA, PERSISTENT, RECURSIVE; or CHILD alone. */
+/* The number of watch lists per path. In the data table, they hold the
+ * one-shot, persistent and recursive watches. The child table uses only the
+ * first list. */
 #define WATCH_LISTS 3
 
 struct watch_path {
-    struct hash_link link; /* len: length of the text */
+    struct hash_link link; /* link.len holds the length of text */
     uint32_t first[WATCH_LISTS];
     uint8_t text[];
 };
 
 struct watch_conn {
-    struct map_link link; /* key: the connection's id */
+    struct map_link link; /* keyed by connection ID */
     uint32_t first[SIDES];
-    size_t count;      /* number of its watches */
-    size_t data_pairs; /* paths with any of its watches in the data table */
-    uint64_t fired;    /* number of the last event that it received */
-    size_t bytes;      /* of its watches, and of paths counted for it */
-    bool left;         /* closed: its watches are being removed */
+    size_t count; /* the number of watches of this connection */
+    /* The number of paths in the data table that this connection watches. */
+    size_t data_pairs;
+    /* The number of the last event that was sent to this connection. */
+    uint64_t fired;
+    /* The memory used by the connection's watches and by the paths that are
+     * charged to it. */
+    size_t bytes;
+    /* True if the connection is closed and its watches are being removed. */
+    bool left;
 };
 
 struct watch {
-    struct watch_path *path; /* NULL: the number is free */
+    struct watch_path *path; /* NULL if this slot is free */
     struct watch_conn *conn;
-    uint32_t next, prev; /* in the path's list; first->prev is the last */
+    /* Links in the path's list. The first watch's prev is the last watch. */
+    uint32_t next, prev;
     uint32_t conn_next, conn_prev;
     uint32_t chain;
     uint8_t kind;
-    bool owns_path; /* the path's bytes count for this watch's connection */
+    /* True if the memory of the path is charged to this watch's connection. */
+    bool owns_path;
 };
 
 struct watch_index {
     uint32_t *buckets, *old_buckets;
-    size_t buckets_count, old_count, moved; /* powers of two */
+    /* The sizes of the two bucket arrays, which are powers of two, and the
+     * number of old buckets that have been rehashed. */
+    size_t buckets_count, old_count, moved;
 };
 
 struct watch_table {
@@ -54,19 +66,23 @@ struct watch_table {
     struct map conns;
     struct watch **chunks;
     size_t chunks_count, chunks_capacity;
-    uint32_t used_max; /* numbers used so far: 1..used_max */
+    uint32_t used_max; /* the highest watch number allocated so far */
     uint32_t free_first;
     struct watch_index index;
-    size_t count;       /* watches */
-    size_t bytes;       /* of all connections that are open */
-    size_t data_pairs;  /* (path, connection) in the data table */
-    size_t data_conns;  /* connections in the data table */
-    size_t child_pairs; /* (path, connection) with child or persistent */
-    size_t recursive;   /* watches of that kind */
-    uint64_t fired;     /* number of events so far */
+    size_t count; /* the total number of watches */
+    size_t bytes; /* the memory used by the watches of open connections */
+    /* the number of (path, connection) pairs in the data table */
+    size_t data_pairs;
+    size_t data_conns; /* the number of connections in the data table */
+    /* The number of (path, connection) pairs with a child watch or a
+     * non-recursive persistent watch. */
+    size_t child_pairs;
+    size_t recursive;   /* the number of recursive watches */
+    uint64_t fired;     /* the number of events fired so far */
     uint64_t *notified; /* connections that receive the current event */
     size_t notified_count, notified_capacity;
-    /* The number of leading entries with one-shot watches. */
+    /* The number of leading elements of `notified` that had one-shot
+     * watches. */
     size_t notified_once;
 };
 
@@ -91,27 +107,30 @@ static inline struct watch *watch_at(const struct watch_table *table,
     return &table->chunks[number / WATCH_CHUNK][number % WATCH_CHUNK];
 }
 
-/* watch_store.c */
+/* ---- Functions defined in watch_store.c. */
 void watch_store_init(struct watch_table *table);
 void watch_store_finish(struct watch_table *table);
 struct watch_path *watch_path_find(const struct watch_table *table,
                                    enum watch_side side, struct slice path);
-/* A path's hash continues its parent's, so that one pass hashes all ancestors.
- * hash: of the text before a slash; name: the text after it, up to the next
- * slash. */
+/* Extends the hash of a path by one component. hash covers the text before a
+ * slash, and name is the text between that slash and the next. Because each
+ * hash builds on the parent's hash, one pass can hash all ancestors of a
+ * path. */
 uint64_t watch_hash_next(uint64_t hash, struct slice name);
 struct watch_path *watch_path_find_hashed(const struct watch_table *table,
                                           enum watch_side side,
                                           struct slice path, uint64_t hash);
 struct watch_conn *watch_conn_find(const struct watch_table *table,
                                    uint64_t conn_id);
-/* Returns 0 if there is none. path may be NULL. */
+/* Returns the number of the matching watch, or 0 if there is none. path and
+ * conn may be NULL. */
 uint32_t watch_find(const struct watch_table *table,
                     const struct watch_path *path, enum watch_kind kind,
                     const struct watch_conn *conn);
 void watch_link(struct watch_table *table, enum watch_kind kind,
                 struct watch_path *path, struct watch_conn *conn);
-/* Also frees the path and the connection after their last watch. */
+/* Removes a watch. Also frees the records of its path and its connection if
+ * this was their last watch. */
 void watch_unlink(struct watch_table *table, uint32_t number);
 struct watch_path *watch_path_add(struct watch_table *table,
                                   enum watch_side side, struct slice path);

@@ -6,7 +6,8 @@
 
 #define BUCKETS_MIN ((size_t)16)
 #define MOVED_PER_INSERT 4
-/* Size in bytes, with a share of the tables and malloc's overhead. */
+/* The memory charged for a watch and for a path, including a share of the hash
+ * tables and of malloc's overhead. */
 #define WATCH_COST (sizeof(struct watch) + 16)
 #define PATH_COST (sizeof(struct watch_path) + 32)
 
@@ -33,7 +34,9 @@ void watch_store_finish(struct watch_table *table)
         while ((count = hash_table_drain(&table->paths[side], &at, links,
                                          BATCH)) > 0) {
             for (size_t i = 0; i < count; i++) {
-                mem_free(links[i]); /* the first member of its path */
+                /* The link is the first member of struct watch_path, so this
+                 * frees the path. */
+                mem_free(links[i]);
             }
         }
         hash_table_finish(&table->paths[side]);
@@ -190,7 +193,8 @@ static uint64_t hash_of(const struct watch_table *table,
                       watch->conn->link.key.number);
 }
 
-/* Like hash_table.c, moves a few buckets with each watch. */
+/* Grows the index incrementally, like hash_table.c, by rehashing a few buckets
+ * for each inserted watch. */
 static void index_grow(struct watch_table *table)
 {
     struct watch_index *index = &table->index;
@@ -271,7 +275,8 @@ static void path_link(struct watch_table *table, uint32_t number)
     watch_at(table, *first)->prev = number;
 }
 
-/* Newest first: a connection's watches have no order. */
+/* Inserts the watch at the head of its connection's list, whose order does not
+ * matter. */
 static void conn_link(struct watch_table *table, uint32_t number)
 {
     struct watch *watch = watch_at(table, number);
@@ -284,6 +289,8 @@ static void conn_link(struct watch_table *table, uint32_t number)
     *first = number;
 }
 
+/* Returns true if the watch's connection has a linked watch of the given kind
+ * on the same path. */
 static bool has_other(const struct watch_table *table,
                       const struct watch *watch, enum watch_kind kind)
 {
@@ -296,7 +303,8 @@ static bool has_other(const struct watch_table *table,
     return watch_find(table, path, kind, watch->conn) != 0;
 }
 
-/* Called while the watch itself is in no list and no index. */
+/* Updates the watch counters for an added or removed watch. The watch must not
+ * be in any list or in the index during this call. */
 static void count_change(struct watch_table *table, const struct watch *watch,
                          bool added)
 {
@@ -320,7 +328,8 @@ static void count_change(struct watch_table *table, const struct watch *watch,
             table->data_conns += one;
         }
     }
-    /* A persistent watch is in both of ZooKeeper's tables. */
+    /* ZooKeeper counts a persistent watch in both the data table and the child
+     * table. */
     if ((kind == WATCH_CHILD && !has_other(table, watch, WATCH_PERSISTENT)) ||
         (kind == WATCH_PERSISTENT && !has_other(table, watch, WATCH_CHILD))) {
         table->child_pairs += one;
@@ -332,7 +341,8 @@ static bool is_watched(const struct watch_path *path)
     return path->first[0] != 0 || path->first[1] != 0 || path->first[2] != 0;
 }
 
-/* by may be the complement of a size, to subtract. */
+/* Adds `by` to the connection's memory usage. To subtract, pass a negated size,
+ * which wraps around. */
 static void change_bytes(struct watch_table *table, struct watch_conn *conn,
                          size_t by)
 {
@@ -377,8 +387,8 @@ static void index_remove(struct watch_table *table, uint32_t number)
     *at = watch->chain;
 }
 
-/* All chunks are freed with the last watch, so that the memory of a burst is
- * not kept. */
+/* Returns a watch's slot to the free list. If this was the last watch, frees
+ * all chunks instead, so that a burst of watches does not hold on to memory. */
 static void number_give(struct watch_table *table, uint32_t number)
 {
     if (table->count > 0) {
@@ -425,7 +435,8 @@ static void conn_unlink(struct watch_table *table, uint32_t number)
     }
 }
 
-/* Passes the path's bytes on to another of its watches, if there is one. */
+/* Stops charging the path's memory to this watch's connection, and charges it
+ * to another watch on the path if there is one. */
 static void disown_path(struct watch_table *table, struct watch *watch)
 {
     const struct watch_path *path = watch->path;

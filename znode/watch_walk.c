@@ -1,7 +1,8 @@
 /* Lists watches for wchs, wchp and wchc, and for reports. */
 #include "znode/watch_internal.h"
 
-/* Several watches of one connection on one path are listed once. */
+/* Returns true if this watch represents its (path, connection) pair in a
+ * listing. A pair with several kinds of watches must be listed only once. */
 static bool is_first_of_pair(const struct watch_table *table,
                              const struct watch *watch)
 {
@@ -15,7 +16,8 @@ static bool is_first_of_pair(const struct watch_table *table,
            watch_find(table, watch->path, WATCH_PERSISTENT, watch->conn) == 0;
 }
 
-/* The first watch in the path's lists, from this list on; 0: none. */
+/* Returns the first watch in the path's lists, starting at the given list
+ * index, or 0 if those lists are empty. */
 static uint32_t first_from(const struct watch_path *path, size_t list)
 {
     while (list < WATCH_LISTS && path->first[list] == 0) {
@@ -24,9 +26,10 @@ static uint32_t first_from(const struct watch_path *path, size_t list)
     return list < WATCH_LISTS ? path->first[list] : 0;
 }
 
-/* Paths are sorted by the number of their first watch, which is about the order
- * in memory. The hash table's order would cause several cache misses for each
- * watch. */
+/* Returns the watch that follows `at` in the data table, grouped by path. Paths
+ * are visited in the order of the number of their first watch, which
+ * approximates memory order. Following the hash table would cause several cache
+ * misses per watch. */
 static const struct watch *next_on_paths(const struct watch_table *table,
                                          const struct watch *at)
 {

@@ -1,11 +1,13 @@
-/* Parses distinguished names: TYPE=VALUE, with "+", "," or ";" between them. */
+/* Parses distinguished names, which are TYPE=VALUE pairs separated by "+", ","
+ * or ";". */
 #include "znode/x500.h"
 
 #include <string.h>
 
 #include "base/array_size.h"
 
-/* The types that Java knows by name; any other is written as a number. */
+/* The attribute types that Java recognizes by name. Any other type must be
+ * written as a numeric OID. */
 static const char *const types[] = {
     "CN",
     "C",
@@ -61,7 +63,7 @@ static bool same_word(struct slice text, const char *word)
     return true;
 }
 
-/* True for two or more numbers with dots between them. */
+/* Returns true if the text is an OID: two or more numbers separated by dots. */
 static bool is_number(struct slice text)
 {
     size_t dots = 0;
@@ -92,7 +94,8 @@ static bool type_is_valid(struct slice type)
     return is_number(type);
 }
 
-/* Takes a backslash and the character that it escapes. */
+/* Consumes a backslash escape sequence. Returns false if the sequence is
+ * invalid. */
 static bool take_escape(struct slice *rest)
 {
     size_t len = 2;
@@ -106,7 +109,9 @@ static bool take_escape(struct slice *rest)
     return true;
 }
 
-/* Takes text up to the character that ends it, which is not taken. */
+/* Consumes text up to, but not including, the first unescaped character in
+ * `ends`. Returns false on a forbidden character or an invalid escape
+ * sequence. */
 static bool take_text(struct slice *rest, const char *ends,
                       const char *forbidden)
 {

@@ -1,11 +1,13 @@
-/* X.500 names, which are the ids of the scheme "x509": "CN=bob,O=Acme". */
+/* Validates X.500 distinguished names such as "CN=bob,O=Acme", which are the
+ * IDs of the ACL scheme "x509". */
 #ifndef CORRAL_ZNODE_X500_H
 #define CORRAL_ZNODE_X500_H
 
 #include "base/slice.h"
 
-/* True if Java's X500Principal accepts the text. ZooKeeper checks this for each
- * x509 id in an ACL; it compares ids as texts. */
+/* Returns true if Java's X500Principal would accept the text. ZooKeeper applies
+ * this check to each x509 ID in an ACL, although it compares IDs as plain
+ * strings. */
 bool x500_is_valid(struct slice text);
 
 #endif
