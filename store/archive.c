@@ -1,4 +1,5 @@
-/* Writes finished segments of the log into the archive. */
+/* Copies finished log segments into the archive directory, and deletes expired
+ * archive files. */
 #include "store/archive.h"
 
 #include <errno.h>
@@ -20,7 +21,7 @@
 
 #define BLOCK_SIZE ((size_t)1 << 20)
 
-/* A segment on its way. */
+/* The state of archiving one segment. */
 struct job {
     struct volume volume;
     struct state state;
@@ -35,7 +36,8 @@ struct job {
     bool damaged;
 };
 
-/* The oldest segment that waits. 0: none does. */
+/* Finds the oldest waiting segment and stores its path and generation in the
+ * job. Returns 1 if there is such a segment, 0 if there is none, or ERR_IO. */
 static int find(struct archive *archive, struct job *job)
 {
     DIR *dir = opendir(archive->log_dir);
@@ -61,7 +63,8 @@ static int find(struct archive *archive, struct job *job)
             continue;
         }
         archive->waiting++;
-        /* Zxids rise from one generation to the next. */
+        /* Comparing the zxids is sufficient, because zxids keep increasing
+         * across generations. */
         if (first < best) {
             best = first;
             job->generation = generation;
@@ -71,8 +74,9 @@ static int find(struct archive *archive, struct job *job)
     return archive->waiting > 0;
 }
 
-/* The end of what was written? The store has verified the file, but disks may
- * have damaged it since then. */
+/* Checks whether the walk stopped at the real end of the segment, and sets
+ * job->damaged if it did not. The store has already verified the file, but the
+ * disk may have corrupted the file since then. Returns 0 or ERR_IO. */
 static int check_segment_end(struct job *job, enum log_item item)
 {
     struct log_walk *walk = &job->walk;
@@ -88,6 +92,8 @@ static int check_segment_end(struct job *job, enum log_item item)
     return err == ERR_IO ? err : 0;
 }
 
+/* Writes the buffered records to the archive file as one block. If last is
+ * true, also writes the empty block that terminates the file. */
 static int put_block(struct job *job, bool last)
 {
     int err;
@@ -113,6 +119,7 @@ static int64_t wall_ms_of(const char *path)
     return stat(path, &stat_) == 0 ? (int64_t)stat_.st_mtime * 1000 : INT64_MAX;
 }
 
+/* Copies the segment's records to the temporary archive file. */
 static int copy(struct job *job)
 {
     struct log_walk *walk = &job->walk;
@@ -151,8 +158,10 @@ static void archived_name(char *name, size_t size, zxid_t first, zxid_t last)
     (void)snprintf(name, size, "log.%016" PRIx64 "-%016" PRIx64, first, last);
 }
 
-/* A new ensemble has the last segments of the one that it was made from. If
- * that has archived them already, its backups need those files. */
+/* Returns true if the archive file at path was written by the ensemble from
+ * which this ensemble was created. A new ensemble inherits the last segments of
+ * its predecessor. If the predecessor has already archived them, its backups
+ * depend on those files, so they must not be overwritten. */
 static bool is_of_old_ensemble(const struct job *job, const char *path)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -165,15 +174,17 @@ static bool is_of_old_ensemble(const struct job *job, const char *path)
         return false;
     }
     whole = read(fd, bytes, sizeof(bytes)) == (ssize_t)sizeof(bytes);
-    (void)close(fd); /* only read */
+    (void)close(fd); /* Nothing was written, so ignore errors. */
     return whole &&
            backup_get_head(slice_make(bytes, sizeof(bytes)), &chain, &head) ==
                0 &&
            cluster_id_follows(job->state.cluster_id, head.cluster_id);
 }
 
-/* Servers that share an archive write the same transactions, perhaps in other
- * pieces: a file with the same name has the same ones. */
+/* Gives the temporary archive file its final name, and deletes the segment.
+ * Replacing an existing file is safe: servers that share an archive may split
+ * the log at different points, but files with the same name contain the same
+ * transactions. */
 static int put_in_place(const struct archive *archive, struct job *job)
 {
     char to[VOLUME_PATH_SIZE];
@@ -182,7 +193,7 @@ static int put_in_place(const struct archive *archive, struct job *job)
 
     archived_name(name, sizeof(name), job->first, job->last);
     volume_path(to, archive->dir, name);
-    if (job->first == 0 /* it had no record */ || is_of_old_ensemble(job, to)) {
+    if (job->first == 0 /* no records */ || is_of_old_ensemble(job, to)) {
         err = file_unlink(&job->volume, job->part);
     } else if (rename(job->part, to) != 0) {
         err = volume_fail(&job->volume, "rename", job->part);
@@ -204,7 +215,8 @@ int archive_next(struct archive *archive)
     }
     job->volume.sync = true;
     err = state_load(&job->volume, &job->state, &found);
-    /* Of this server alone: others may share the archive. */
+    /* Include the salt in the temporary name, because other servers may share
+     * the archive directory. */
     (void)snprintf(job->part, sizeof(job->part), "%.4000s/%016" PRIx64 ".part",
                    archive->dir, job->state.salt);
     if (err == 0) {
@@ -218,7 +230,8 @@ int archive_next(struct archive *archive)
             if (err == 0) {
                 err = file_sync_all(&job->volume, job->fd, job->part);
             }
-            (void)close(job->fd); /* synced, or failed already */
+            /* The file is synced or has already failed. */
+            (void)close(job->fd);
         }
         log_walk_close(&job->walk);
     }
@@ -255,7 +268,9 @@ int archive_give_up(struct archive *archive)
     return err;
 }
 
-/* The directory may also hold logs in use: ours, or ZooKeeper's. */
+/* Returns true if name is the name of an archive file. The check is exact
+ * because the directory may also contain the active logs of Corral or
+ * ZooKeeper. */
 static bool is_archived(const char *name)
 {
     zxid_t first, last;

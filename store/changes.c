@@ -1,4 +1,5 @@
-/* Collects records, and sorts them for a run. */
+/* Buffers checkpoint records in memory, and sorts them before they are written
+ * to a file. */
 #include "store/changes.h"
 
 #include <stdlib.h>
@@ -8,13 +9,15 @@
 
 void changes_add(struct changes *changes, struct slice raw)
 {
-    mem_free(changes->entries); /* the list may move */
+    /* The index points into the list, which the append may reallocate. */
+    mem_free(changes->entries);
     changes->entries = NULL;
     changes->count = 0;
     buf_append(&changes->list, raw);
 }
 
-/* Of equal keys the newest comes first. */
+/* Orders entries by key. Among entries with the same key, the newest comes
+ * first. */
 static int compare(const void *a, const void *b)
 {
     const struct run_entry *left = a;
@@ -40,7 +43,8 @@ void changes_sort(struct changes *changes)
     while (list.len > 0) {
         const uint8_t *begin = list.ptr;
 
-        CHECK(record_next(&list, &entry) == 0); /* it was, when it came */
+        /* The entries were validated before they were added. */
+        CHECK(record_next(&list, &entry) == 0);
         changes->entries =
             mem_grow(changes->entries, &capacity, changes->count + 1,
                      sizeof(*changes->entries));

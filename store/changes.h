@@ -1,23 +1,30 @@
-/* Records that no run has yet: those of the last checkpoints, in memory. The
- * log has them, too. */
+/* An in-memory buffer of checkpoint records that have not yet been written to a
+ * run (a sorted checkpoint file). Losing the buffer in a crash is safe, because
+ * the log contains the same changes. */
 #ifndef CORRAL_STORE_CHANGES_H
 #define CORRAL_STORE_CHANGES_H
 
 #include "store/run.h"
 
 struct changes {
-    struct buf list;           /* entries, as they came */
-    struct run_entry *entries; /* after changes_sort(), into the list */
+    struct buf list; /* The encoded entries in arrival order. */
+    /* The sorted index built by changes_sort(). It points into `list`. */
+    struct run_entry *entries;
     size_t count;
 };
 
+/* Appends encoded entries to the buffer and invalidates the sorted index. */
 void changes_add(struct changes *changes, struct slice raw);
-/* By key, and of each key only the newest entry. */
+/* Builds an index that is sorted by key and contains only the newest entry for
+ * each key. */
 void changes_sort(struct changes *changes);
-/* After changes_sort(): the bytes of these entries. */
+/* Returns the total size of the entries in the sorted index. Call
+ * changes_sort() first. */
 size_t changes_bytes(const struct changes *changes);
-/* The same: frees what newer entries replaced. */
+/* Frees the entries that newer entries have superseded. Call changes_sort()
+ * first. */
 void changes_shrink(struct changes *changes);
-void changes_clear(struct changes *changes); /* frees all */
+/* Frees all memory and leaves the buffer empty. */
+void changes_clear(struct changes *changes);
 
 #endif

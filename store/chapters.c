@@ -1,4 +1,5 @@
-/* Begins chapters of the history, and keeps segments for them. */
+/* Creates the chapters of the history, and retains log segments for them by
+ * means of hard links. */
 #include "store/chapters.h"
 
 #include <errno.h>
@@ -39,7 +40,8 @@ bool chapters_may_try_again(int error)
     return error == EMFILE || error == ENFILE || error == ENOMEM;
 }
 
-/* ERR_CORRUPT: it is missing, damaged or closed to us. ERR_IO. */
+/* Reads the head file of the chapter in dir. Returns ERR_CORRUPT if the file is
+ * missing, corrupt or inaccessible, or ERR_IO after a temporary error. */
 static int read_head(const char *dir, struct chapter_head *head)
 {
     char path[VOLUME_PATH_SIZE];
@@ -53,7 +55,7 @@ static int read_head(const char *dir, struct chapter_head *head)
         return chapters_may_try_again(errno) ? ERR_IO : ERR_CORRUPT;
     }
     len = read(fd, from, sizeof(from));
-    (void)close(fd); /* only read */
+    (void)close(fd); /* Nothing was written, so ignore errors. */
     if (len != HEAD_SIZE ||
         !slice_starts_with(slice_make(from, HEAD_SIZE), HEAD_MAGIC) ||
         bytes_load32(from + HEAD_CRC_AT) !=
@@ -94,7 +96,8 @@ bool chapter_head_is_ours(const char *path)
            same >= min_size((size_t)len, HEAD_MAGIC.len - 1);
 }
 
-/* These three return false with errno set. */
+/* Writes the head file of the chapter in dir. On failure, returns false and
+ * sets errno, as make_dir() and link_into() do. */
 static bool write_head(const char *dir, const struct chapter_head *head)
 {
     char path[VOLUME_PATH_SIZE];
@@ -109,7 +112,7 @@ static bool write_head(const char *dir, const struct chapter_head *head)
         return false;
     }
     owner_inherit(path);
-    errno = ENOSPC; /* if the write is short */
+    errno = ENOSPC; /* A short write does not set errno. */
     written = write(fd, bytes, sizeof(bytes)) == HEAD_SIZE;
     return close(fd) == 0 && written;
 }
@@ -181,7 +184,8 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
     return failed;
 }
 
-/* The zxid in the name of the last kept segment of this log; 0: none is. */
+/* Returns the zxid in the name of the newest retained segment of this log's
+ * generation, or 0 if there is no such segment. */
 static zxid_t last_kept(const struct chapters *chapters, const struct log *log)
 {
     DIR *listing = opendir(chapters->log_dir);
@@ -200,8 +204,9 @@ static zxid_t last_kept(const struct chapters *chapters, const struct log *log)
     return last;
 }
 
-/* An earlier copy of the data may have been put back beside a later history,
- * whose zxids may then be used again. */
+/* Returns true if the history is newer than the log. This happens if an
+ * operator restores an older copy of the data directory but keeps the history.
+ * The history is then invalid, because its zxids may be reused. */
 static bool is_ahead(const struct chapters *chapters,
                      const struct chapter_head *last, const struct log *log)
 {
@@ -211,8 +216,10 @@ static bool is_ahead(const struct chapters *chapters,
             last_kept(chapters, log) > log->segments[0].first);
 }
 
-/* An older release removes segments without keeping them. If some are kept, the
- * history reads them at once and finds the gap by itself. */
+/* Returns true if the last chapter appears to continue into the active log.
+ * There may be a gap because an older release deletes segments without
+ * retaining them. If any segments were retained, the history thread reads them
+ * immediately and detects such a gap itself. */
 static bool leads_to_log(const struct chapters *chapters,
                          const struct chapter_head *last, const struct log *log)
 {
@@ -240,7 +247,8 @@ void chapters_open(struct chapters *chapters, const struct state *state,
     if (chapters_list(chapters->data_dir, &heads, &count) == 0 && count > 0) {
         last = &heads[count - 1];
     }
-    /* Data that were set aside leave their id to the next ones. */
+    /* Accept a matching data ID as well as a matching salt, because a
+     * quarantine changes the salt but preserves the data ID. */
     if (last != NULL &&
         (last->salt == state->salt || last->data_id == state->data_id) &&
         !is_ahead(chapters, last, log)) {
@@ -251,7 +259,8 @@ void chapters_open(struct chapters *chapters, const struct state *state,
                                   "later state of this data");
         last = NULL;
     }
-    /* A reserve is created again when 2.5 times its size is free. */
+    /* Leave enough space to recreate a released reserve file, which requires
+     * 2.5 times its size. */
     chapters->data_free_min = 3 * data_reserve;
     chapters->log_free_min = 3 * log_reserve + 2 * log->segment_size;
     chapters->segment_size = log->segment_size;
@@ -262,9 +271,9 @@ void chapters_open(struct chapters *chapters, const struct state *state,
     mem_free(heads);
 }
 
-/* The size of the tree is not derived from the total size of the checkpoint's
- * files, because deltas and a running merge can make the files several times
- * larger than the tree. */
+/* Uses an estimate for the size of the tree. The total size of the checkpoint
+ * files is unsuitable, because deltas and a running merge can make the files
+ * several times larger than the tree. */
 void chapters_update(struct chapters *chapters,
                      const struct checkpoint *checkpoint)
 {

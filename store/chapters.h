@@ -1,11 +1,13 @@
-/* What the store keeps for the history (history/): hard links to the files of a
- * checkpoint, with which a chapter begins, and to the segments that the log no
- * longer needs. docs/disk-format.md has the layout.
+/* Retains the store's files for the history (server/history/). The history is
+ * divided into chapters, each of which consists of a base checkpoint and the
+ * log that follows it. This module creates hard links to the checkpoint files
+ * with which a chapter begins, and to the segments that the log no longer
+ * needs. docs/disk-format.md describes the layout.
  *
  * The disk thread adds files, and the history thread reads and deletes them.
  * The disk thread also deletes the oldest chapters if the store runs short of
- * disk space. Nothing here is synced, and no failure is the store's: a missing
- * file is a gap in the history. */
+ * disk space. These files are never synced, and errors do not affect the store:
+ * a missing file only causes a gap in the history. */
 #ifndef CORRAL_STORE_CHAPTERS_H
 #define CORRAL_STORE_CHAPTERS_H
 
@@ -20,9 +22,9 @@ struct checkpoint_part;
 struct log;
 struct state;
 
-/* In both directories of a store. */
+/* The history's subdirectory in both the data and the log directory. */
 #define CHAPTERS_DIR "history"
-/* Names in CHAPTERS_DIR. */
+/* The names of special files in CHAPTERS_DIR. */
 #define CHAPTERS_REDACTIONS "forgotten"
 #define CHAPTERS_UNFINISHED "corral-chapter.tmp"
 #define CHAPTERS_TEMPORARY "corral-file.tmp"
@@ -35,14 +37,21 @@ struct state;
 
 #define CHAPTERS_NO_SPACE "the disk has too little free space for a history"
 
+/* The metadata of a chapter, as stored in its file "head". */
 struct chapter_head {
-    uint64_t number; /* the name of its directory; rises */
-    uint64_t salt;   /* of its log */
+    /* The name of the chapter's directory. Newer chapters have higher
+     * numbers. */
+    uint64_t number;
+    uint64_t salt; /* The salt of the log's batch headers. */
     uint64_t data_id;
-    zxid_t base; /* of its checkpoint; 0: it begins with the empty tree */
+    /* The zxid of the base checkpoint, or 0 if the chapter begins with the
+     * empty tree. */
+    zxid_t base;
     int64_t began_ms;
     uint32_t generation;
-    bool replaces; /* it begins with a copy or a restore */
+    /* True if the chapter begins with a snapshot or a restore that replaced the
+     * tree. */
+    bool replaces;
 };
 
 /* The state that the store's threads share with the history's thread. */
@@ -50,7 +59,9 @@ struct chapters {
     /* The history thread writes these fields. The disk thread also writes the
      * field `wanted`. */
     atomic_bool on;
-    atomic_uint_fast64_t wanted; /* 1 + least base of a new chapter; 0: none */
+    /* A request for a new chapter: the lowest acceptable base zxid plus 1, or 0
+     * if no chapter is requested. */
+    atomic_uint_fast64_t wanted;
     /* The store begins a new chapter after this many bytes of log. 0 disables
      * the limit. */
     atomic_uint_fast64_t chapter_bytes;
@@ -64,7 +75,9 @@ struct chapters {
     /* Incremented before and after the store deletes a chapter. */
     atomic_uint_fast64_t removals;
     atomic_uint_fast64_t removals_awaited;
-    atomic_uint generation; /* the live one; set before its chapter */
+    /* The store's current generation. It is set before the first chapter of
+     * that generation is created. */
+    atomic_uint generation;
     /* A static string that says why no chapter could begin, or NULL. */
     const char *_Atomic failure;
     /* The log segments for the zxids from lost_first to lost_last could not be
@@ -79,20 +92,23 @@ struct chapters {
     uint64_t last_number;
     zxid_t last_base;
     uint64_t appended; /* Bytes of log since the last chapter began. */
-    /* Constant. With less free space on its disk nothing is kept. */
+    /* These fields are constant after the store is opened. The first two are
+     * the minimum free space on the data and log disks, below which no files
+     * are retained. */
     uint64_t data_free_min, log_free_min;
     uint64_t segment_size;
     char data_dir[VOLUME_PATH_SIZE], log_dir[VOLUME_PATH_SIZE];
     char live_data_dir[VOLUME_PATH_SIZE], live_log_dir[VOLUME_PATH_SIZE];
 };
 
-/* ---- For the store. */
+/* ---- Functions that the store calls. */
 
 /* Sets the paths from the store's two directories. */
 void chapters_init(struct chapters *chapters, const char *data_dir,
                    const char *log_dir);
-/* Removes a history that does not lead to these data. A zeroed struct that is
- * never opened keeps nothing. */
+/* Enables the retention of files. Deletes the existing history if it belongs to
+ * other data or is ahead of the log. A zeroed struct that is never opened
+ * retains nothing. */
 void chapters_open(struct chapters *chapters, const struct state *state,
                    const struct log *log, uint64_t data_reserve,
                    uint64_t log_reserve);
@@ -101,9 +117,11 @@ void chapters_open(struct chapters *chapters, const struct state *state,
  * operation is running. */
 void chapters_update(struct chapters *chapters,
                      const struct checkpoint *checkpoint);
-/* True if the history waits for a chapter, and this base would do. */
+/* Returns true if a new chapter has been requested and a checkpoint at the zxid
+ * `base` is recent enough to begin it. */
 bool chapters_want(const struct chapters *chapters, zxid_t base);
-/* No operation of the checkpoint may run. */
+/* Begins a new chapter with the checkpoint files in `live` as its base. Must
+ * not be called while a checkpoint operation is running. */
 void chapters_begin(struct chapters *chapters, const struct state *state,
                     const struct checkpoint_part *live, bool replaces);
 /* Retains a finished log segment that contains the zxids after `before` up to
@@ -112,13 +130,15 @@ void chapters_begin(struct chapters *chapters, const struct state *state,
 void chapters_keep_segment(struct chapters *chapters, const char *path,
                            zxid_t before, zxid_t last);
 
-/* ---- For both threads. */
+/* ---- Functions that both the disk thread and the history thread call. */
 
-/* Gives the chapters in a directory CHAPTERS_DIR, oldest first, and removes
- * those without a valid head. ERR_IO: some may be missing. */
+/* Lists the chapters in a history directory, oldest first, and deletes chapters
+ * that have no valid head file. Returns ERR_IO if the list may be incomplete.
+ * The caller must free *heads. */
 int chapters_list(const char *dir, struct chapter_head **heads, size_t *count);
 void chapter_path(const char *dir, uint64_t number, char *path);
-/* True if this errno of open() says nothing of the file. */
+/* Returns true if this errno from open() indicates a temporary shortage of
+ * resources rather than a problem with the file. */
 bool chapters_may_try_again(int error);
 /* Returns false if the chapter in this directory was deleted. */
 bool chapter_has_head(const char *dir);
@@ -126,7 +146,8 @@ bool chapter_has_head(const char *dir);
  * corrupted. */
 bool chapter_head_is_ours(const char *path);
 
-/* ---- chapters_remove.c. These functions leave foreign files alone. */
+/* ---- chapters_remove.c. These functions never delete files that the history
+ * did not create. */
 
 /* Deletes the whole history, and logs the reason for each chapter. */
 void chapters_remove(const struct chapters *chapters, const char *reason);
@@ -137,10 +158,12 @@ bool chapters_drop_oldest(struct chapters *chapters);
  * the history thread to close the files of a chapter that was deleted
  * earlier. */
 bool chapters_make_room(void *arg);
+/* Deletes the files and the directory of a chapter. */
 void chapter_remove(const char *dir);
 /* Deletes a directory that has no valid head, but only if everything in the
  * directory belongs to a chapter. */
 void chapter_remove_remains(const char *dir);
+/* Deletes a LevelDB database directory. */
 void chapter_remove_database(const char *dir);
 /* Deletes the file if it is a log segment. Returns true if the file was
  * deleted. */

@@ -298,8 +298,9 @@ bool chapters_drop_oldest(struct chapters *chapters)
     return removed;
 }
 
-/* Waiting is necessary because a deleted file occupies disk space for as long
- * as it is open or mapped. */
+/* Frees disk space by deleting a chapter, or by waiting for the history thread
+ * to close an already deleted chapter. Waiting is necessary because a deleted
+ * file occupies disk space for as long as it is open or mapped. */
 bool chapters_make_room(void *arg)
 {
     struct chapters *chapters = arg;

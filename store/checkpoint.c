@@ -1,4 +1,5 @@
-/* Takes checkpoints, and decides when they are worth a file. */
+/* Buffers the records of incoming checkpoints, and decides when to write them
+ * to a delta file. */
 #include "store/checkpoint.h"
 
 #include <string.h>
@@ -6,20 +7,22 @@
 #include "base/err.h"
 #include "base/mem.h"
 
-/* Changes wait in memory until they are this share of what is on disk. */
+/* Changes are buffered until they reach 1/DELTA_SHARE of the size of the
+ * checkpoint files, within the following bounds. */
 #define DELTA_SHARE 64
 #define DELTA_BYTES_MIN ((uint64_t)1 << 20)
 #define DELTA_BYTES_MAX ((uint64_t)32 << 20)
 /* The size at which incoming records are spilled to disk. It exceeds the size
  * of a checkpoint under the heaviest ordinary load. */
 #define SPILL_BYTES ((size_t)40 << 20)
-/* A restart applies the log's transactions again, a microsecond each. So even
- * if few znodes change, a delta is written after this number of transactions,
- * or after this share of the number of znodes. */
+/* A restart replays the log at about one microsecond per transaction. To bound
+ * the replay time even if few znodes change, a delta is written after TXNS_MIN
+ * transactions, or after one transaction per TXNS_SHARE znodes if that is
+ * more. */
 #define TXNS_MIN 32768
 #define TXNS_SHARE 32
-/* Bytes merged per byte written, so that a merge ends before the deltas have
- * grown much. */
+/* The number of bytes to merge for each byte of new records. The factor ensures
+ * that a merge finishes before the deltas have grown much. */
 #define MERGE_FACTOR 8
 #define MERGE_BYTES_MIN ((uint64_t)1 << 20)
 
@@ -76,7 +79,8 @@ static int verify(struct slice records, struct marker_record *marker)
     return err == ERR_NOT_FOUND ? 0 : ERR_MALFORMED;
 }
 
-/* Flush above this many bytes of changes. */
+/* Returns the size of the buffered changes at which they are flushed to a
+ * delta. */
 static uint64_t delta_bytes(const struct checkpoint *checkpoint)
 {
     uint64_t bytes = 0;
@@ -88,6 +92,8 @@ static uint64_t delta_bytes(const struct checkpoint *checkpoint)
     return bytes > DELTA_BYTES_MIN ? bytes : DELTA_BYTES_MIN;
 }
 
+/* Returns true if the buffered changes should be written to disk now. May
+ * compact the buffer instead, if it consists mostly of superseded records. */
 static bool is_worth_a_file(struct checkpoint *checkpoint)
 {
     struct changes *changes = &checkpoint->changes;
@@ -110,10 +116,10 @@ static bool is_worth_a_file(struct checkpoint *checkpoint)
     return false;
 }
 
-/* Is the last delta small enough to be rewritten together with the changes?
- * Otherwise the number of deltas would have no limit: on a disk that has no
- * room for a merge, it is never due. One that is being merged must stay as it
- * is. */
+/* Returns true if the last delta is small enough to be rewritten together with
+ * the buffered changes. Rewriting bounds the number of deltas on a disk that is
+ * too full for a merge. A delta that is part of a running merge must not be
+ * rewritten. */
 static bool has_small_delta(const struct checkpoint *checkpoint)
 {
     const struct checkpoint_part *live = &checkpoint->live;
@@ -122,7 +128,8 @@ static bool has_small_delta(const struct checkpoint *checkpoint)
            live->runs[live->count - 1]->size < delta_bytes(checkpoint) / 2;
 }
 
-/* Puts the delta's records before the changes, which are newer. */
+/* Loads a delta's records into the buffer, in front of the buffered changes,
+ * which are newer. */
 static int take_back(struct checkpoint *checkpoint, struct run *delta)
 {
     struct changes all = {0};

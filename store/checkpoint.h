@@ -1,99 +1,129 @@
-/* The checkpoint: znodes, sessions and their marker, in DATA_DIR/checkpoint or,
- * for a received snapshot, DATA_DIR/checkpoint.GENERATION.
+/* The checkpoint is the on-disk image of the znodes and sessions. It includes a
+ * marker record, which holds the checkpoint's zxid, digests and record counts.
+ * The files are in DATA_DIR/checkpoint, or in DATA_DIR/checkpoint.GENERATION if
+ * they came from a snapshot. A new generation begins whenever a snapshot
+ * replaces the data.
  *
- * A base file has the whole tree, delta files what changed since (run.h).
- * Records of checkpoints are collected in memory until they are worth a file;
- * until then the log, which is kept as long, has them. When the deltas have
- * reached a share of the base, or most of what the files have is deleted, all
- * are merged into a new one, a piece with each checkpoint. So what is written
- * for a change does not depend on the size of the tree. */
+ * The checkpoint is organized like an LSM tree of sorted files called runs
+ * (run.h). A base run contains the whole tree, and delta runs contain later
+ * changes. New records are buffered in memory until there are enough for a
+ * file, and the log is retained until then. When the deltas reach a certain
+ * fraction of the base, or when most records in the files are obsolete, all
+ * runs are merged into a new base. The merge advances a little with each
+ * checkpoint, so write amplification does not depend on the size of the
+ * tree. */
 #ifndef CORRAL_STORE_CHECKPOINT_H
 #define CORRAL_STORE_CHECKPOINT_H
 
 #include "proto/store_op.h"
 #include "store/changes.h"
 
+/* A sequential read of the whole checkpoint that is in progress. */
 struct checkpoint_reader {
     enum store_owner owner;
     uint64_t id;
     struct marker_record marker;
     struct run_merge merge;
-    bool lost; /* another generation is live */
+    /* True if a snapshot has replaced the checkpoint that was being read. */
+    bool lost;
 };
 
-/* The files of one generation. */
+/* The checkpoint files of one generation. */
 struct checkpoint_part {
     bool open;
     uint32_t generation;
     char dir[VOLUME_PATH_SIZE];
-    struct run **runs; /* the base, then the deltas; none: it is empty */
+    /* The base, followed by the deltas. An empty checkpoint has no runs. */
+    struct run **runs;
     size_t count, capacity;
-    struct marker_record marker; /* of the runs; zxid 0: none */
+    /* The newest marker record in the runs. Its zxid is 0 if there is none. */
+    struct marker_record marker;
 };
 
-/* A snapshot on its way into the base of a part. */
+/* The state of a snapshot that is being received and written to a new base
+ * run. */
 struct checkpoint_stage {
-    struct checkpoint_part *part; /* NULL: none */
+    struct checkpoint_part *part; /* Currently unused. */
     struct run_writer base;
-    struct buf last;        /* the last key that went into the base */
-    struct changes changes; /* what came in another order */
-    bool disordered;        /* the rest is for the changes */
-    uint64_t number;        /* of the last run */
+    struct buf last;        /* The last key that was written to the base. */
+    struct changes changes; /* The records that arrived out of key order. */
+    /* True if all further records must go to `changes` instead of the base. */
+    bool disordered;
+    uint64_t number; /* The number of the last run written. */
 };
 
-/* All runs on their way into a new base. */
+/* The state of an incremental merge of all runs into a new base. */
 struct checkpoint_merge {
-    size_t count; /* of runs; 0: none */
+    /* The number of runs being merged, or 0 if no merge is running. */
+    size_t count;
     struct run_merge from;
     struct run_writer to;
-    uint64_t size_max; /* of the new base */
-    uint64_t estimate; /* of its size; 0: unknown */
-    bool at_once;      /* it may take its space only for a moment */
+    uint64_t size_max; /* The size limit of the new base. */
+    /* The estimated size of the new base, or 0 if unknown. */
+    uint64_t estimate;
+    /* True if the merge must finish in one call because disk space is short. */
+    bool at_once;
 };
 
 /* A checkpoint that arrives in several parts. */
 struct checkpoint_incoming {
-    struct changes changes; /* the records that are not in a spill file */
-    struct run **spills;    /* temporary runs, oldest first */
+    struct changes changes; /* The records that are not yet in a spill file. */
+    struct run **spills; /* The spill files (temporary runs), oldest first. */
     size_t spills_count, spills_capacity;
-    uint64_t bytes; /* the total size of the parts received so far */
-    bool complete;  /* the last part has arrived, and a flush is due */
+    uint64_t bytes; /* The total size of the parts received so far. */
+    bool complete;  /* True if the last part has arrived and a flush is due. */
 };
 
 struct checkpoint {
     struct volume *volume;
     struct checkpoint_part live;
-    struct checkpoint_part next; /* open while a snapshot is received */
+    /* The files of an incoming snapshot. Open only while one is being
+     * received. */
+    struct checkpoint_part next;
     struct checkpoint_stage stage;
     struct checkpoint_merge merge;
     struct checkpoint_incoming incoming;
-    size_t spill_bytes;          /* incoming records are spilled at this size */
-    struct changes changes;      /* since the last run of the live part */
-    struct marker_record marker; /* with the changes; zxid 0: none yet */
-    bool file_wanted;            /* by the log or the history: write changes */
-    uint64_t tree_bytes;         /* estimate of all records; 0: unknown */
-    uint64_t merge_room;         /* bytes on disk that a merge may take */
-    uint64_t merge_room_briefly; /* the same for one that ends at once */
-    uint64_t merge_failed;       /* tree_bytes when a merge had no room; or 0 */
+    /* Incoming records are spilled to disk when they reach this size. */
+    size_t spill_bytes;
+    /* The records that have not yet been written to a run. */
+    struct changes changes;
+    /* The newest marker record, including the buffered changes. Its zxid is 0
+     * if no checkpoint has been taken. */
+    struct marker_record marker;
+    /* True if the log or the history needs the buffered changes to be
+     * flushed. */
+    bool file_wanted;
+    /* The estimated size of all current records, or 0 if unknown. */
+    uint64_t tree_bytes;
+    /* The disk space that an incremental merge may use, in bytes. */
+    uint64_t merge_room;
+    /* The disk space available to a merge that finishes in one call. */
+    uint64_t merge_room_briefly;
+    /* The value of tree_bytes when the last merge ran out of space, or 0. */
+    uint64_t merge_failed;
     struct checkpoint_reader *readers;
     size_t readers_count, readers_capacity;
-    bool garbage; /* directories of other generations may exist */
+    /* True if directories of old generations may still need to be deleted. */
+    bool garbage;
 };
 
-/* ---- checkpoint.c; ERR_BUSY from any of them: the disk is full. */
-/* Opens what is in dir, which may be missing, without a change. */
+/* ---- checkpoint.c. These functions return ERR_BUSY if the disk is full. */
+/* Opens the checkpoint in dir without modifying any file. A missing directory
+ * is treated as an empty checkpoint. */
 int checkpoint_open(struct checkpoint *checkpoint, struct volume *volume,
                     const char *dir, uint32_t generation);
 void checkpoint_close(struct checkpoint *checkpoint);
-/* Takes records as of zxid, and their marker. ERR_MALFORMED: the list does not
- * parse. After ERR_BUSY they are taken: checkpoint_flush() may follow. */
+/* Adds the records of the checkpoint at zxid, which must include its marker
+ * record. Returns ERR_MALFORMED if the records are invalid. If the result is
+ * ERR_BUSY, the records have been buffered, and the caller can retry the write
+ * with checkpoint_flush(). */
 int checkpoint_write(struct checkpoint *checkpoint, zxid_t zxid,
                      struct slice records);
 /* Adds one part of a checkpoint. The part must not contain a marker, and its
  * records remain invisible until the next checkpoint_write() completes the
  * checkpoint. The records have been added even if the result is ERR_BUSY. */
 int checkpoint_write_part(struct checkpoint *checkpoint, struct slice records);
-/* Writes what is only in memory. */
+/* Writes the buffered records to disk. */
 int checkpoint_flush(struct checkpoint *checkpoint);
 
 /* ---- checkpoint_spill.c */
@@ -106,66 +136,82 @@ void checkpoint_incoming_drop(struct checkpoint *checkpoint);
 /* ---- checkpoint_part.c */
 int checkpoint_open_part(struct checkpoint_part *part, struct volume *volume);
 void checkpoint_close_part(struct checkpoint_part *part);
-/* The newest marker of the runs, which is part->marker then. */
+/* Reads the newest marker record from the runs into part->marker. */
 int checkpoint_read_marker(struct checkpoint_part *part, struct volume *volume);
-/* Writes changes into a new run, the last one of the part, or in the place of
- * the last one. Number 1 is a base. */
+/* Writes the changes to a new run and appends the run to `part`. If the last
+ * run has the same number, the new run replaces it. Run number 1 is a base, and
+ * all others are deltas. */
 int checkpoint_write_run(struct checkpoint_part *part, struct volume *volume,
                          uint64_t number, struct changes *changes);
-/* The marker's zxid of what is on disk; 0: nothing. */
+/* Returns the zxid of the checkpoint that is on disk, or 0 if there is none. */
 zxid_t checkpoint_durable(const struct checkpoint *checkpoint);
-/* The first `count` runs are in this one, which is taken. */
+/* Replaces the first `count` runs with the run into which they were merged, and
+ * deletes their files. Takes ownership of `run`. */
 int checkpoint_replace(struct checkpoint_part *part, struct volume *volume,
                        size_t count, struct run *run);
-/* Reads and checks every byte of a directory's runs. *exists: it has any. */
+/* Verifies the checksums of all runs in dir. Sets *exists to true if the
+ * directory contains any runs. */
 int checkpoint_verify(struct volume *volume, const char *dir, bool *exists);
-/* The last record of members; payload NULL: there is none. */
+/* Reads the ensemble's membership record from the checkpoint. Sets
+ * members->payload to NULL if there is none. The caller must release the
+ * payload. */
 int checkpoint_members(const struct checkpoint_part *part,
                        struct volume *volume, struct store_members *members);
-/* Removes all files but the part's runs. */
+/* Deletes all files in part->dir except the current runs. */
 int checkpoint_sweep(const struct checkpoint_part *part, struct volume *volume);
-/* Removes the runs alone, durably. */
+/* Durably deletes all runs in dir, and leaves other files in place. */
 int checkpoint_remove_runs(struct volume *volume, const char *dir);
 
 /* ---- checkpoint_merge.c */
-/* Most records in the live runs are outdated, and a merge has room for the
- * others. */
+/* Returns true if most records in the current runs are obsolete and there is
+ * enough disk space to merge the remaining records. */
 bool checkpoint_is_sparse(const struct checkpoint *checkpoint);
-/* Begins to merge the live runs when that is due, or goes on with it for about
- * this many bytes. On a low disk it merges sparse runs only, in one call. */
+/* Starts a merge of the current runs if one is due, and advances the running
+ * merge by about `bytes` bytes. If disk space is low, merges only runs that are
+ * mostly obsolete, and finishes the merge in one call. */
 int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes);
+/* Aborts the running merge, if any, and deletes its output. */
 void checkpoint_merge_drop(struct checkpoint *checkpoint);
 
-/* ---- checkpoint_stage.c: a snapshot from another server */
-/* Drops an earlier staged snapshot. */
+/* ---- checkpoint_stage.c: receives a snapshot from another server. */
+/* Starts receiving a snapshot into the directory of a new generation. Discards
+ * any previously staged snapshot. */
 int checkpoint_stage_begin(struct checkpoint *checkpoint);
-/* The same for a directory, which must exist. */
+/* Starts receiving a snapshot into the given directory, which must exist. */
 int checkpoint_stage_into(struct checkpoint *checkpoint, const char *dir,
                           uint32_t generation);
+/* Adds a chunk of records to the staged snapshot. Returns ERR_CORRUPT if a
+ * record fails its checksum, or ERR_NOT_FOUND if no snapshot is being
+ * staged. */
 int checkpoint_stage(struct checkpoint *checkpoint, struct slice records);
-/* Makes the staged snapshot durable. ERR_CORRUPT: its marker is not of zxid. */
+/* Makes the staged snapshot durable. Returns ERR_CORRUPT if the zxid in the
+ * snapshot's marker record differs from zxid. */
 int checkpoint_stage_end(struct checkpoint *checkpoint, zxid_t zxid);
 void checkpoint_stage_drop(struct checkpoint *checkpoint);
-/* After the state files name it, the staged snapshot is the checkpoint. Reads
- * of the old one end with ERR_NOT_FOUND. */
+/* Makes the staged snapshot the current checkpoint. The state files must
+ * already name the new generation. Unfinished reads of the old checkpoint fail
+ * with ERR_NOT_FOUND. */
 void checkpoint_go_live(struct checkpoint *checkpoint);
-/* Removes some files of other generations. */
+/* Deletes a few checkpoint files of obsolete generations, if any remain. */
 int checkpoint_collect(struct checkpoint *checkpoint);
-/* The directory of a generation's files, whether it exists or not. */
+/* Writes the path of a generation's checkpoint directory to dir. The directory
+ * need not exist. */
 void checkpoint_find(const struct volume *volume, uint32_t generation,
                      char *dir);
-/* Is this the name of a checkpoint's directory? */
+/* Returns true if name is the name of a checkpoint directory. */
 bool checkpoint_is_name(const char *name);
 
 /* ---- checkpoint_read.c */
-/* Reads the next records: up to size_max bytes, at least one record. A read
- * begins with its first call and ends with *last or checkpoint_read_close().
- * ERR_NOT_FOUND: another generation is live. */
+/* Appends the next records to list: about op->size_max bytes, and at least one
+ * record. The first call for a reader ID starts a new read. The read ends when
+ * *last is set to true, or with checkpoint_read_close(). Returns ERR_NOT_FOUND
+ * if a snapshot has replaced the checkpoint since the read started. */
 int checkpoint_read(struct checkpoint *checkpoint, const struct store_op *op,
                     struct buf *list, zxid_t *zxid, bool *last);
 void checkpoint_read_close(struct checkpoint *checkpoint,
                            enum store_owner owner, uint64_t id);
-/* Another generation goes live. */
+/* Invalidates all unfinished reads, because a snapshot is replacing the
+ * checkpoint. */
 void checkpoint_read_lose_all(struct checkpoint *checkpoint);
 
 #endif

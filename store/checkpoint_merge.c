@@ -1,10 +1,12 @@
-/* Merges base and deltas into a new base, in pieces. */
+/* Incrementally merges the base and the deltas of the checkpoint into a new
+ * base. */
 #include "base/err.h"
 #include "store/checkpoint.h"
 
-/* When the deltas are this share of the base. */
+/* A merge is due when the deltas reach 1/MERGE_SHARE of the base's size. */
 #define MERGE_SHARE 2
-/* When the tree needs less than this share of the files' bytes. */
+/* A merge is also due when the tree needs less than 1/SPARSE_SHARE of the size
+ * of the checkpoint files. */
 #define SPARSE_SHARE 2
 #define SPARSE_BYTES_MIN ((uint64_t)1 << 20)
 
@@ -27,6 +29,8 @@ bool checkpoint_is_sparse(const struct checkpoint *checkpoint)
     return have >= SPARSE_SHARE * need + SPARSE_BYTES_MIN;
 }
 
+/* Returns true if the deltas are large enough to be merged, and the result is
+ * certain to fit into the available disk space. */
 static bool is_due(const struct checkpoint_part *live, uint64_t room)
 {
     uint64_t deltas = 0;
@@ -96,7 +100,8 @@ int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes)
     int err = 0;
 
     if (merge->count == 0) {
-        /* A base alone would be merged into a file of its own name. */
+        /* Require at least one delta, because merging only a base would produce
+         * a file with the same name as its input. */
         bool sparse =
             checkpoint->live.count > 1 && checkpoint_is_sparse(checkpoint);
 
@@ -111,7 +116,7 @@ int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes)
         err = run_write(&merge->to, entry->raw);
         err = err != 0 ? err : run_merge_next(&merge->from);
         if (err == 0 && merge->to.at > merge->size_max) {
-            err = ERR_BUSY; /* the estimate was too low */
+            err = ERR_BUSY; /* The size estimate was too low. */
         }
     }
     if (err == 0 && run_merge_entry(&merge->from) == NULL) {
@@ -123,5 +128,7 @@ int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes)
     if (err == ERR_BUSY) {
         checkpoint->merge_failed = checkpoint->tree_bytes;
     }
-    return err == ERR_BUSY ? 0 : err; /* the old files are enough */
+    /* Running out of space is not an error, because the old runs are still
+     * valid. */
+    return err == ERR_BUSY ? 0 : err;
 }

@@ -1,4 +1,5 @@
-/* The files of one generation of the checkpoint. */
+/* Lists, opens, writes and deletes the checkpoint files (runs) of one
+ * generation. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -19,7 +20,9 @@ struct names {
     size_t count, capacity;
 };
 
-/* The newest entry with a key of this one byte. Such keys come first. */
+/* Appends to raw the newest entry whose key is the single byte `first`.
+ * One-byte keys sort before all others, so only the start of each run is
+ * read. */
 static int read_special(const struct checkpoint_part *part,
                         struct volume *volume, uint8_t first, struct buf *raw)
 {
@@ -65,11 +68,14 @@ static int compare(const void *a, const void *b)
     if (left->number != right->number) {
         return left->number < right->number ? -1 : 1;
     }
-    return (int)right->kind - (int)left->kind; /* a delta before its base */
+    /* Sort a delta before the base with the same number, which supersedes
+     * it. */
+    return (int)right->kind - (int)left->kind;
 }
 
-/* The last base and the deltas behind it. Whatever was merged into that base
- * may still be there. */
+/* Lists the newest base in dir and the deltas that follow it. Ignores older
+ * runs, which a merge may have left behind. Returns ERR_CORRUPT if a run is
+ * missing. */
 static int list_runs(struct volume *volume, const char *dir,
                      struct names *names)
 {
@@ -220,7 +226,8 @@ int checkpoint_write_run(struct checkpoint_part *part, struct volume *volume,
         return err;
     }
     if (part->count > 0 && part->runs[part->count - 1]->number == number) {
-        run_unref(part->runs[--part->count]); /* a reader may keep it */
+        /* A reader may still hold a reference to the run. */
+        run_unref(part->runs[--part->count]);
     }
     part->runs = mem_grow(part->runs, &part->capacity, part->count + 1,
                           sizeof(struct run *));
@@ -240,7 +247,8 @@ int checkpoint_replace(struct checkpoint_part *part, struct volume *volume,
 
     for (size_t i = 0; i < count; i++) {
         err = err == 0 ? file_unlink(volume, part->runs[i]->path) : err;
-        run_unref(part->runs[i]); /* a reader may keep it */
+        /* A reader may still hold a reference to the run. */
+        run_unref(part->runs[i]);
     }
     part->runs[0] = run;
     memmove(part->runs + 1, part->runs + count,

@@ -1,5 +1,5 @@
-/* Reads the checkpoint in chunks: to load the tree, and to send it to a
- * learner. */
+/* Reads the checkpoint in chunks, either to load the tree or to send a snapshot
+ * to a learner. */
 #include <string.h>
 
 #include "base/err.h"
@@ -28,7 +28,8 @@ static int skip_marker(struct checkpoint_reader *reader)
                : 0;
 }
 
-/* The marker comes first: it has the counts of the rest. */
+/* Creates a reader and appends the marker record to list. The marker is sent
+ * first because it contains the number of records that follow. */
 static int begin(struct checkpoint *checkpoint, const struct store_op *op,
                  struct buf *list, struct checkpoint_reader **reader)
 {
@@ -65,7 +66,9 @@ int checkpoint_read(struct checkpoint *checkpoint, const struct store_op *op,
     int err = 0;
 
     if (reader == NULL) {
-        err = checkpoint_flush(checkpoint); /* files do not change */
+        /* Flush the buffered changes, because a reader sees only the immutable
+         * files. */
+        err = checkpoint_flush(checkpoint);
         if (err != 0) {
             return err;
         }

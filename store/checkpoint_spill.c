@@ -57,6 +57,7 @@ static int merge_spills(struct checkpoint *checkpoint, uint64_t number,
     return err;
 }
 
+/* Merges all spill files into one, to stay within SPILLS_MAX. */
 static int combine_spills(struct checkpoint *checkpoint)
 {
     struct checkpoint_incoming *incoming = &checkpoint->incoming;

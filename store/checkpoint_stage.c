@@ -1,5 +1,5 @@
-/* Receives a snapshot into a directory of its own, and removes those of old
- * generations. */
+/* Writes a snapshot from another server into a new checkpoint directory, and
+ * deletes the directories of old generations. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -16,10 +16,11 @@
 
 #define FIRST "checkpoint"
 enum { NAME_SIZE = 32, COLLECT_FILES = 8 };
-/* Records out of order are collected up to here. */
+/* Out-of-order records are written to a delta when they reach this size. */
 #define CHANGES_MAX ((size_t)32 << 20)
 
-/* 0: another kind of name. */
+/* Returns the generation in a name of the form "checkpoint.GENERATION", or 0 if
+ * the name has another form. */
 static uint32_t name_generation(const char *name)
 {
     char again[NAME_SIZE];
@@ -50,7 +51,8 @@ static void part_path(const struct volume *volume, uint32_t generation,
     volume_path(dir, volume->data_dir, name);
 }
 
-/* A server's first generation has the directory without a number. */
+/* Falls back to the directory without a number, which holds a server's first
+ * generation. */
 void checkpoint_find(const struct volume *volume, uint32_t generation,
                      char *dir)
 {
@@ -73,6 +75,7 @@ int checkpoint_stage_into(struct checkpoint *checkpoint, const char *dir,
                            0);
 }
 
+/* Finds the highest generation that is in use or has a directory. */
 static int highest(const struct checkpoint *checkpoint, uint32_t *generation)
 {
     const char *dir = checkpoint->volume->data_dir;
@@ -110,7 +113,8 @@ int checkpoint_stage_begin(struct checkpoint *checkpoint)
     int err;
 
     checkpoint_stage_drop(checkpoint);
-    checkpoint->garbage = true; /* the rest is removed later */
+    /* The files of an abandoned snapshot are deleted later. */
+    checkpoint->garbage = true;
     err = highest(checkpoint, &generation);
     if (err != 0) {
         return err;
@@ -121,8 +125,9 @@ int checkpoint_stage_begin(struct checkpoint *checkpoint)
                     : checkpoint_stage_into(checkpoint, dir, generation + 1);
 }
 
-/* Changes are newer than the base. So once a key was out of order, no later one
- * may go there. */
+/* Writes an entry to the base if its key is in order, and otherwise buffers it
+ * for a delta. Deltas override the base, so after one key has arrived out of
+ * order, all later entries must be buffered as well. */
 static int put(struct checkpoint *checkpoint, const struct record_entry *entry,
                struct slice raw)
 {
@@ -130,7 +135,8 @@ static int put(struct checkpoint *checkpoint, const struct record_entry *entry,
     bool next = !slice_is_absent(entry->value) &&
                 slice_compare(entry->key, buf_bytes(&stage->last)) > 0;
 
-    /* Keys of one byte are few: marker and members. */
+    /* Make an exception for the one-byte keys of the marker and membership
+     * records, because there are so few of them. */
     stage->disordered = stage->disordered || (!next && entry->key.len > 1);
     if (!next || stage->disordered) {
         changes_add(&stage->changes, raw);
@@ -151,8 +157,8 @@ static int flush(struct checkpoint *checkpoint)
     return err;
 }
 
-/* Other servers send records in the order of their keys, all but the first few.
- * So most can go into the base at once. */
+/* Writes most records directly to the base, because other servers send all but
+ * the first few records in key order. */
 int checkpoint_stage(struct checkpoint *checkpoint, struct slice records)
 {
     struct checkpoint_stage *stage = &checkpoint->stage;
@@ -226,6 +232,8 @@ void checkpoint_go_live(struct checkpoint *checkpoint)
     checkpoint->garbage = true;
 }
 
+/* Deletes up to COLLECT_FILES files in dir, and then dir itself if it is
+ * empty. */
 static int remove_some(struct volume *volume, const char *dir)
 {
     DIR *listing = opendir(dir);
@@ -276,7 +284,7 @@ int checkpoint_collect(struct checkpoint *checkpoint)
             (!checkpoint->next.open ||
              strcmp(dir, checkpoint->next.dir) != 0)) {
             err = remove_some(volume, dir);
-            /* There may be more: look again later. */
+            /* More files may remain, so check again in the next call. */
             checkpoint->garbage = true;
             (void)closedir(listing);
             break;

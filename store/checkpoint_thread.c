@@ -1,13 +1,14 @@
-/* The checkpoint's operations, which may run on a second thread: the log's
- * syncs then do not wait for theirs. What the rest of the store uses, too
- * (state files, reserves, the log's checkpoint), changes only in
- * store_finish_checkpoint(), on the disk thread. */
+/* Runs the checkpoint operations. They may run on a second thread, so that
+ * syncing the log does not have to wait for checkpoint I/O. State that the rest
+ * of the store also uses (the state files, the reserves and the log's
+ * checkpoint zxid) is modified only in store_finish_checkpoint(), on the disk
+ * thread. */
 #include "base/check.h"
 #include "base/err.h"
 #include "store/store_internal.h"
 
-/* The log has this many segments behind the checkpoint on disk: more would not
- * fit on a small one. */
+/* Flush the checkpoint if more than this many log segments contain newer
+ * records, because a longer log might not fit on a small disk. */
 #define SEGMENTS_MAX 2
 
 bool store_is_checkpoint_op(enum store_op_type type)
@@ -36,7 +37,8 @@ static int read_snapshot(struct store *store, const struct store_op *op,
     return err;
 }
 
-/* ERR_BUSY, a full disk, is handled by store_finish_checkpoint(). */
+/* Leaves the handling of ERR_BUSY (a full disk) to
+ * store_finish_checkpoint(). */
 void store_run_checkpoint(struct store *store, const struct store_op *op,
                           struct store_result *result)
 {
@@ -85,7 +87,9 @@ int store_room_to_stage(struct store *store, int err)
                            : err;
 }
 
-/* The disk was full: once more without the reserves. */
+/* Handles an operation that failed because the disk was full. Releases the
+ * reserved space and retries the operation, except that a snapshot chunk fails
+ * immediately. */
 static void again(struct store *store, const struct store_op *op,
                   struct store_result *result)
 {
@@ -105,13 +109,15 @@ static void again(struct store *store, const struct store_op *op,
     }
 }
 
-/* Records the damage, so that the next start does not load it again. */
+/* Records the corruption on disk, so that the next start does not load the same
+ * data again. */
 int store_own_damage(struct store *store, int err)
 {
     if (err != ERR_CORRUPT) {
         return err;
     }
-    (void)store_mark_damaged(store); /* the process ends, whatever it returns */
+    /* Ignore errors, because the process is about to exit anyway. */
+    (void)store_mark_damaged(store);
     return ERR_IO;
 }
 
@@ -123,7 +129,8 @@ void store_find_merge_room(struct store *store, uint64_t free_bytes)
     store->checkpoint.merge_room_briefly = reserve_briefly(reserve, free_bytes);
 }
 
-/* The empty tree of a recovering server was never the ensemble's state. */
+/* Begins no chapter while the server is recovering, because its empty tree was
+ * never a state of the ensemble. */
 void store_serve_history(struct store *store)
 {
     chapters_update(&store->chapters, &store->checkpoint);

@@ -1,4 +1,5 @@
-/* Verifies what is on disk before a start uses it. */
+/* Verifies the state files, the log and the checkpoint before the server uses
+ * them at startup. */
 #include <dirent.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,8 +13,9 @@
 #include "store/old/old_checkpoint.h"
 #include "store/store_internal.h"
 
-/* The format says which files count, where both kinds are: the others are what
- * an interrupted change of the format left. */
+/* Verifies the checkpoint files. An interrupted format conversion can leave
+ * both runs and LevelDB files in the directory. In that case, the format number
+ * in the state files decides which files are valid. */
 static int examine_checkpoint(struct store *store)
 {
     bool exists = false;
@@ -28,8 +30,9 @@ static int examine_checkpoint(struct store *store)
                               &store->leveldb);
 }
 
-/* If the state files know of more batches than the log has, the torn tail had
- * been durable: it is damage. */
+/* Reports corruption if the log ends before the batch that the state files
+ * record as durable. What looked like a torn write is then a loss of synced
+ * data. */
 static int check_log_end(struct store *store)
 {
     const struct log *log = &store->log;
@@ -53,13 +56,15 @@ static int check_log_end(struct store *store)
     return volume_damage(&store->volume, path, last->end, what);
 }
 
-/* Prefers an I/O error to damage found before it. */
+/* Returns the more serious of two error codes. An I/O error in b takes
+ * precedence over corruption in a. */
 static int worse(int a, int b)
 {
     return a == 0 || b == ERR_IO ? b : a;
 }
 
-/* No epoch promised, nothing logged, received or lost. */
+/* Returns true if the server has never accepted an epoch, written to its log,
+ * received a snapshot or lost data. */
 static bool is_unused(const struct state *state)
 {
     return state->epoch_accepted == 0 && state->epoch_current == 0 &&
@@ -67,9 +72,10 @@ static bool is_unused(const struct state *state)
            state->flags == 0;
 }
 
-/* A server's promises are part of its data: under another id, two servers would
- * break theirs. Data without an id are ours. So are those of a start that
- * failed before it promised anything, whatever id it had. */
+/* Checks that the data belongs to this server ID. The data includes the
+ * server's epoch promises, so using it under another ID would break the
+ * promises of two servers. The server adopts data that has no ID yet, and data
+ * left by a start that failed before making any promise. */
 static int check_server(struct store *store)
 {
     uint64_t id = store->options.server_id;
@@ -81,7 +87,9 @@ static int check_server(struct store *store)
         return 0;
     }
     if (found == 0 || is_unused(&store->state)) {
-        /* Members of older releases wrote no number either. */
+        /* Data without a server ID comes from a standalone server, but only in
+         * the current format. Older releases did not record the ID even in an
+         * ensemble. */
         if (store->state.format == STATE_FORMAT && !is_unused(&store->state)) {
             store->state.flags |= STATE_ALONE;
         }
@@ -101,7 +109,8 @@ static int check_server(struct store *store)
     return ERR_INVALID;
 }
 
-/* Reports each bad copy of the state. A start repairs one from the other. */
+/* Reports each corrupt state file. A normal start instead repairs one corrupt
+ * file from the other copy. */
 static int bad_slots(struct store *store, const struct state_found *found)
 {
     int err = 0;
@@ -119,7 +128,8 @@ static int bad_slots(struct store *store, const struct state_found *found)
     return err;
 }
 
-/* Setting aside was interrupted, so some damaged files may be gone already. */
+/* Reports an unfinished quarantine as corruption. The remaining files cannot be
+ * trusted, because some files may already have been moved. */
 static int set_aside_begun(struct store *store)
 {
     char path[VOLUME_PATH_SIZE];
@@ -147,6 +157,8 @@ static bool has_data(const struct store *store)
     return found;
 }
 
+/* Handles missing state files. Initializes a new store if the directories
+ * contain no data, and otherwise reports corruption. */
 static int without_state(struct store *store)
 {
     char path[VOLUME_PATH_SIZE];
@@ -200,7 +212,9 @@ int store_examine(struct store *store)
     int next;
 
     if (err == ERR_INVALID || (err != 0 && store->state.generation == 0)) {
-        return err; /* not ours, or unreadable without this file */
+        /* The data belongs to another server or release, or cannot be checked
+         * without a valid state file. */
+        return err;
     }
     checkpoint_find(&store->volume, store->state.generation,
                     store->checkpoint_dir);
@@ -222,7 +236,8 @@ int store_open_checkpoint(struct store *store)
     int err = 0;
 
     if (!store->volume.read_only) {
-        file_remove_dir(store->copy_dir); /* of a start that was interrupted */
+        /* Delete any copy left by an interrupted start. */
+        file_remove_dir(store->copy_dir);
     }
     if (store->leveldb.exists) {
         dir = store->copy_dir;
@@ -237,8 +252,10 @@ int store_open_checkpoint(struct store *store)
                                       store->state.generation);
 }
 
-/* If an older release's checkpoint is older than the log or the state files
- * say, its torn tail had been durable. */
+/* Reports corruption because the checkpoint is older than `known`, the zxid
+ * that the log or the state files record as durable. If a LevelDB file of an
+ * older release has a torn tail, the report names that file, because the tail
+ * must have been durable. */
 static int behind(struct store *store, zxid_t known)
 {
     const struct leveldb_scan *scan = &store->leveldb;

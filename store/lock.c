@@ -9,10 +9,11 @@
 
 #include "base/err.h"
 
-/* So long a killed process may take to write out what it has begun. */
+/* The maximum time to wait for a killed process to finish its pending I/O and
+ * exit. */
 #define ENDING_MS_MAX 10000
 #define AGAIN_MS 20
-#define PF_EXITING 0x4 /* of the kernel's task flags */
+#define PF_EXITING 0x4 /* A bit in the Linux kernel's task flags. */
 #define SIGKILL_BIT 0x100
 
 static long read_pid(struct volume *volume, int fd, const char *path)
@@ -25,7 +26,8 @@ static long read_pid(struct volume *volume, int fd, const char *path)
                : 0;
 }
 
-/* Was it killed, and has not ended yet? See proc(5), /proc/pid/stat. */
+/* Returns true if the process has been killed but may not have finished
+ * exiting. See /proc/pid/stat in proc(5). */
 static bool is_ending(long pid)
 {
     char path[32];
@@ -33,16 +35,17 @@ static bool is_ending(long pid)
     const char *name_end;
     char state;
     unsigned flags;
-    unsigned long pending; /* signals */
+    unsigned long pending; /* The bitmap of pending signals. */
     int fd;
 
     (void)snprintf(path, sizeof(path), "/proc/%ld/stat", pid);
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT; /* just now, or where we cannot see it */
+        /* The process has just exited, or is not visible to this process. */
+        return errno == ENOENT;
     }
     (void)!read(fd, text, sizeof(text) - 1);
-    (void)close(fd); /* only read */
+    (void)close(fd); /* Nothing was written, so ignore errors. */
     name_end = strrchr(text, ')');
     return name_end != NULL &&
            sscanf(name_end,
@@ -64,7 +67,8 @@ static int held_by_another(struct volume *volume, long pid, const char *path)
     return ERR_BUSY;
 }
 
-/* A start often comes right behind kill -9. */
+/* Acquires the lock, waiting if its owner is exiting. The wait is needed
+ * because a server is often restarted immediately after kill -9. */
 static int lock_file(struct volume *volume, int fd, const char *path,
                      struct flock *whole)
 {
@@ -83,7 +87,8 @@ static int lock_file(struct volume *volume, int fd, const char *path,
     return 0;
 }
 
-/* Needs no sync: the lock ends with the machine. */
+/* Writes this process's ID to the lock file. No sync is needed, because the
+ * lock does not survive a reboot. */
 static int write_pid(struct volume *volume, int fd, const char *path)
 {
     char pid[24];
@@ -92,8 +97,8 @@ static int write_pid(struct volume *volume, int fd, const char *path)
     if (ftruncate(fd, 0) != 0) {
         return volume_fail(volume, "truncate", path);
     }
-    /* Only messages need the pid, and a full disk has no room for it before the
-     * start has released the reserve. */
+    /* Ignore errors. The process ID is needed only for messages, and a full
+     * disk has no space for it until the reserve has been released. */
     (void)!pwrite(fd, pid, (size_t)len, 0);
     return 0;
 }
@@ -110,7 +115,9 @@ int lock_take(struct lock *lock, struct volume *volume, const char *dir)
     if (volume->read_only) {
         lock->fd = open(path, O_RDONLY | O_CLOEXEC);
         if (lock->fd < 0) {
-            return 0; /* never served, or not readable for us */
+            /* No server has used the directory, or the lock file is not
+             * readable. */
+            return 0;
         }
     } else {
         err = file_open(volume, path, O_RDWR | O_CREAT, &lock->fd);
@@ -118,14 +125,14 @@ int lock_take(struct lock *lock, struct volume *volume, const char *dir)
             return err;
         }
     }
-    /* An open-file lock: a process lock would be lost when the process closes
-     * any descriptor of the file. */
+    /* Use an open file description lock, because a traditional POSIX lock is
+     * lost when the process closes any descriptor of the file. */
     err = lock_file(volume, lock->fd, path, &whole);
     if (err == 0 && !volume->read_only) {
         err = write_pid(volume, lock->fd, path);
     }
     if (err != 0) {
-        (void)close(lock->fd); /* the failure was reported already */
+        (void)close(lock->fd); /* An error has already been recorded. */
         lock->fd = -1;
     }
     return err;
@@ -135,10 +142,11 @@ void lock_release(struct lock *lock)
 {
     if (lock->fd >= 0) {
         if (ftruncate(lock->fd, 0) != 0) {
-            /* Without write permission an old pid stays in the file, which is
-             * harmless. */
+            /* Ignore the error. Without write permission, a stale process ID
+             * remains in the file, which is harmless. */
         }
-        (void)close(lock->fd); /* releases the lock, whatever it returns */
+        /* This releases the lock even if close() fails. */
+        (void)close(lock->fd);
         lock->fd = -1;
     }
 }

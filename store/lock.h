@@ -1,17 +1,19 @@
-/* One process per directory: an open-file lock on DIR/lock. The file holds the
- * owner's pid for error messages. The lock ends with the process; the file
- * stays. */
+/* Ensures that only one process uses a directory, by means of an open file
+ * description lock on DIR/lock. The file contains the owner's process ID for
+ * use in error messages. The lock is released when the process exits, but the
+ * file is never deleted. */
 #ifndef CORRAL_STORE_LOCK_H
 #define CORRAL_STORE_LOCK_H
 
 #include "store/volume.h"
 
 struct lock {
-    int fd; /* -1: not held */
+    int fd; /* The lock file, or -1 if the lock is not held. */
 };
 
-/* Read-only volumes check the lock without creating the file. ERR_BUSY: the
- * volume's text names the owner's pid. */
+/* Locks dir. In read-only mode, takes a shared lock and does not create the
+ * file. Returns ERR_BUSY if another process holds the lock, and the error
+ * message then contains that process's ID. */
 int lock_take(struct lock *lock, struct volume *volume, const char *dir);
 void lock_release(struct lock *lock);
 

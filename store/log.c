@@ -1,4 +1,5 @@
-/* Writes the log: appends in batches, truncates, purges, prepares segments. */
+/* Writes the transaction log: appends records in batches, truncates and purges
+ * the log, and preallocates segments. */
 #include "store/log.h"
 
 #include <errno.h>
@@ -16,12 +17,13 @@
 
 enum {
     MARK_EVERY = 256 * 1024,
-    STAGING_MAX = 16 << 20,   /* bytes of one batch */
-    STAGING_KEPT = 1 << 20,   /* memory between batches */
-    SEGMENT_SMALL = 64 << 10, /* a segment on a nearly full disk */
+    STAGING_MAX = 16 << 20, /* The maximum size of a batch. */
+    /* The largest buffer that is kept for reuse between batches. */
+    STAGING_KEPT = 1 << 20,
+    SEGMENT_SMALL = 64 << 10, /* The size of a segment on a nearly full disk. */
     PAGE = 4096,
     PAGES_AHEAD = 64,
-    /* Kept free at a segment's end, for batches without records. */
+    /* The space kept free at the end of a segment for empty batches. */
     SETTLE_ROOM = 4 * LOG_HEADER_SIZE,
 };
 
@@ -33,7 +35,7 @@ static struct segment *last_segment(const struct log *log)
 static void close_last(struct log *log)
 {
     if (log->fd >= 0) {
-        (void)close(log->fd); /* all was synced, or has failed */
+        (void)close(log->fd); /* The file is synced or has already failed. */
         log->fd = -1;
     }
 }
@@ -42,7 +44,7 @@ void log_close(struct log *log)
 {
     close_last(log);
     if (log->next_fd >= 0) {
-        (void)close(log->next_fd); /* empty */
+        (void)close(log->next_fd); /* The file is empty, so ignore errors. */
         log->next_fd = -1;
     }
     while (log->count > 0) {
@@ -60,17 +62,22 @@ void log_close(struct log *log)
     buf_finish(&log->staging);
 }
 
-/* For the archive, segments are finished before they are full. */
+/* Returns true if archiving is enabled and the last segment is at least ms
+ * milliseconds old. Old segments are finished before they are full, so that
+ * they can be archived. */
 static bool is_old(const struct log *log, int64_t ms)
 {
     return log->archive_ms > 0 && clock_monotonic_ms() - log->began_ms >= ms;
 }
 
-/* Syncing blocks that were allocated but never written commits the file
- * system's journal; syncing written blocks does not. So write zeros ahead: it
- * halves the time of each batch that begins a block. One page at a time: Linux
- * keeps what was written at once as one folio, and counts all of it as written
- * again for each batch in it. */
+/* Writes zeros ahead of the append position, which halves the latency of each
+ * batch that starts a new disk block. Syncing a block that was allocated but
+ * never written forces a commit of the file system's journal, whereas syncing
+ * an overwritten block does not.
+ *
+ * The zeros are written one page at a time, because Linux caches a larger write
+ * as a single folio and accounts for the whole folio as written again for each
+ * batch in it. */
 static int zero_ahead(struct log *log, struct segment *last)
 {
     static const uint8_t zeros[PAGE];
@@ -81,7 +88,8 @@ static int zero_ahead(struct log *log, struct segment *last)
     if (end <= last->zeroed || log->staging.len == LOG_HEADER_SIZE) {
         return 0;
     }
-    at += at < last->end ? PAGE : 0; /* that page has records */
+    /* Skip a page that already contains records. */
+    at += at < last->end ? PAGE : 0;
     for (int i = 0; i < PAGES_AHEAD && at < last->size && err == 0; i++) {
         uint64_t left = last->size - at;
 
@@ -141,7 +149,8 @@ static void next_path(const struct log *log, char *path)
     volume_path(path, log->volume->log_dir, "log.next");
 }
 
-/* ERR_BUSY: the disk is full, and no file is left. */
+/* Creates and preallocates log.next, the file for the next segment. Returns
+ * ERR_BUSY, and leaves no file behind, if the disk is full. */
 static int prepare(struct log *log, uint64_t size)
 {
     char path[VOLUME_PATH_SIZE];
@@ -149,7 +158,8 @@ static int prepare(struct log *log, uint64_t size)
 
     next_path(log, path);
     if (log->next_fd >= 0) {
-        (void)close(log->next_fd); /* empty, but too small */
+        /* Discard the existing file, which is empty but too small. */
+        (void)close(log->next_fd);
         log->next_fd = -1;
     }
     err = file_unlink(log->volume, path);
@@ -169,14 +179,16 @@ static int prepare(struct log *log, uint64_t size)
         log->next_size = size;
         return 0;
     }
-    (void)close(log->next_fd); /* empty */
+    (void)close(log->next_fd); /* The file is empty, so ignore errors. */
     log->next_fd = -1;
-    (void)file_unlink(log->volume, path); /* the segment was empty */
+    /* The file contains no records, so ignore errors. */
+    (void)file_unlink(log->volume, path);
     return err;
 }
 
-/* Begins a segment, named for its first record, with room for size bytes. A
- * record that is larger than a segment gets a segment of its size. */
+/* Starts a new segment of at least `size` bytes, named after the zxid of its
+ * first record. A record that exceeds the normal segment size gets a
+ * correspondingly larger segment. */
 static int switch_segment(struct log *log, zxid_t first, uint64_t size)
 {
     char path[VOLUME_PATH_SIZE];
@@ -208,7 +220,8 @@ static int switch_segment(struct log *log, zxid_t first, uint64_t size)
     return file_sync_dir(log->volume, log->volume->log_dir);
 }
 
-/* Makes sure that the record fits after what is staged. */
+/* Ensures that a record of `size` bytes fits into the current batch and
+ * segment. Writes the pending batch and starts a new segment if necessary. */
 static int make_room(struct log *log, zxid_t zxid, size_t size)
 {
     const struct segment *last = last_segment(log);
@@ -233,7 +246,8 @@ static void stage_header(struct log *log)
 {
     struct log_header header = {
         .number = log->number + 1,
-        /* The header must not claim records that a torn batch could lose. */
+        /* Limit the commit point to durable records, because this batch could
+         * be lost in a torn write. */
         .committed = log->committed < log->last ? log->committed : log->last,
         .checkpoint = log->checkpoint,
         .before = log->last,
@@ -307,8 +321,9 @@ int log_prepare(struct log *log)
     return err == ERR_BUSY ? 0 : err;
 }
 
-/* Cuts after the last record up to zxid, and allocates again, so that no valid
- * record is left after the end. */
+/* Truncates the segment after the last record whose zxid is at most zxid. The
+ * tail of the file is deallocated and allocated again, so that no valid record
+ * remains after the new end. */
 static int cut_into(struct log *log, struct segment *segment, zxid_t zxid)
 {
     struct log_walk walk;
@@ -378,12 +393,13 @@ int log_truncate(struct log *log, zxid_t zxid)
         return ERR_NOT_FOUND;
     }
     log_forget_cursors(log);
-    /* Lower `last` first: nobody may rely on records that are about to go. */
+    /* Lower `last` first, so that nothing relies on the records that are about
+     * to be removed. */
     log->last = zxid;
     log->staged = zxid;
     close_last(log);
-    /* Remove segments from the last to the first, each durably before the next:
-     * a power cut leaves no gap. */
+    /* Delete the segments from newest to oldest and sync after each one, so
+     * that a power failure cannot leave a gap in the log. */
     while (log->count > 0 && last_segment(log)->before >= zxid) {
         int err;
 
@@ -424,7 +440,9 @@ static void keep_for_history(struct log *log, const struct segment *segment)
                                                        : segment[1].before);
 }
 
-/* Removes a segment, or leaves it to the archive under another name. */
+/* Removes a segment from the log after linking it into the history. If
+ * archiving is enabled, renames the file for the archive thread instead of
+ * deleting it. */
 static int retire(struct log *log, const struct segment *segment)
 {
     char path[VOLUME_PATH_SIZE], kept[VOLUME_PATH_SIZE], name[64];

@@ -1,10 +1,12 @@
-/* The log: segment files LOG_DIR/log.GENERATION.ZXID with records in zxid
- * order. Each batch is one write and one sync.
+/* The transaction log. Records are stored in zxid order in segment files named
+ * LOG_DIR/log.GENERATION.ZXID. They are appended in batches, each of which
+ * takes one write and one sync.
  *
- * log.c writes it, log_scan.c verifies and opens it, log_read.c reads it. A
- * segment's directory entry is durable before its first use, and a segment is
- * complete and durable before the next one begins: only the last can have a
- * torn tail. Used by the disk thread. */
+ * log.c writes the log, log_scan.c verifies and opens it, and log_read.c reads
+ * it. A segment's directory entry is durable before the segment is first
+ * written, and a segment is complete and durable before the next one begins.
+ * Therefore only the last segment can end in a torn write. Only the disk thread
+ * uses the log. */
 #ifndef CORRAL_STORE_LOG_H
 #define CORRAL_STORE_LOG_H
 
@@ -15,17 +17,19 @@
 struct chapters;
 struct state;
 
-/* A batch header, where a read can begin. */
+/* An entry in a segment's sparse index: the offset of a batch header at which a
+ * read can start, and the zxid of the last record before that batch. */
 struct log_mark {
     zxid_t before;
     uint64_t offset;
 };
 
-/* Where a read ended, so that the next one continues there. */
+/* The position at which a read stopped, saved so that the next read can resume
+ * there. */
 struct log_cursor {
-    zxid_t zxid;    /* the last record read; 0: none */
-    zxid_t segment; /* the segment's first */
-    zxid_t last;    /* last record before offset */
+    zxid_t zxid; /* The last record returned, or 0 if the cursor is unused. */
+    zxid_t segment; /* The `first` zxid of the segment, which identifies it. */
+    zxid_t last;    /* The zxid of the last record before `offset`. */
     uint64_t offset, number;
     uint32_t chain;
 };
@@ -33,108 +37,145 @@ struct log_cursor {
 enum { LOG_CURSORS = 8 };
 
 struct segment {
-    zxid_t first;    /* the zxid in its name: above before, at most its first
-                      * record */
-    zxid_t before;   /* last record before it */
-    uint64_t size;   /* of the file */
-    uint64_t end;    /* end of its last record or header */
-    uint64_t zeroed; /* end of the zeros written ahead */
-    struct log_mark *marks; /* one for every 256 kB or so */
+    /* The zxid in the file name. It is greater than `before`, and not greater
+     * than the zxid of the segment's first record. */
+    zxid_t first;
+    zxid_t before;   /* The zxid of the last record before this segment. */
+    uint64_t size;   /* The size of the file. */
+    uint64_t end;    /* The offset after the last record or batch header. */
+    uint64_t zeroed; /* The offset up to which zeros have been prewritten. */
+    /* A sparse index with about one entry per 256 kB. */
+    struct log_mark *marks;
     size_t marks_count, marks_capacity;
 };
 
 struct log {
     struct volume *volume;
-    struct chapters *chapters; /* gets segments before they are removed */
+    /* The history, which retains segments before the log deletes them. */
+    struct chapters *chapters;
     uint64_t salt, segment_size;
-    struct segment *segments; /* oldest first; records go into the last */
+    /* The segments, oldest first. Records are appended to the last one. */
+    struct segment *segments;
     size_t count, capacity;
-    zxid_t floor;              /* last zxid before the log's first record */
-    zxid_t first;              /* found by the scan; 0: the log is empty */
-    zxid_t last;               /* durable; floor if the log is empty */
-    uint64_t number;           /* of the last batch */
-    zxid_t committed;          /* highest reported by zab */
-    zxid_t checkpoint;         /* durable */
-    zxid_t checkpoint_written; /* as in the last batch header */
-    struct buf staging;        /* the next batch */
-    zxid_t staged;             /* its last record */
-    uint64_t next_size;        /* of the prepared segment */
-    /* Found by the scan: last zxid of each epoch. */
+    zxid_t floor; /* The zxid that precedes the log's first record. */
+    /* The first zxid found at startup, or 0 if the log was empty. */
+    zxid_t first;
+    zxid_t last; /* The last durable zxid, or `floor` if the log is empty. */
+    uint64_t number;  /* The sequence number of the last batch. */
+    zxid_t committed; /* The highest zxid that ZAB has reported as committed. */
+    zxid_t checkpoint; /* The zxid of the last durable checkpoint. */
+    /* The checkpoint zxid in the last batch header. */
+    zxid_t checkpoint_written;
+    struct buf staging; /* The batch that has not been written yet. */
+    /* The zxid of the last record appended, including unwritten records. */
+    zxid_t staged;
+    uint64_t next_size; /* The size of the preallocated next segment. */
+    /* The last zxid of each epoch, as found at startup. */
     zxid_t *epoch_ends;
     size_t epoch_ends_count, epoch_ends_capacity;
-    /* Found by the scan: its records of members. */
+    /* The ensemble membership records found in the log at startup. */
     struct store_members *members;
     size_t members_count, members_capacity;
-    uint64_t cut_at; /* of the last segment; 0: no torn tail */
+    /* The offset at which to truncate the torn tail of the last segment, or 0
+     * if there is no torn tail. */
+    uint64_t cut_at;
     uint32_t generation;
-    uint32_t chain;     /* CRC of the last item */
-    int fd;             /* of the last segment, for writing; -1: none */
-    int next_fd;        /* of the prepared one, or -1 */
-    bool batch_open;    /* the last batch has records */
-    bool no_room;       /* the last allocation found a full disk */
-    bool garbage;       /* files of other generations may exist */
-    bool drop_last;     /* the last segment has no whole item */
-    int64_t archive_ms; /* store_options */
-    int64_t began_ms;   /* the last segment; monotonic */
-    char path[VOLUME_PATH_SIZE]; /* of the last segment */
+    uint32_t chain; /* The CRC of the last record or batch header. */
+    int fd;         /* The last segment, open for writing, or -1. */
+    int next_fd;    /* The preallocated next segment, or -1. */
+    /* True if the last batch contains records, so that an empty batch should
+     * follow. */
+    bool batch_open;
+    bool no_room; /* True if the last allocation failed on a full disk. */
+    /* True if segments of old generations may still need to be deleted. */
+    bool garbage;
+    /* True if the last segment contains no complete record or batch header. */
+    bool drop_last;
+    int64_t archive_ms; /* A copy of store_options.archive_ms. */
+    /* The monotonic time at which the last segment was started. */
+    int64_t began_ms;
+    char path[VOLUME_PATH_SIZE]; /* The path of the last segment. */
     struct log_cursor cursors[LOG_CURSORS];
-    size_t next_cursor; /* the oldest one, replaced next */
+    /* The index of the oldest cursor, which is replaced next. */
+    size_t next_cursor;
 };
 
 /* ---- names.c */
-/* Reads log.GENERATION.ZXID. False: this is not the name of a segment. */
+/* Parses a file name of the form log.GENERATION.ZXID. Returns false if name is
+ * not the name of a segment. */
 bool log_parse_name(const char *name, uint32_t *generation, zxid_t *first);
 
 /* ---- log_scan.c */
-/* Verifies all segments of the generation; changes nothing. ERR_CORRUPT: the
- * damage was reported to the volume. ERR_IO. */
+/* Verifies all segments of the current generation without modifying them.
+ * Returns ERR_CORRUPT after reporting corruption with volume_damage(), or
+ * ERR_IO. */
 int log_scan(struct log *log, struct volume *volume, const struct state *state);
-/* After a scan without damage: cuts the torn tail, removes leftovers, syncs
- * what exists, and opens the last segment for appending. */
+/* Opens the last segment for appending, after a successful log_scan(). Also
+ * truncates a torn tail, deletes leftover files, and syncs the existing
+ * data. */
 int log_open(struct log *log, uint64_t segment_size);
-/* Removes one file of another generation. */
+/* Deletes one segment of an obsolete generation, if any remain. */
 int log_collect(struct log *log);
+/* Adds a batch header to the segment's sparse index, unless the previous index
+ * entry is nearby. */
 void log_mark(struct segment *segment, zxid_t before, uint64_t offset);
-/* The path of a segment in dir (VOLUME_PATH_SIZE bytes). */
+/* Writes the path of a segment in dir to path, which must have space for
+ * VOLUME_PATH_SIZE bytes. */
 void log_path_in(const char *dir, uint32_t generation, zxid_t first,
                  char *path);
-/* Writes the segment's path (VOLUME_PATH_SIZE bytes). */
+/* Writes the segment's path to path, which must have space for VOLUME_PATH_SIZE
+ * bytes. */
 void log_path(const struct log *log, const struct segment *segment, char *path);
 struct segment *log_push_segment(struct log *log, zxid_t first);
 void log_pop_segment(struct log *log);
 
 /* ---- log.c */
-void log_close(struct log *log); /* frees memory; writes nothing */
-/* Stages a record, which must be above log->staged; commits first if the
- * segment is full. ERR_IO; ERR_BUSY: no room for a segment. */
+/* Closes the files and frees the memory without writing anything. */
+void log_close(struct log *log);
+/* Adds a record to the current batch. The zxid must be greater than
+ * log->staged. If the segment is full, first writes the pending batch and
+ * starts a new segment. Returns ERR_BUSY if there is no disk space for a new
+ * segment, or ERR_IO. */
 int log_append(struct log *log, zxid_t zxid, struct slice payload);
-int log_commit(struct log *log); /* one write, one sync */
-/* Appends a batch without records, if its header has news. */
+/* Makes the current batch durable with one write and one sync. */
+int log_commit(struct log *log);
+/* Appends an empty batch if the last batch contains records or the checkpoint
+ * zxid has changed. The empty batch proves to a later scan that the preceding
+ * records were durable. */
 int log_settle(struct log *log);
-/* Allocates the next segment ahead of its need. ERR_IO; a full disk is no error
- * but sets log->no_room. */
+/* Preallocates the next segment if it will be needed soon. Returns 0 or ERR_IO.
+ * A full disk is not an error, but sets log->no_room. */
 int log_prepare(struct log *log);
-/* Drops records above zxid. ERR_NOT_FOUND: zxid is below the floor. If it is
- * the floor, the caller has stored it as the state files' base before. */
+/* Removes the records after zxid. Returns ERR_NOT_FOUND if zxid is less than
+ * log->floor. If zxid equals log->floor, the caller must first have stored it
+ * as the base in the state files. */
 int log_truncate(struct log *log, zxid_t zxid);
-/* Unlinks segments that end at or below zxid, never the last. */
+/* Removes the segments that contain no records after zxid, except the last
+ * segment. */
 int log_purge(struct log *log, zxid_t zxid);
-/* Retires all segments: their records are committed, and not needed here. */
+/* Removes all segments, or hands them to the archive if archiving is enabled.
+ * Their records must be committed and no longer needed by the store. */
 int log_retire_all(struct log *log);
-/* Gives all segments to the history: the log is about to be replaced. */
+/* Links all segments into the history. Called before a snapshot replaces the
+ * log. */
 void log_keep_all(struct log *log);
-/* Begins an empty log after base. The old files are removed later. */
+/* Starts an empty log that continues after the zxid `base`. The old segments
+ * are deleted later. */
 void log_restart(struct log *log, uint32_t generation, zxid_t base);
+/* Returns the total size of the segment files, including the preallocated
+ * one. */
 uint64_t log_bytes(const struct log *log);
-/* How many have records above zxid. */
+/* Returns the number of segments that may contain records after zxid. */
 size_t log_segments_after(const struct log *log, zxid_t zxid);
 
 /* ---- log_read.c */
-/* Reads records above zxid, as record_put_log() lists them: at least one, then
- * up to size_max bytes. ERR_NOT_FOUND: zxid is below the floor. */
+/* Appends the records after zxid to list, encoded by record_put_log(). Reads up
+ * to size_max bytes, but at least one record if there is any. Returns
+ * ERR_NOT_FOUND if zxid is less than log->floor. */
 int log_read(struct log *log, zxid_t zxid, size_t size_max, struct buf *list,
              zxid_t *last_read, bool *at_end);
-/* Called before records are truncated. */
+/* Discards the saved read positions. Must be called before the log is
+ * truncated. */
 void log_forget_cursors(struct log *log);
 
 #endif

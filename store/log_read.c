@@ -1,12 +1,14 @@
-/* Reads records from the log, for replay and for learners. */
+/* Reads records from the log, to replay them at startup or to send them to
+ * learners. */
 #include <string.h>
 
 #include "base/err.h"
 #include "proto/record.h"
 #include "store/log.h"
 
-/* Remembers where the read ended: the next mark may be far away in a long
- * batch, and each read would begin at the mark before. */
+/* Moves the walk to the position where an earlier read stopped at zxid, if that
+ * position was saved. Otherwise each read within a long batch would have to
+ * start again at the preceding index entry. */
 static void resume_at_cursor(const struct log *log,
                              const struct segment *segment, zxid_t zxid,
                              struct log_walk *walk)
@@ -25,7 +27,7 @@ static void resume_at_cursor(const struct log *log,
     }
 }
 
-/* The last mark before the records that are wanted. */
+/* Returns the last index entry that precedes all records after zxid. */
 static const struct log_mark *mark_below(const struct segment *segment,
                                          zxid_t zxid)
 {
@@ -44,7 +46,8 @@ static const struct log_mark *mark_below(const struct segment *segment,
     return &segment->marks[low];
 }
 
-/* ERR_TOO_BIG: no more fits into the list. */
+/* Appends the segment's records after *zxid to list, and advances *zxid.
+ * Returns ERR_TOO_BIG if it stopped because the list is full. */
 static int read_segment(struct log *log, const struct segment *segment,
                         zxid_t *zxid, size_t size_max, struct buf *list)
 {

@@ -1,4 +1,5 @@
-/* Verifies the log at a start, and opens it after its last whole batch. */
+/* Verifies the log at startup, truncates a torn tail, and opens the log for
+ * appending. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -106,8 +107,11 @@ static void take_record(struct log *log, zxid_t zxid, struct slice payload)
     log->epoch_ends_count++;
 }
 
-/* Finds where the good items end. ERR_NOT_FOUND: the segment ends here. 0:
- * damage was reported, and the walk is at the next good batch. */
+/* Classifies the point at which the valid items stop as the normal end of the
+ * segment, a torn tail or corruption. Returns ERR_NOT_FOUND if the segment ends
+ * here. After corruption, returns ERR_CORRUPT, unless all corruption is to be
+ * reported (volume->found is set). In that mode, a result of 0 means that the
+ * walk has moved to the next valid batch. */
 static int scan_end(struct log *log, size_t index, struct log_walk *walk,
                     enum log_item item, uint64_t end)
 {
@@ -123,8 +127,9 @@ static int scan_end(struct log *log, size_t index, struct log_walk *walk,
     }
     if (err == 0 || (item == LOG_BAD && walk->misplaced) ||
         (!is_last && (item == LOG_BAD || end == 0))) {
-        /* Whole, or followed by something whole: it was durable, so this is
-         * damage. */
+        /* This is corruption and not a torn write, because the item is complete
+         * or is followed by data that was written after the item had been
+         * synced. */
         (void)volume_damage(log->volume, walk->path, at,
                             end == 0 && item == LOG_END ? "empty, but not last"
                                                         : reason);
@@ -148,7 +153,7 @@ static int scan_end(struct log *log, size_t index, struct log_walk *walk,
 static int scan_items(struct log *log, size_t index, struct log_walk *walk)
 {
     struct segment *segment = &log->segments[index];
-    uint64_t end = 0; /* end of the last good item */
+    uint64_t end = 0; /* The offset after the last valid item. */
     int err = 0;
 
     while (err == 0) {
@@ -198,7 +203,9 @@ void log_path(const struct log *log, const struct segment *segment, char *path)
     log_path_in(log->volume->log_dir, log->generation, segment->first, path);
 }
 
-/* The walk checks across segments that number, chain and zxid continue. */
+/* Verifies one segment. The walk's state is carried over from the previous
+ * segment, to check that the batch numbers, the CRC chain and the zxids are
+ * continuous. */
 static int scan_segment(struct log *log, size_t index, struct log_walk *walk)
 {
     struct segment *segment = &log->segments[index];
@@ -222,7 +229,7 @@ static int scan_segment(struct log *log, size_t index, struct log_walk *walk)
     segment->before = log->last;
     segment->size = walk->end;
     err = scan_items(log, index, walk);
-    (void)close(walk->fd); /* only read */
+    (void)close(walk->fd); /* Nothing was written, so ignore errors. */
     walk->fd = -1;
     return err;
 }
@@ -271,7 +278,8 @@ static int cut_tail(struct log *log, struct segment *last)
     }
     err = file_allocate(log->volume, log->fd, log->path, last->size);
     if (err == ERR_BUSY) {
-        /* The disk is full: the next segment takes over. */
+        /* The disk is full, so leave this segment short and continue in a new
+         * one. */
         last->size = log->cut_at;
         err = 0;
     }
@@ -317,14 +325,16 @@ int log_open(struct log *log, uint64_t segment_size)
         if (err == 0 && log->cut_at != 0) {
             err = cut_tail(log, last);
         }
-        /* A killed process may have written records that it never synced. */
+        /* Sync the segment, because a killed process may have written records
+         * without syncing them. */
         if (err == 0) {
             err = file_sync_all(log->volume, log->fd, log->path);
         }
         if (err != 0) {
             return err;
         }
-        /* The scan read it in large folios: log.c, zero_ahead(). */
+        /* Evict the file from the page cache, where the scan left it in large
+         * folios. See zero_ahead() in log.c for why they are harmful. */
         (void)posix_fadvise(log->fd, 0, 0, POSIX_FADV_DONTNEED);
     }
     return file_sync_dir(log->volume, log->volume->log_dir);
@@ -354,7 +364,8 @@ int log_collect(struct log *log)
             volume_path(path, log->volume->log_dir, file);
             chapters_keep_segment(log->chapters, path, 0, 0);
             err = file_unlink(log->volume, path);
-            log->garbage = true; /* there may be more: look again later */
+            /* More files may remain, so check again in the next call. */
+            log->garbage = true;
             (void)closedir(dir);
             break;
         }

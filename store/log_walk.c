@@ -1,4 +1,5 @@
-/* Walks a log segment item by item, and checks each checksum. */
+/* Iterates over the batch headers and records of a log segment, and verifies
+ * their checksums. */
 #include "store/log_walk.h"
 
 #include <errno.h>
@@ -23,7 +24,7 @@ int log_walk_open(struct log_walk *walk, struct volume *volume,
     if (err == 0) {
         err = file_size(volume, walk->fd, path, &size);
         if (err != 0) {
-            (void)close(walk->fd); /* only read */
+            (void)close(walk->fd); /* Nothing was written, so ignore errors. */
             walk->fd = -1;
         }
         walk->end = end == 0 || end > size ? size : end;
@@ -34,7 +35,7 @@ int log_walk_open(struct log_walk *walk, struct volume *volume,
 void log_walk_close(struct log_walk *walk)
 {
     if (walk->fd >= 0) {
-        (void)close(walk->fd); /* only read */
+        (void)close(walk->fd); /* Nothing was written, so ignore errors. */
     }
     walk->fd = -1;
     buf_finish(&walk->window);
@@ -46,7 +47,8 @@ static enum log_item bad(struct log_walk *walk, const char *reason)
     return LOG_BAD;
 }
 
-/* Loads [at, at + len) of the file; the caller has checked it against end. */
+/* Points *bytes at the file range [at, at + len), reading it into the buffer if
+ * necessary. The range must not extend beyond walk->end. */
 static int load_window(struct log_walk *walk, uint64_t at, size_t len,
                        const uint8_t **bytes)
 {
@@ -63,7 +65,7 @@ static int load_window(struct log_walk *walk, uint64_t at, size_t len,
                         buf_extend(&walk->window, want), want, at,
                         &walk->window_len);
         if (err == 0 && walk->window_len < len) {
-            errno = EIO; /* the file was longer before */
+            errno = EIO; /* The file has shrunk since it was opened. */
             err = volume_fail(walk->volume, "read", walk->path);
         }
         walk->window_at = at;
@@ -193,12 +195,13 @@ enum log_item log_walk_next(struct log_walk *walk)
     return take_record(walk, len);
 }
 
-/* Headers are at multiples of 8. Their CRC begins with the log's secret salt,
- * so that no client can plant a header in a znode. */
+/* Searches at multiples of 8, where batch headers are aligned. A client cannot
+ * forge a header in a znode's data, because the header's CRC is seeded with the
+ * log's secret salt. */
 int log_walk_resume(struct log_walk *walk, bool *dirty)
 {
     uint64_t at = walk->item;
-    /* A header at this offset was checked already. */
+    /* Skip the current item, which has already been checked. */
     uint64_t first = walk->item + 8;
     bool linked = walk->linked;
 
@@ -209,7 +212,8 @@ int log_walk_resume(struct log_walk *walk, bool *dirty)
         uint64_t stop;
 
         if (data < 0 && errno == ENXIO) {
-            return ERR_NOT_FOUND; /* a hole up to the end reads as zeros */
+            /* The rest of the file is a hole, which reads as zeros. */
+            return ERR_NOT_FOUND;
         }
         if (data > (off_t)at) {
             at = (uint64_t)data & ~UINT64_C(7);
@@ -232,7 +236,9 @@ int log_walk_resume(struct log_walk *walk, bool *dirty)
                 continue;
             }
             if (stop - at < LOG_HEADER_SIZE && stop < walk->end) {
-                break; /* search again from here */
+                /* The header crosses the end of the buffer, so reload from
+                 * here. */
+                break;
             }
             if (stop - at >= LOG_HEADER_SIZE &&
                 header_decode(bytes, walk->salt, &header) &&

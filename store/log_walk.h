@@ -1,11 +1,12 @@
-/* Walks a segment item by item and verifies all of it: batch headers by their
- * own CRC, records by the chain. Used at a start, to read for learners, to find
- * where to truncate, and by corral-dump.
+/* Iterates over the items of a log segment and verifies their checksums. The
+ * iterator is used for the scan at startup, to read records for learners, to
+ * find a truncation point, and by corral-dump.
  *
- * An item is a batch header (CRC, LOG_MAGIC; LOG_HEADER_SIZE bytes in all) or a
- * record (CRC, length, zxid, payload, zeros up to a multiple of 8). Each CRC
- * begins with the CRC of the item before. docs/disk-format.md has the details.
- */
+ * An item is either a batch header (a CRC, LOG_MAGIC and other fields;
+ * LOG_HEADER_SIZE bytes in total) or a record (a CRC, the length, the zxid, the
+ * payload, and zero padding to a multiple of 8 bytes). A batch header can be
+ * verified on its own. A record's CRC continues the CRC of the preceding item,
+ * so that the items form a chain. See docs/disk-format.md for details. */
 #ifndef CORRAL_STORE_LOG_WALK_H
 #define CORRAL_STORE_LOG_WALK_H
 
@@ -13,14 +14,16 @@
 #include "proto/zxid.h"
 #include "store/volume.h"
 
-#define LOG_MAGIC UINT32_C(0xc0bba1ed) /* larger than any length */
+/* Identifies a batch header. It is larger than any valid record length, which
+ * occupies the same position in a record. */
+#define LOG_MAGIC UINT32_C(0xc0bba1ed)
 enum { LOG_HEADER_SIZE = 48, LOG_RECORD_HEADER_SIZE = 16 };
 #define LOG_PAYLOAD_MAX UINT32_C(0x40000000)
 
 struct log_header {
-    uint64_t number; /* of the batch, rising by one */
+    uint64_t number; /* The batch's sequence number. */
     zxid_t committed, checkpoint;
-    zxid_t before; /* last record before the batch */
+    zxid_t before; /* The zxid of the last record before the batch. */
     uint32_t generation, chain;
 };
 
@@ -30,41 +33,49 @@ struct log_walk {
     struct volume *volume;
     const char *path;
     int fd;
-    uint64_t end;    /* end of the part to walk */
-    uint64_t offset; /* of the next item */
+    uint64_t end;    /* The file offset at which the walk stops. */
+    uint64_t offset; /* The file offset of the next item. */
     uint64_t salt;
     uint32_t generation;
-    bool linked;     /* the next batch must continue the three values below */
-    uint32_t chain;  /* CRC of the last item */
-    uint64_t number; /* of the last batch */
-    zxid_t last;     /* of the last record */
-    /* What log_walk_next() found. */
-    uint64_t item;      /* its offset */
-    const char *reason; /* BAD */
-    bool misplaced;     /* BAD: the item is whole but in the wrong place, so it
-                         * is no torn write */
+    /* True if the next batch header must match `chain`, `number` and `last`. */
+    bool linked;
+    uint32_t chain;  /* The CRC of the last item. */
+    uint64_t number; /* The sequence number of the last batch. */
+    zxid_t last;     /* The zxid of the last record. */
+    /* The following fields describe the item that log_walk_next() found. */
+    uint64_t item;      /* The item's file offset. */
+    const char *reason; /* Why the item is invalid, after LOG_BAD. */
+    /* True, after LOG_BAD, if the item is intact but out of sequence, and
+     * therefore is not a torn write. */
+    bool misplaced;
     struct log_header header;
     zxid_t zxid;
-    struct slice payload; /* valid until the next call */
-    /* Bytes of the file around offset. */
+    /* The record's payload, which is valid until the next call. */
+    struct slice payload;
+    /* A read buffer that holds the part of the file around `offset`. */
     struct buf window;
     uint64_t window_at;
     size_t window_len;
 };
 
-/* Opens path for reading up to end (0: its size). ERR_IO. */
+/* Opens a segment for reading up to the offset `end`, or to the end of the file
+ * if `end` is 0. Returns 0 or ERR_IO. */
 int log_walk_open(struct log_walk *walk, struct volume *volume,
                   const char *path, uint64_t end);
 void log_walk_close(struct log_walk *walk);
+/* Reads and verifies the next item. Returns LOG_END at the end of the data,
+ * LOG_BAD for an invalid item, and LOG_FAILED after an I/O error. */
 enum log_item log_walk_next(struct log_walk *walk);
-/* After LOG_BAD or LOG_END: finds the next batch with a higher number, without
- * the chain. ERR_NOT_FOUND, ERR_IO. *dirty: the skipped bytes are not all
- * zeros. */
+/* Searches for a valid batch header with a higher sequence number after LOG_BAD
+ * or LOG_END, ignoring the CRC chain. Returns 0 if the walk can continue at
+ * such a header, ERR_NOT_FOUND if there is none, or ERR_IO. Sets *dirty to true
+ * if any skipped byte is nonzero. */
 int log_walk_resume(struct log_walk *walk, bool *dirty);
 
 void log_header_encode(const struct log_header *header, uint64_t salt,
                        uint8_t *to);
-/* Continues the chain by an encoded record without its CRC field. */
+/* Returns the CRC of an encoded record with a payload of len bytes, continuing
+ * from `chain`, the CRC of the preceding item. */
 uint32_t log_record_crc(uint32_t chain, const uint8_t *record, size_t len);
 static inline size_t log_record_size(size_t payload_len)
 {

@@ -1,4 +1,5 @@
-/* Moves the sound data of a stopped server out of its way. */
+/* Moves or deletes the intact data of a stopped server, so that the server next
+ * starts with empty directories. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -7,7 +8,9 @@
 #include "base/err.h"
 #include "store/store_internal.h"
 
-/* Sound data do not go to damaged.N: that is what operators look after. */
+/* Returns the first N for which left.N exists in neither directory, and writes
+ * the two paths to data and log. Intact data is not moved to damaged.N, because
+ * operators treat that name as a sign of corruption. */
 static uint64_t next_left(const struct volume *volume, char *data, char *log)
 {
     uint64_t number = 0;
@@ -61,15 +64,18 @@ int store_move_away(const struct store_options *options, uint64_t *number,
     if (err == 0 && store->dirs_count == 2) {
         err = store_move_files(store, volume->log_dir, log);
     }
-    /* The state files last: if a crash comes before, the next start finds them
-     * without data, and sets them aside as damaged. */
+    /* Move the state files last. If the process crashes before this point, the
+     * next start finds state files without data, and quarantines them as
+     * corrupt. */
     err = err != 0 ? err : move_state(volume, data);
     if (err != 0) {
         return store_refuse(store, err, error, error_size);
     }
     if (number != NULL) {
         *number = next;
-    } else { /* a failure only costs disk space */
+    } else {
+        /* Delete the data. Errors are ignored, because they only waste disk
+         * space. */
         store_remove_kept(data);
         store_remove_kept(log);
     }

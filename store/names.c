@@ -1,4 +1,4 @@
-/* Recognises a store's files by their names. */
+/* Recognizes the files of a store by their names. */
 #include <dirent.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -31,7 +31,8 @@ static bool begins(const char *name, const char *prefix)
     return strncmp(name, prefix, strlen(prefix)) == 0;
 }
 
-/* log.GENERATION.ZXID; ZooKeeper's have no generation. */
+/* Returns true if name has the form log.GENERATION.ZXID. The names of
+ * ZooKeeper's log files do not match, because they contain no generation. */
 static bool is_segment(const char *name)
 {
     const char *zxid = begins(name, "log.") ? strchr(name + 4, '.') : NULL;

@@ -1,5 +1,5 @@
-/* Opens a store: verifies, repairs or sets aside, then opens log and
- * checkpoint. */
+/* Opens a store. Verifies the files, repairs or quarantines them if necessary,
+ * and then opens the log and the checkpoint. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -13,8 +13,8 @@
 #include "base/mem.h"
 #include "store/store_internal.h"
 
-/* A segment is at most 1/32 of the disk, so that two of them and the reserve
- * fit. */
+/* A segment is limited to 1/32 of the disk, so that two segments and the
+ * reserve file fit on a small disk. */
 #define SEGMENT_SHARE 32
 
 void store_destroy(struct store *store)
@@ -40,7 +40,9 @@ int store_refuse(struct store *store, int err, char *error, size_t error_size)
 
 struct store *store_create(const struct store_options *options)
 {
-    enum { NAME_ROOM = 96 }; /* of our own files, behind a directory's name */
+    /* The space needed to append the store's file names to a directory's
+     * path. */
+    enum { NAME_ROOM = 96 };
     struct store *store;
     const char *tmp = getenv("TMPDIR"); // NOLINT(concurrency-mt-unsafe)
 
@@ -78,7 +80,8 @@ struct store *store_create(const struct store_options *options)
     return store;
 }
 
-/* The checkpoint's record, and those behind it in the log. */
+/* Builds log->members from the checkpoint's membership record and the
+ * membership records in the log that are newer than the checkpoint. */
 static int find_members(struct store *store)
 {
     struct log *log = &store->log;
@@ -105,7 +108,9 @@ static int find_members(struct store *store)
     return err;
 }
 
-/* An older release's checkpoint is there as a base, too: it takes its place. */
+/* Moves the base run that was converted from an older release's LevelDB
+ * checkpoint into the checkpoint directory, and reopens the checkpoint
+ * there. */
 static int take_over(struct store *store)
 {
     struct checkpoint *checkpoint = &store->checkpoint;
@@ -128,7 +133,8 @@ static int take_over(struct store *store)
                                       store->state.generation);
 }
 
-/* Everything is verified: from here on files are changed. */
+/* Prepares a verified store for writing: opens the reserve files, updates the
+ * state files, completes a format conversion, and opens the log. */
 static int begin_writing(struct store *store)
 {
     struct volume *volume = &store->volume;
@@ -140,11 +146,13 @@ static int begin_writing(struct store *store)
         err = reserve_open(&store->reserves[1], volume, volume->log_dir,
                            reserve_size);
     }
-    /* With the new format, runs that downgrade.c left would count again. */
+    /* Delete any runs that an interrupted downgrade left behind, because they
+     * would become valid again once the format is upgraded. */
     if (err == 0 && store->leveldb.exists) {
         err = checkpoint_remove_runs(volume, store->checkpoint_dir);
     }
-    /* State files first: data without them count as damaged. */
+    /* Write the state files first, because data without state files is treated
+     * as corrupt. */
     if (err == 0 && (store->fresh || store->repair_state ||
                      store->state.format < STATE_FORMAT)) {
         store->state.format = STATE_FORMAT;
@@ -159,7 +167,8 @@ static int begin_writing(struct store *store)
     if (err == 0 && store->leveldb.exists) {
         err = take_over(store);
     }
-    /* A killed process may have made names that it never synced. */
+    /* Sync the directories, because a killed process may have created files
+     * without syncing their directory entries. */
     if (err == 0) {
         err = file_sync_dir(volume, volume->data_dir);
     }
@@ -254,7 +263,8 @@ int store_enter(struct store *store)
     return err;
 }
 
-/* Resets the store for another look, but keeps locks and state. */
+/* Closes the log and the checkpoint so that the store can be opened again.
+ * Keeps the locks and the contents of the state files. */
 static void close_data(struct store *store)
 {
     log_close(&store->log);
@@ -266,6 +276,8 @@ static void close_data(struct store *store)
     store->repair_state = false;
 }
 
+/* Locks the directories and opens the data. If the data is corrupt and
+ * quarantine is enabled, quarantines it and opens an empty store instead. */
 static int open_all(struct store *store)
 {
     int err = store_enter(store);
@@ -338,7 +350,8 @@ int store_open(const struct store_options *options, struct store **store,
     if (err != 0) {
         return store_refuse(made, err, error, error_size);
     }
-    /* A second volume for the checkpoint: another thread may use it. */
+    /* Give the checkpoint separate error state and counters, because it may be
+     * used by another thread. */
     made->checkpoint_volume = made->volume;
     made->checkpoint_volume.counts = (struct volume_counts){0};
     made->checkpoint.volume = &made->checkpoint_volume;

@@ -1,4 +1,5 @@
-/* The owner of files that root creates. */
+/* Changes the owner of files that root creates to the owner of their
+ * directory. */
 #include "store/owner.h"
 
 #include <string.h>
@@ -23,6 +24,7 @@ void owner_inherit(const char *path)
     }
     if (stat(dir, &status) == 0 && status.st_uid != 0 &&
         lchown(path, status.st_uid, status.st_gid) != 0) {
-        /* Some file systems know one owner alone. */
+        /* Ignore the error, because some file systems support only one
+         * owner. */
     }
 }

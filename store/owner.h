@@ -1,9 +1,10 @@
-/* Root may start the server by hand, and its own user later. */
+/* Sets the owner of files that root creates, so that a server that root has
+ * started manually can later run under its usual account. */
 #ifndef CORRAL_STORE_OWNER_H
 #define CORRAL_STORE_OWNER_H
 
-/* If we are root: gives a file or directory that we have made to the owner of
- * the directory that it is in. */
+/* Gives a newly created file or directory the owner and group of its parent
+ * directory. Does nothing unless the process runs as root. */
 void owner_inherit(const char *path);
 
 #endif

@@ -1,9 +1,9 @@
-/* Sets damaged data aside, so that a copy from another server can replace them:
- * renames them to DIR/damaged.N, where no server reads them.
+/* Quarantines corrupt data, so that a snapshot from another server can replace
+ * it. The files are moved to DIR/damaged.N, where no server reads them.
  *
- * The state files are marked first. If a crash interrupts the renames, the next
- * start goes on with them: half of the files could look like a whole, shorter
- * history. */
+ * A flag is set in the state files first, so that the next start completes a
+ * quarantine that a crash has interrupted. Otherwise the remaining files could
+ * be mistaken for a valid but shorter log. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -22,7 +22,8 @@
 #define PREFIX "damaged."
 enum { KEPT_MAX = 3 };
 
-/* Only files of store/: the directory may hold myid and others. */
+/* Returns true if name is a checkpoint directory or a log segment. Other files
+ * in the directory, such as myid, must not be quarantined. */
 static bool belongs_aside(const char *name)
 {
     uint32_t generation;
@@ -55,7 +56,8 @@ static bool keeps_data(const char *dir, uint64_t number)
     return found;
 }
 
-/* 0: another kind of name. */
+/* Returns the N in a name of the form "damaged.N", or 0 if the name has another
+ * form. */
 static uint64_t kept_number(const char *name)
 {
     size_t len = strlen(PREFIX);
@@ -95,8 +97,9 @@ uint64_t store_kept_aside(const struct store *store)
                : 0;
 }
 
-/* Reuse an empty `damaged.N`, so that failed starts do not push out saved data.
- */
+/* Returns the N of the damaged.N directory to use next. Reuses the newest
+ * directory if it contains no data, so that repeated failed starts do not cause
+ * older quarantined data to be deleted. */
 static uint64_t next_number(const struct volume *volume)
 {
     uint64_t number = highest(volume->data_dir);
@@ -110,7 +113,9 @@ static uint64_t next_number(const struct volume *volume)
                : number;
 }
 
-/* Keeps the promised epoch, and drops the current one. */
+/* Records in the state files that a quarantine is in progress. Preserves the
+ * accepted epoch, which is a promise to other servers, and resets the current
+ * epoch. */
 static int mark(struct store *store)
 {
     struct volume *volume = &store->volume;
@@ -118,10 +123,10 @@ static int mark(struct store *store)
     int err = 0;
 
     if ((state->flags & STATE_SETTING_ASIDE) != 0) {
-        return 0; /* a crash had interrupted it */
+        return 0; /* The flag was set before the last exit or crash. */
     }
     if (state->generation == 0) {
-        err = state_new(volume, state); /* neither copy is readable */
+        err = state_new(volume, state); /* Neither state file was readable. */
     }
     if (state->epoch_accepted < state->epoch_current) {
         state->epoch_accepted = state->epoch_current;
@@ -134,8 +139,9 @@ static int mark(struct store *store)
     return err != 0 ? err : file_sync_dir(volume, volume->data_dir);
 }
 
-/* Copies the state for people who inspect or restore the set-aside data. A copy
- * from before the mark is better, so it is not replaced. */
+/* Copies the state files into the quarantine directory, for operators who
+ * inspect or restore the data. Does not overwrite a copy that was made before
+ * the quarantine flag was set, because that copy has the original contents. */
 static void copy_state(struct store *store, const char *to)
 {
     static const char *const names[STATE_SLOTS] = {"state.0", "state.1"};
@@ -156,11 +162,12 @@ static void copy_state(struct store *store, const char *to)
         }
         volume_path(path, to, names[i]);
         len = read(in, bytes, sizeof(bytes));
-        (void)close(in); /* only read */
+        (void)close(in); /* Nothing was written, so ignore errors. */
         out = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | how, 0600);
         if (out >= 0) {
             owner_inherit(path);
-            /* a full disk may have no room for the copy */
+            /* Ignore errors, because a full disk may have no space for the
+             * copy. */
             (void)!write(out, bytes, len > 0 ? (size_t)len : 0);
             (void)close(out);
         }
@@ -198,6 +205,8 @@ int store_move_files(struct store *store, const char *dir, const char *kept)
     return err != 0 ? err : file_sync_dir(volume, dir);
 }
 
+/* Writes the state files of a new, empty generation that is waiting for a
+ * snapshot. */
 static int begin_anew(struct store *store)
 {
     struct volume *volume = &store->volume;
@@ -212,8 +221,10 @@ static int begin_anew(struct store *store)
     next.epoch_accepted = state->epoch_accepted;
     next.server_id = store->options.server_id;
     memcpy(next.cluster_id, state->cluster_id, sizeof(next.cluster_id));
-    next.data_id = state->data_id; /* its promises are still there */
-    /* If a crash brings back old files, they belong to an old generation. */
+    /* Keep the data ID, because the server's epoch promises are preserved. */
+    next.data_id = state->data_id;
+    /* Start a new generation, so that any old files that reappear after a crash
+     * are ignored. */
     next.generation = state->generation + 1;
     next.flags = STATE_RECOVERING;
     err = state_write(volume, &next);
@@ -234,10 +245,12 @@ void store_remove_kept(const char *path)
             file_remove_dir(below);
         }
     }
-    file_remove_dir(path); /* first its files, then the directory */
+    /* This deletes the remaining files and then the directory. */
+    file_remove_dir(path);
 }
 
-/* Best effort: a failure only costs disk space. */
+/* Deletes all but the newest KEPT_MAX quarantine directories. Errors are
+ * ignored, because they only waste disk space. */
 static void remove_oldest(const char *dir, uint64_t newest)
 {
     const char *name;
@@ -290,8 +303,8 @@ int store_set_aside(struct store *store)
     return err;
 }
 
-/* Saves the state files as they are; the next start moves the rest to the same
- * place. */
+/* Saves a copy of the state files before setting the quarantine flag. The next
+ * start moves the log and the checkpoint to the same directory. */
 int store_mark_damaged(struct store *store)
 {
     const struct volume *volume = &store->volume;

@@ -1,4 +1,4 @@
-/* Walks from the leaves up. */
+/* Deletes a directory tree with a depth-first traversal. */
 #include "store/remove_tree.h"
 
 #include <ftw.h>
@@ -10,7 +10,7 @@ static int remove_one(const char *path, const struct stat *stat, int type,
     (void)stat;
     (void)type;
     (void)place;
-    (void)remove(path); /* see the header */
+    (void)remove(path); /* Errors are ignored, as remove_tree.h explains. */
     return 0;
 }
 

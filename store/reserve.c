@@ -1,4 +1,5 @@
-/* Keeps disk space in reserve for deletes and checkpoints on a full disk. */
+/* Reserves disk space, so that deletes and checkpoints can still be written
+ * when the disk is full. */
 #include "store/reserve.h"
 
 #include <errno.h>
@@ -12,13 +13,15 @@
 #include "base/err.h"
 #include "base/prng.h"
 
-/* A start with less free space than this releases the reserve. The disk counts
- * as full until it has this much more than when it was found full. The log's
- * next writes need less. */
+/* The free space needed for the log's next writes, with a margin. A server that
+ * starts with less free space releases the reserve. After the disk has been
+ * full, it is treated as low on space until this much more has become free. */
 #define ROOM (UINT64_C(16) << 20)
-#define SHARE 8           /* the reserve is at most 1/8 of the disk */
-#define STEP (1 << 20)    /* bytes written at a time, by the disk thread */
-#define LEAST (64u << 10) /* sizes are multiples of it */
+#define SHARE 8 /* The reserve is at most 1/8 of the disk. */
+/* The bytes written per call, to avoid blocking the disk thread for long. */
+#define STEP (1 << 20)
+/* Sizes derived from the disk's capacity are multiples of this value. */
+#define LEAST (64u << 10)
 
 static void reserve_path(const struct reserve *reserve, char *path)
 {
@@ -31,23 +34,26 @@ uint64_t reserve_share(const char *dir, uint64_t size, unsigned part)
     uint64_t share;
 
     if (statvfs(dir, &st) != 0 || st.f_blocks == 0) {
-        return size; /* the size of the disk is unknown */
+        return size; /* The size of the disk is unknown. */
     }
     share = (uint64_t)st.f_blocks * st.f_frsize / part;
     share = share < LEAST ? LEAST : share - share % LEAST;
     return size < share ? size : share;
 }
 
-/* Some file systems allocate without reserving blocks, so count the blocks. A
- * compressed file has a few blocks less. */
+/* Returns true if the file really occupies about `size` bytes on disk. Checks
+ * the block count, because some file systems do not reserve blocks for a
+ * preallocated file. Allows for slightly fewer blocks because of
+ * compression. */
 static bool is_real(const struct stat *st, uint64_t size)
 {
     return (uint64_t)st->st_size == size &&
            (uint64_t)st->st_blocks * 512 >= size / 4 * 3;
 }
 
-/* Twice the reserve, plus what the log allocates ahead: the reserve must not be
- * what makes the disk low. */
+/* Returns the free space required to create the reserve file: twice its size,
+ * plus an allowance for the log's preallocation. Creating the file must not
+ * itself make the disk low on space. */
 static uint64_t enough(const struct reserve *reserve)
 {
     return 2 * reserve->size + reserve->size / 2;
@@ -98,20 +104,23 @@ int reserve_open(struct reserve *reserve, struct volume *volume,
         return 0;
     }
     if (size == 0 || !is_real(&st, size)) {
-        return file_unlink(volume, path); /* the configured size has changed */
+        /* The file is incomplete, or the configured size has changed. */
+        return file_unlink(volume, path);
     }
     reserve->held = true;
     size = size < reserve->room ? size : reserve->room;
     while (reserve_free(reserve) < size && volume_make_room(volume)) {
     }
     if (reserve_free(reserve) < size) {
-        /* The disk is low, whether or not this frees space. */
+        /* Mark the disk as low on space, even if releasing the reserve frees
+         * nothing. */
         (void)reserve_release(reserve);
     }
     return 0;
 }
 
-/* Writes a part of the file, with bytes that no file system can compress. */
+/* Writes the next part of the reserve file. Uses random bytes, so that the file
+ * system cannot compress them. */
 static int fill(struct reserve *reserve, int fd, const char *path)
 {
     uint64_t bytes[4096 / sizeof(uint64_t)];
@@ -139,7 +148,8 @@ static int fill(struct reserve *reserve, int fd, const char *path)
     return file_sync_all(reserve->volume, fd, path);
 }
 
-/* ERR_BUSY: the disk has no room after all. */
+/* Allocates the reserve file, or writes its next part if preallocation has no
+ * effect. Returns ERR_BUSY if the disk is full. */
 static int make(struct reserve *reserve, int fd, const char *path)
 {
     struct stat st;
@@ -178,9 +188,10 @@ int reserve_keep(struct reserve *reserve)
         return err == ERR_BUSY ? 0 : err;
     }
     err = make(reserve, fd, path);
-    (void)close(fd); /* nobody reads it */
+    /* Ignore errors, because the file's contents are never read. */
+    (void)close(fd);
     if (err == 0 && reserve->filled < reserve->size) {
-        return 0; /* the next call goes on */
+        return 0; /* The next call continues to write the file. */
     }
     reserve->filled = 0;
     if (err == 0) {
@@ -188,7 +199,8 @@ int reserve_keep(struct reserve *reserve)
         reserve->released = false;
         return file_sync_dir(reserve->volume, reserve->dir);
     }
-    (void)file_unlink(reserve->volume, path); /* it is empty */
+    /* Ignore errors, because the file holds no data. */
+    (void)file_unlink(reserve->volume, path);
     return err == ERR_BUSY ? 0 : err;
 }
 
@@ -206,7 +218,8 @@ uint64_t reserve_briefly(const struct reserve *reserve, uint64_t now)
     return low || room < now - reserve->size ? room : now - reserve->size;
 }
 
-/* A disk that was full is low until the reserve is back, too. */
+/* Treats a disk that has been full as low on space until the reserve file has
+ * been recreated. */
 bool reserve_low(const struct reserve *reserve, uint64_t now)
 {
     return reserve->released || now < reserve->size;

@@ -1,5 +1,6 @@
-/* Disk space kept in reserve: a file in each directory, removed when a write
- * that must succeed needs its space, and created again when there is room. */
+/* Reserves disk space by keeping a placeholder file in each of the store's
+ * directories. The file is deleted when an essential write would otherwise fail
+ * on a full disk, and is recreated when enough space is free again. */
 #ifndef CORRAL_STORE_RESERVE_H
 #define CORRAL_STORE_RESERVE_H
 
@@ -8,35 +9,45 @@
 struct reserve {
     struct volume *volume;
     const char *dir;
-    uint64_t size;   /* 0: no reserve */
-    uint64_t room;   /* free space that a start needs */
-    uint64_t filled; /* bytes written so far, while the file is created */
+    uint64_t size; /* The size of the reserve file, or 0 if it is disabled. */
+    uint64_t room; /* The free space that the server needs in order to start. */
+    /* The bytes written so far while the file is being created. */
+    uint64_t filled;
     bool held;
-    bool released;       /* the disk was full, and counts as low */
-    uint64_t free_until; /* until this much is free */
+    /* True if the disk became full and is still treated as low on space. */
+    bool released;
+    /* The free space at which `released` can be cleared again. */
+    uint64_t free_until;
 };
 
-/* Limits size to 1/part of the disk that holds dir. */
+/* Returns size, limited to 1/part of the capacity of the disk that contains
+ * dir. */
 uint64_t reserve_share(const char *dir, uint64_t size, unsigned part);
 
-/* Finds the existing file, and removes it at once if the disk is full. Never
- * creates one. size is limited to what the disk can spare. */
+/* Initializes the reserve from an existing reserve file, and deletes the file
+ * if the disk is full. Never creates the file. On a small disk, the size is
+ * reduced. */
 int reserve_open(struct reserve *reserve, struct volume *volume,
                  const char *dir, uint64_t size);
-/* Creates the file if twice its size is free. On file systems that cannot
- * allocate, this takes several calls. ERR_IO. */
+/* Creates the reserve file if it is missing and 2.5 times its size is free. On
+ * file systems without preallocation, the file is written over several calls.
+ * Returns 0 or ERR_IO. */
 int reserve_keep(struct reserve *reserve);
-/* Removes the file; true: this freed space. The disk counts as low until
- * clearly more is free than now. */
+/* Deletes the reserve file, and returns true if that freed any space. The disk
+ * is then treated as low on space until substantially more is free. */
 bool reserve_release(struct reserve *reserve);
-/* Free bytes, without the reserve. */
+/* Returns the free space on the disk, not counting the reserve file. */
 uint64_t reserve_free(const struct reserve *reserve);
-/* Below, now is what reserve_free() has given. */
-/* Bytes that may be taken for a while without making the disk low. */
+/* In the following functions, `now` is the result of reserve_free(). */
+/* Returns the number of bytes that can be used for a long time without making
+ * the disk low on space. */
 uint64_t reserve_spare(const struct reserve *reserve, uint64_t now);
-/* Bytes that may be taken for a moment, on a low disk too; one that is not low
- * stays so. The log still has the reserve or, without one, as much again. */
+/* Returns the number of bytes that can be used briefly, even if the disk is low
+ * on space. Using them does not make a healthy disk low on space. The log can
+ * still fall back on the reserve file or, if there is none, on the other half
+ * of the free space. */
 uint64_t reserve_briefly(const struct reserve *reserve, uint64_t now);
+/* Returns true if the disk is low on space. */
 bool reserve_low(const struct reserve *reserve, uint64_t now);
 
 #endif

@@ -1,4 +1,5 @@
-/* Opens, verifies and reads a run. */
+/* Opens, verifies and reads runs, the sorted files that make up a
+ * checkpoint. */
 #include "store/run.h"
 
 #include <fcntl.h>
@@ -76,7 +77,7 @@ void run_unref(struct run *run)
         return;
     }
     if (run->fd >= 0) {
-        (void)close(run->fd); /* only read */
+        (void)close(run->fd); /* Nothing was written, so ignore errors. */
     }
     mem_free(run->path);
     mem_free(run);
@@ -120,8 +121,9 @@ static int damaged_block(struct volume *volume, const struct run *run,
                          "a block of the checkpoint fails its checksum");
 }
 
-/* Reads the block at *at, and moves *at behind it; behind a damaged length, to
- * the end of the run. */
+/* Reads and verifies the block at offset *at, and advances *at to the next
+ * block. On failure, sets *at to the end of the run, because the block's length
+ * cannot be trusted. */
 static int read_block(struct volume *volume, const struct run *run,
                       uint64_t *at, struct buf *block)
 {
@@ -132,7 +134,8 @@ static int read_block(struct volume *volume, const struct run *run,
     size_t len;
     int err;
 
-    /* Most blocks are little longer than this: one read takes them. */
+    /* Read slightly more than the minimum block size, so that one read is
+     * enough for most blocks. */
     want += want / 8;
     want = want < left ? want : (size_t)left;
     buf_clear(block);

@@ -1,9 +1,10 @@
-/* Runs: the files of a checkpoint, each with records in the order of their
- * keys. A run gets its name when it is whole and synced, and never changes
- * after that. docs/disk-format.md has every byte.
+/* A run is a checkpoint file whose records are sorted by key, as in an LSM
+ * tree. A run receives its final name only when it is complete and synced, and
+ * is immutable afterwards. docs/disk-format.md specifies the format.
  *
- * A base has the whole tree up to its marker, a delta what changed after the
- * run before it. Records are entries as in proto/record.h. */
+ * A base run contains the whole tree as of the zxid in its marker record. A
+ * delta run contains the changes since the preceding run. The records are
+ * encoded as described in proto/record.h. */
 #ifndef CORRAL_STORE_RUN_H
 #define CORRAL_STORE_RUN_H
 
@@ -13,67 +14,83 @@
 
 enum run_kind { RUN_BASE = 1, RUN_DELTA = 2 };
 
-/* One thread uses a run and its counts. */
+/* An open run. The reference count is not atomic, so only one thread at a time
+ * may use a run. */
 struct run {
     unsigned refs;
     int fd;
     enum run_kind kind;
-    uint64_t number;  /* rises from file to file */
-    uint64_t size;    /* of the blocks, in bytes */
-    uint64_t records; /* deletions too */
-    /* The size as the replica estimated it (store_op.tree_bytes), if the run
-     * was merged since the start; else the real one. */
+    uint64_t number;  /* The sequence number in the file name. */
+    uint64_t size;    /* The total size of the blocks, excluding the footer. */
+    uint64_t records; /* The number of records, including deletions. */
+    /* The replica's estimate of the tree size (store_op.tree_bytes) if this
+     * process created the run by merging. Otherwise equal to `size`. */
     uint64_t estimate;
     char *path;
 };
 
-/* An entry as it is in the file; raw has all of it. */
+/* An entry of a run. `raw` is the complete encoded entry, including the key. */
 struct run_entry {
     struct slice raw, key;
     bool deleted;
 };
 
 /* ---- run.c */
-/* KIND.NUMBER in dir. */
+/* Writes the path of a run, DIR/KIND.NUMBER, to path. */
 void run_path(const char *dir, enum run_kind kind, uint64_t number, char *path);
-/* False: this is not the name of a run. */
+/* Parses a file name of the form KIND.NUMBER. Returns false if name is not the
+ * name of a run. */
 bool run_parse_name(const char *name, enum run_kind *kind, uint64_t *number);
-/* Checks the file's end. ERR_CORRUPT and ERR_IO, reported to the volume. */
+/* Opens a run and verifies its footer. The caller must release the run with
+ * run_unref(). On failure, records an error message and returns ERR_CORRUPT or
+ * ERR_IO. */
 int run_open(struct volume *volume, const char *dir, enum run_kind kind,
              uint64_t number, struct run **run);
 struct run *run_ref(struct run *run);
-void run_unref(struct run *run); /* NULL is fine; closes the file */
-/* Reads and checks every block. Goes on after damage if volume->found. */
+/* Releases a reference, and closes the file if it was the last one. Accepts
+ * NULL. */
+void run_unref(struct run *run);
+/* Verifies the checksum of every block. Stops at the first corruption unless
+ * volume->found is set. */
 int run_verify(struct volume *volume, const struct run *run);
 
-/* Reads a run from its beginning. */
+/* An iterator over the entries of a run. */
 struct run_cursor {
     struct volume *volume;
     struct run *run;
-    uint64_t next; /* where the next block begins */
+    uint64_t next; /* The file offset of the next block. */
     struct buf block;
-    struct slice rest;      /* of the block */
-    struct run_entry entry; /* key.len 0: the end */
+    struct slice rest; /* The unread part of the current block. */
+    /* The current entry. Its key is empty at the end of the run. */
+    struct run_entry entry;
 };
-/* Both move to the next entry, the first one at first. */
+/* Opens a cursor and positions it at the first entry. run_cursor_next()
+ * advances it to the next entry. */
 int run_cursor_open(struct run_cursor *cursor, struct volume *volume,
                     struct run *run);
 int run_cursor_next(struct run_cursor *cursor);
 void run_cursor_close(struct run_cursor *cursor);
 
-/* ---- run_merge.c: several runs as one, of each key the newest entry */
+/* ---- run_merge.c: iterates over several runs in key order, and returns only
+ * the newest entry for each key. */
 struct run_merge {
-    struct run_cursor *cursors; /* oldest first */
-    size_t *heap;               /* of their numbers, by key and age */
-    size_t count, left;         /* of cursors; of those in the heap */
-    bool whole;                 /* with a base: deletions are left out */
+    struct run_cursor *cursors; /* One cursor per run, oldest run first. */
+    /* A min-heap of cursor indexes, ordered by key and then newest run
+     * first. */
+    size_t *heap;
+    /* The number of cursors in total, and the number still in the heap. */
+    size_t count, left;
+    /* True if the runs include a base, in which case deletions are skipped. */
+    bool whole;
 };
 int run_merge_open(struct run_merge *merge, struct volume *volume,
                    struct run *const *runs, size_t count);
-/* The next entry, valid until the next call; NULL: the end. */
+/* Returns the current entry, or NULL at the end. The entry is valid until the
+ * next call to run_merge_next(). */
 const struct run_entry *run_merge_entry(const struct run_merge *merge);
 int run_merge_next(struct run_merge *merge);
-void run_merge_close(struct run_merge *merge); /* zeroed is fine */
+/* Frees the iterator. Accepts a zeroed struct. */
+void run_merge_close(struct run_merge *merge);
 
 /* ---- run_write.c */
 struct run_writer {
@@ -81,25 +98,33 @@ struct run_writer {
     int fd;
     enum run_kind kind;
     uint64_t number, records;
-    uint64_t at;    /* where the next block goes */
-    uint64_t piece; /* where the last piece ends that was written out */
+    uint64_t at; /* The file offset of the next block. */
+    /* The file offset up to which writeback has been started. */
+    uint64_t piece;
     struct buf block;
     char dir[VOLUME_PATH_SIZE];
-    char path[VOLUME_PATH_SIZE]; /* while it is written */
+    /* The temporary path used while the run is being written. */
+    char path[VOLUME_PATH_SIZE];
 };
-/* Any of these: ERR_BUSY: the disk is full. Then run_write_drop() is all that
- * may follow. size: about the number of bytes that will come. */
+/* Starts writing a run. `size` is the approximate number of bytes to
+ * preallocate, or 0.
+ *
+ * This function and the following ones return ERR_BUSY if the disk is full. The
+ * caller may then only call run_write_drop(). */
 int run_write_begin(struct run_writer *writer, struct volume *volume,
                     const char *dir, enum run_kind kind, uint64_t number,
                     uint64_t size);
-/* Entries must come in the order of their keys. */
+/* Appends an encoded entry. Entries must be appended in key order. */
 int run_write(struct run_writer *writer, struct slice raw);
-/* Makes the run durable under its name, and opens it. */
+/* Syncs the run, gives it its final name, and opens it for reading. The caller
+ * must release *run with run_unref(). */
 int run_write_end(struct run_writer *writer, struct run **run);
 /* Finishes a temporary run and opens it for reading, without syncing the file
  * or giving it a name. The disk space is freed when the last reference is
  * released. */
 int run_write_end_temporary(struct run_writer *writer, struct run **run);
-void run_write_drop(struct run_writer *writer); /* zeroed is fine */
+/* Frees the writer and deletes the file if it is unfinished. Accepts a zeroed
+ * struct. */
+void run_write_drop(struct run_writer *writer);
 
 #endif

@@ -1,17 +1,22 @@
-/* What run.c reads and run_write.c writes: blocks of entries, then the end. */
+/* The file format of a run, shared by run.c and run_write.c. A run is a
+ * sequence of blocks of entries, followed by a footer. */
 #ifndef CORRAL_STORE_RUN_FORMAT_H
 #define CORRAL_STORE_RUN_FORMAT_H
 
 #include "store/run.h"
 
 enum {
-    RUN_BLOCK_HEADER = 8, /* CRC of the rest, length of the entries */
-    RUN_END_SIZE = 32,    /* magic, number, count of records, kind, CRC */
+    /* A block header contains the block's CRC and the length of its entries. */
+    RUN_BLOCK_HEADER = 8,
+    /* The footer contains the magic number, the run number, the record count,
+     * the run's kind and a CRC. */
+    RUN_END_SIZE = 32,
 };
 #define RUN_MAGIC SLICE_LITERAL("CORRALCP")
-/* The least bytes of entries in a block, but for the last one. */
+/* The minimum size of the entries in a block. Only the last block may be
+ * smaller. */
 #define RUN_BLOCK_BYTES ((size_t)64 << 10)
-/* Behind a run's name while it is written. */
+/* The suffix of a run's file name while the run is being written. */
 #define RUN_UNFINISHED ".new"
 
 #endif

@@ -1,8 +1,10 @@
-/* Reads several runs as one. */
+/* Iterates over several runs in key order, using a k-way merge with a binary
+ * heap. */
 #include "base/mem.h"
 #include "store/run.h"
 
-/* By places in the heap. */
+/* Returns true if the cursor at heap position a sorts before the one at
+ * position b. For equal keys, the newer run comes first. */
 static bool comes_before(const struct run_merge *merge, size_t a, size_t b)
 {
     size_t left = merge->heap[a];
@@ -31,13 +33,16 @@ static void sink(struct run_merge *merge, size_t at)
     }
 }
 
+/* Advances the cursor at heap position `at`, and restores the heap order. */
 static int advance(struct run_merge *merge, size_t at)
 {
     struct run_cursor *cursor = &merge->cursors[merge->heap[at]];
     int err = run_cursor_next(cursor);
 
     if (err != 0) {
-        return err; /* the entry's memory may be gone */
+        /* Do not touch the heap, because the cursor's entry may point to freed
+         * memory. */
+        return err;
     }
     if (cursor->entry.key.len == 0) {
         merge->heap[at] = merge->heap[--merge->left];
@@ -48,8 +53,9 @@ static int advance(struct run_merge *merge, size_t at)
     return 0;
 }
 
-/* Moves behind the first entry and all older ones of its key. Those are its
- * children in the heap, as nothing is smaller. */
+/* Advances past the current entry and all older entries with the same key.
+ * Because that key is the smallest, any such entry appears as a child of the
+ * heap's root. */
 static int take(struct run_merge *merge)
 {
     struct slice key = merge->cursors[merge->heap[0]].entry.key;

@@ -1,4 +1,4 @@
-/* Writes a run. */
+/* Writes runs, the sorted files that make up a checkpoint. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -12,8 +12,9 @@
 #include "base/mem.h"
 #include "store/run_format.h"
 
-/* Written out in pieces, each while the next one is filled: the log's syncs
- * would wait for all that is in memory. */
+/* Writeback is started after each chunk of this size, while the next chunk is
+ * being filled. Otherwise the log's syncs would have to wait for a large amount
+ * of dirty data. */
 #define PIECE_BYTES (UINT64_C(2) << 20)
 
 int run_write_begin(struct run_writer *writer, struct volume *volume,
@@ -37,7 +38,9 @@ int run_write_begin(struct run_writer *writer, struct volume *volume,
     return err;
 }
 
-/* A full disk is no failure: there is the log, or an older file. */
+/* Appends bytes to the file. If the disk is full, returns ERR_BUSY without
+ * recording a failure, because the data is still in the log or in an older
+ * run. */
 static int put(struct run_writer *writer, struct slice bytes)
 {
     struct volume *volume = writer->volume;
@@ -104,7 +107,8 @@ int run_write_end(struct run_writer *writer, struct run **run)
     if (err == 0) {
         err = put(writer, slice_make(end, sizeof(end)));
     }
-    /* More may have been allocated. */
+    /* Truncate the file, because more space may have been preallocated than was
+     * used. */
     if (err == 0 && ftruncate(writer->fd, (off_t)writer->at) != 0) {
         err = volume_fail(volume, "truncate", writer->path);
     }
@@ -121,7 +125,7 @@ int run_write_end(struct run_writer *writer, struct run **run)
     if (err != 0) {
         return err;
     }
-    (void)close(writer->fd); /* synced */
+    (void)close(writer->fd); /* The file is synced, so ignore errors. */
     writer->fd = -1;
     buf_finish(&writer->block);
     return run_open(volume, writer->dir, writer->kind, writer->number, run);
@@ -153,8 +157,9 @@ int run_write_end_temporary(struct run_writer *writer, struct run **run)
 void run_write_drop(struct run_writer *writer)
 {
     if (writer->volume != NULL && writer->fd >= 0) {
-        (void)close(writer->fd);    /* not wanted any more */
-        (void)unlink(writer->path); /* if it stays, the next start removes it */
+        (void)close(writer->fd); /* The file is being discarded. */
+        /* If this fails, the next start deletes the file. */
+        (void)unlink(writer->path);
     }
     buf_finish(&writer->block);
     *writer = (struct run_writer){.fd = -1};

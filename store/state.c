@@ -1,4 +1,5 @@
-/* Reads and writes the state files: epochs, cluster id, live generation. */
+/* Reads and writes the state files, which contain the epochs, the cluster ID
+ * and the current generation. */
 #include "store/state.h"
 
 #include <errno.h>
@@ -10,7 +11,7 @@
 #include "base/crc32c.h"
 #include "base/err.h"
 
-#define MAGIC UINT64_C(0x434f5252414c5354) /* "CORRALST" */
+#define MAGIC UINT64_C(0x434f5252414c5354) /* "CORRALST" in ASCII. */
 #define CRC_AT (STATE_SIZE - 4)
 
 static void slot_path(const struct volume *volume, int slot, char *path)
@@ -56,12 +57,12 @@ static int slot_read(struct volume *volume, int slot, enum state_slot *kind,
         return volume_fail(volume, "open", path);
     }
     err = file_read(volume, fd, path, bytes, sizeof(bytes), 0, &len);
-    (void)close(fd); /* only read */
+    (void)close(fd); /* Nothing was written, so ignore errors. */
     if (err != 0) {
         return err;
     }
     if (slice_is_zero(slice_make(bytes, len))) {
-        /* Created, but not written before the power failed. */
+        /* The file was created, but the power failed before it was written. */
         *kind = STATE_EMPTY;
         return 0;
     }
@@ -111,8 +112,9 @@ int state_load(struct volume *volume, struct state *state,
     return 0;
 }
 
-/* docs/disk-format.md. Magic, format and checksum keep their places in every
- * later format, so that each version recognizes a newer one. */
+/* Encodes the state as specified in docs/disk-format.md. The magic number, the
+ * format and the checksum must keep their offsets in all future formats, so
+ * that every release can recognize a newer format. */
 static void encode(const struct state *state, uint8_t *to)
 {
     memset(to, 0, STATE_SIZE);
@@ -153,7 +155,7 @@ int state_write(struct volume *volume, struct state *state)
         if (err == 0) {
             err = file_sync_all(volume, fd, path);
         }
-        (void)close(fd); /* synced, or failed already */
+        (void)close(fd); /* The file is synced or has already failed. */
         if (err != 0) {
             return err;
         }
@@ -173,7 +175,7 @@ static int draw(struct volume *volume, uint64_t *number)
         return err;
     }
     len = (size_t)read(fd, random, sizeof(random));
-    (void)close(fd); /* only read */
+    (void)close(fd); /* Nothing was written, so ignore errors. */
     if (len != sizeof(random)) {
         errno = EIO;
         return volume_fail(volume, "read", "/dev/urandom");
@@ -192,7 +194,9 @@ int state_new(struct volume *volume, struct state *state)
     if (err == 0) {
         err = draw(volume, &state->data_id);
     }
-    state->data_id |= 1; /* see proto/members.h */
+    /* An odd ID shows that no older release has used the data. See
+     * proto/members.h. */
+    state->data_id |= 1;
     return err;
 }
 

@@ -1,6 +1,7 @@
-/* The state files, state.0 and state.1: two copies of what a server must never
- * lose. A change counts when both are written and synced, one after the other.
- * The valid copy with the higher number is read. */
+/* The state files, state.0 and state.1, are two copies of the metadata that a
+ * server must never lose, such as its epochs. An update takes effect once both
+ * files have been written and synced, one after the other. At startup, the
+ * valid copy with the higher sequence number is used. */
 #ifndef CORRAL_STORE_STATE_H
 #define CORRAL_STORE_STATE_H
 
@@ -9,50 +10,68 @@
 
 enum { STATE_SIZE = 128, STATE_SLOTS = 2 };
 
-/* Releases before the third format kept the checkpoint in LevelDB (format 2:
- * and may have records of members). The first start rewrites it as runs, and
- * downgrade.c writes it. */
+/* The on-disk format versions. Formats 1 and 2 store the checkpoint in LevelDB,
+ * and format 2 may also contain ensemble membership records. The first start
+ * converts such a checkpoint to runs, and old/downgrade.c converts it back. */
 enum { STATE_FORMAT_FIRST = 1, STATE_FORMAT_MEMBERS = 2, STATE_FORMAT = 3 };
 
-#define STATE_RECOVERING 1u    /* until an epoch is current again */
-#define STATE_SETTING_ASIDE 2u /* the data beside it are damaged */
-#define STATE_ALONE \
-    4u /* a standalone server wrote them, and no other had them */
+/* Set by a quarantine, and cleared when the server has a current epoch
+ * again. */
+#define STATE_RECOVERING 1u
+/* The log or the checkpoint is corrupt, and must be quarantined. */
+#define STATE_SETTING_ASIDE 2u
+#define STATE_ALONE 4u /* Only a standalone server has used this data. */
 
 struct state {
     uint32_t format;
-    uint64_t sequence; /* rises with each write */
+    uint64_t sequence; /* Incremented by each write. */
     uint32_t epoch_accepted, epoch_current;
     uint8_t cluster_id[16];
-    uint32_t generation; /* the live one */
+    /* The current generation of the log and the checkpoint. */
+    uint32_t generation;
     uint32_t flags;
-    uint64_t salt;      /* of the log's batch headers */
-    zxid_t base;        /* where the live generation's log begins */
-    zxid_t checkpoint;  /* when this was written, at least this checkpoint */
-    uint64_t batch;     /* and this batch were durable; 0: unknown */
-    uint64_t server_id; /* the server that gave the promises; 0: none yet */
-    uint64_t data_id;   /* random: differs from any other server's */
+    /* The random seed for the CRCs of the log's batch headers. */
+    uint64_t salt;
+    zxid_t base; /* The zxid after which the current generation's log begins. */
+    /* The zxid of a checkpoint that was durable when the state was written. */
+    zxid_t checkpoint;
+    /* The number of a log batch that was durable when the state was written, or
+     * 0 if unknown. */
+    uint64_t batch;
+    /* The ID of the server that accepted the epochs, or 0 if not yet
+     * recorded. */
+    uint64_t server_id;
+    /* A random ID that distinguishes this data from any other server's. */
+    uint64_t data_id;
 };
 
 enum state_slot { STATE_MISSING, STATE_EMPTY, STATE_VALID, STATE_BAD };
 
 struct state_found {
     enum state_slot slots[STATE_SLOTS];
-    bool repair; /* the copies differ: write both before relying on one */
+    /* True if the copies differ. Both must then be rewritten before the state
+     * is relied on. */
+    bool repair;
 };
 
-/* ERR_NOT_FOUND: both files are missing or empty. ERR_CORRUPT: no copy is valid
- * (not reported: only the caller knows whether data exist). ERR_INVALID: a
- * newer format, with its text. ERR_IO. */
+/* Loads the newest valid state file. Returns one of the following errors on
+ * failure:
+ * - ERR_NOT_FOUND if both files are missing or empty.
+ * - ERR_CORRUPT if neither file is valid. No message is recorded, because only
+ *   the caller knows whether other data exists.
+ * - ERR_INVALID, with an error message, if the format is too new.
+ * - ERR_IO after an I/O error. */
 int state_load(struct volume *volume, struct state *state,
                struct state_found *found);
-/* Writes the next copy durably. The caller syncs the directory the first time.
- */
+/* Increments the sequence number, and writes and syncs both state files. When
+ * the files are first created, the caller must sync the directory. */
 int state_write(struct volume *volume, struct state *state);
-/* Draws a new generation's random numbers from the kernel. */
+/* Initializes the state of a new store, with a salt and a data ID from the
+ * kernel's random number generator. */
 int state_new(struct volume *volume, struct state *state);
-/* Draws the id of data that were written before there were such ids. It is kept
- * with the next write, before anyone relies on it. */
+/* Generates a data ID if the data was written by a release that did not have
+ * such IDs. The ID is saved by the next state_write(), before anything relies
+ * on it. */
 int state_name_data(struct volume *volume, struct state *state);
 
 #endif

@@ -1,4 +1,5 @@
-/* Runs the disk's operations: the log's, and what an idle disk has time for. */
+/* Executes the store's operations, performs idle-time maintenance, and monitors
+ * the free disk space. */
 #include <errno.h>
 #include <string.h>
 
@@ -9,15 +10,18 @@
 #include "store/store_internal.h"
 
 enum { MEASURE_EVERY = 8 };
-/* Of the reserve: when so much was written, the free space is looked at. */
+/* The free space is measured again after 1/OLD_PART of the reserve's size has
+ * been written. */
 enum { OLD_PART = 8 };
 
-/* The closing batch and the state files show a later start that no tail is
- * torn. */
+/* Flushes the checkpoint, appends a final empty batch, and records that batch
+ * in the state files. The next start then knows that the log cannot have a torn
+ * tail. */
 static int end_cleanly(struct store *store)
 {
     struct state *state = &store->state;
-    /* On a full disk the log has the records. */
+    /* A full disk is not an error here, because the log still contains the
+     * records. */
     int err = checkpoint_flush(&store->checkpoint);
 
     store->log.checkpoint = checkpoint_durable(&store->checkpoint);
@@ -37,7 +41,8 @@ void store_close(struct store *store)
         return;
     }
     if (!store->failed && !store->volume.read_only) {
-        /* A failure loses nothing: the next start cuts the tail. */
+        /* Ignore errors. No data is lost, because the next start truncates any
+         * torn tail. */
         (void)end_cleanly(store);
     }
     store_destroy(store);
@@ -124,7 +129,8 @@ static int write_epochs(struct store *store, const struct store_op *op)
     if (err != 0) {
         return err;
     }
-    /* The history may have writes that the new ensemble has lost. */
+    /* Delete the history when joining a new ensemble, because it may contain
+     * writes that the new ensemble has lost. */
     if (store->options.history &&
         cluster_id_follows(op->cluster_id, store->state.cluster_id)) {
         chapters_remove(&store->chapters,
@@ -133,7 +139,8 @@ static int write_epochs(struct store *store, const struct store_op *op)
     store->state.epoch_accepted = op->epoch_accepted;
     store->state.epoch_current = op->epoch_current;
     if (op->epoch_current != 0) {
-        store->state.flags &= ~STATE_RECOVERING; /* the copy is whole */
+        /* The server has finished resynchronizing. */
+        store->state.flags &= ~STATE_RECOVERING;
     }
     store->state.flags &= ~STATE_ALONE;
     memcpy(store->state.cluster_id, op->cluster_id,
@@ -151,8 +158,9 @@ static int truncate_log(struct store *store, const struct store_op *op)
     if (op->zxid >= store->log.last || op->zxid < store->log.floor) {
         return err != 0 ? err : log_truncate(&store->log, op->zxid);
     }
-    /* What the state files claim of the log must always be true. When the log
-     * is empty, only they say where it continues. */
+    /* Update the state files first, so that they never refer to a batch that
+     * has been removed. If the log becomes empty, they are the only record of
+     * the zxid at which it continues. */
     next.batch = 0;
     if (op->zxid == store->log.floor) {
         next.base = op->zxid;
@@ -188,6 +196,8 @@ static int stage_begin(struct store *store)
                                checkpoint_stage_begin(&store->checkpoint));
 }
 
+/* Completes a received snapshot, makes it the current generation, and starts an
+ * empty log after it. */
 static int stage_end(struct store *store, const struct store_op *op,
                      struct store_members *members)
 {
@@ -213,7 +223,8 @@ static int stage_end(struct store *store, const struct store_op *op,
     store->state = next;
     log_keep_all(&store->log);
     if (op->zxid_committed != 0 && store->log.archive_ms > 0) {
-        /* A leader's whole log: a restore may be regretted. */
+        /* A restore is replacing the leader's fully committed log. Archive that
+         * log, so that the operator can undo the restore. */
         err = log_retire_all(&store->log);
     }
     checkpoint_go_live(&store->checkpoint);
@@ -313,7 +324,8 @@ void store_run(struct store *store, const struct store_op *ops, size_t count,
     if (failed == 0) {
         return;
     }
-    /* The process ends, so what this call made durable does not matter. */
+    /* Fail all operations of the batch, even those that became durable, because
+     * the process is about to exit. */
     store->failed = true;
     for (size_t i = 0; i < count; i++) {
         results[i].err = results[i].err == 0 ? failed : results[i].err;
@@ -329,7 +341,8 @@ int store_tidy(struct store *store)
         return store->failed ? ERR_IO : 0;
     }
     free_bytes = reserve_free(&store->reserves[0]);
-    /* On a low disk few checkpoints come, and a merge goes on with them. */
+    /* Abort a running merge if disk space is low. A merge advances only with
+     * new checkpoints, which are rare while writes are being rejected. */
     if (reserve_low(&store->reserves[0], free_bytes)) {
         checkpoint_merge_drop(&store->checkpoint);
     }
@@ -346,7 +359,8 @@ int store_tidy(struct store *store)
     return err == 0 ? 0 : ERR_IO;
 }
 
-/* Without writes no checkpoint comes that would put the changes into a file. */
+/* Flushes the buffered checkpoint records if the history needs a new chapter.
+ * On an idle server, no further checkpoint would trigger the flush. */
 static int flush_for_history(struct store *store)
 {
     struct checkpoint *checkpoint = &store->checkpoint;
@@ -443,10 +457,11 @@ void store_space(struct store *store, struct store_space *space)
         struct reserve *reserve = &store->reserves[i];
         uint64_t free_bytes;
 
-        /* The first call belongs to the start. Later ones create the reserve,
-         * as a busy store is never idle. */
+        /* Recreate the reserve here because a busy store never calls
+         * store_idle(). Skip this in the first call, which happens during
+         * startup. */
         if (store->looked && !store->failed && reserve_keep(reserve) != 0) {
-            store->failed = true; /* reported by the next op */
+            store->failed = true; /* The next operation reports the failure. */
         }
         free_bytes = reserve_free(reserve);
         if (free_bytes < space->free_bytes) {

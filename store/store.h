@@ -1,10 +1,12 @@
-/* The disk: segment files hold the log, sorted files the checkpoint, two
- * state files the epochs. docs/disk-format.md is the format.
+/* The server's persistent storage. Segment files hold the transaction log,
+ * sorted files hold the checkpoint, and two state files hold the epochs.
+ * docs/disk-format.md specifies the format.
  *
- * Calls block. The loop thread opens and verifies a store before it runs; after
- * that only the disk thread calls it, and a second thread for the checkpoint. A
- * failed write or sync is ERR_IO in its result: the caller ends the process,
- * and store_failure() has the reason. */
+ * All calls block. The event loop's thread opens and verifies the store before
+ * the loop starts. Afterwards, only the disk thread and a second thread for
+ * checkpoint operations use the store. If a write or a sync fails, the
+ * operation's result is ERR_IO, store_failure() returns the reason, and the
+ * caller must terminate the process. */
 #ifndef CORRAL_STORE_STORE_H
 #define CORRAL_STORE_STORE_H
 
@@ -15,41 +17,54 @@ struct chapters;
 struct store;
 
 struct store_options {
-    const char *data_dir; /* created if missing */
-    const char *log_dir;  /* created if missing; may be data_dir */
-    /* Both are less on a small disk. */
-    uint64_t segment_size; /* bytes; 64 MB */
-    uint64_t reserve_size; /* of a file in each directory; 0: none */
-    bool sync;             /* false: forceSync=no */
-    bool read_only;        /* verify only: no lock file, no change */
-    uint64_t server_id;    /* of an ensemble's member; 0: not checked */
-    /* Damaged data are renamed to DIR/damaged.N, and the server starts as a
-     * recovering one. For members of an ensemble, whose peers have copies. */
+    const char *data_dir; /* Created if it does not exist. */
+    /* Created if it does not exist. May be the same as data_dir. */
+    const char *log_dir;
+    /* The following two sizes are reduced on a small disk. */
+    /* The size of a log segment in bytes, normally 64 MB. */
+    uint64_t segment_size;
+    /* The size of the reserve file in each directory, or 0 for none. */
+    uint64_t reserve_size;
+    bool sync; /* False skips all syncs (forceSync=no). */
+    /* Verify the data without creating a lock file or modifying anything. */
+    bool read_only;
+    /* The server's ID in its ensemble, or 0 to skip the check that the data
+     * belongs to this server. */
+    uint64_t server_id;
+    /* If true, corrupt data is quarantined in DIR/damaged.N, and the server
+     * starts empty in the recovering state. Use this only in an ensemble, where
+     * other servers have copies of the data. */
     bool set_aside;
-    /* Segments of the log are finished when they are so old, and kept for the
-     * archive (archive.h) when they would be removed; 0: removed. */
+    /* The age at which a log segment is finished even if it is not full. If
+     * nonzero, purged segments are kept for the archive (archive.h). If 0, they
+     * are deleted. */
     int64_t archive_ms;
-    bool history; /* keeps files for it: chapters.h */
+    bool history; /* Retain files for the history (see chapters.h). */
 };
 
-/* Locks the directories, verifies everything and cuts a torn tail. With
- * set_aside, damage is a line in the log and no failure. On failure *store is
- * NULL, and error (at least 512 bytes) has the reason, with file and offset of
- * damage, and the pid if the directory is in use. ERR_IO, ERR_CORRUPT, ERR_BUSY
- * (locked), ERR_INVALID (newer format, another server's data). */
+/* Locks the directories, verifies all files, and truncates a torn tail of the
+ * log. If options->set_aside is true, corrupt data is quarantined and logged
+ * instead of causing a failure.
+ *
+ * On failure, sets *store to NULL and writes the reason to error, which must
+ * have space for at least 512 bytes. The message includes the file and offset
+ * of any corruption, or the ID of the process that is using the directory.
+ * Returns ERR_IO, ERR_CORRUPT, ERR_BUSY if a directory is locked, or
+ * ERR_INVALID if the data has a newer format or belongs to another server. */
 int store_open(const struct store_options *options, struct store **store,
                char *error, size_t error_size);
-/* Appends the closing batch, stops background work, syncs, unlocks. */
-void store_close(struct store *store); /* NULL is fine */
+/* Stops background work, appends a final empty batch to the log, syncs the
+ * files, and unlocks the directories. Accepts NULL. */
+void store_close(struct store *store);
 
-/* Moves all data of a stopped server to DIR/left.NUMBER, in both directories,
- * so that its next start finds them empty; number NULL: deletes them. Fails
- * like store_open(). */
+/* Moves all data of a stopped server to DIR/left.NUMBER in both directories, so
+ * that the server next starts empty. Stores NUMBER in *number, or deletes the
+ * data if number is NULL. Reports errors in the same way as store_open(). */
 int store_move_away(const struct store_options *options, uint64_t *number,
                     char *error, size_t error_size);
 
-/* Has the directory any file of a store, but for lock and reserve, which a
- * failed start leaves? */
+/* Returns true if dir contains any file of a store. The lock and reserve files
+ * are ignored, because even a failed start leaves them behind. */
 bool store_is_in(const char *dir);
 /* Returns true if no store has used dir, but dir contains a file that a store
  * would overwrite or remove. The file's path is then written to path. */
@@ -60,60 +75,77 @@ bool store_find_foreign(const char *dir, char *path, size_t size);
 /* Returns true if dir is empty or contains only the files of a store. */
 bool store_owns_directory(const char *dir);
 
-/* Borrowed until the store is closed. */
+/* Returns the persistent state that was found when the store was opened. The
+ * result is valid until the store is closed. */
 const struct durable_state *store_durable(const struct store *store);
-/* For the history, on its thread. Borrowed until the store is closed. */
+/* Returns the state that the store shares with the history thread. The result
+ * is valid until the store is closed. */
 struct chapters *store_chapters(struct store *store);
-/* Of the log, in bytes: as wanted, or less on a small disk. */
+/* Returns the size of a log segment in bytes. On a small disk, it may be less
+ * than the configured size. */
 uint64_t store_segment_size(const struct store *store);
 
-/* Runs ops: first the log lane's, in order, with one write and one fdatasync
- * for the appends of one call. results[i] is the result of ops[i]. The caller
- * keeps its payload references. */
+/* Executes a batch of operations, and stores the result of ops[i] in
+ * results[i]. The log operations run first and in order, and the appends of one
+ * call share one write and one fdatasync(). The caller keeps its references to
+ * the payloads. */
 void store_run(struct store *store, const struct store_op *ops, size_t count,
                struct store_result *results);
-/* Operations of the checkpoint may run on a second thread, one at a time, while
- * the disk thread writes the log or looks at the free space; TRUNCATE,
- * SNAP_BEGIN and SNAP_END must wait. A result counts when the disk thread has
- * called store_finish_checkpoint(). */
+/* Returns true for checkpoint operations, which store_run_checkpoint() can
+ * execute on a second thread, one at a time. Meanwhile the disk thread may
+ * write to the log or check the free space, but TRUNCATE, SNAP_BEGIN and
+ * SNAP_END must wait. The result of a checkpoint operation is final only after
+ * the disk thread has called store_finish_checkpoint(). */
 bool store_is_checkpoint_op(enum store_op_type type);
 void store_run_checkpoint(struct store *store, const struct store_op *op,
                           struct store_result *result);
 void store_finish_checkpoint(struct store *store, const struct store_op *op,
                              struct store_result *result);
-/* Records damage that no checksum found: with set_aside, the next start sets
- * everything aside. 0 or ERR_IO. */
+/* Records that the data is corrupt although its checksums are valid. If the
+ * option set_aside is enabled, the next start quarantines all data. Returns 0
+ * or ERR_IO. */
 int store_mark_damaged(struct store *store);
-/* To be called each 100 ms without ops: closes the log's last batch, keeps up
- * the reserve, and does what store_tidy() does. 0 or ERR_IO. */
+/* Performs idle-time maintenance: appends an empty batch after the log's last
+ * records, recreates the reserve files, and calls store_tidy(). Call it every
+ * 100 ms while there are no operations. Returns 0 or ERR_IO. */
 int store_idle(struct store *store);
-/* For a store that is never idle, called while no operation of the checkpoint
- * runs: prepares the next segment and removes some old files, in a few ms. 0 or
- * ERR_IO. */
+/* Preallocates the next log segment and deletes a few obsolete files, which
+ * takes a few milliseconds. Call it periodically if the store is never idle,
+ * but not while a checkpoint operation is running. Returns 0 or ERR_IO. */
 int store_tidy(struct store *store);
-const char *store_failure(const struct store *store); /* after an ERR_IO */
+/* Returns the error message after an operation has failed with ERR_IO. */
+const char *store_failure(const struct store *store);
 
-/* Free disk space, for REPLICA_DISK_SPACE: the smaller of the two directories.
- * From the second call on it also creates a missing reserve if there is room.
- */
+/* The free disk space, as reported in REPLICA_DISK_SPACE. The values describe
+ * whichever of the two directories has less free space. */
 struct store_space {
     uint64_t free_bytes;
-    uint64_t reserve_bytes; /* wanted, as far as the disk is large enough */
-    bool low; /* below the reserve: writes that add data are refused */
+    /* The configured size of the reserve, reduced on a small disk. */
+    uint64_t reserve_bytes;
+    /* True if the disk is low on space, so writes that add data must be
+     * rejected. */
+    bool low;
 };
+/* Measures the free disk space. Except on the first call, also recreates a
+ * missing reserve file if there is enough space. */
 void store_space(struct store *store, struct store_space *space);
-/* True: since then the disk was found full, or as much was written as would use
- * up a good part of the reserve. */
+/* Returns true if the last result of store_space() is stale, because the disk
+ * has since been found full or a significant fraction of the reserve's size has
+ * been written. */
 bool store_space_is_old(const struct store *store);
-/* For mntr, dirs and the bench: bytes on disk, syncs, bytes written. */
+/* Disk usage and I/O statistics, for the mntr and dirs commands and for
+ * benchmarks. */
 struct store_stats {
-    uint64_t data_bytes, log_bytes; /* of files in the directories */
-    uint64_t damaged; /* N of the last DIR/damaged.N that has data; or 0 */
+    /* The total size of the checkpoint and state files, and of the log. */
+    uint64_t data_bytes, log_bytes;
+    /* The N of the newest quarantine directory damaged.N that contains data, or
+     * 0. */
+    uint64_t damaged;
     uint64_t syncs, bytes_written;
     uint64_t sync_us_max;
     struct histogram sync_us;
 };
-/* From any thread. */
+/* Returns the current statistics. May be called from any thread. */
 void store_stats(const struct store *store, struct store_stats *stats);
 
 #endif

@@ -1,4 +1,5 @@
-/* The body of struct store, for store/'s own files. */
+/* The definition of struct store, and the functions that are private to
+ * store/. */
 #ifndef CORRAL_STORE_STORE_INTERNAL_H
 #define CORRAL_STORE_STORE_INTERNAL_H
 
@@ -14,8 +15,9 @@
 
 struct store {
     struct volume volume;
-    struct volume checkpoint_volume; /* the checkpoint's, once the store is
-                                      * open */
+    /* Separate error state and counters for checkpoint operations, used once
+     * the store is open. */
+    struct volume checkpoint_volume;
     struct store_options options;
     struct lock locks[2];
     struct state state;
@@ -23,72 +25,93 @@ struct store {
     struct checkpoint checkpoint;
     struct chapters chapters;
     struct reserve reserves[2];
-    size_t dirs_count; /* 1: log and data share a directory */
+    /* 1 if the log and the data share a directory, otherwise 2. */
+    size_t dirs_count;
     struct durable_state durable;
     char checkpoint_dir[VOLUME_PATH_SIZE];
-    /* Where an older release's checkpoint is rewritten. */
+    /* The temporary directory in which an older release's checkpoint is
+     * converted. */
     char copy_dir[VOLUME_PATH_SIZE];
-    bool fresh;                  /* the directories were empty */
-    bool repair_state;           /* one of the state files must be repaired */
-    struct leveldb_scan leveldb; /* of an older release's checkpoint */
+    bool fresh; /* True if the directories were empty at startup. */
+    /* True if the state files must be rewritten at startup. */
+    bool repair_state;
+    /* The result of verifying an older release's LevelDB checkpoint. */
+    struct leveldb_scan leveldb;
     bool failed;
-    bool looked;          /* at the free space, at least once */
-    bool low;             /* as store_space() has last said */
-    uint64_t old_at;      /* its answer is old when so much is written */
-    unsigned idle_rounds; /* since the last op */
-    /* Of store_stats, loaded and stored atomically. */
+    bool looked; /* True once store_space() has been called. */
+    bool low;    /* True if store_space() last reported low disk space. */
+    /* The total of bytes written at which the result of store_space() becomes
+     * stale. */
+    uint64_t old_at;
+    /* The number of store_idle() calls since the last operation. */
+    unsigned idle_rounds;
+    /* Values for store_stats(). Access them atomically. */
     uint64_t data_bytes, log_bytes, damaged;
 };
 
 /* ---- examine.c */
-/* Verifies state, log and checkpoint; changes nothing. ERR_CORRUPT,
- * ERR_INVALID, ERR_IO, reported to the volume. */
+/* Verifies the state files, the log and the checkpoint without modifying them.
+ * On failure, records an error message and returns ERR_CORRUPT, ERR_INVALID or
+ * ERR_IO. */
 int store_examine(struct store *store);
-/* With the marker known, checks that the parts belong together. */
+/* Checks that the checkpoint's zxid is consistent with the log and the state
+ * files. The checkpoint must be open. */
 int store_compare(struct store *store);
-/* Opens the checkpoint, an older release's from a new copy: its directory does
- * not change. */
+/* Opens the checkpoint. An older release's checkpoint is first converted in a
+ * temporary directory, and the original is not modified. */
 int store_open_checkpoint(struct store *store);
 
-/* ---- set_aside.c */
-/* After ERR_CORRUPT, with everything closed but the locks: sets the data aside,
- * and makes an empty store that is recovering and keeps the promised epoch.
- * ERR_IO. */
+/* ---- quarantine.c */
+/* Quarantines corrupt data and creates an empty store that is in the recovering
+ * state and keeps the accepted epoch. The log and the checkpoint must be
+ * closed, and the directories must be locked. Returns 0 or ERR_IO. */
 int store_set_aside(struct store *store);
-/* Moves log and checkpoint from dir to kept, a directory in it, which it makes.
- * ERR_IO. */
+/* Creates `kept`, a subdirectory of dir, and moves the log and checkpoint files
+ * from dir into it. Returns 0 or ERR_IO. */
 int store_move_files(struct store *store, const char *dir, const char *kept);
-void store_remove_kept(const char *path); /* as far as possible */
-/* The N of the last damaged.N that has data; 0: there is none. */
+/* Deletes a directory that store_move_files() has filled. Errors are
+ * ignored. */
+void store_remove_kept(const char *path);
+/* Returns the N of the newest quarantine directory damaged.N if it contains
+ * data, and otherwise 0. */
 uint64_t store_kept_aside(const struct store *store);
 
 /* ---- checkpoint_thread.c */
-/* A full disk while a snapshot is received is fatal. */
+/* Converts ERR_BUSY to the fatal error ERR_IO, because a server cannot continue
+ * if the disk fills up while it receives a snapshot. Returns any other err
+ * unchanged. */
 int store_room_to_stage(struct store *store, int err);
-/* ERR_CORRUPT in our own files records the damage, and is fatal: ERR_IO, as
- * store_failure() then names file and offset. */
+/* Handles corruption in the store's own files. If err is ERR_CORRUPT, records
+ * the corruption and returns the fatal error ERR_IO; store_failure() then names
+ * the file and offset. Returns any other err unchanged. */
 int store_own_damage(struct store *store, int err);
-/* While no operation of the checkpoint runs. */
+/* Updates the amount of disk space that a checkpoint merge may use. Must not be
+ * called while a checkpoint operation is running. */
 void store_find_merge_room(struct store *store, uint64_t free_bytes);
 
-/* Begins a chapter of the history if one is due; while no operation of the
- * checkpoint runs. */
+/* Begins a new chapter of the history if one is due. Must not be called while a
+ * checkpoint operation is running. */
 void store_serve_history(struct store *store);
 
 /* ---- store.c */
-/* Returns whether that freed space. */
+/* Deletes the reserve files. Returns true if that freed any space. */
 bool store_release_reserves(struct store *store);
-/* Returns ERR_IO, with the text of a full disk. */
+/* Records a "no space left" error for the operation and file, and returns
+ * ERR_IO. */
 int store_no_space(struct store *store, const char *operation,
                    const char *file);
 
 /* ---- open.c */
-/* Parts of store_open() that store_verify() uses, too. */
+/* Allocates a store without opening it. Returns NULL if a directory's path is
+ * too long. The caller must free the result with store_destroy(). */
 struct store *store_create(const struct store_options *options);
 void store_destroy(struct store *store);
-int store_enter(struct store *store); /* directories and locks */
-/* Writes the reason into error, and destroys the store. Returns err. */
+/* Creates the store's directories if necessary, and locks them. */
+int store_enter(struct store *store);
+/* Copies the store's error message to error, destroys the store, and returns
+ * err. */
 int store_refuse(struct store *store, int err, char *error, size_t error_size);
-void store_measure(struct store *store); /* counts the directories' bytes */
+/* Updates the disk usage that store_stats() reports. */
+void store_measure(struct store *store);
 
 #endif

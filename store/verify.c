@@ -7,8 +7,8 @@
 #include "base/err.h"
 #include "store/store_internal.h"
 
-/* Reads every record of the checkpoint, and compares their numbers with the
- * marker's. */
+/* Reads every record of the checkpoint, and checks the numbers of znodes and
+ * sessions against the counts in the marker record. */
 static int count_records(struct store *store)
 {
     struct checkpoint *checkpoint = &store->checkpoint;
@@ -65,7 +65,8 @@ int store_verify(const struct store_options *options, store_finding_fn *found,
     if (err == 0) {
         err = store_examine(store);
     }
-    /* Only sound parts can be compared with each other. */
+    /* Check that the log and the checkpoint are consistent only if each is
+     * intact. */
     if (err == 0) {
         err = store_open_checkpoint(store);
     }

@@ -1,5 +1,5 @@
-/* Verifies a data directory offline: reads everything, changes nothing, reports
- * all damage. For corral-dump --verify. */
+/* Verifies a data directory offline, for corral-dump --verify. Reads all files
+ * without modifying them, and reports all corruption. */
 #ifndef CORRAL_STORE_VERIFY_H
 #define CORRAL_STORE_VERIFY_H
 
@@ -7,17 +7,21 @@
 
 enum store_finding {
     STORE_DAMAGE,
-    STORE_NOTE /* as after a crash: a start would repair it */
+    /* A normal result of a crash, which the next start would repair. */
+    STORE_NOTE
 };
 
-/* file: relative to the directory given. */
+/* Receives one finding. The path in `file` is derived from the directory that
+ * the caller specified. */
 typedef void store_finding_fn(void *arg, enum store_finding kind,
                               const char *file, uint64_t offset,
                               const char *what);
 
-/* 0: no damage. ERR_CORRUPT: found was called. ERR_BUSY: a server uses the
- * directory. ERR_INVALID: a newer format. ERR_IO. error (at least 512 bytes)
- * has the first finding. read_only is implied. */
+/* Verifies a store in read-only mode, and calls `found` for each finding.
+ * Returns 0 if there is no corruption. Otherwise returns ERR_CORRUPT, ERR_BUSY
+ * if a server is using the directory, ERR_INVALID if the format is too new, or
+ * ERR_IO. The first error is written to `error`, which must have space for at
+ * least 512 bytes. */
 int store_verify(const struct store_options *options, store_finding_fn *found,
                  void *arg, char *error, size_t error_size);
 

@@ -1,4 +1,5 @@
-/* File operations of store/, with the text of what failed. */
+/* Wraps the file system calls of store/, and records a message for the first
+ * error. */
 #include "store/volume.h"
 
 #include <errno.h>
@@ -181,8 +182,9 @@ int file_size(struct volume *volume, int fd, const char *path, uint64_t *size)
     return 0;
 }
 
-/* A sync is never retried, not even after EINTR: after a failed one Linux
- * forgets which pages were not written. */
+/* Syncs a file with `call` and records the latency. A failed sync is never
+ * retried, not even after EINTR, because Linux then forgets which pages were
+ * not written. */
 static int sync_with(struct volume *volume, int fd, const char *path,
                      int (*call)(int))
 {
@@ -216,7 +218,8 @@ int file_sync_all(struct volume *volume, int fd, const char *path)
     return sync_with(volume, fd, path, fsync);
 }
 
-/* A failure is as final as that of a sync, which might not report it again. */
+/* Treats a writeback error as fatal, because a later sync might not report the
+ * error again. */
 int file_write_out(struct volume *volume, int fd, const char *path,
                    uint64_t begin, uint64_t end)
 {
@@ -246,7 +249,7 @@ int file_sync_dir(struct volume *volume, const char *path)
         return err;
     }
     err = file_sync_all(volume, fd, path);
-    (void)close(fd); /* nothing was written through it */
+    (void)close(fd); /* Nothing was written, so ignore errors. */
     return err;
 }
 
@@ -265,7 +268,8 @@ const char *file_next(DIR **dir)
     if (*dir == NULL) {
         return NULL;
     }
-    /* Only the thread that opened a directory reads it. */
+    /* readdir() is safe here, because only the thread that opened the directory
+     * reads it. */
     entry = readdir(*dir); // NOLINT(concurrency-mt-unsafe)
     if (entry == NULL) {
         (void)closedir(*dir);
@@ -283,7 +287,8 @@ void file_remove_dir(const char *path)
     while ((name = file_next(&listing)) != NULL) {
         if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0) {
             volume_path(file, path, name);
-            (void)unlink(file); /* rmdir fails if a file is left */
+            /* If this fails, rmdir() leaves the directory in place. */
+            (void)unlink(file);
         }
     }
     (void)rmdir(path);
@@ -334,7 +339,9 @@ int file_allocate(struct volume *volume, int fd, const char *path,
         }
     } while (may_retry(volume));
     if (errno == EOPNOTSUPP && ftruncate(fd, (off_t)size) == 0) {
-        return 0; /* the file system cannot allocate: only syncs are slower */
+        /* The file system does not support preallocation, which only makes
+         * syncs slower. */
+        return 0;
     }
     if (errno == ENOSPC || errno == EDQUOT) {
         return ERR_BUSY;
@@ -342,13 +349,15 @@ int file_allocate(struct volume *volume, int fd, const char *path,
     return volume_fail(volume, "fallocate", path);
 }
 
-/* Some network file systems report no blocks at all. */
+/* Treats the free space as unknown on network file systems that report a size
+ * of zero blocks. */
 uint64_t file_free_bytes(const char *dir)
 {
     struct statvfs st;
 
     if (statvfs(dir, &st) != 0 || st.f_blocks == 0) {
-        return UINT64_MAX; /* unknown: a write will fail if there is none */
+        /* Assume that there is space. If there is none, a write will fail. */
+        return UINT64_MAX;
     }
     return (uint64_t)st.f_bavail * st.f_frsize;
 }

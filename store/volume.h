@@ -1,9 +1,11 @@
-/* What all of store/ shares: paths, whether syncs are real, counters, and the
- * one place where failures and damage become text.
+/* The file system layer of store/. It holds the directory paths, the sync
+ * setting and the I/O counters, and formats the messages for I/O errors and
+ * corruption. Only the first error message is kept, because later errors are
+ * usually consequences of the first.
  *
- * Uses plain libc calls and whole paths, so that the power-cut test can
- * intercept them. Keeps the first failure's text: later ones follow from it.
- * Used by the disk thread; other threads read only the counters. */
+ * The functions use plain libc calls with full paths, so that the power failure
+ * test can intercept them. The disk thread uses this layer, and other threads
+ * may read only the counters. */
 #ifndef CORRAL_STORE_VOLUME_H
 #define CORRAL_STORE_VOLUME_H
 
@@ -15,7 +17,7 @@
 
 enum { VOLUME_PATH_SIZE = 4096, VOLUME_TEXT_SIZE = 512 };
 
-/* Loaded and stored atomically. */
+/* I/O counters. Access them atomically. */
 struct volume_counts {
     uint64_t syncs, bytes_written, sync_us_max;
     struct histogram sync_us;
@@ -24,9 +26,12 @@ struct volume_counts {
 struct volume {
     bool sync, read_only;
     char data_dir[VOLUME_PATH_SIZE], log_dir[VOLUME_PATH_SIZE];
-    char failure[VOLUME_TEXT_SIZE]; /* "": no failure */
-    int err;                        /* of the first failure or damage */
-    store_finding_fn *found;        /* NULL: the first damage ends the check */
+    /* The first error message, or an empty string. */
+    char failure[VOLUME_TEXT_SIZE];
+    int err; /* The code of the first error, or 0. */
+    /* Receives each finding during verification. If NULL, verification stops at
+     * the first corruption. */
+    store_finding_fn *found;
     void *found_arg;
     /* Called whenever the disk is full, to free space by deleting expendable
      * files. Returns false if there are no such files. May be NULL. */
@@ -35,55 +40,70 @@ struct volume {
     struct volume_counts counts;
 };
 
-/* ERR_IO; errno says why. Keeps "OPERATION FILE: ERRNO TEXT". */
+/* Records the error message "OPERATION FILE: REASON", taking the reason from
+ * errno. Returns ERR_IO. */
 int volume_fail(struct volume *volume, const char *operation, const char *file);
-/* The same, with a reason that is not in errno. */
+/* Records the error message "FILE: TEXT". Returns ERR_IO. */
 int volume_fail_text(struct volume *volume, const char *file, const char *text);
-/* Returns ERR_CORRUPT. Keeps "damage in FILE at offset N: WHAT". */
+/* Reports corruption with the message "damage in FILE at offset N: WHAT".
+ * Returns ERR_CORRUPT. */
 int volume_damage(struct volume *volume, const char *file, uint64_t offset,
                   const char *what);
-/* Reports something that is no damage, such as a torn tail. */
+/* Reports a harmless finding, such as a torn tail, to the verification
+ * callback. */
 void volume_note(struct volume *volume, const char *file, uint64_t offset,
                  const char *what);
-/* Calls make_room. If it returns true, the caller should try again. */
+/* Tries to free disk space by calling the make_room callback. Returns true if
+ * the caller should retry its operation. */
 bool volume_make_room(struct volume *volume);
 void volume_count(uint64_t *counter, uint64_t more);
 
-/* DIR/NAME into path (VOLUME_PATH_SIZE bytes). */
+/* Writes "DIR/NAME" to path, which must have space for VOLUME_PATH_SIZE
+ * bytes. */
 void volume_path(char *path, const char *dir, const char *name);
 
-/* All of these return ERR_IO and keep its text. */
+/* Opens a file. On failure, this function and the following ones record an
+ * error message and return ERR_IO. */
 int file_open(struct volume *volume, const char *path, int flags, int *fd);
-/* Makes the file if it is missing. ERR_BUSY: the disk is full. */
+/* Opens a file, creating it if necessary. Returns ERR_BUSY if the disk is
+ * full. */
 int file_create(struct volume *volume, const char *path, int flags, int *fd);
 int file_write(struct volume *volume, int fd, const char *path,
                struct slice bytes, uint64_t offset);
-/* *done < len: the file ended. */
+/* Reads up to len bytes at offset, and stores the number of bytes read in
+ * *done. A short read means that the end of the file was reached. */
 int file_read(struct volume *volume, int fd, const char *path, void *to,
               size_t len, uint64_t offset, size_t *done);
 int file_size(struct volume *volume, int fd, const char *path, uint64_t *size);
-int file_sync(struct volume *volume, int fd, const char *path); /* data */
-/* Begins to write a part to the disk, and waits for what was begun before it.
- * Nothing is durable without a sync. */
+/* Syncs the file's data with fdatasync(). */
+int file_sync(struct volume *volume, int fd, const char *path);
+/* Starts writeback of the range [begin, end), and waits for the writeback of
+ * the preceding part of the file. The data is not durable until the file is
+ * synced. */
 int file_write_out(struct volume *volume, int fd, const char *path,
                    uint64_t begin, uint64_t end);
+/* Syncs the file's data and metadata with fsync(). */
 int file_sync_all(struct volume *volume, int fd, const char *path);
 int file_sync_dir(struct volume *volume, const char *path);
-/* A missing file is no error. */
+/* Deletes a file. A missing file is not an error. */
 int file_unlink(struct volume *volume, const char *path);
-/* Removes a directory and its files, as far as possible. */
+/* Deletes a directory and the files in it. Errors are ignored. */
 void file_remove_dir(const char *path);
-/* With its parents. */
+/* Creates a directory and any missing parent directories. */
 int file_make_dir(struct volume *volume, const char *path);
-/* ERR_BUSY: no room for size bytes; nothing is kept. */
+/* Preallocates size bytes for the file. If the disk is full, returns ERR_BUSY
+ * without recording an error message. */
 int file_allocate(struct volume *volume, int fd, const char *path,
                   uint64_t size);
-/* The next name in an open directory, valid until the next call. NULL: there
- * are no more, and the directory is closed. *dir NULL: it has none. */
+/* Returns the name of the next entry in a directory, which is valid until the
+ * next call. After the last entry, closes the directory, sets *dir to NULL and
+ * returns NULL. If *dir is already NULL, the directory is treated as empty. */
 const char *file_next(DIR **dir);
-/* Of the file system; UINT64_MAX: unknown. */
+/* Returns the free space of the file system that contains dir, or UINT64_MAX if
+ * it is unknown. */
 uint64_t file_free_bytes(const char *dir);
-/* Bytes on disk below path, without subdirectories. */
+/* Returns the total size of the files in a directory, excluding subdirectories.
+ * Skips names that begin with prefix_skipped, unless it is NULL. */
 uint64_t file_dir_bytes(const char *path, const char *prefix_skipped);
 
 #endif

@@ -1,6 +1,8 @@
-/* Writes LevelDB's files beside the runs. Until the state files have the older
- * format, the runs count, and a start removes the others; from then on it is
- * the other way round. */
+/* Converts the checkpoint back to LevelDB for older releases. The LevelDB files
+ * are written into the same directory as the runs. Until the state files are
+ * rewritten with the older format number, the runs are authoritative and a
+ * start deletes the LevelDB files. Afterwards, the LevelDB files are
+ * authoritative and a start deletes the runs. */
 #include "store/old/downgrade.h"
 
 #include <leveldb/c.h>
@@ -13,13 +15,16 @@
 
 #define BATCH_BYTES ((size_t)1 << 20)
 
+/* Adds a checkpoint entry to a LevelDB write batch, with the generation
+ * inserted into its key. `key` is a scratch buffer. */
 static void put(leveldb_writebatch_t *batch, struct slice raw,
                 uint32_t generation, struct buf *key)
 {
     struct record_entry entry;
     uint8_t *to;
 
-    CHECK(record_next(&raw, &entry) == 0); /* the cursor checked it */
+    /* The run cursor has already parsed the entry. */
+    CHECK(record_next(&raw, &entry) == 0);
     buf_clear(key);
     buf_append(key, slice_make(entry.key.ptr, 1));
     to = buf_extend(key, OLD_KEY_HEADER - 1);
@@ -27,11 +32,12 @@ static void put(leveldb_writebatch_t *batch, struct slice raw,
     buf_append(key, slice_after(entry.key, 1));
     leveldb_writebatch_put(batch, (const char *)key->data, key->len,
                            (const char *)entry.value.ptr,
-                           entry.value.len + 4); /* with its CRC */
+                           entry.value.len + 4); /* Include the value's CRC. */
 }
 
-/* Each is synced: LevelDB may go on in another file, which it leaves unsynced
- * when it is closed. */
+/* Writes a batch to LevelDB and clears it. Every batch is synced, because
+ * LevelDB may switch to a new log file and close the previous one without
+ * syncing it. */
 static int write_batch(struct store *store, leveldb_t *db,
                        leveldb_writebatch_t *batch)
 {
@@ -105,7 +111,8 @@ int store_downgrade(struct store *store, uint32_t *format)
         err = store_no_space(store, "write the older format in", live->dir);
     }
     if (err != 0) {
-        (void)checkpoint_sweep(live, volume); /* else the next start does */
+        /* If this cleanup fails, the next start deletes the LevelDB files. */
+        (void)checkpoint_sweep(live, volume);
         store->failed = true;
         return err;
     }

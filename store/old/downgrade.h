@@ -1,4 +1,5 @@
-/* The way back to an older release, which had the checkpoint in LevelDB. */
+/* Converts a store for a rollback to an older release, which keeps the
+ * checkpoint in LevelDB. */
 #ifndef CORRAL_STORE_OLD_DOWNGRADE_H
 #define CORRAL_STORE_OLD_DOWNGRADE_H
 
@@ -6,10 +7,11 @@
 
 struct store;
 
-/* Writes a store that was just opened in the format of older releases; *format
- * is its number. Only store_close() and store_failure() may follow. A crash
- * leaves data that this release opens whole, or the older one too. ERR_IO;
- * ERR_CORRUPT. */
+/* Converts a newly opened store to the format of older releases, and stores the
+ * format number in *format. Afterwards, the caller may only call store_close()
+ * and store_failure(). After a crash during the conversion, this release can
+ * still open all the data, and the older release can too if the conversion had
+ * taken effect. Returns 0, ERR_IO or ERR_CORRUPT. */
 int store_downgrade(struct store *store, uint32_t *format);
 
 #endif

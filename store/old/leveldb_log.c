@@ -1,4 +1,5 @@
-/* Scans LevelDB's log for damage, which LevelDB itself skips in silence. */
+/* Checks a LevelDB log file for corruption, which LevelDB itself would silently
+ * skip. */
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -8,23 +9,27 @@
 
 enum {
     BLOCK = 32768,
-    HEADER = 7, /* masked CRC, 16-bit length, type */
+    /* A fragment header contains a masked CRC, a 16-bit length and a type. */
+    HEADER = 7,
 };
 
 enum { TYPE_NONE, TYPE_FULL, TYPE_FIRST, TYPE_MIDDLE, TYPE_LAST };
 
 struct reader {
     const struct leveldb_log *log;
-    struct buf file;   /* the whole file: at most LevelDB's write buffer */
-    struct buf record; /* the record's fragments so far */
-    bool inside;       /* between a FIRST and its LAST */
-    uint64_t whole;    /* end of the last whole record */
+    /* The contents of the file, which is no larger than LevelDB's write
+     * buffer. */
+    struct buf file;
+    struct buf record; /* The fragments of the current record read so far. */
+    /* True between a TYPE_FIRST fragment and the matching TYPE_LAST. */
+    bool inside;
+    uint64_t whole; /* The file offset after the last complete record. */
 };
 
 struct fragment {
     uint8_t type;
     struct slice bytes;
-    uint64_t next; /* offset of the next fragment */
+    uint64_t next; /* The file offset of the next fragment. */
 };
 
 enum fragment_status { LOOK_GOOD, LOOK_END, LOOK_BAD };
@@ -45,7 +50,7 @@ static int read_whole(const struct leveldb_log *log, struct buf *file)
                         buf_extend(file, (size_t)size), (size_t)size, 0, &len);
         file->len = len;
     }
-    (void)close(fd); /* only read */
+    (void)close(fd); /* Nothing was written, so ignore errors. */
     return err;
 }
 
@@ -62,7 +67,8 @@ bool leveldb_crc_fits(struct slice bytes, uint32_t masked)
     return ((crc >> 15) | (crc << 17)) + UINT32_C(0xa282ead8) == masked;
 }
 
-/* The fragment at an offset. TYPE_NONE: skip the rest of the block. */
+/* Parses and verifies the fragment at offset `at`. The type TYPE_NONE means
+ * that the rest of the block is padding. */
 static enum fragment_status read_fragment(const struct buf *file, uint64_t at,
                                           struct fragment *fragment)
 {
@@ -71,7 +77,9 @@ static enum fragment_status read_fragment(const struct buf *file, uint64_t at,
     size_t len;
 
     if (at >= file->len) {
-        return LOOK_END; /* an empty file has no data to point into */
+        /* Return early, because the buffer of an empty file has no valid
+         * pointer. */
+        return LOOK_END;
     }
     p = file->data + at;
     fragment->next = block_end;
@@ -99,6 +107,8 @@ static enum fragment_status read_fragment(const struct buf *file, uint64_t at,
     return LOOK_GOOD;
 }
 
+/* Adds a fragment to the current record, and passes a completed record to the
+ * callback. Sets *bad if the fragment is out of sequence. */
 static int take(struct reader *reader, const struct fragment *fragment,
                 bool *bad)
 {
@@ -124,9 +134,10 @@ static int take(struct reader *reader, const struct fragment *fragment,
                                     buf_bytes(&reader->record));
 }
 
-/* Does a record begin after the bad place? The torn record's own fragments may
- * follow, but no first one. The length in a bad header may be right, so the
- * rest of the block is tried from there. */
+/* Returns true if another record begins after the invalid fragment at bad_at.
+ * Further fragments of a torn record may follow, but a first fragment cannot.
+ * The search starts where the invalid fragment claims to end, because its
+ * length may be correct. */
 static bool begins_later(const struct reader *reader, uint64_t bad_at)
 {
     const struct buf *file = &reader->file;
@@ -154,8 +165,9 @@ static bool begins_later(const struct reader *reader, uint64_t bad_at)
     return false;
 }
 
-/* Each write is synced before the next one, so only the last can be torn. A bad
- * record that is followed by another was durable: damage. */
+/* Verifies all records and detects a torn tail. Each write was synced before
+ * the next one, so only the last record can be torn. An invalid record that is
+ * followed by another record is reported as corruption. */
 static int scan(struct reader *reader, struct leveldb_tail *tail)
 {
     const struct leveldb_log *log = reader->log;

@@ -1,9 +1,10 @@
-/* Reads LevelDB's manifest: which tables and logs belong to the database. */
+/* Parses a LevelDB manifest to find the tables and logs that belong to the
+ * database. */
 #include "base/err.h"
 #include "base/mem.h"
 #include "store/old/leveldb_scan.h"
 
-/* Fields of an edit in the manifest (LevelDB's version_edit.cc). */
+/* The field tags of a version edit, as defined in LevelDB's version_edit.cc. */
 enum {
     TAG_COMPARATOR = 1,
     TAG_LOG_NUMBER = 2,
@@ -39,8 +40,8 @@ static bool take_new_file(struct leveldb_version *version, struct slice *edit)
         !skip_bytes(edit)) {
         return false;
     }
-    /* An edit that moves a table to another level deletes and adds it, in this
-     * order. */
+    /* Tables can be tracked by number alone, because an edit that moves a table
+     * to another level first deletes the table and then adds it again. */
     link = map_find_number(&version->tables, number);
     if (link != NULL) {
         return true;

@@ -1,4 +1,5 @@
-/* Verifies LevelDB's files before LevelDB opens them, and cuts torn tails. */
+/* Verifies LevelDB's files before LevelDB opens them, and truncates torn
+ * tails. */
 #include "store/old/leveldb_scan.h"
 
 #include <dirent.h>
@@ -15,7 +16,8 @@
 
 enum { NAME_SIZE = 64 };
 
-/* Either there never was a database, or its CURRENT file is lost. */
+/* Handles a missing CURRENT file. Reports corruption if dir contains tables.
+ * Otherwise there never was a database. */
 static int no_current(struct volume *volume, const char *dir,
                       struct leveldb_scan *scan)
 {
@@ -39,7 +41,8 @@ static int no_current(struct volume *volume, const char *dir,
     return 0;
 }
 
-/* CURRENT holds the manifest's name and a newline. */
+/* Writes the path of the current manifest to `manifest`. The CURRENT file
+ * contains the manifest's name followed by a newline. */
 static int current_manifest(struct volume *volume, const char *dir,
                             char *manifest)
 {
@@ -57,7 +60,7 @@ static int current_manifest(struct volume *volume, const char *dir,
         return err;
     }
     err = file_read(volume, fd, path, text, sizeof(text) - 1, 0, &len);
-    (void)close(fd); /* only read */
+    (void)close(fd); /* Nothing was written, so ignore errors. */
     if (err != 0) {
         return err;
     }
@@ -139,8 +142,8 @@ static int list_logs(struct volume *volume, const char *dir, uint64_t from,
     return 0;
 }
 
-/* Logs that a start still needs, oldest first; only the last may have a torn
- * tail. */
+/* Verifies the log files that LevelDB needs for recovery, oldest first. Only
+ * the last one may have a torn tail. */
 static int scan_logs(struct volume *volume, const char *dir,
                      const struct leveldb_version *version,
                      struct leveldb_tail *tail)
@@ -196,8 +199,9 @@ int leveldb_scan(struct volume *volume, const char *dir,
         err = scan_logs(volume, dir, &version, &scan->log);
     }
     if (err == ERR_CORRUPT && scan->manifest.torn) {
-        /* Without the manifest's last edit the other files do not match: the
-         * edit had been durable. Report it rather than the consequences. */
+        /* The other files do not match the manifest without its last edit, so
+         * that edit must have been durable. Report the manifest as the root
+         * cause. */
         volume->err = 0;
         (void)volume_damage(volume, scan->manifest.path, scan->manifest.offset,
                             "LevelDB manifest ends in a bad record");
@@ -224,7 +228,7 @@ static int cut(struct volume *volume, const struct leveldb_tail *tail)
     if (err == 0) {
         err = file_sync_all(volume, fd, tail->path);
     }
-    (void)close(fd); /* synced, or failed already */
+    (void)close(fd); /* The file is synced or has already failed. */
     return err;
 }
 

@@ -1,9 +1,11 @@
-/* Verifies LevelDB's files before LevelDB opens them: LevelDB cannot tell a
- * torn tail from damage, skips bad records in silence, and names no offset.
+/* Verifies LevelDB's files before LevelDB opens them. LevelDB itself cannot
+ * distinguish a torn write from corruption, silently skips invalid records, and
+ * does not report offsets.
  *
- * Checked: CURRENT; every record of the manifest and of the logs that are still
- * needed; every block of every live table; that all files in the manifest
- * exist. Formats: LevelDB's doc/log_format.md and table_format.md. */
+ * The scan checks the CURRENT file, every record of the manifest and of the
+ * logs that are still needed, and every block of every live table. It also
+ * checks that all files in the manifest exist. The formats are described in
+ * LevelDB's doc/log_format.md and doc/table_format.md. */
 #ifndef CORRAL_STORE_OLD_LEVELDB_SCAN_H
 #define CORRAL_STORE_OLD_LEVELDB_SCAN_H
 
@@ -11,7 +13,8 @@
 #include "base/map.h"
 #include "store/volume.h"
 
-/* A torn tail of the last write, to be cut. */
+/* Describes whether a file ends in an incomplete write, and where to truncate
+ * it. */
 struct leveldb_tail {
     char path[VOLUME_PATH_SIZE];
     bool torn;
@@ -19,31 +22,36 @@ struct leveldb_tail {
 };
 
 struct leveldb_scan {
-    bool exists; /* there is a database */
+    bool exists; /* True if the directory contains a database. */
     struct leveldb_tail manifest, log;
 };
 
-/* dir: LevelDB's. ERR_CORRUPT: the damage was reported to the volume. ERR_IO.
- * Without a database, scan->exists is false. */
+/* Verifies the LevelDB database in dir, or sets scan->exists to false if there
+ * is none. Returns ERR_CORRUPT after reporting corruption with volume_damage(),
+ * or ERR_IO. */
 int leveldb_scan(struct volume *volume, const char *dir,
                  struct leveldb_scan *scan);
-/* Cuts torn tails, as LevelDB refuses some of them. */
+/* Truncates the torn tails that the scan found, because LevelDB refuses to open
+ * some files that have one. */
 int leveldb_cut(struct volume *volume, const struct leveldb_scan *scan);
 
-/* ---- leveldb_log.c: one file of records in blocks of 32 kB */
+/* ---- leveldb_log.c: verifies a log file, which stores records in 32 kB
+ * blocks. */
 typedef int leveldb_record_fn(void *arg, struct slice record);
 struct leveldb_log {
     struct volume *volume;
     const char *path;
-    bool last;                /* the last of its kind: may have a torn tail */
-    leveldb_record_fn *found; /* may be NULL; an error from it ends the scan */
+    /* True for the newest log or manifest, which may have a torn tail. */
+    bool last;
+    /* Called for each record, unless NULL. An error stops the scan. */
+    leveldb_record_fn *found;
     void *arg;
 };
 int leveldb_log_scan(const struct leveldb_log *log, struct leveldb_tail *tail);
 
-/* ---- leveldb_manifest.c: which files belong to the database */
+/* ---- leveldb_manifest.c: finds the files that belong to the database. */
 struct leveldb_table {
-    struct map_link link; /* by number */
+    struct map_link link; /* Keyed by the table's file number. */
     uint64_t size;
 };
 struct leveldb_version {
@@ -51,17 +59,20 @@ struct leveldb_version {
     uint64_t log_number, prev_log_number;
     bool has_log, has_next, has_sequence;
 };
-/* Reads a whole manifest. ERR_CORRUPT: a bad edit, which was reported. */
+/* Reads a manifest and applies all its edits to `version`. Reports corruption
+ * and returns ERR_CORRUPT if an edit is invalid. */
 int leveldb_version_load(struct volume *volume, const char *path,
                          struct leveldb_version *version,
                          struct leveldb_tail *tail);
 void leveldb_version_finish(struct leveldb_version *version);
 
-/* ---- leveldb_table.c: one table; file is scratch memory */
+/* ---- leveldb_table.c: verifies one table file, using `file` as a scratch
+ * buffer. */
 int leveldb_table_scan(struct volume *volume, const char *path, uint64_t size,
                        struct buf *file);
 
-/* Little-endian numbers and varints, as in LevelDB. */
+/* Helpers for LevelDB's encodings: little-endian integers, varints and masked
+ * CRCs. */
 uint32_t leveldb_load32(const uint8_t *p);
 bool leveldb_varint(struct slice *from, uint64_t *value);
 bool leveldb_crc_fits(struct slice bytes, uint32_t masked);

@@ -7,8 +7,10 @@
 
 enum {
     FOOTER = 48,
-    HANDLES = 40,      /* offset of the magic, after the handles */
-    BLOCK_TRAILER = 5, /* compression, masked CRC */
+    /* The offset of the magic number in the footer, after the block handles. */
+    HANDLES = 40,
+    /* A block's trailer contains the compression type and a masked CRC. */
+    BLOCK_TRAILER = 5,
 };
 
 static const uint8_t magic[8] = {0x57, 0xfb, 0x80, 0x8b,
@@ -18,12 +20,12 @@ struct table {
     struct volume *volume;
     const char *path;
     struct slice file;
-    uint64_t next;    /* where the next data block must begin */
-    uint64_t meta_at; /* where the last data block ends */
+    uint64_t next;    /* The offset at which the next data block must begin. */
+    uint64_t meta_at; /* The offset at which the last data block must end. */
 };
 
 struct handle {
-    uint64_t offset, size; /* without the trailer */
+    uint64_t offset, size; /* The size excludes the block's trailer. */
 };
 
 static int read_table(struct volume *volume, const char *path, uint64_t size,
@@ -52,7 +54,7 @@ static int read_table(struct volume *volume, const char *path, uint64_t size,
                         (size_t)size, 0, &len);
         file->len = err == 0 ? len : 0;
     }
-    (void)close(fd); /* only read */
+    (void)close(fd); /* Nothing was written, so ignore errors. */
     return err;
 }
 
@@ -83,9 +85,9 @@ static bool take_handle(struct slice *from, struct handle *handle)
            handle->size < UINT64_C(1) << 40;
 }
 
-/* An entry has the number of bytes shared with the key before, the number of
- * its own, the value's length, then key and value. The keys do not matter here.
- */
+/* Returns the value of the next entry in a block, skipping its key. An entry
+ * consists of the lengths of the shared key prefix, of the rest of the key and
+ * of the value, followed by the rest of the key and the value. */
 static bool next_entry(struct slice *block, struct slice *value)
 {
     uint64_t shared;
@@ -102,7 +104,8 @@ static bool next_entry(struct slice *block, struct slice *value)
     return true;
 }
 
-/* corral-dump --verify goes on after a bad block. */
+/* Verifies every data block that the index block lists. Continues after a
+ * corrupt block when called for corral-dump --verify. */
 static int check_index(struct table *table, struct slice index)
 {
     struct slice value;
@@ -141,8 +144,9 @@ static int check_index(struct table *table, struct slice index)
     return first_err;
 }
 
-/* Data blocks, index of meta blocks, index, footer: checksums cover every byte
- * between them. */
+/* Verifies a table, which consists of data blocks, the metaindex block, the
+ * index block and the footer. The blocks must be contiguous, so that every byte
+ * before the footer is covered by a checksum. */
 static int scan(struct table *table)
 {
     uint64_t footer_at = table->file.len - FOOTER;

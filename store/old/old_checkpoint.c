@@ -1,5 +1,6 @@
-/* Reads a LevelDB checkpoint of an older release: opens a copy, as LevelDB
- * changes every database that it opens. */
+/* Converts the LevelDB checkpoint of an older release. The conversion reads a
+ * copy of the database, because LevelDB modifies every database that it
+ * opens. */
 #include "store/old/old_checkpoint.h"
 
 #include <dirent.h>
@@ -30,6 +31,8 @@ static bool has_prefix(const leveldb_iterator_t *at, const uint8_t *first)
     return len >= OLD_KEY_HEADER && memcmp(key, first, OLD_KEY_HEADER) == 0;
 }
 
+/* Verifies the record at the iterator, and appends it to list with the
+ * generation removed from its key. */
 static int put(struct volume *volume, const leveldb_iterator_t *at,
                const char *dir, struct buf *list)
 {
@@ -121,8 +124,9 @@ static int read_all(struct checkpoint *into, leveldb_t *db, const char *dir,
     }
     leveldb_iter_destroy(at);
     leveldb_readoptions_destroy(options);
-    /* Without a marker nothing was ever stored. An empty base says so, too,
-     * while LevelDB's files are removed. */
+    /* A database without a marker record has never stored a checkpoint. Write
+     * an empty base even then, so that the checkpoint is valid while LevelDB's
+     * files are being deleted. */
     return err != 0 ? err : checkpoint_stage_end(into, marker.zxid);
 }
 
@@ -140,7 +144,7 @@ static int copy_file(struct volume *volume, const char *from, const char *to)
     }
     err = file_open(volume, to, O_WRONLY | O_CREAT | O_EXCL, &out);
     if (err != 0) {
-        (void)close(in); /* only read */
+        (void)close(in); /* Nothing was written, so ignore errors. */
         return err;
     }
     do {
@@ -150,8 +154,8 @@ static int copy_file(struct volume *volume, const char *from, const char *to)
         }
         at += len;
     } while (err == 0 && len == sizeof(bytes));
-    (void)close(in);  /* only read */
-    (void)close(out); /* a temporary copy needs no sync */
+    (void)close(in);  /* Nothing was written, so ignore errors. */
+    (void)close(out); /* A temporary copy needs no sync. */
     return err;
 }
 
@@ -163,7 +167,8 @@ static bool ends_in(const char *name, const char *end)
     return len > tail && strcmp(name + len - tail, end) == 0;
 }
 
-/* Tables never change, so a link does for a copy, where there are links. */
+/* Copies one file of the database. Tables are immutable, so a symbolic link is
+ * used instead if the file system supports it. */
 static int copy_entry(struct volume *volume, const char *from, const char *to)
 {
     if (ends_in(from, ".ldb") && symlink(from, to) == 0) {
@@ -172,6 +177,8 @@ static int copy_entry(struct volume *volume, const char *from, const char *to)
     return copy_file(volume, from, to);
 }
 
+/* Copies the database to the directory `to`, and truncates any torn tails in
+ * the copy. */
 static int copy(struct volume *volume, const char *from, const char *to)
 {
     char source[VOLUME_PATH_SIZE];

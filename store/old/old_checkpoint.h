@@ -1,20 +1,22 @@
-/* The checkpoint of releases that kept it in LevelDB. The first start writes it
- * anew as runs; downgrade.h is the way back. */
+/* Reads the checkpoint of releases that stored it in LevelDB. The first start
+ * converts the checkpoint to runs, and downgrade.h converts it back. */
 #ifndef CORRAL_STORE_OLD_CHECKPOINT_H
 #define CORRAL_STORE_OLD_CHECKPOINT_H
 
 #include "store/volume.h"
 
-/* A key there: its first byte, the generation (32 bits), the rest. */
+/* The length of a key's prefix in the LevelDB format. The prefix consists of
+ * the record type (1 byte) and the generation (4 bytes). */
 enum { OLD_KEY_HEADER = 5 };
 
-/* Writes the database in `from`, which leveldb_scan() has verified, as a base
- * into the new directory `to`. `from` does not change. ERR_BUSY: the disk is
- * full. */
+/* Converts the database in `from` to a base run in the new directory `to`,
+ * without modifying `from`. The database must have passed leveldb_scan().
+ * Returns ERR_BUSY if the disk is full. */
 int old_checkpoint_convert(struct volume *volume, const char *from,
                            const char *to, uint32_t generation);
-/* Reports LevelDB's text, which is taken. ERR_BUSY (a full disk, which is not
- * reported), ERR_CORRUPT, ERR_IO. */
+/* Converts a LevelDB error message to an error code, and frees `text`. Returns
+ * ERR_BUSY for a full disk. Otherwise records the message and returns
+ * ERR_CORRUPT or ERR_IO. */
 int old_checkpoint_fail(struct volume *volume, const char *dir, char *text);
 
 #endif
