@@ -134,6 +134,8 @@ int checkpoint_write_spilled(struct checkpoint *checkpoint);
 void checkpoint_incoming_drop(struct checkpoint *checkpoint);
 
 /* ---- checkpoint_part.c */
+
+/* Opens the runs in part->dir and reads their marker record. */
 int checkpoint_open_part(struct checkpoint_part *part, struct volume *volume);
 void checkpoint_close_part(struct checkpoint_part *part);
 /* Reads the newest marker record from the runs into part->marker. */
