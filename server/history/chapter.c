@@ -1,4 +1,5 @@
-/* Keeps a chapter's index up with its log. */
+/* Builds a chapter's index, keeps it up to date with the chapter's log, and
+ * rebuilds it after a failure. */
 #include "server/history/chapter.h"
 
 #include "base/err.h"
@@ -100,8 +101,10 @@ void chapter_end(struct chapter *chapter, zxid_t zxid, const char *reason)
     chapter->reach = zxid;
 }
 
-/* A new index that cannot be written would fail again, like one that cannot be
- * removed. A transaction that does not fit has ended the chapter. */
+/* Returns true if rebuilding the failed index immediately would probably fail
+ * too. That is the case if a new index could not be written, or if the index
+ * was deleted only recently. An inconsistent transaction does not recur,
+ * because the chapter has been ended before it. */
 static bool would_fail_again(const struct chapter *chapter, int64_t now_ms)
 {
     if (chapter->is_new &&
@@ -187,7 +190,9 @@ static int add_records(struct chapter *chapter, struct reader *reader,
         if (err != 0) {
             break;
         }
-        if (reader->last > last) { /* a copy's base that this log never had */
+        /* The next chapter's base comes from a snapshot at a zxid that this log
+         * does not contain, so end the chapter here. */
+        if (reader->last > last) {
             chapter->reach = progress->zxid;
             break;
         }
@@ -199,7 +204,8 @@ static int add_records(struct chapter *chapter, struct reader *reader,
         chapter_end(chapter, progress->zxid, reader->volume.failure);
         return 0;
     }
-    /* Another index would fail at the same transaction. */
+    /* End the chapter, because a rebuilt index would fail at the same
+     * transaction. */
     if (index_error(index) == ERR_CORRUPT && chapter->is_new &&
         strcmp(index_failure(index), INDEXER_MISFIT) == 0) {
         chapter_end(chapter, progress->zxid, INDEXER_MISFIT);
@@ -207,7 +213,9 @@ static int add_records(struct chapter *chapter, struct reader *reader,
     return err;
 }
 
-/* Also checks that the log has the last record of an index that is there. */
+/* Indexes the next records of the log, up to the zxid `last`. When it resumes
+ * an existing index, first checks that the log still contains the last indexed
+ * record. */
 static int read_log(struct chapter *chapter, zxid_t last,
                     const struct indexing *indexing)
 {

@@ -1,35 +1,46 @@
-/* A chapter: one base, the log behind it, and their index, which is opened when
- * it is needed and built again when it is in doubt. */
+/* A chapter is one section of the history. It consists of a base checkpoint,
+ * the transaction log that follows the checkpoint, and an index of both. The
+ * index is opened on demand, and is rebuilt whenever it may be corrupt. */
 #ifndef CORRAL_SERVER_HISTORY_CHAPTER_H
 #define CORRAL_SERVER_HISTORY_CHAPTER_H
 
 #include "server/history/indexer.h"
 
-/* As reach: nothing is known to end the chapter. */
+/* The value of chapter.reach when no end of the chapter's log is known. */
 #define REACH_OPEN UINT64_MAX
 
 struct chapter {
     struct chapter_head head;
     char dir[VOLUME_PATH_SIZE];
-    struct chapter *older, *newer; /* or NULL */
-    /* Its log was replaced behind this zxid, or has a gap or damage there. */
+    /* The adjacent chapters in the list, or NULL. */
+    struct chapter *older, *newer;
+    /* The last zxid that the chapter's log can supply. After this zxid, the log
+     * was replaced, has a gap or is corrupt. */
     zxid_t reach;
-    bool useless;              /* its base is damaged */
-    bool erased;               /* its base has no forgotten value */
-    uint64_t bytes, log_bytes; /* as last measured: all; kept segments */
+    bool useless; /* True if the base checkpoint is corrupt. */
+    /* True if the base checkpoint is known to contain no redacted values. */
+    bool erased;
+    /* The last measured size of all the chapter's files, and of its retained
+     * log segments alone. */
+    uint64_t bytes, log_bytes;
 
-    struct index *index;        /* NULL: closed */
-    struct base_loader *loader; /* NULL: none runs */
-    bool has_base;              /* these two are known once it was open */
+    struct index *index;        /* The open index, or NULL. */
+    struct base_loader *loader; /* Non-NULL while the base is being indexed. */
+    /* True if the base checkpoint is fully indexed. This field and `indexed`,
+     * the last indexed zxid, are valid once the index has been opened. */
+    bool has_base;
     zxid_t indexed;
-    bool grew;          /* The open index has buffers for writing. */
-    bool is_new;        /* the index was empty when it was opened */
-    int64_t used_ms;    /* monotonic */
-    int64_t dropped_ms; /* its last index, in doubt */
-    int64_t retry_ms;   /* after ERR_IO nothing is tried until then */
+    /* True if the open index has been written to, and so holds write
+     * buffers. */
+    bool grew;
+    bool is_new;        /* True if the index was empty when it was opened. */
+    int64_t used_ms;    /* The monotonic time of the last use. */
+    int64_t dropped_ms; /* The time at which a failed index was last deleted. */
+    /* After an I/O error, indexing is not retried before this time. */
+    int64_t retry_ms;
 };
 
-/* What chapter_index() works with. */
+/* The state that chapter_index() needs and that all chapters share. */
 struct indexing {
     struct segments *segments;
     struct chapters *store;
@@ -41,25 +52,33 @@ struct indexing {
 
 struct chapter *chapter_create(const char *dir,
                                const struct chapter_head *head);
-void chapter_destroy(struct chapter *chapter); /* its files stay */
-/* The last zxid that it has or should have, if the server is at now. */
+/* Closes the index and frees the chapter, without deleting its files. */
+void chapter_destroy(struct chapter *chapter);
+/* Returns the last zxid that the chapter covers, or is expected to cover once
+ * it is indexed. `now` is the server's last applied zxid. */
 zxid_t chapter_last(const struct chapter *chapter, zxid_t now);
-/* True if no gap is known between it and the older one. */
+/* Returns true if the chapter follows the preceding chapter without a known
+ * gap. */
 bool chapter_continues(const struct chapter *chapter);
-/* Was the index complete up to there when it was last open? */
+/* Returns true if the index extended to chapter_last() when it was last
+ * open. */
 bool chapter_is_indexed(const struct chapter *chapter, zxid_t now);
 
 /* Ends the chapter after zxid, and logs the reason why later changes are
  * missing. */
 void chapter_end(struct chapter *chapter, zxid_t zxid, const char *reason);
 
-/* Opens the index, and brings it a slice nearer to chapter_last(), which may
- * shrink. 0: it is there; ERR_BUSY: not yet; ERR_IO: try much later. */
+/* Opens the index and does a bounded amount of indexing toward chapter_last(),
+ * which decreases if a gap is found. Returns 0 if the index is up to date,
+ * ERR_BUSY if more calls are needed, or ERR_IO if the caller should retry much
+ * later. */
 int chapter_index(struct chapter *chapter, zxid_t now,
                   struct indexing *indexing);
-/* Drops an index that has failed. Returns as chapter_index(). */
+/* Deletes the index if it has failed, so that it is rebuilt. Returns the same
+ * codes as chapter_index(). */
 int chapter_check_index(struct chapter *chapter, struct indexing *indexing);
-void chapter_trim_index(struct chapter *chapter); /* it is open */
+/* Flushes the index, which must be open, and limits the size of its caches. */
+void chapter_trim_index(struct chapter *chapter);
 void chapter_close_index(struct chapter *chapter);
 void chapter_remove_index(struct chapter *chapter);
 

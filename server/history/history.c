@@ -1,12 +1,13 @@
-/* Takes questions to their answers, and does the work between them. */
+/* Dispatches history queries to their handlers, and runs the history's
+ * background work. */
 #include "server/history/history.h"
 
 #include "base/err.h"
 #include "base/mem.h"
 #include "server/history/subscribers.h"
 
-/* Above this many transactions in a second the index waits for a calmer one, or
- * for a question. */
+/* Above this many transactions per second, background indexing is postponed
+ * until the load drops or a query needs the index. */
 #define BUSY_RATE 20000
 #define RATE_MS 1000
 
@@ -14,9 +15,11 @@ struct history {
     struct sources sources;
     struct followers followers;
     bool has_archive;
-    struct history_now counted; /* when the rate was last taken */
+    /* The time and zxid at which the transaction rate was last sampled. */
+    struct history_now counted;
     bool busy;
-    zxid_t due; /* the live chapter is indexed up to here without a question */
+    /* The zxid up to which the current chapter is indexed in the background. */
+    zxid_t due;
 };
 
 struct history *history_open(const struct history_options *options)
@@ -88,7 +91,8 @@ void history_redact(struct history *history, struct redaction_list list,
                         list, arena);
 }
 
-/* The live one is indexed when a segment is finished. */
+/* Returns true if the chapter needs background indexing. The current chapter is
+ * indexed only when one of its log segments has been finished. */
 static bool is_due(struct history *history, const struct chapter *chapter)
 {
     struct shelf *shelf = &history->sources.shelf;
@@ -141,7 +145,8 @@ static void refuse(struct asking *asking, enum zk_history_outcome outcome,
                                      .reason = slice_from_text(reason)};
 }
 
-/* One file with each try. */
+/* Handles a redaction request. Each call erases the values from one file, and
+ * sets asking->err to ERR_BUSY if the request must be repeated. */
 static void forget(struct history *history, struct asking *asking)
 {
     struct forgotten *forgotten = &history->sources.forgotten;
@@ -175,6 +180,8 @@ static void forget(struct history *history, struct asking *asking)
     response->notes |= history->has_archive ? ZK_HISTORY_HAS_ARCHIVE : 0;
 }
 
+/* Adds the list of chapters to the response. Only administrators see their
+ * sizes. */
 static void describe(struct asking *asking)
 {
     struct zk_history_chapter *chapters = ARENA_NEW(
@@ -225,7 +232,8 @@ static void encode(const struct asking *asking, struct buf *packet)
                                  .history = asking->response};
     struct zk_request_header header;
 
-    (void)client_header_decode(asking->question->frame, &header); /* valid */
+    /* The frame has already been validated. */
+    (void)client_header_decode(asking->question->frame, &header);
     reply.xid = header.xid;
     client_reply_write(&reply, buf_extend(packet, client_reply_size(&reply)));
 }
@@ -289,7 +297,9 @@ bool history_ring(struct history *history, history_ring_fn *ring, void *arg)
     return followers_ring(&history->followers, &history->sources, ring, arg);
 }
 
-/* Zeros fail a checksum, but a table's filter is checked only once. */
+/* Invalidates all indexes instead of relying on checksums. A zeroed page would
+ * fail its block's checksum, but a table's Bloom filter is verified only
+ * once. */
 bool history_bears_bus_error(const char *file)
 {
     const char *name = strrchr(file, '/');

@@ -1,9 +1,10 @@
-/* The history of one server: earlier states of the tree, and the changes
- * between them. docs/history.md has the rules.
+/* The history of one server provides earlier states of the tree and the changes
+ * between them. docs/history.md describes its behavior.
  *
- * It reads what the store keeps for it (store/chapters.h) and the live log, and
- * indexes both in LevelDB. Calls block, and all are made on one thread. It
- * reads no clock. Nothing that fails here ends the process. */
+ * The history reads the files that the store retains for it (store/chapters.h)
+ * and the active log, and indexes both in LevelDB. All calls block, and must be
+ * made from one thread. The caller supplies the current time. No failure in
+ * this module terminates the process. */
 #ifndef CORRAL_SERVER_HISTORY_HISTORY_H
 #define CORRAL_SERVER_HISTORY_HISTORY_H
 
@@ -15,62 +16,73 @@
 struct chapters;
 struct history;
 
-/* As bytes_max: a tenth of the disk, at most 1 GB. */
+/* The value of bytes_max that selects the default limit: a tenth of the disk,
+ * but at most 1 GB. */
 #define HISTORY_BYTES_DEFAULT UINT64_MAX
 
 struct history_options {
-    const char *data_dir, *log_dir; /* of the store; copied */
-    struct chapters *store;         /* store_chapters(); borrowed */
+    /* The store's directories. The strings are copied. */
+    const char *data_dir, *log_dir;
+    /* The result of store_chapters(), which must outlive the history. */
+    struct chapters *store;
     uint64_t bytes_max;
-    uint32_t days_max; /* 0: no limit */
+    uint32_t days_max; /* The maximum age in days, or 0 for no limit. */
     uint64_t hash_seed;
-    bool sync; /* false: forceSync=no */
+    bool sync; /* False skips all syncs (forceSync=no). */
     bool skip_acl;
     bool has_archive;
 };
 
 struct history_now {
-    /* The last one applied, which the log has durably. It must be 0 from before
-     * the store replaces the tree until the new one is loaded. */
+    /* The last applied zxid, which must be durable in the log. It must be 0
+     * from before the store replaces the tree with a snapshot until the new
+     * tree has been loaded. */
     zxid_t zxid;
     int64_t monotonic_ms, wall_ms;
 };
 
 struct history *history_open(const struct history_options *options);
-void history_close(struct history *history); /* NULL is fine */
-/* Removes the history's files of a store that keeps none. */
+/* Frees the history. Accepts NULL. */
+void history_close(struct history *history);
+/* Deletes the history files of a store whose history is disabled. */
 void history_remove(const char *data_dir, const char *log_dir);
 
-/* To be called before the functions below, and about once a second. now.zxid
- * must have been read before the call. */
+/* Updates the current zxid and time, picks up new files from the store, and
+ * enforces the retention limits. Call it before the functions below, and about
+ * once per second. now.zxid must have been read before the call. */
 void history_advance(struct history *history, struct history_now now);
 /* Applies the redactions that are stored in the tree, and takes ownership of
  * the arena that holds the list. If the list has changed at or before now.zxid,
  * call this function after history_advance() and before answering queries. */
 void history_redact(struct history *history, struct redaction_list list,
                     struct arena *arena);
-/* Does some tens of milliseconds of what is due: the index, limits, erasing.
- * True: more is due. */
+/* Does a few tens of milliseconds of background work, such as indexing and
+ * erasing redacted values. Returns true if more work remains. */
 bool history_work(struct history *history);
 
-/* Appends the whole reply to packet. False: it did not, but has done a step
- * towards it, as of an index that is behind; call again. */
+/* Answers a query by appending the complete reply to packet. Returns false if
+ * the reply is not ready, for example because an index is not up to date. In
+ * that case, the call has made some progress and must be repeated. */
 bool history_answer(struct history *history,
                     const struct history_question *question,
                     struct buf *packet);
-/* Appends a reply with this outcome; on any thread. */
+/* Appends a reply that rejects the query with the given outcome and reason. May
+ * be called from any thread. */
 void history_refuse(const struct history_question *question,
                     enum zk_history_outcome outcome, const char *reason,
                     struct buf *packet);
 
-/* Calls ring for each client that waits for changes (ZK_HISTORY_WATCH) and has
- * some now; many may take several calls. Returns whether any still waits. */
+/* The callback that notifies a subscriber (ZK_HISTORY_WATCH) of new changes. */
 typedef void history_ring_fn(void *arg, uint64_t conn_id, struct slice path);
+/* Invokes the callback for each subscriber that has new changes. If there are
+ * many subscribers, several calls may be needed. Returns true if any subscriber
+ * is still waiting. */
 bool history_ring(struct history *history, history_ring_fn *ring, void *arg);
 
-/* LevelDB maps its tables into memory. If this file is one of an index, all
- * indexes are built again, and the page that the disk did not give may be
- * replaced by zeros. For a handler of SIGBUS. */
+/* Handles a SIGBUS in a memory-mapped file, and may be called from a signal
+ * handler. If the file is a LevelDB table of an index, marks all open indexes
+ * for rebuilding and returns true. The caller may then replace the unreadable
+ * page with zeros. */
 bool history_bears_bus_error(const char *file);
 
 void history_status(const struct history *history,

@@ -1,9 +1,11 @@
-/* Opens an index, checks that it is whole, and writes its batches.
+/* Opens a chapter's index, checks its integrity, and writes its batches to
+ * LevelDB.
  *
- * LevelDB drops damaged parts of its own log, not always with an error, and
- * goes on with what follows. So each batch removes the key of the batch before
- * it and adds its own: if one is lost, two such keys are left. The first batch
- * has the head. */
+ * LevelDB may silently discard corrupt parts of its write-ahead log and
+ * continue with the records that follow. To detect this, each batch adds a key
+ * with its own number and deletes the key of the preceding batch. If a batch is
+ * lost, two such keys remain. The first batch also writes the format version
+ * and the chapter's identity. */
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -15,14 +17,16 @@
 #include "server/history/index_internal.h"
 
 #define INDEX_FORMAT 5
-#define FILTER_BITS 10 /* for each key */
+#define FILTER_BITS 10 /* Bloom filter bits per key. */
 #define BLOCK_CACHE_BYTES ((size_t)2 << 20)
 #define WRITE_BUFFER_BYTES ((size_t)8 << 20)
 #define READER_CACHE_BYTES ((size_t)1 << 20)
 #define ARENA_SIZE ((size_t)16 << 10)
-/* LevelDB's least. Tables are mapped into memory, and need no descriptor. */
+/* The smallest open file limit that LevelDB accepts. It is sufficient because
+ * tables are memory-mapped and need no descriptor. */
 #define OPEN_FILES 74
-/* See stop_compressing(). */
+/* Compression is disabled once a key exceeds this length. See
+ * stop_compressing(). */
 #define COMPRESSED_KEY_MAX ((size_t)2048)
 #define UNCOMPRESSED_TABLE_BYTES ((size_t)16 << 20)
 
@@ -36,7 +40,8 @@ static void fail(struct index *index, int err, const char *why)
     }
 }
 
-/* Takes a text of LevelDB's, or NULL. */
+/* Marks the index as failed if LevelDB returned an error message, and frees the
+ * message. Accepts NULL. */
 static void check(struct index *index, char *error)
 {
     if (error != NULL) {
@@ -46,8 +51,9 @@ static void check(struct index *index, char *error)
     }
 }
 
-/* The number of a table that LevelDB lists and the directory lacks, or 0. A
- * table's line begins with " NUMBER:". */
+/* Returns the number of a table that LevelDB lists but whose file is missing,
+ * or 0 if there is none. In LevelDB's list, the line for a table begins with "
+ * NUMBER:". */
 static unsigned long missing_table(const struct index *index)
 {
     char *tables = leveldb_property_value(index->db, "leveldb.sstables");
@@ -67,8 +73,8 @@ static unsigned long missing_table(const struct index *index)
     return missing;
 }
 
-/* A compaction may remove a table between the list and the look at it. Then
- * the next list does not have it. */
+/* Reports a table only if it is missing twice in a row, because a compaction
+ * may delete a table between the listing and the check for its file. */
 void index_check_misses(struct index *index)
 {
     unsigned long missing = 0, before;
@@ -88,7 +94,8 @@ void index_check_misses(struct index *index)
 
 void index_doubt(struct index *index, const char *why)
 {
-    index_check_misses(index); /* that would be the cause */
+    /* Report a missing table instead, if that is the root cause. */
+    index_check_misses(index);
     fail(index, ERR_CORRUPT, why);
 }
 
@@ -142,7 +149,8 @@ leveldb_iterator_t *index_iterator(struct index *index,
     return index->err == 0 ? *iterator : NULL;
 }
 
-/* An iterator skips a damaged block, and only its status tells. */
+/* Checks the iterator's status first, because an iterator silently skips
+ * corrupt blocks. */
 bool index_pair(struct index *index, leveldb_iterator_t *iterator,
                 struct pair *pair)
 {
@@ -176,7 +184,9 @@ static bool is_behind_seeker(struct index *index, size_t prefix_len)
            slice_compare(pair.key, buf_bytes(&index->key)) < 0;
 }
 
-/* A seek reads a block of each level. A node's log wants the very next key. */
+/* Tries the iterator's next key before seeking, because a seek reads one block
+ * per LevelDB level, and listing a znode's changes usually needs the next
+ * key. */
 bool index_seek(struct index *index, size_t prefix_len, struct pair *pair)
 {
     bool is_next = false;
@@ -358,6 +368,9 @@ uint64_t index_take_work(struct index *index)
     return work;
 }
 
+/* Loads the indexing progress, and checks that the index belongs to this
+ * chapter and has lost no batch. In an empty index, writes the header
+ * instead. */
 static void read_progress(struct index *index, struct slice head)
 {
     struct pair pair;

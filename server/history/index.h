@@ -1,9 +1,11 @@
-/* The index of one chapter, in LevelDB: what each change made of its node, by
- * path and by zxid. Data of znodes stay in the chapter's files; the index has
- * their places. docs/disk-format.md lists the keys.
+/* The LevelDB index of one chapter of the history. It records the state of a
+ * znode after each change, and supports lookups by path and by zxid. The
+ * znodes' data stays in the chapter's checkpoint and log files, and the index
+ * stores only its location. docs/disk-format.md lists the keys.
  *
- * The first failure sticks: from then on nothing is found and nothing written.
- * Callers look at index_error() before they believe what they have read. */
+ * Errors are sticky: after the first failure, lookups find nothing and writes
+ * are discarded. Callers must therefore check index_error() before trusting a
+ * result. */
 #ifndef CORRAL_SERVER_HISTORY_INDEX_H
 #define CORRAL_SERVER_HISTORY_INDEX_H
 
@@ -12,13 +14,15 @@
 
 struct index;
 
-/* Orders all changes. The nodes of a base are parts of its zxid. */
+/* Identifies and orders a change. `part` numbers the changes within one
+ * transaction. The znodes of a base checkpoint are treated as changes at the
+ * checkpoint's zxid. */
 struct position {
     zxid_t zxid;
     uint32_t part;
 };
 
-/* Behind all parts of the transaction. */
+/* Returns the position that follows all changes of the transaction. */
 static inline struct position position_after(zxid_t zxid)
 {
     return (struct position){zxid, UINT32_MAX};
@@ -31,65 +35,83 @@ static inline bool position_is_before(struct position a, struct position b)
 
 enum place_kind { PLACE_NULL, PLACE_SEGMENT, PLACE_RUN, PLACE_ERASED };
 
-/* Where the data of a znode are. Stored as it is, like the structs below, so
- * none has padding; INDEX_FORMAT changes with them. */
+/* The location of a znode's data in a log segment or a checkpoint file. This
+ * struct and the following ones are stored verbatim in the index, so they must
+ * not contain padding, and INDEX_FORMAT must be incremented when they
+ * change. */
 struct place {
-    uint64_t file; /* the zxid in a segment's name; the number of a run */
+    /* The zxid in a segment's name, or the number of a checkpoint file
+     * (run). */
+    uint64_t file;
     uint64_t offset;
     uint32_t size, crc;
-    uint32_t kind; /* enum place_kind */
+    uint32_t kind; /* An enum place_kind. */
     uint32_t run_kind;
 };
 
-/* What a create or delete changes of the parent. */
+/* The fields of a znode that change when a child is created or deleted. */
 struct past_children {
     zxid_t pzxid;
     uint64_t sequence, count;
 };
 
+/* The state of a znode at some point in the history. */
 struct past_node {
     zxid_t czxid, mzxid;
     int64_t ctime_ms, mtime_ms;
     uint64_t owner;
-    uint64_t acl;    /* for index_acl() */
-    zxid_t acl_zxid; /* the node has existed with this ACL since then */
+    uint64_t acl; /* The ACL's number, to be passed to index_acl(). */
+    /* The zxid since which the znode has existed with this ACL. */
+    zxid_t acl_zxid;
     int32_t version, aversion;
     struct past_children children;
     struct place data;
 };
 
 struct past_change {
-    struct past_node node; /* of a deletion: as it last was */
+    /* The state after the change, or the last state before a deletion. */
+    struct past_node node;
     int64_t time_ms;
     uint64_t session_id;
-    uint64_t acl_before; /* ZK_HISTORY_ACL_SET */
-    uint32_t kind;       /* enum zk_history_kind; NODE: from the base */
+    /* The previous ACL, if the kind is ZK_HISTORY_ACL_SET. */
+    uint64_t acl_before;
+    /* An enum zk_history_kind. ZK_HISTORY_NODE denotes a znode of the base
+     * checkpoint. */
+    uint32_t kind;
     uint32_t by_server;
 };
 
-/* Where the log continues behind the last indexed record. */
+/* The position in the log after the last indexed record, where indexing
+ * resumes. */
 struct log_place {
-    zxid_t segment; /* 0: no record is indexed */
+    /* The zxid in the segment's name, or 0 if no record is indexed yet. */
+    zxid_t segment;
     uint64_t record_offset, offset, batch;
-    uint64_t chain; /* the record's CRC */
+    uint64_t chain; /* The CRC of the last indexed record. */
 };
 
-/* Written with each batch. */
+/* How far the chapter has been indexed. It is stored with each write batch. */
 struct progress {
-    uint64_t has_base; /* 0 or 1 */
-    zxid_t zxid;       /* all up to here is indexed */
+    /* 1 if the base checkpoint is fully indexed, otherwise 0. */
+    uint64_t has_base;
+    zxid_t zxid; /* The last indexed zxid. */
     struct log_place log;
-    int64_t time_ms, time_max_ms; /* of the last transaction; of any */
-    uint64_t acls;                /* the last number of an ACL */
+    /* The time of the last transaction, and the latest time of any
+     * transaction. */
+    int64_t time_ms, time_max_ms;
+    uint64_t acls; /* The highest number assigned to an ACL. */
 };
 
 enum node_state {
-    NODE_UNKNOWN, /* not in the base, and not created since */
+    /* The znode is not in the base checkpoint, and has not been created
+     * since. */
+    NODE_UNKNOWN,
     NODE_EXISTS,
     NODE_DELETED,
 };
 
-/* A change as a walk finds it. path is valid until the next step. */
+/* A change returned by an index lookup or walk. `path` is valid until the next
+ * step of the walk. */
 struct found_change {
     struct position position;
     struct slice path;
@@ -98,24 +120,32 @@ struct found_change {
 
 /* ---- index.c */
 
-/* Creates it if dir is missing. identity: of the chapter; another one's index
- * counts as damaged. Always gives an index, which may have failed. */
+/* Opens the index in dir, creating it if necessary. `identity` identifies the
+ * chapter, and an index with a different identity is treated as corrupt. Never
+ * returns NULL, so the caller must check index_error(). */
 struct index *index_open(const char *dir, uint64_t identity,
                          uint64_t hash_seed);
-void index_close(struct index *index); /* drops what was not written */
-/* 0; ERR_CORRUPT: build it again; ERR_IO: the same, but not at once. */
+/* Closes the index and discards any unflushed changes. */
+void index_close(struct index *index);
+/* Returns 0 if the index is usable. Otherwise the index must be rebuilt:
+ * immediately after ERR_CORRUPT, or later after ERR_IO. */
 int index_error(struct index *index);
 const char *index_failure(const struct index *index);
-/* LevelDB reports a table that somebody has removed like a key that does not
- * exist. This makes it a failure; it costs a system call for each table. */
+/* Marks the index as corrupt if a lookup found nothing and a table file is
+ * missing. The check is needed because LevelDB reports a deleted table as if
+ * the key did not exist. It costs one system call per table. */
 void index_check_misses(struct index *index);
+/* Marks the index as corrupt, so that it is rebuilt. */
 void index_doubt(struct index *index, const char *why);
-void index_doubt_all(void); /* that are open; for a signal handler */
+/* Marks all open indexes as corrupt. Safe to call from a signal handler. */
+void index_doubt_all(void);
 struct progress *index_progress(struct index *index);
-/* Writes what was added, and the progress, as one batch. */
+/* Writes the pending changes and the indexing progress to LevelDB as one
+ * batch. */
 void index_flush(struct index *index);
-/* Flushes, and bounds the memory of caches: ends all ACLs' lifetime. grows:
- * more is to be added. */
+/* Flushes the index and clears its caches if they are too large, which
+ * invalidates all results of index_acl(). Set `grows` if more changes will be
+ * added, to allow larger caches. */
 void index_trim(struct index *index, bool grows);
 /* Like index_trim(), but may be called in the middle of a transaction, and does
  * nothing unless the batch is large. If the index is closed before the next
@@ -125,11 +155,12 @@ void index_spill(struct index *index);
  * One unit is about as expensive as processing one byte. */
 uint64_t index_take_work(struct index *index);
 
-/* ---- index_nodes.c. Only index_latest() sees what is not flushed. */
+/* ---- index_nodes.c. Only index_latest() sees unflushed changes. */
 
 uint64_t index_add_acl(struct index *index, const struct zk_acl *acl,
                        size_t count);
-/* A list that refuses everybody if the index has failed. */
+/* Returns the entries of the ACL with the given number. If the index has
+ * failed, returns an ACL that denies all access. */
 const struct zk_acl *index_acl(struct index *index, uint64_t acl,
                                size_t *count);
 /* Like index_acl(), but does not add to a full cache. The result is valid only
@@ -140,33 +171,44 @@ const struct zk_acl *index_peek_acl(struct index *index, uint64_t acl,
 void index_add_change(struct index *index, struct slice path,
                       struct position position,
                       const struct past_change *change);
-/* The node exists. */
+/* Records a change to the child count, sequence number and pzxid of an existing
+ * znode. */
 void index_set_children(struct index *index, struct slice path,
                         struct position position,
                         struct past_children children);
-/* The node after all that is indexed; after this position. A deleted node is
- * as it last was. */
+/* Looks up the state of a znode after the last indexed change. For a deleted
+ * znode, *node receives the last state before the deletion. */
 enum node_state index_latest(struct index *index, struct slice path,
                              struct past_node *node);
+/* Like index_latest(), but looks up the state after the change at
+ * `position`. */
 enum node_state index_node_at(struct index *index, struct slice path,
                               struct position position, struct past_node *node);
-/* False: the node with this czxid was not deleted in this chapter. */
+/* Looks up the last ACL of the deleted znode with this path and czxid. Returns
+ * false if that znode was not deleted in this chapter. */
 bool index_last_acl(struct index *index, struct slice path, zxid_t czxid,
                     uint64_t *acl);
-/* The node's last change before the position; none from the base. */
+/* Finds the last change to the znode before `position`. Returns false if there
+ * is none. A znode of the base checkpoint does not count as a change. */
 bool index_change_before(struct index *index, struct slice path,
                          struct position position, struct found_change *found);
-/* Replaces name, which is empty at first, by that of the next child that the
- * node had after zxid. Adds the names that it has passed to *steps.
- * ERR_NOT_FOUND: there is none. ERR_BUSY: it has passed many; the same call
- * goes on from there. */
+/* Iterates over the children that a znode had at zxid. Replaces `name`, which
+ * must be empty in the first call, with the name of the next child. Adds the
+ * cost of skipping names that did not exist at zxid to *steps.
+ *
+ * Returns ERR_NOT_FOUND if there are no more children. Returns ERR_BUSY after
+ * skipping many names, and repeating the call with the same arguments then
+ * resumes the search. */
 int index_next_child(struct index *index, struct slice path, zxid_t zxid,
                      struct buf *name, size_t *steps);
 
 /* ---- index_log.c */
 
-/* Walks over all changes, the base's too: to the first one behind or before the
- * position, then a step in that direction. There is one walk at a time. */
+/* These functions iterate over all changes, including the znodes of the base
+ * checkpoint. index_walk_from() finds the first change after `position`, and
+ * index_walk_back_from() the last change before it. The other two functions
+ * take one more step in the same direction. Only one walk can be active at a
+ * time. */
 bool index_walk_from(struct index *index, struct position position,
                      struct found_change *found);
 bool index_walk_next(struct index *index, struct found_change *found);
@@ -178,26 +220,30 @@ void index_add_ephemeral(struct index *index, uint64_t session_id,
                          struct slice path);
 void index_remove_ephemeral(struct index *index, uint64_t session_id,
                             struct slice path);
-/* Replaces path, which is empty at first, by that of the session's next
- * ephemeral node. */
+/* Iterates over a session's ephemeral znodes. Replaces `path`, which must be
+ * empty in the first call, with the next path. Returns false at the end. */
 bool index_next_ephemeral(struct index *index, uint64_t session_id,
                           struct buf *path);
 
 void index_add_who(struct index *index, uint64_t session_id, zxid_t zxid,
                    struct slice who);
-/* The session's last who from first to last; ptr NULL: none. Valid until the
- * next call of the index. */
+/* Returns the last author (the client's address and identities) recorded for
+ * the session between the zxids `first` and `last`, or a slice with a NULL
+ * pointer if there is none. The result is valid until the index is used
+ * again. */
 struct slice index_who(struct index *index, uint64_t session_id, zxid_t first,
                        zxid_t last);
 
-/* For each transaction, before the progress has its zxid. */
+/* Records the time of a transaction. Must be called for every transaction,
+ * before progress.zxid is advanced to it. */
 void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms);
-/* True if the zxids jump over this one and the next, as between two epochs. */
+/* Returns true if both this zxid and the next one fall into a range that no
+ * transaction used, such as the range between two epochs. */
 bool index_skips(struct index *index, zxid_t zxid);
-/* Finds the first transaction that is later than the time, and gives the zxid
- * before it. False: there is none. */
+/* Finds the first transaction that is later than time_ms, and stores the
+ * preceding zxid in *zxid. Returns false if there is no later transaction. */
 bool index_zxid_at(struct index *index, int64_t time_ms, zxid_t *zxid);
-/* True if the clock was set back to this time or before it, after zxid. */
+/* Returns true if, after zxid, the clock was set back to time_ms or earlier. */
 bool index_clock_returns(struct index *index, zxid_t zxid, int64_t time_ms);
 
 #endif

@@ -1,4 +1,5 @@
-/* The body of struct index, and its access to LevelDB, for index*.c. */
+/* The definition of struct index and its low-level access to LevelDB, for use
+ * by the index*.c files. */
 #ifndef CORRAL_SERVER_HISTORY_INDEX_INTERNAL_H
 #define CORRAL_SERVER_HISTORY_INDEX_INTERNAL_H
 
@@ -10,7 +11,7 @@
 #include "server/history/index.h"
 #include "store/volume.h"
 
-/* The first byte of a key. */
+/* The record types of the index. The type is the first byte of each key. */
 enum key_kind {
     KEY_ACL = 'a',
     KEY_BATCH = 'b',
@@ -34,39 +35,47 @@ enum key_kind {
 /* The cache holds about 120,000 znodes with short paths. */
 #define CACHE_BYTES ((size_t)24 << 20)
 
-/* A node after all that is indexed. */
+/* The cached state of a znode after the last indexed change. */
 struct cached_node {
-    struct map_link link; /* key: its path */
+    struct map_link link; /* Keyed by the znode's path. */
     struct cached_node *next_changed;
-    bool changed; /* since the last batch */
+    bool changed; /* True if the znode has changed since the last flush. */
     struct latest_node {
-        uint64_t state; /* enum node_state */
-        zxid_t zxid;    /* of its last change, or of its children's */
+        uint64_t state; /* An enum node_state. */
+        /* The zxid of the last change to the znode or to its list of
+         * children. */
+        zxid_t zxid;
         struct past_node node;
     } latest;
 };
 
-/* How far a search for a child has come. */
+/* The number of interrupted index_next_child() searches whose progress is
+ * saved. */
 #define SEARCHES 16
 struct child_search {
-    struct buf key;  /* zxid, parent, and the name that it began behind */
-    struct buf name; /* no child up to this one was there */
+    /* Identifies the search by zxid, parent path and starting name. */
+    struct buf key;
+    /* The last name checked. No name up to this one existed at the zxid. */
+    struct buf name;
 };
 
-/* ---- index_tail.c: all changes behind a position, in memory */
+/* ---- index_tail.c: an in-memory copy of the most recent changes. */
 struct tail {
     bool on;
     struct position after;
     struct tail_change *changes;
     size_t count, capacity;
     struct buf paths;
-    bool has_walk; /* the last walk forward began in it */
+    /* True if the current forward walk reads from the tail instead of
+     * LevelDB. */
+    bool has_walk;
     size_t next;
 };
 void tail_finish(struct tail *tail);
 void tail_add(struct tail *tail, struct slice path, struct position position,
               const struct past_change *change);
-/* Begins a walk behind the position, if the tail has all of that. */
+/* Starts a walk after `position`, and sets has_walk if the tail contains all
+ * changes from there on. The first call enables the tail. */
 void tail_seek(struct tail *tail, struct position position, zxid_t indexed);
 bool tail_next(struct tail *tail, struct found_change *found);
 
@@ -79,26 +88,32 @@ struct index {
     leveldb_readoptions_t *reading;
     leveldb_writeoptions_t *writing;
     leveldb_writebatch_t *batch;
-    /* They see what was flushed when they were made; NULL: not yet made. */
+    /* Iterators for point seeks and for walks, created on demand. Each sees
+     * only the data that had been flushed when it was created. */
     leveldb_iterator_t *seeker, *walker;
     uint64_t batches;
-    bool dirty; /* the batch has something */
+    bool dirty; /* True if the batch contains unflushed changes. */
     size_t batch_bytes;
-    bool has_long_key; /* the batch or the database contains a long key */
-    bool compressed;   /* the database was opened with compression */
-    uint64_t work;     /* See index_take_work(). */
+    /* True if the batch or the database contains a long key. */
+    bool has_long_key;
+    bool compressed; /* True if the database was opened with compression. */
+    uint64_t work;   /* See index_take_work(). */
     struct progress progress;
-    struct buf key, value; /* under construction */
-    bool missed;           /* a key was not found, since index_check_misses() */
+    struct buf key, value; /* Scratch buffers for building keys and values. */
+    /* True if a lookup has found nothing since the last
+     * index_check_misses(). */
+    bool missed;
     int err;
-    unsigned disk_faults; /* of all indexes, when it was opened */
+    /* The process-wide count of SIGBUS faults when this index was opened. */
+    unsigned disk_faults;
     char failure[256];
 
-    /* Caches. They have all nodes and ACLs of the batch. */
+    /* The znode and ACL caches, which include everything in the unflushed
+     * batch. */
     struct arena *arena;
     struct map nodes, acls_by_number, acls_by_bytes;
     struct cached_node *changed;
-    struct arena *peeked_acl; /* holds the result of index_peek_acl() */
+    struct arena *peeked_acl; /* Holds the result of index_peek_acl(). */
     uint64_t hash_seed;
     struct child_search searches[SEARCHES];
     size_t searches_begun;
@@ -124,7 +139,7 @@ static inline void key_add_position(struct index *index,
 }
 
 #define POSITION_SIZE ((size_t)12)
-/* A key's last bytes. */
+/* Decodes the position from the last bytes of a key. */
 static inline struct position key_position(struct slice key)
 {
     const uint8_t *at = key.ptr + key.len - POSITION_SIZE;
@@ -136,21 +151,27 @@ struct pair {
     struct slice key, value;
 };
 
-/* All of these take index->key. */
+/* The following functions operate on the key in index->key. */
 void index_put(struct index *index, struct slice value);
 void index_delete(struct index *index);
-/* Finds the first key from there on, if its first prefix_len bytes are the
- * same. The pair is valid until the next call. */
+/* Finds the first key at or after index->key. Returns false unless its first
+ * prefix_len bytes match those of index->key. The result is valid until the
+ * next call. */
 bool index_seek(struct index *index, size_t prefix_len, struct pair *pair);
 bool index_seek_next(struct index *index, size_t prefix_len, struct pair *pair);
-/* Copies the value to index->value; for index_get() it must exist. */
+/* Looks up index->key and copies the value to index->value. Returns false if
+ * the key does not exist. */
 bool index_find(struct index *index);
+/* Like index_find(), but marks the index as corrupt if the key does not
+ * exist. */
 bool index_get(struct index *index);
 
-/* NULL: the index has failed. */
+/* Returns *iterator, creating it if necessary. Returns NULL if the index has
+ * failed. */
 leveldb_iterator_t *index_iterator(struct index *index,
                                    leveldb_iterator_t **iterator);
-/* False: the iterator is at the end, or has failed. */
+/* Reads the key and value at the iterator. Returns false if the iterator is at
+ * the end or has failed. */
 bool index_pair(struct index *index, leveldb_iterator_t *iterator,
                 struct pair *pair);
 

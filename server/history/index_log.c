@@ -2,10 +2,11 @@
  * changes, and the session and timestamp of each transaction. */
 #include "server/history/index_internal.h"
 
-/* Times as keys: negative ones come first. */
+/* Flips the sign bit of a timestamp in a key, so that negative times sort
+ * first. */
 #define TIME_BIAS (UINT64_C(1) << 63)
-/* Behind a session's ephemeral nodes. Without it a seek would step over the
- * deleted keys of all later sessions. */
+/* A sentinel that sorts after a session's ephemeral paths. Without it, a seek
+ * would have to skip the deleted keys of all later sessions. */
 #define END_OF_PATHS SLICE_LITERAL("~")
 
 static bool walk_has(struct index *index, struct found_change *found)
@@ -27,7 +28,7 @@ static bool walk_has(struct index *index, struct found_change *found)
     return true;
 }
 
-/* To the first key at or behind the position. */
+/* Positions the walk at the first key at or after `position`. */
 static bool walk_seek(struct index *index, struct position position)
 {
     if (index_iterator(index, &index->walker) == NULL) {
@@ -88,7 +89,8 @@ bool index_walk_back_from(struct index *index, struct position position,
     return walk_has(index, found);
 }
 
-/* Returns the length without the path. */
+/* Builds the key for an ephemeral znode. Returns the length of the key's prefix
+ * before the path. */
 static size_t ephemeral_key(struct index *index, uint64_t session_id,
                             struct slice path)
 {
@@ -158,8 +160,9 @@ struct slice index_who(struct index *index, uint64_t session_id, zxid_t first,
     return pair.value;
 }
 
-/* A chapter's first transaction counts as a step back: the time before it is
- * another chapter's. */
+/* Always records a chapter's first transaction as a backward clock step,
+ * because the time of the preceding transaction is stored in another
+ * chapter. */
 void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms)
 {
     struct progress *progress = &index->progress;
@@ -182,7 +185,8 @@ void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms)
         index_put(index, slice_make(&progress->zxid, sizeof(zxid_t)));
     }
     progress->time_ms = time_ms;
-    index->dirty = true; /* the progress has changed */
+    /* The updated progress must be flushed even if no key was added. */
+    index->dirty = true;
 }
 
 bool index_skips(struct index *index, zxid_t zxid)
@@ -205,7 +209,8 @@ bool index_zxid_at(struct index *index, int64_t time_ms, zxid_t *zxid)
 
     key_begin(index, KEY_TIME);
     key_add_number(index, (uint64_t)time_ms ^ TIME_BIAS);
-    *buf_extend(&index->key, 1) = '\0'; /* behind that time */
+    /* Seek to the first key after that time. */
+    *buf_extend(&index->key, 1) = '\0';
     if (!index_seek(index, 1, &pair) || pair.value.len != sizeof(*zxid)) {
         return false;
     }

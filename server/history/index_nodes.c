@@ -1,13 +1,16 @@
-/* The index by path: the states of a node, its children, its ACLs. */
+/* Implements the part of the index that is keyed by path: the states of each
+ * znode, its children and its ACLs. */
 #include "base/err.h"
 #include "proto/client_records.h"
 #include "proto/path.h"
 #include "proto/pb.h"
 #include "server/history/index_internal.h"
 
-/* Names that one search for a child passes: some tens of milliseconds. */
+/* The number of names that one search for a child may skip, which takes a few
+ * tens of milliseconds. */
 #define NAMES_MAX 5000
-#define ACL_OPEN 0 /* its number; it is not stored */
+/* The number of the open ACL (world:anyone), which is not stored. */
+#define ACL_OPEN 0
 
 struct cached_acl {
     struct map_link by_number, by_bytes;
@@ -15,7 +18,8 @@ struct cached_acl {
     size_t count;
 };
 
-/* Returns NULL if the bytes are not an ACL. The result points into them. */
+/* Parses an encoded ACL. The result points into `bytes`. Returns NULL if the
+ * encoding is invalid. */
 static struct cached_acl *parse_acl(struct index *index, struct slice bytes,
                                     struct arena *arena)
 {
@@ -31,7 +35,8 @@ static struct cached_acl *parse_acl(struct index *index, struct slice bytes,
     return parsed;
 }
 
-/* Returns NULL if the bytes are not an ACL. */
+/* Parses an encoded ACL and adds it to the cache under `number`. Returns NULL
+ * if the encoding is invalid. */
 static struct cached_acl *cache_acl(struct index *index, uint64_t number,
                                     struct slice bytes)
 {
@@ -48,7 +53,8 @@ static struct cached_acl *cache_acl(struct index *index, uint64_t number,
     return cached;
 }
 
-/* An ACL that has left the cache gets a new number. */
+/* Stores an ACL and returns its number. Only cached ACLs are deduplicated, so
+ * an ACL that has been evicted from the cache gets a new number. */
 uint64_t index_add_acl(struct index *index, const struct zk_acl *acl,
                        size_t count)
 {
@@ -114,7 +120,8 @@ const struct zk_acl *index_peek_acl(struct index *index, uint64_t acl,
     return find_acl(index, acl, arena_used(index->arena) <= CACHE_BYTES, count);
 }
 
-/* Keys have their positions inverted: a seek finds the newest one first. */
+/* Inverts all bits of a position. Keys contain inverted positions, so that a
+ * seek finds the newest change first. */
 static struct position inverse(struct position position)
 {
     return (struct position){~position.zxid, ~position.part};
@@ -126,8 +133,9 @@ static void key_add_name(struct index *index, struct slice name)
     *buf_extend(&index->key, 1) = '\0';
 }
 
-/* The children of a node stand together. Returns the length without the
- * position. */
+/* Builds the key for a change to a znode. The key starts with the parent's
+ * path, so that siblings are adjacent. Returns the length of the prefix before
+ * the position. */
 static size_t node_key(struct index *index, struct slice path,
                        struct position position)
 {
@@ -178,8 +186,9 @@ static struct cached_node *add_cached(struct index *index, struct slice path)
     return cached;
 }
 
-/* A seek reads a block of each level. A look-up of one key reads one block, as
- * the filters know where it is not. */
+/* Reads the latest state of a znode from LevelDB. Uses a point lookup, which
+ * reads one block thanks to the Bloom filters, whereas a seek would read one
+ * block per level. */
 static struct latest_node read_latest(struct index *index, struct slice path)
 {
     struct latest_node latest = {.state = NODE_UNKNOWN};
@@ -225,7 +234,9 @@ void index_add_change(struct index *index, struct slice path,
     cached->latest.state = state_after(kind);
     cached->latest.node = change->node;
     mark_changed(index, cached, position.zxid);
-    /* A later part of its multi may create another node with this czxid. */
+    /* Record the last ACL of a deleted znode, unless the same multi created it.
+     * A later operation of that multi could create another znode with the same
+     * path and czxid. */
     if (cached->latest.state == NODE_DELETED &&
         change->node.czxid != position.zxid) {
         deleted_key(index, path, change->node.czxid);
@@ -242,7 +253,7 @@ void index_add_change(struct index *index, struct slice path,
     tail_add(&index->tail, path, position, change);
 }
 
-/* The node's last change up to the position. */
+/* Finds the last change to the znode at or before `position`. */
 static bool find_change(struct index *index, struct slice path,
                         struct position position, struct found_change *found)
 {
@@ -340,7 +351,9 @@ bool index_change_before(struct index *index, struct slice path,
            found->change.kind != ZK_HISTORY_NODE;
 }
 
-/* To the next name that a child has ever had. */
+/* Advances `name` to the next name that any child of the znode has ever had,
+ * and sets *existed to true if that child existed at zxid. Returns false at the
+ * end. */
 static bool next_name(struct index *index, struct slice path, zxid_t zxid,
                       struct buf *name, bool *existed)
 {
@@ -350,7 +363,8 @@ static bool next_name(struct index *index, struct slice path, zxid_t zxid,
     key_begin(index, KEY_NODE);
     key_add_name(index, path);
     buf_append(&index->key, buf_bytes(name));
-    *buf_extend(&index->key, 1) = 1; /* behind the name's NUL */
+    /* Sort after the NUL byte that ends the name. */
+    *buf_extend(&index->key, 1) = 1;
     if (!index_seek(index, name_at, &pair)) {
         return false;
     }
@@ -367,7 +381,8 @@ static bool next_name(struct index *index, struct slice path, zxid_t zxid,
     return true;
 }
 
-/* By the key in index->value. SEARCHES: none was interrupted. */
+/* Returns the slot of the interrupted search whose key is in index->value, or
+ * SEARCHES if there is none. */
 static size_t find_search(const struct index *index)
 {
     size_t at = 0;
@@ -385,8 +400,10 @@ static void set_bytes(struct buf *to, const struct buf *from)
     buf_append(to, buf_bytes(from));
 }
 
-/* A queue or a lock has had millions of children. The place among them stays
- * here: a client must not get such a name as the end of its page. */
+/* Limits the work per call, because the znode of a queue or a lock may have had
+ * millions of children. The position of an interrupted search is saved in the
+ * index instead of being returned, because the client must not receive the name
+ * of a child that did not exist at zxid as its page cursor. */
 int index_next_child(struct index *index, struct slice path, zxid_t zxid,
                      struct buf *name, size_t *steps)
 {

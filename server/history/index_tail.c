@@ -1,15 +1,17 @@
-/* Keeps the last changes in memory, from the first walk forward on. Each
- * follower looks at every change, and a step in LevelDB costs too much for
- * that. */
+/* Caches the most recent changes in memory, starting with the first forward
+ * walk. Every subscriber to the change feed examines every change, and
+ * iterating in LevelDB is too slow for that. */
 #include "base/mem.h"
 #include "server/history/index_internal.h"
 
-/* Then the older half goes: some 40,000 changes are there at least. */
+/* When the cache exceeds this size, its older half is discarded. That leaves at
+ * least about 40,000 changes. */
 #define TAIL_BYTES ((size_t)16 << 20)
 
 struct tail_change {
     struct position position;
-    size_t path_end; /* in the tail's paths */
+    /* The offset in tail.paths at which this change's path ends. */
+    size_t path_end;
     struct past_change change;
 };
 

@@ -1,4 +1,5 @@
-/* Turns the records of a base, and transactions, into changes in the index. */
+/* Converts checkpoint records and transactions to changes in a chapter's
+ * index. */
 #include "server/history/indexer.h"
 
 #include "base/crc32c.h"
@@ -25,22 +26,26 @@ struct base_loader {
     struct checkpoint_part part;
     struct run_merge merge;
     struct arena *arena;
-    struct position position; /* of the next node */
-    size_t acl_bytes;         /* of the last record */
+    struct position position; /* The position to assign to the next znode. */
+    size_t acl_bytes;         /* The size of the last record's ACL. */
 };
 
-/* One transaction. */
+/* The state of indexing one transaction. */
 struct adding {
     struct index *index;
     const struct reader *reader;
     const struct txn *txn;
     struct change_listener listener;
-    struct slice rest; /* of its payload: stored_value_next() */
+    /* The part of the transaction's payload that stored_value_next() has not
+     * consumed yet. */
+    struct slice rest;
     struct position position;
-    size_t path_bytes, acl_bytes; /* of the changes so far */
+    /* The total size of the paths and ACLs indexed so far. */
+    size_t path_bytes, acl_bytes;
 };
 
-/* in: the file, and the offset of message in it. */
+/* Returns the on-disk location of a value within `message`. The argument `in`
+ * specifies the file and the offset of `message` in that file. */
 static struct place place_of(struct stored_value value, const uint8_t *message,
                              struct place in)
 {
@@ -54,7 +59,9 @@ static struct place place_of(struct stored_value value, const uint8_t *message,
     return in;
 }
 
-/* Counts a child more or less. False: there is no such parent. */
+/* Updates the parent of `path` after a child has been created or deleted. Adds
+ * by.count to the child count, and advances the pzxid and the sequence number.
+ * Returns false if the parent does not exist. */
 static bool change_parent(struct index *index, struct slice path,
                           struct position position, struct past_children by)
 {
@@ -86,9 +93,10 @@ static void add_change(struct index *index, struct slice path,
     }
 }
 
-/* ---- the base */
+/* ---- Indexing the base checkpoint */
 
-/* A record of a built-in node takes the place of its first state. */
+/* Adds a znode of the base checkpoint to the index. The record of a built-in
+ * znode, such as the root, replaces that znode's initial state. */
 static int add_znode(struct base_loader *loader, struct index *index,
                      const struct znode_record *record, struct place data)
 {
@@ -135,7 +143,8 @@ static void add_builtin_nodes(struct base_loader *loader, struct index *index)
         struct znode_record record;
 
         tree_record(tree, node, &path, &record);
-        /* Their data are empty, and parents come first. */
+        /* This cannot fail, because parents are visited first. Built-in znodes
+         * have empty data, so no file location is needed. */
         (void)add_znode(loader, index, &record,
                         (struct place){.kind = PLACE_RUN});
     }
@@ -156,7 +165,9 @@ static int add_entry(struct base_loader *loader, struct index *index)
     struct record_entry entry;
 
     if (cursor->entry.key.ptr[0] != 'n') {
-        return 0; /* sessions, with their passwords, are no history */
+        /* Index only znodes. Session records contain passwords, and are not
+         * part of the history. */
+        return 0;
     }
     arena_reset(loader->arena);
     if (record_next(&raw, &entry) != 0 ||
@@ -236,7 +247,7 @@ const char *base_loader_failure(const struct base_loader *loader)
     return loader->volume.failure;
 }
 
-/* ---- transactions */
+/* ---- Indexing transactions */
 
 static uint64_t add_acl(struct adding *adding, const struct zk_acl *acl,
                         size_t count)
@@ -260,7 +271,8 @@ static void finish_change(struct adding *adding, struct slice path,
     adding->path_bytes += path.len;
 }
 
-/* These return false if the change does not fit the index. */
+/* Indexes the creation of a znode. This function and the following ones return
+ * false if the change is inconsistent with the index. */
 static bool create(struct adding *adding, const struct txn *op,
                    struct place data)
 {
@@ -345,7 +357,8 @@ static bool add_op(struct adding *adding, const struct txn *op)
     return true;
 }
 
-/* By their paths, so that all servers have the same order. */
+/* Deletes the ephemeral znodes of a closed session. Deletes them in path order,
+ * so that all servers record the changes in the same order. */
 static bool remove_ephemerals(struct adding *adding)
 {
     uint64_t session_id = adding->txn->session_id;
@@ -370,7 +383,8 @@ static bool add_txn(struct adding *adding)
     bool fits = true;
 
     if (txn->op == ZK_OP_CLOSE_SESSION) {
-        index_flush(adding->index); /* so that its last nodes are found */
+        /* Flush, so that the session's newest ephemeral znodes are found. */
+        index_flush(adding->index);
         fits = remove_ephemerals(adding);
     } else if (txn->op != ZK_OP_MULTI) {
         fits = add_op(adding, txn);

@@ -1,33 +1,38 @@
-/* Puts a chapter's base and transactions into its index. It does to the index
- * what znode/apply.c does to the tree. What does not fit is a doubt of the
- * index, never a CHECK. */
+/* Adds a chapter's base checkpoint and transactions to its index. The indexer
+ * applies transactions to the index as znode/apply.c applies them to the tree.
+ * However, an inconsistency only marks the index as corrupt, and never aborts
+ * the process. */
 #ifndef CORRAL_SERVER_HISTORY_INDEXER_H
 #define CORRAL_SERVER_HISTORY_INDEXER_H
 
 #include "server/history/segments.h"
 
-/* The doubt, if a transaction needs a node that the index lacks. */
+/* The index's failure message if a transaction refers to a znode that is
+ * missing from the index. */
 #define INDEXER_MISFIT "a transaction does not fit"
 
-/* Told of each change; path "": of one that may concern any node. */
+/* A callback that is invoked for each indexed change. An empty path means that
+ * the change may affect any znode. */
 struct change_listener {
     void (*changed)(void *arg, struct slice path, zxid_t zxid);
     void *arg;
 };
 
-/* A base on its way into an empty index. */
+/* Incrementally loads a base checkpoint into an empty index. */
 struct base_loader;
 
 struct base_loader *base_loader_create(const char *dir, zxid_t base);
-void base_loader_destroy(struct base_loader *loader); /* NULL is fine */
-/* Adds up to count nodes; at the end the progress has the base. ERR_CORRUPT:
- * its files are damaged. ERR_IO. */
+/* Frees the loader. Accepts NULL. */
+void base_loader_destroy(struct base_loader *loader);
+/* Adds up to `count` znodes to the index, and sets progress.has_base after the
+ * last one. Returns ERR_CORRUPT if the checkpoint files are corrupt, or
+ * ERR_IO. */
 int base_loader_run(struct base_loader *loader, struct index *index,
                     size_t count);
 const char *base_loader_failure(const struct base_loader *loader);
 
-/* Adds the record that the reader has just read. Returns a measure of the work:
- * 1 for a small change. */
+/* Indexes the transaction that the reader has just read. Returns an estimate of
+ * the work done, in units of about one small change. */
 size_t indexer_add(struct index *index, const struct reader *reader,
                    struct arena *arena, struct change_listener listener);
 

@@ -1,4 +1,5 @@
-/* The beginning and the end of a question, and the indexes that it needs. */
+/* Sets up and tears down a history query, provides the indexes that it needs,
+ * and accounts for its work. */
 #include "server/history/query.h"
 
 #include <unistd.h>
@@ -35,7 +36,8 @@ void asking_init(struct asking *asking, struct sources *sources,
 void asking_finish(struct asking *asking)
 {
     if (asking->window.fd >= 0) {
-        (void)close(asking->window.fd); /* only read */
+        /* Nothing was written, so ignore errors. */
+        (void)close(asking->window.fd);
     }
     buf_finish(&asking->window.bytes);
     buf_finish(&asking->parent.path);

@@ -1,4 +1,7 @@
-/* One question while it is answered, and the files that answer it. */
+/* The state of a history query while it is being answered, and the functions
+ * that the query*.c files share. Results are returned in pages whose size and
+ * cost are limited, so that an expensive query cannot delay other clients for
+ * long. */
 #ifndef CORRAL_SERVER_HISTORY_QUERY_H
 #define CORRAL_SERVER_HISTORY_QUERY_H
 
@@ -17,21 +20,22 @@ struct ancestor_check {
     int64_t expires_ms;
 };
 
-/* The progress of a state query that was interrupted before it found the first
- * entry of its page. The next attempt continues from here. */
+/* The number of slots for saving the progress of a state query that was
+ * interrupted before it found the first entry of its page. The next attempt
+ * continues from the saved position. */
 #define SAVED_WALKS 8
 struct saved_walk {
-    uint64_t key; /* a hash of the request */
+    uint64_t key; /* A hash of the request. */
     uint64_t conn_id;
     zxid_t zxid;
-    size_t top_len; /* the length of the request's path */
+    size_t top_len; /* The length of the request's path. */
     /* The client may read all ancestors of this path from top_len on. */
     struct buf path;
     bool finished; /* No entries remain at or below the path. */
     int64_t expires_ms;
 };
 
-/* What questions are answered from. */
+/* The data and the long-lived state that all queries share. */
 struct sources {
     struct shelf shelf;
     struct indexing indexing;
@@ -41,7 +45,7 @@ struct sources {
     bool skip_acl;
 };
 
-/* Bytes of the file from which values were last read. */
+/* A read buffer for the file from which znode data was last read. */
 struct value_window {
     uint64_t chapter;
     struct place last;
@@ -50,8 +54,9 @@ struct value_window {
     uint64_t offset;
 };
 
-/* The last parent that the client may read with all above it: then, for all
- * moments of the chapter after since, and now. */
+/* Caches the last parent znode that passed rights_parents(). The client may
+ * read this znode and its ancestors both now and at every zxid of the chapter
+ * after `since`. */
 struct open_parent {
     const struct chapter *chapter;
     struct buf path;
@@ -67,21 +72,22 @@ struct unfenced_path {
     struct buf path;
 };
 
+/* The state of one attempt to answer a query. */
 struct asking {
     struct sources *sources;
     const struct history_question *question;
     struct zk_history_request request;
     struct zk_history_response response;
     enum zk_code code;
-    /* ERR_BUSY: an index is behind; ERR_IO: it cannot be built. Then the answer
-     * does not count. */
+    /* ERR_BUSY if an index is not up to date yet, or ERR_IO if an index cannot
+     * be built. In both cases, the response must be discarded. */
     int err;
     struct chapter *live;
     bool super;
     struct arena *arena;
     struct zk_history_entry *entries;
     size_t entries_capacity, bytes;
-    size_t steps; /* changes or names that it has looked at */
+    size_t steps; /* The number of changes or child names examined so far. */
     struct value_window window;
     struct open_parent parent;
     struct unfenced_path unfenced_then, unfenced_now;
@@ -91,22 +97,27 @@ struct asking {
     struct buf deleted;
     size_t ancestor_len;
     bool ancestor_readable;
-    bool interrupted;      /* See rights_parents(). */
+    /* True if rights_parents() has reached the page's work limit. */
+    bool interrupted;
     struct arena *scratch; /* Holds temporary paths. */
-    uint64_t work;         /* In the units of index_take_work(). */
+    /* The work done so far, in the units of index_take_work(). */
+    uint64_t work;
 };
 
-/* ---- asking.c */
+/* ---- query.c */
 
 void asking_init(struct asking *asking, struct sources *sources,
                  const struct history_question *question);
 void asking_finish(struct asking *asking);
-/* The chapter's index, if it is complete. NULL: asking->err is set. */
+/* Returns the chapter's index if it is up to date. Otherwise does some
+ * indexing, sets asking->err and returns NULL. */
 struct index *asking_index(struct asking *asking, struct chapter *chapter);
-/* Sets asking->live. False: there is none, or its index is not complete. */
+/* Sets asking->live to the current chapter. Returns false if there is no
+ * current chapter, or if its index is not up to date. */
 bool asking_find_live(struct asking *asking);
-/* Drops indexes that have failed meanwhile, and sets asking->err then. Ends the
- * lifetime of the entries' ACLs. */
+/* Deletes any index that has failed during the query, and sets asking->err in
+ * that case. Also trims the caches, which invalidates the ACL pointers in the
+ * response's entries. */
 void asking_check(struct asking *asking);
 /* Returns the work that the query has done so far. */
 uint64_t asking_work(struct asking *asking);
@@ -117,35 +128,45 @@ bool asking_has_worked(struct asking *asking, unsigned pages);
 /* Checks an ACL against the client's identities, and charges for the work. */
 bool asking_acl_allows(struct asking *asking, const struct zk_acl *acl,
                        size_t count, enum zk_perm perm);
+/* Returns true if path is the requested znode, or lies in the requested
+ * subtree. */
 bool asking_covers(const struct asking *asking, struct slice path);
-/* Sets the outcome ZK_HISTORY_UNKNOWN. */
+/* Sets the outcome to ZK_HISTORY_UNKNOWN, which tells the client that this
+ * server's history cannot answer the query. */
 void asking_unknown(struct asking *asking, const char *reason);
 
-/* ---- moment.c */
+/* ---- query_time.c */
 
-/* Sets the response's zxid to what the request means. False: it is unknown, or
- * an index is behind. */
+/* Resolves the requested point in time to a zxid, and stores it in the
+ * response. Returns false if the history does not cover that point, or if an
+ * index is not up to date. */
 bool moment_resolve(struct asking *asking);
-/* The newest chapter that has the state at zxid, with its index complete.
- * NULL: as above. */
+/* Returns the newest chapter that contains the state at zxid, with an
+ * up-to-date index. Returns NULL in the same cases in which moment_resolve()
+ * fails. */
 struct chapter *moment_chapter(struct asking *asking, zxid_t zxid);
 
-/* ---- rights.c: what the client may read. Each is true for the super user. */
+/* ---- query_access.c: permission checks. The superuser passes all of them. */
 
-/* A node of some moment. */
+/* Identifies a znode at a position in the history. */
 struct sight {
     struct chapter *chapter;
     struct position position;
     struct slice path;
 };
+/* Returns true if the chapter's ACL with the given number grants perm to the
+ * client. */
 bool rights_acl(struct asking *asking, struct chapter *chapter, uint64_t acl,
                 enum zk_perm perm);
+/* Returns true if no subtree ACL denies perm on the znode at that position. */
 bool rights_fences(struct asking *asking, struct sight sight,
                    enum zk_perm perm);
-/* By fences and ACL now; of a deleted node, by its last ACL and by READ on its
- * nearest living parent. */
+/* Returns true if the current subtree ACLs and the znode's current ACL grant
+ * perm. For a deleted znode, uses its last ACL, and also requires READ
+ * permission on its nearest existing ancestor. */
 bool rights_now(struct asking *asking, struct slice path, enum zk_perm perm);
-/* The node in this state, then and now. */
+/* Returns true if the client has perm on the znode both in the given historical
+ * state and now. */
 bool rights_node(struct asking *asking, struct sight sight,
                  const struct past_node *node, enum zk_perm perm);
 /* Returns true if the client has READ permission on every ancestor of
@@ -162,33 +183,37 @@ bool rights_parents(struct asking *asking, struct sight sight);
 size_t fences_refusing(struct asking *asking, struct sight sight,
                        enum zk_perm perm);
 
-/* ---- page.c */
+/* ---- query_page.c */
 
-/* False: the page is full, and has at least one entry. node NULL: the entry has
- * only a name. */
+/* Returns true if the page has space for another entry. An empty page always
+ * has space. Pass NULL as node for an entry that contains only a name. */
 bool page_has_room(const struct asking *asking, struct slice path,
                    const struct past_node *node);
 struct zk_history_entry *page_add(struct asking *asking,
                                   enum zk_history_kind kind, struct sight sight,
                                   const struct past_node *node);
-/* With time, session and who. */
+/* Adds an entry for a change to the page. The entry includes the time and, for
+ * administrators, the session and the author. */
 struct zk_history_entry *page_add_change(struct asking *asking,
                                          struct sight sight,
                                          const struct past_change *change,
                                          bool name_only);
-/* ptr NULL: unknown. Valid until the index is used again. */
+/* Returns the author of a change, or a slice with a NULL pointer if the author
+ * is unknown. The result is valid until the index is used again. */
 struct slice page_who(struct asking *asking, struct sight sight,
                       const struct past_change *change);
-/* Where the page begins, if the request has a next. False: it is malformed, and
- * the code is set. */
+/* Sets *position from the request's page cursor (`next`), if it has one. If the
+ * cursor is malformed, sets an error code and returns false. */
 bool page_position(struct asking *asking, struct position *position);
 void page_set_next(struct asking *asking, struct position position);
 
-/* ---- answer_log.c, answer_state.c, answer_changes.c */
+/* ---- query_log.c, query_state.c, query_changes.c */
 
 void answer_log(struct asking *asking);
 void answer_state(struct asking *asking);
-/* quiet: nothing is to be told from the request's moment up to there; or 0. */
+/* Answers a change feed query. If `quiet` is not 0, the caller guarantees that
+ * there is nothing to report between the requested zxid and `quiet`, so that
+ * range is skipped. */
 void answer_changes(struct asking *asking, zxid_t quiet);
 
 #endif

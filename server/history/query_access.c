@@ -1,5 +1,6 @@
-/* Decides what a client may read of the past. The present, too, comes from the
- * index, so that the loop's tree is never needed. */
+/* Decides which historical data a client may read. The current ACLs are also
+ * taken from the index, so that the history thread never needs the event loop's
+ * tree. */
 #include "proto/path.h"
 #include "server/history/query.h"
 
@@ -23,8 +24,10 @@ bool rights_acl(struct asking *asking, struct chapter *chapter, uint64_t acl,
     return asking_acl_allows(asking, list, count, perm);
 }
 
-/* For a node that the live chapter never had. If an older one ends with it, it
- * went in a gap, and its last ACL is unknown. */
+/* Checks the last ACL of a znode that does not appear in the current chapter,
+ * by searching the older chapters. If the znode still existed at the end of an
+ * older chapter, it was deleted during a gap in the history. Its last ACL is
+ * then unknown, so access is denied. */
 static bool older_acl_allows(struct asking *asking, struct slice path,
                              enum zk_perm perm)
 {
@@ -129,7 +132,10 @@ bool rights_now(struct asking *asking, struct slice path, enum zk_perm perm)
            acl_allows_now(asking, path, perm);
 }
 
-/* Whoever creates a path again does not open the node that was there before. */
+/* If the znode with this czxid has been deleted and its path reused, checks the
+ * ACL that the znode had when it was deleted. This prevents a client from
+ * gaining access to a deleted znode by creating a new znode at the same
+ * path. */
 static bool own_last_acl_allows(struct asking *asking, struct sight sight,
                                 zxid_t czxid, enum zk_perm perm)
 {
@@ -193,15 +199,16 @@ static void save_check(struct asking *asking, struct sight sight,
         asking->sources->shelf.now.monotonic_ms + CHECK_LIFETIME_MS};
 }
 
-/* Subtree ACLs are checked only for the parent, because that check covers all
- * other ancestors. */
+/* Checks subtree ACLs only for the parent, because that check covers all other
+ * ancestors. */
 bool rights_parents(struct asking *asking, struct sight sight)
 {
     struct open_parent *known = &asking->parent;
     struct index *index = sight.chapter->index;
     struct slice path = sight.path;
-    /* The event of a subtree ACL has the position after its transaction, which
-     * does not identify a path. */
+    /* The check cannot be resumed for a change to a subtree ACL, because such
+     * an event uses the position after its transaction, which does not identify
+     * a path. */
     bool resumable = sight.position.part != UINT32_MAX;
     uint64_t work_max;
     zxid_t since;

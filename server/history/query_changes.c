@@ -1,21 +1,24 @@
-/* Answers ZK_HISTORY_CHANGES: the feed.
+/* Answers ZK_HISTORY_CHANGES queries, which provide the change feed.
  *
- * A follower that applies it has what it could read by walking down from its
- * path. A change is left out if the client may not read the node now; then a
- * later entry removes the node or one above it. So a removal is told whenever
- * the client may list the parent, if only by its name. */
+ * A subscriber that applies the feed has exactly the znodes that it could read
+ * by walking down from its path. A change is omitted if the client may no
+ * longer read the znode, and a later entry then removes that znode or one of
+ * its ancestors. For this to work, a removal is reported whenever the client
+ * may list the parent, even if the entry can contain only the name. */
 #include "proto/fence.h"
 #include "proto/path.h"
 #include "server/history/query.h"
 #include "znode/quota.h"
 
-/* Changes that one page looks at, unless they are of one transaction. */
+/* The maximum number of changes examined for one page, unless they belong to a
+ * single transaction. */
 #define STEPS_MAX 50000
 /* To finish a transaction, a page may do up to this many times the normal
  * amount of work. */
 #define TXN_PAGES_MAX 4
 
-/* These return false if the page is full. */
+/* Adds a change to the page. This function, tell_change() and tell_fence()
+ * return false if the page is full. */
 static bool tell(struct asking *asking, struct sight sight,
                  const struct past_change *change, bool name_only)
 {
@@ -39,6 +42,8 @@ static bool may_list_parent(struct asking *asking, struct sight sight)
             rights_now(asking, path_parent(sight.path), ZK_PERM_READ));
 }
 
+/* Adds a change to the page if the client may see it. An ACL change that grants
+ * or revokes read access is reported as the znode appearing or disappearing. */
 static bool tell_change(struct asking *asking, struct sight sight,
                         struct past_change change)
 {
@@ -52,7 +57,10 @@ static bool tell_change(struct asking *asking, struct sight sight,
                                  ZK_PERM_READ);
     bool readable;
 
-    /* A transaction that opens a fence is told by what appears. */
+    /* Skip the change if the client could read the znode neither before nor
+     * after it, or if a subtree ACL denied access before the transaction. If
+     * the transaction lifts that restriction, an APPEARED entry covers the
+     * change. */
     if ((!read && !reads) ||
         !rights_fences(asking, before_txn(sight), ZK_PERM_READ)) {
         return true;
@@ -120,8 +128,9 @@ static bool overlaps_request(const struct asking *asking, struct slice path)
            asking_covers(asking, path);
 }
 
-/* A fence also covers the quotas of its subtree. The two entries need a page of
- * their own, as one change cannot be split. */
+/* If the change modifies a subtree ACL, reports its effect on the subtree and
+ * on the subtree's quota znodes, which the ACL also covers. The two entries
+ * start a new page, because one change cannot be split across pages. */
 static bool tell_fence(struct asking *asking, struct sight sight,
                        const struct past_change *change)
 {
@@ -171,7 +180,8 @@ static bool page_is_spent(struct asking *asking, bool between_txns)
                : asking_has_worked(asking, TXN_PAGES_MAX);
 }
 
-/* Tells the chapter's changes behind *told. False: the page ends there. */
+/* Adds the chapter's changes after *told to the page, and advances *told.
+ * Returns false if the page ends before the chapter does. */
 static bool tell_chapter(struct asking *asking, struct chapter *chapter,
                          struct position *told)
 {
@@ -199,7 +209,8 @@ static bool tell_chapter(struct asking *asking, struct chapter *chapter,
     return true;
 }
 
-/* An entry ends its transaction unless the page ends in the middle of it. */
+/* Sets ZK_HISTORY_ENDS_TXN on the last entry of each transaction, unless the
+ * page ends in the middle of that transaction. */
 static void mark_ends(struct asking *asking, struct position told)
 {
     size_t count = asking->response.entries_count;
@@ -239,7 +250,8 @@ void answer_changes(struct asking *asking, zxid_t quiet)
             break;
         }
         chapter = chapter->newer;
-        /* What came before a gap is told first. */
+        /* At a gap, first return the changes that precede it. The next page
+         * then reports the gap. */
         if (!chapter_continues(chapter) ||
             asking_index(asking, chapter) == NULL) {
             if (response->entries_count == 0 && asking->err == 0) {

@@ -1,18 +1,24 @@
-/* Answers ZK_HISTORY_LOG: changes, newest first, and the gaps between them. */
+/* Answers ZK_HISTORY_LOG queries, which list the changes newest first, together
+ * with any gaps in the history. */
 #include "server/history/query.h"
 
-/* Changes that one page looks at: some tens of milliseconds. */
+/* The maximum number of changes examined for one page, which takes a few tens
+ * of milliseconds. */
 #define STEPS_MAX 20000
-/* Of a gap: before all that follows it, behind the changes of its zxid. */
+/* The `part` of a gap's position. It sorts after all changes of the gap's zxid,
+ * and before position_after() of that zxid. */
 #define GAP_PART (UINT32_MAX - 1)
 
 struct log {
     struct asking *asking;
-    struct position before; /* all from here on is told */
+    /* All changes at or after this position have already been processed. */
+    struct position before;
     size_t steps;
 };
 
-/* who: an address, then names as "scheme:name". */
+/* Returns true if a change's author matches `user`. The author consists of an
+ * address, a space, and comma-separated identities of the form "scheme:name".
+ * `user` may be the address, an identity, or a name without its scheme. */
 static bool is_by(struct slice who, struct slice user)
 {
     for (char separator = ' '; who.len > 0; separator = ',') {
@@ -42,6 +48,8 @@ static bool is_still_deleted(struct asking *asking,
            index_latest(asking->live->index, found->path, &node) != NODE_EXISTS;
 }
 
+/* Returns true if the change matches the request's filters and the client may
+ * see it. */
 static bool is_wanted(struct asking *asking, struct sight sight,
                       const struct found_change *found)
 {
@@ -58,7 +66,8 @@ static bool is_wanted(struct asking *asking, struct sight sight,
            rights_parents(asking, sight);
 }
 
-/* Tells the changes behind after. False: the page ends here. */
+/* Adds the chapter's changes that are newer than the zxid `after` to the page,
+ * newest first. Returns false if the page ends first. */
 static bool tell_changes(struct log *log, struct chapter *chapter, zxid_t after)
 {
     struct asking *asking = log->asking;
@@ -86,14 +95,16 @@ static bool tell_changes(struct log *log, struct chapter *chapter, zxid_t after)
             return false;
         }
         log->before = found.position;
-        log->steps += alone ? 10 : 0; /* a seek */
+        /* Charge extra, because each step for a single znode needs a seek. */
+        log->steps += alone ? 10 : 0;
         more = alone ? index_change_before(index, path, log->before, &found)
                      : index_walk_back(index, &found);
     }
     return true;
 }
 
-/* Tells the gap before the chapter, if the log reaches into it. */
+/* Adds an entry for the gap before the chapter, if there is a gap and the
+ * requested range extends into it. Returns false if the page is full. */
 static bool tell_gap(struct log *log, struct chapter *chapter)
 {
     struct asking *asking = log->asking;
@@ -118,8 +129,9 @@ static bool tell_gap(struct log *log, struct chapter *chapter)
     return true;
 }
 
-/* Sets *after to the zxid behind which the chapter's changes are wanted. False:
- * none before the chapter are. */
+/* Sets *after to the zxid after which the chapter's changes are in the
+ * requested range. Returns true if the range also extends to before this
+ * chapter. */
 static bool find_beginning(struct asking *asking, const struct chapter *chapter,
                            zxid_t *after)
 {

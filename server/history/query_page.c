@@ -1,4 +1,5 @@
-/* Fills a page of an answer with entries, and reads their values. */
+/* Adds entries to a page of query results, and reads the znodes' data from the
+ * chapter's files. */
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -15,8 +16,10 @@
 #include "znode/quota.h"
 
 #define PAGE_BYTES ((size_t)256 << 10)
-#define ENTRY_BYTES ((size_t)150) /* without texts, about */
-/* Read at once when values follow one another in their file. */
+/* The approximate size of an entry without its variable-length fields. */
+#define ENTRY_BYTES ((size_t)150)
+/* The amount to read ahead when consecutive values are close together in a
+ * file. */
 #define WINDOW_BYTES ((size_t)32 << 10)
 #define NEXT_SIZE ((size_t)12)
 
@@ -32,7 +35,7 @@ static void open_file(struct asking *asking, const struct chapter *chapter,
     char path[VOLUME_PATH_SIZE];
 
     if (window->fd >= 0) {
-        (void)close(window->fd); /* only read */
+        (void)close(window->fd); /* Nothing was written, so ignore errors. */
     }
     if (place->kind == PLACE_SEGMENT) {
         window->fd = segments_open(&asking->sources->shelf.segments,
@@ -49,7 +52,8 @@ static void open_file(struct asking *asking, const struct chapter *chapter,
     buf_clear(&window->bytes);
 }
 
-/* ptr NULL: the file is missing or damaged. */
+/* Reads a znode's data into the query's arena. Returns a slice with a NULL
+ * pointer if the file is missing or corrupt. */
 static struct slice read_value(struct asking *asking,
                                const struct chapter *chapter,
                                const struct place *place)
@@ -87,7 +91,8 @@ static struct slice read_value(struct asking *asking,
                                           : (struct slice){0};
 }
 
-/* A forgotten value has no length either. */
+/* Sets the entry's data, or the flags that explain why it is unavailable. The
+ * length of a redacted value is hidden as well. */
 static void put_data(struct asking *asking, struct sight sight,
                      const struct past_node *node,
                      struct zk_history_entry *entry)
@@ -133,7 +138,7 @@ static void put_acl(struct asking *asking, struct sight sight,
     }
 }
 
-/* As znode_stat(). */
+/* Builds the stat of a historical znode, in the same way as znode_stat(). */
 static struct zk_stat stat_of(const struct past_node *node)
 {
     const struct past_children *children = &node->children;
@@ -191,7 +196,8 @@ struct zk_history_entry *page_add(struct asking *asking,
     return entry;
 }
 
-/* A window may begin in an older chapter. */
+/* Searches older chapters too. The log records a session's author only once per
+ * window of zxids, and the window may have begun before this chapter. */
 struct slice page_who(struct asking *asking, struct sight sight,
                       const struct past_change *change)
 {
@@ -239,7 +245,7 @@ bool page_position(struct asking *asking, struct position *position)
 {
     struct slice next = asking->request.next;
 
-    /* No change has the zxid 0. */
+    /* Reject a cursor inside transaction 0, because no change has that zxid. */
     if (next.len == NEXT_SIZE && (bytes_load64(next.ptr) != 0 ||
                                   bytes_load32(next.ptr + 8) == UINT32_MAX)) {
         *position = (struct position){bytes_load64(next.ptr),

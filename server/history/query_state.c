@@ -7,15 +7,17 @@
 #include "proto/path.h"
 #include "server/history/query.h"
 
-/* Names of other moments that one page passes. */
+/* The maximum number of child names that one page skips because the children
+ * did not exist at the requested zxid. */
 #define STEPS_MAX 5000
 #define SAVED_WALK_LIFETIME_MS 10000
 
 struct walk {
     struct asking *asking;
-    struct sight sight; /* its path is in path */
+    /* The current znode. Its path points into the `path` buffer. */
+    struct sight sight;
     struct buf path, name;
-    int32_t depth; /* below the request's path */
+    int32_t depth; /* The depth below the requested path. */
     struct past_node node;
     bool readable;
     /* The walk has reached a work limit before it found the next znode. */
@@ -24,7 +26,8 @@ struct walk {
     size_t finished_len;
 };
 
-/* Looks at the node at walk->path. False: it was not there. */
+/* Loads the znode at walk->path and checks whether the client may read it.
+ * Returns false if the znode did not exist at the requested zxid. */
 static bool look(struct walk *walk)
 {
     struct sight *sight = &walk->sight;
@@ -39,7 +42,8 @@ static bool look(struct walk *walk)
     return true;
 }
 
-/* To the child behind walk->name. */
+/* Descends to the first child whose name sorts after walk->name. Returns false
+ * if there is none, or if the search was interrupted. */
 static bool go_down(struct walk *walk)
 {
     int err = index_next_child(

@@ -1,9 +1,12 @@
-/* Finds the zxid and the chapter of a request's moment. */
+/* Resolves the point in time that a query specifies to a zxid, and finds the
+ * chapter that contains it. */
 #include "server/history/query.h"
 
 #define TOO_OLD "the history of this server does not reach back so far"
 #define IN_GAP "the history of this server has a gap there"
 
+/* Finds the oldest zxid from which the history continues to the present without
+ * a gap. */
 static bool find_start(struct asking *asking, zxid_t *zxid)
 {
     struct chapter *chapter = asking->live;
@@ -31,8 +34,10 @@ static bool clock_returns(struct asking *asking, struct chapter *chapter,
     return false;
 }
 
-/* A time means the zxid before the first transaction that is later. Of a base
- * only this is known: it was there when its chapter began. */
+/* Resolves the requested time to the zxid before the first later transaction. A
+ * time that precedes a chapter's first transaction resolves to the base
+ * checkpoint only if that state is known to have existed then. After a gap,
+ * this is known only from the time at which the chapter began. */
 static bool find_time(struct asking *asking, zxid_t *zxid)
 {
     int64_t time_ms = asking->request.time;
@@ -75,7 +80,8 @@ static struct chapter *chapter_with(const struct asking *asking, zxid_t zxid)
     return chapter;
 }
 
-/* Such a zxid has a state, but somebody has probably mistyped it. */
+/* Returns true if no transaction had this zxid. The state at such a zxid is
+ * well defined, but the user has probably mistyped it. */
 static bool never_was(struct asking *asking, zxid_t zxid)
 {
     struct chapter *chapter = chapter_with(asking, zxid);
@@ -96,7 +102,8 @@ bool moment_resolve(struct asking *asking)
     if (request->zxid == ZK_HISTORY_START) {
         return find_start(asking, zxid);
     }
-    /* A follower may come from a server that is ahead of this one. */
+    /* Limit the zxid to the present, except for a subscriber, which may come
+     * from a server that is ahead of this one. */
     *zxid = request->zxid < now || (request->question == ZK_HISTORY_CHANGES &&
                                     request->zxid != ZK_HISTORY_NOW)
                 ? request->zxid
@@ -106,7 +113,8 @@ bool moment_resolve(struct asking *asking)
     }
     if (request->question != ZK_HISTORY_CHANGES) {
         asking->response.notes |= ZK_HISTORY_NO_SUCH_ZXID;
-    } else if (zxid_counter(*zxid) != 0) { /* 0 means the start of the epoch */
+    } else if (zxid_counter(*zxid) != 0) {
+        /* A counter of 0 denotes the start of an epoch and is valid. */
         /* The subscriber has seen changes that the ensemble has lost. */
         asking_unknown(asking, "no transaction has that zxid; the ensemble may "
                                "have been recovered from older data");

@@ -1,6 +1,6 @@
-/* Keeps the orders to forget, and rewrites the files that have such values. A
- * file may be a hard link to one of the store's, so it is replaced by a copy,
- * never changed. */
+/* Saves the set of redactions, and rewrites the history files that contain
+ * redacted values. A file is always replaced by a copy and never modified in
+ * place, because it may be a hard link to a file that the store is using. */
 #include "server/history/redact.h"
 
 #include <errno.h>
@@ -26,21 +26,23 @@
 #define ORDERS_BYTES_MAX (UINT64_C(1) << 30)
 #define PRUNE_COUNT_MIN ((size_t)2 * REDACTIONS_KEPT)
 
-/* One file on its way. */
+/* The state of searching or rewriting one file. */
 struct erasing {
     const struct forgotten *forgotten;
-    struct reader reader; /* its volume is the one for all files */
+    /* Reads log segments. Its error state is also used for all other files. */
+    struct reader reader;
     struct arena *arena;
     struct buf copy;
-    bool found; /* a value to erase */
+    bool found; /* True if a value that must be erased has been found. */
     /* If not NULL, the search marks the redactions in this set that cover a
      * stored value, instead of reporting the values. */
     struct redactions *marks;
 };
 
-/* ---- the orders */
+/* ---- The set of redactions */
 
-/* Files that may have values from this zxid on are searched again. */
+/* Marks all files that may contain values written at or after `from`, so that
+ * they are searched again. */
 static void search_again(struct shelf *shelf, zxid_t from)
 {
     for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
@@ -101,7 +103,8 @@ void forgotten_init(struct forgotten *forgotten,
     redactions_init(&forgotten->set, options->hash_seed);
 }
 
-/* Returns what is wrong with the file, or NULL. */
+/* Loads the redactions from the file at path. Returns NULL on success or if the
+ * file does not exist, and otherwise an error message. */
 static const char *read_orders(struct forgotten *forgotten,
                                const struct shelf *shelf, const char *path)
 {
@@ -117,11 +120,11 @@ static const char *read_orders(struct forgotten *forgotten,
     }
     if (file_size(shelf->volume, fd, path, &size) == 0 &&
         size <= ORDERS_BYTES_MAX) {
-        /* A short read fails the checksum. */
+        /* Ignore errors, because a short read fails the checksum. */
         (void)file_read(shelf->volume, fd, path, buf_extend(&bytes, size), size,
                         0, &bytes.len);
     }
-    (void)close(fd); /* only read */
+    (void)close(fd); /* Nothing was written, so ignore errors. */
     whole = redactions_decode(&forgotten->set, buf_bytes(&bytes));
     buf_finish(&bytes);
     return whole ? NULL
@@ -148,7 +151,7 @@ void forgotten_finish(struct forgotten *forgotten)
     arena_destroy(forgotten->arena);
 }
 
-/* ---- files */
+/* ---- Rewriting files */
 
 static struct erasing *erasing_create(const struct forgotten *forgotten,
                                       struct shelf *shelf,
@@ -164,7 +167,7 @@ static struct erasing *erasing_create(const struct forgotten *forgotten,
     return erasing;
 }
 
-/* Logs a failure, and returns it as ERR_IO. */
+/* Frees the state. If err is not 0, logs the failure and returns ERR_IO. */
 static int erasing_destroy(struct erasing *erasing, int err)
 {
     if (err != 0) {
@@ -179,7 +182,8 @@ static int erasing_destroy(struct erasing *erasing, int err)
     return err == 0 ? 0 : ERR_IO;
 }
 
-/* Syncs and closes a new file, and gives it its name. */
+/* Syncs and closes the temporary file in dir, and renames it to `name`. Deletes
+ * the file instead if an earlier write failed. */
 static int put_in_place(struct volume *volume, int fd, const char *dir,
                         const char *name)
 {
@@ -189,7 +193,7 @@ static int put_in_place(struct volume *volume, int fd, const char *dir,
     volume_path(from, dir, CHAPTERS_TEMPORARY);
     volume_path(to, dir, name);
     err = volume->err != 0 ? volume->err : file_sync_all(volume, fd, from);
-    (void)close(fd); /* synced, or failed already */
+    (void)close(fd); /* The file is synced or has already failed. */
     if (err == 0 && rename(from, to) != 0) {
         err = volume_fail(volume, "rename", from);
     }
@@ -210,7 +214,7 @@ static int store_orders(const struct forgotten *forgotten, struct shelf *shelf)
     err = file_make_dir(volume, shelf->store->data_dir);
     err = err != 0 ? err : file_create(volume, path, O_WRONLY | O_TRUNC, &fd);
     if (err == 0) {
-        /* The volume keeps a failure. */
+        /* A write error is recorded, and put_in_place() returns it. */
         (void)file_write(volume, fd, path, buf_bytes(bytes), 0);
         err = put_in_place(volume, fd, shelf->store->data_dir, ORDERS_NAME);
     }
@@ -242,7 +246,8 @@ static bool is_redacted(struct erasing *erasing, struct slice path,
     return redactions_cover(&erasing->forgotten->set, path, mzxid);
 }
 
-/* copy NULL: only finds. */
+/* Notes that a value must be erased, and erases it in `copy` unless `copy` is
+ * NULL. */
 static void erase_value(struct erasing *erasing, struct stored_value value,
                         const uint8_t *original, uint8_t *copy)
 {
@@ -276,7 +281,7 @@ static void erase_txn(struct erasing *erasing, uint8_t *copy)
     }
 }
 
-/* The next whole item, also behind damage. */
+/* Returns the next valid item of a segment, skipping any corrupt parts. */
 static enum log_item next_item(struct log_walk *walk)
 {
     enum log_item item;
@@ -305,7 +310,8 @@ static int search_segment(struct erasing *erasing, zxid_t first)
     return err;
 }
 
-/* Appends the walk's item to the copy, and gives its new checksum. */
+/* Appends the current log item to erasing->copy with redacted values erased.
+ * Returns the item's new CRC, which continues from `chain`. */
 static uint32_t copy_item(struct erasing *erasing, enum log_item item,
                           uint32_t chain)
 {
@@ -347,7 +353,7 @@ static int rewrite_segment(struct erasing *erasing, zxid_t first)
             chain = copy_item(erasing, item, chain);
         }
         if (item == LOG_END || erasing->copy.len >= PIECE_BYTES) {
-            /* The volume keeps a failure. */
+            /* A write error is recorded, and put_in_place() returns it. */
             (void)file_write(&reader->volume, fd, path,
                              buf_bytes(&erasing->copy), written);
             written += erasing->copy.len;
@@ -358,7 +364,8 @@ static int rewrite_segment(struct erasing *erasing, zxid_t first)
                         strrchr(reader->path, '/') + 1);
 }
 
-/* Leaves the entry in erasing->copy. */
+/* Copies a checkpoint entry to erasing->copy, and erases its value there if it
+ * is redacted. */
 static void erase_entry(struct erasing *erasing, struct slice raw)
 {
     struct slice rest = raw;
@@ -382,7 +389,8 @@ static void erase_entry(struct erasing *erasing, struct slice raw)
     }
 }
 
-/* writer NULL: only finds. */
+/* Copies a run to `writer` with redacted values erased. If writer is NULL, only
+ * searches for such values. */
 static int copy_run(struct erasing *erasing, struct run *run,
                     struct run_writer *writer)
 {
@@ -413,7 +421,8 @@ static int rewrite_run(struct erasing *erasing, const char *dir,
     return err;
 }
 
-/* rewrites false: only finds. */
+/* Searches the checkpoint files in dir for redacted values. If `rewrites` is
+ * true, also rewrites the files that contain any. */
 static int erase_runs(struct erasing *erasing, const char *dir, bool rewrites)
 {
     struct checkpoint_part *part = MEM_NEW(struct checkpoint_part);
@@ -436,7 +445,8 @@ static int erase_runs(struct erasing *erasing, const char *dir, bool rewrites)
     return err;
 }
 
-/* An index has checksums and sizes of values, so it goes with them. */
+/* Erases redacted values from a chapter's base checkpoint. If there are any,
+ * also deletes the index, because it contains their checksums and sizes. */
 static int erase_base(const struct forgotten *forgotten, struct shelf *shelf,
                       struct chapter *chapter)
 {
@@ -471,7 +481,8 @@ static int erase_segment(const struct forgotten *forgotten, struct shelf *shelf,
         }
     }
     if (erasing == NULL) {
-        segment->erased = UINT64_MAX; /* it is about to be removed */
+        /* No chapter needs the segment, so it is about to be deleted. */
+        segment->erased = UINT64_MAX;
         return 0;
     }
     if (err == 0 && erasing->found) {
@@ -587,6 +598,7 @@ void forgotten_prune(struct forgotten *forgotten, struct shelf *shelf)
         forgotten->prune_count =
             max_size(PRUNE_COUNT_MIN, redactions_count(set) / 2 * 3);
         forgotten->unsaved = true;
-        (void)save(forgotten, shelf); /* The old file is still correct. */
+        /* Ignore errors, because the old file is still correct. */
+        (void)save(forgotten, shelf);
     }
 }

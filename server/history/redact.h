@@ -1,6 +1,7 @@
-/* Values that an administrator has asked to forget. An order hides them at
- * once. They are erased in the history's files now, and in each file that the
- * store adds later. */
+/* Redaction removes old znode values from the history at an administrator's
+ * request. A redaction hides the values from queries immediately. The values
+ * are then erased from the history's existing files, and from every file that
+ * the store adds later. */
 #ifndef CORRAL_SERVER_HISTORY_REDACT_H
 #define CORRAL_SERVER_HISTORY_REDACT_H
 
@@ -9,11 +10,14 @@
 
 struct forgotten {
     struct redactions set;
-    bool unsaved;     /* the file lacks an order */
-    int64_t retry_ms; /* after a failure */
+    /* True if the set has changes that are not yet saved to its file. */
+    bool unsaved;
+    /* After a failure, erasing is not retried before this time. */
+    int64_t retry_ms;
     bool sync;
-    /* Why the orders are not known, or NULL. Any value may be a forgotten one
-     * then, so the history answers nothing. */
+    /* The reason why the saved redactions could not be loaded, or NULL. While
+     * it is set, the history rejects all queries, because any value might be
+     * redacted. */
     const char *trouble;
     /* The redactions that are stored in the tree. The list is allocated in the
      * arena. */
@@ -25,7 +29,8 @@ struct forgotten {
 
 void forgotten_init(struct forgotten *forgotten,
                     const struct history_options *options);
-/* Reads the orders from their file; after trouble it may be called again. */
+/* Loads the saved redactions from their file. May be called again after a
+ * failure. */
 void forgotten_load(struct forgotten *forgotten, struct shelf *shelf);
 void forgotten_finish(struct forgotten *forgotten);
 /* Stores the redaction durably. Returns 0 or ERR_IO. */
@@ -34,11 +39,12 @@ int forgotten_add(struct forgotten *forgotten, struct shelf *shelf,
 /* Implements history_redact(). */
 void forgotten_replicate(struct forgotten *forgotten, struct shelf *shelf,
                          struct redaction_list list, struct arena *arena);
-/* Erases the values in one segment or base. 0: none is left; ERR_BUSY: call
- * again; ERR_IO. */
+/* Erases the redacted values from one log segment or base checkpoint. Returns 0
+ * if no file remains to be processed, ERR_BUSY if it must be called again, or
+ * ERR_IO. */
 int forgotten_erase(struct forgotten *forgotten, struct shelf *shelf);
-/* True if the server's own log or checkpoint has one of the values, or that is
- * unknown. */
+/* Returns true if the server's active log or checkpoint still contains a
+ * redacted value, or if that cannot be determined. */
 bool forgotten_in_store(const struct forgotten *forgotten, struct shelf *shelf);
 /* Removes the redactions whose values are no longer in any file. Does nothing
  * until the set has grown large. Call this function only after

@@ -1,5 +1,5 @@
 /* The set of redactions that this server applies to its history. The set has no
- * size limit, but forget.c removes a redaction once its values have been erased
+ * size limit, but redact.c removes a redaction once its values have been erased
  * from all files. */
 #ifndef CORRAL_SERVER_HISTORY_REDACTIONS_H
 #define CORRAL_SERVER_HISTORY_REDACTIONS_H

@@ -1,4 +1,9 @@
-/* Finds, measures and removes chapters. */
+/* Implements history retention: discovers the chapters that the store creates,
+ * measures their disk usage, and deletes them when a limit is exceeded.
+ *
+ * A chapter consists of a base checkpoint, the log segments that follow it, and
+ * an index. The store starts a new log generation whenever a snapshot or a
+ * restore replaces the data tree. */
 #include "server/history/retention.h"
 
 #include <errno.h>
@@ -14,8 +19,9 @@
 
 #define BYTES_DEFAULT (UINT64_C(1) << 30)
 #define DISK_SHARE 10
-/* A chapter's segments take this part of the limit, its index as much again.
- * After a large base they take up to twice that. */
+/* Start a new chapter when the log of the current chapter reaches 1/LOG_SHARE
+ * of the size limit, leaving about as much again for the index. If the tree is
+ * larger than that, let the log grow to at most twice that size. */
 #define LOG_SHARE 8
 /* The maximum number of chapters per log segment. Smaller chapters would not
  * free disk space any sooner. */
@@ -25,7 +31,8 @@
 #define CHECK_MS 1000
 #define MEASURE_MS 60000
 #define ASK_AGAIN_MS 10000
-#define INDEX_IDLE_MS 30000 /* then it is closed, which frees its memory */
+/* An index is closed after this much idle time, to free its memory. */
+#define INDEX_IDLE_MS 30000
 
 #define TOO_LARGE "the tree needs more than half of historyBytes"
 
@@ -79,8 +86,9 @@ void shelf_finish(struct shelf *shelf)
 
 /* Deletes a chapter, and logs the reason unless reason is NULL. The next call
  * to measure() deletes the chapter's log segments. If the preceding chapter
- * belongs to the same log generation, its reach is capped at the point where
- * the deleted chapter ended. */
+ * belongs to the same log generation, it now extends over the deleted chapter's
+ * range, so its log is capped at the point where the deleted chapter's log
+ * ended. */
 static void drop(struct shelf *shelf, struct chapter *chapter,
                  enum log_level level, const char *reason)
 {
@@ -102,7 +110,9 @@ static void drop(struct shelf *shelf, struct chapter *chapter,
     shelf->changed = true;
 }
 
-/* A copy may be older than what this server had. */
+/* Appends a chapter to the list. First deletes any chapters whose base is at or
+ * after the new base, which can happen because a snapshot may be older than the
+ * data it replaced. Deletes the oldest chapter if there are too many. */
 static void add(struct shelf *shelf, const struct chapter_head *head)
 {
     struct chapter *chapter = chapter_create(shelf->store->data_dir, head);
@@ -123,8 +133,10 @@ static void add(struct shelf *shelf, const struct chapter_head *head)
     }
 }
 
-/* The end of a replaced log may never have been committed. What was applied
- * while it was the live one is certain, and so is what its batches say. */
+/* Ends the last chapter of each replaced log generation at the last zxid known
+ * to be committed, because the tail of a replaced log may never have been
+ * committed. A zxid is known to be committed if it was applied while that
+ * generation was current, or if a batch header says so. */
 static void close_replaced(struct shelf *shelf, uint32_t generation)
 {
     for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
@@ -147,8 +159,8 @@ static void close_replaced(struct shelf *shelf, uint32_t generation)
     }
 }
 
-/* A zxid that was read before an unchanged generation is of that generation;
- * otherwise it may be of either. */
+/* Trusts now.zxid only if the generation is unchanged. The caller read the zxid
+ * earlier, so after a change it could belong to either generation. */
 void shelf_advance(struct shelf *shelf, struct history_now now)
 {
     uint64_t additions = atomic_load(&shelf->store->additions);
@@ -172,7 +184,9 @@ void shelf_advance(struct shelf *shelf, struct history_now now)
     }
     generation = atomic_load(&shelf->store->generation);
     if (generation != shelf->generation || shelf->checked_ms == 0) {
-        (void)segments_list(&shelf->segments); /* else chapters end earlier */
+        /* If the listing fails, the chapters merely end earlier than
+         * necessary. */
+        (void)segments_list(&shelf->segments);
         close_replaced(shelf, generation);
     }
     if (generation != shelf->generation) {
@@ -220,7 +234,8 @@ size_t shelf_describe(const struct shelf *shelf,
     return count;
 }
 
-/* A segment that was finished early has allocated space behind its end. */
+/* Truncates the unused preallocated space of a segment that was finished before
+ * it was full. Returns the size of the file. */
 static uint64_t trim_segment(const char *path)
 {
     struct stat st = {0};
@@ -238,11 +253,12 @@ static uint64_t trim_segment(const char *path)
             st.st_size = end;
         }
     }
-    (void)close(fd); /* nothing was written */
+    (void)close(fd); /* Nothing was written, so ignore errors. */
     return (uint64_t)st.st_size;
 }
 
-/* The oldest chapter that needs the segment; NULL: none does. */
+/* Returns the oldest chapter that needs the segment at index `at`, or NULL if
+ * no chapter needs it. */
 static struct chapter *user_of(const struct shelf *shelf, size_t at)
 {
     const struct known_segment *segment = &shelf->segments.items[at];
@@ -260,14 +276,17 @@ static struct chapter *user_of(const struct shelf *shelf, size_t at)
     return NULL;
 }
 
-/* Also removes the segments that no chapter needs. */
+/* Measures the disk usage of each chapter, and deletes the retained segments
+ * that no chapter needs. */
 static void measure(struct shelf *shelf)
 {
     const struct segments *segments = &shelf->segments;
     char path[VOLUME_PATH_SIZE];
 
-    (void)segments_list(&shelf->segments); /* else nothing is removed */
-    /* Segments may be those of a chapter that is not listed yet. */
+    /* If the listing fails, no segments are deleted. */
+    (void)segments_list(&shelf->segments);
+    /* Add any new chapters first, because they may need some of the
+     * segments. */
     if (atomic_load(&shelf->store->additions) != shelf->additions) {
         shelf_advance(shelf, shelf->now);
     }
@@ -402,8 +421,8 @@ static void drop_removed(struct shelf *shelf)
     atomic_store(&shelf->store->removals_seen, removals);
 }
 
-/* Half as much again as the store needs. A paused history waits for a quarter
- * more. */
+/* Returns the free space that the history must leave on a disk: 1.5 times the
+ * store's minimum. A paused history requires 25% more before it resumes. */
 static uint64_t free_wanted(const struct shelf *shelf, uint64_t store_min)
 {
     uint64_t least = store_min / 2 * 3;
@@ -457,6 +476,8 @@ static bool exceeds_bytes(const struct shelf *shelf)
             atomic_load(&shelf->store->failure) != NULL);
 }
 
+/* Deletes the oldest chapters until the size and free space limits are met, and
+ * pauses or resumes the history as necessary. */
 static void keep_bytes(struct shelf *shelf)
 {
     uint64_t tree_bytes = atomic_load(&shelf->store->tree_bytes);
@@ -476,7 +497,9 @@ static void keep_bytes(struct shelf *shelf)
     live = shelf_live(shelf);
     if (live != NULL && live->bytes > shelf->bytes_max &&
         live->log_bytes == 0 && live->indexed <= live->head.base) {
-        shelf->tree_bytes_max = tree_bytes / 4 * 3; /* with its index */
+        /* The base checkpoint and its index alone exceed the limit, so pause
+         * until the tree has shrunk. */
+        shelf->tree_bytes_max = tree_bytes / 4 * 3;
     }
     shelf->pause = tree_bytes > shelf->tree_bytes_max ? TOO_LARGE
                    : shelf->oldest == NULL && spare_bytes(shelf) < 0
@@ -500,6 +523,8 @@ static uint64_t chapter_bytes(const struct shelf *shelf)
     return bytes > least ? bytes : least;
 }
 
+/* Returns true if the current chapter is large or old enough to begin a new
+ * one. */
 static bool is_long(const struct shelf *shelf, const struct chapter *live)
 {
     return live->bytes > shelf->bytes_max ||
@@ -508,8 +533,10 @@ static bool is_long(const struct shelf *shelf, const struct chapter *live)
                                          shelf->age_ms_max / AGE_SHARE);
 }
 
-/* Behind a gap the checkpoint will do, so that the log after it is not lost. If
- * that runs into the same damage, the next chapter begins later. */
+/* Returns the lowest acceptable base zxid for a new chapter. After a gap, any
+ * checkpoint beyond the last known zxid is acceptable, so that the log after
+ * that checkpoint is not lost. If the new chapter runs into the same
+ * corruption, the next one begins later. */
 static zxid_t least_base(const struct shelf *shelf)
 {
     zxid_t known;

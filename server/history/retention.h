@@ -1,5 +1,6 @@
-/* The chapters of a history, and their limits: bytes, days, free space. It asks
- * the store for new chapters, and removes old ones with their segments. */
+/* Manages the list of chapters, and enforces the history's limits on size, age
+ * and free disk space. It requests new chapters from the store, and deletes old
+ * chapters together with their log segments. */
 #ifndef CORRAL_SERVER_HISTORY_RETENTION_H
 #define CORRAL_SERVER_HISTORY_RETENTION_H
 
@@ -8,33 +9,42 @@
 
 struct shelf {
     struct chapters *store;
-    struct volume *volume; /* has the store's directories */
+    struct volume *volume; /* Holds the paths of the store's directories. */
     struct segments segments;
-    struct chapter *oldest, *newest; /* or NULL */
+    /* The ends of the list of chapters, or NULL. */
+    struct chapter *oldest, *newest;
     size_t count;
-    uint64_t last_number; /* of any chapter that was seen */
-    zxid_t last_base;     /* of that one */
-    uint64_t additions;   /* the store's, as last seen */
-    uint32_t generation;  /* likewise */
+    /* The number of the newest chapter seen so far, even if it was deleted. */
+    uint64_t last_number;
+    zxid_t last_base;   /* The base zxid of the chapter numbered last_number. */
+    uint64_t additions; /* The last seen value of store->additions. */
+    uint32_t generation; /* The last seen value of store->generation. */
     struct history_now now;
 
     uint64_t bytes, bytes_max;
-    int64_t age_ms_max; /* 0: no limit */
-    bool changed;       /* files have, since they were measured */
+    int64_t age_ms_max; /* The maximum age of a chapter, or 0 for no limit. */
+    /* True if files have changed since their sizes were last measured. */
+    bool changed;
     int64_t checked_ms, measured_ms;
-    int64_t asked_ms;        /* for a chapter, which the store could not make */
-    uint64_t tree_bytes_max; /* of the checkpoint: more do not fit */
-    const char *pause;       /* why it keeps nothing; NULL: it does */
-    const char *logged;      /* The reason in the last history_paused event. */
-    zxid_t base_min;         /* See shelf_drop_before(). */
-    uint64_t removals;       /* The store's counter, as last seen. */
+    /* The time of the last request for a new chapter, used to delay retries. */
+    int64_t asked_ms;
+    /* The largest tree that fits into the history's size limit. */
+    uint64_t tree_bytes_max;
+    /* The reason why the history is paused, or NULL if it is not. */
+    const char *pause;
+    const char *logged; /* The reason in the last history_paused event. */
+    /* Chapters with an earlier base are deleted. See shelf_drop_before(). */
+    zxid_t base_min;
+    uint64_t removals; /* The last seen value of store->removals. */
 };
 
 void shelf_init(struct shelf *shelf, const struct history_options *options);
 void shelf_finish(struct shelf *shelf);
-/* Takes over what the store has added. */
+/* Updates the current zxid and time, and adds any chapters that the store has
+ * created. */
 void shelf_advance(struct shelf *shelf, struct history_now now);
-/* Keeps the limits; cheap if nothing is due. May remove any chapter. */
+/* Enforces the limits, which may delete any chapter, and requests a new chapter
+ * if one is due. Returns quickly if there is nothing to do. */
 void shelf_keep(struct shelf *shelf);
 
 /* Deletes all current and future chapters that begin before this zxid, because
@@ -43,11 +53,14 @@ void shelf_drop_before(struct shelf *shelf, zxid_t zxid);
 /* Returns true if the store has deleted chapters since shelf_keep(). */
 bool shelf_is_outdated(const struct shelf *shelf);
 
-/* The chapter of the present; NULL: there is none. */
+/* Returns the current chapter, which extends to the present, or NULL if there
+ * is none. */
 struct chapter *shelf_live(const struct shelf *shelf);
-/* Why there is none; NULL: it will begin soon. */
+/* Returns the reason why there is no current chapter, or NULL if one is about
+ * to begin. */
 const char *shelf_trouble(const struct shelf *shelf);
-/* Fills in HISTORY_CHAPTERS_MAX at most, and returns their number. */
+/* Describes each chapter in `chapters`, which must have space for
+ * HISTORY_CHAPTERS_MAX elements. Returns the number of chapters. */
 size_t shelf_describe(const struct shelf *shelf,
                       struct zk_history_chapter *chapters);
 

@@ -1,4 +1,5 @@
-/* Lists segments, and reads records across them. */
+/* Lists the retained and the active log segments, and reads records across
+ * segment boundaries. */
 #include "server/history/segments.h"
 
 #include <errno.h>
@@ -43,7 +44,9 @@ static bool list_dir(struct segments *segments, bool kept)
     return listed;
 }
 
-/* The live ones first: one that is purged meanwhile is in either list. */
+/* Lists the segments in both directories, and removes duplicates. The active
+ * log is listed first, so that a segment that is purged concurrently appears in
+ * at least one listing. */
 static int list_both(struct segments *segments)
 {
     size_t count = 1;
@@ -105,7 +108,8 @@ size_t segments_after(const struct segments *segments,
     return count;
 }
 
-/* A kept one may have been rewritten, so that name goes first. */
+/* Tries the history's directory first, because a retained segment may have been
+ * rewritten to erase redacted values. */
 int segments_open(const struct segments *segments, uint32_t generation,
                   zxid_t first, char *path)
 {
@@ -118,8 +122,8 @@ int segments_open(const struct segments *segments, uint32_t generation,
         log_path_in(dirs[i], generation, first, path);
         fd = open(path, O_RDONLY | O_CLOEXEC);
     }
-    /* Reading ahead would make large folios of pages that the log will write:
-     * zero_ahead() in store/log.c. */
+    /* Disable readahead, which would create large folios for pages that the log
+     * is about to write. See zero_ahead() in store/log.c. */
     if (fd >= 0) {
         (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
     }
@@ -181,7 +185,8 @@ int reader_resume(struct reader *reader, const struct log_place *place)
     return err;
 }
 
-/* The last segment that begins before the wanted record, else the next one. */
+/* Opens the last segment that starts at or before the wanted record. If there
+ * is no such segment after the current one, opens the next segment. */
 static int enter_next(struct reader *reader)
 {
     const struct segments *segments = reader->segments;
@@ -222,7 +227,8 @@ int reader_next(struct reader *reader)
             reader->last = walk->zxid;
             return 0;
         }
-        /* Damage before the wanted record does no harm. */
+        /* Skip corruption, which is harmless if it precedes the wanted
+         * record. */
         if (item == LOG_BAD) {
             err = log_walk_resume(walk, &dirty);
         }

@@ -1,6 +1,7 @@
-/* The segments that a history can read: those that the store has kept for it,
- * and those of the live log, which the disk thread writes and removes
- * meanwhile. A segment is kept before it leaves the log. */
+/* Lists and reads the log segments that are available to the history. These are
+ * the segments that the store has retained for the history, and those of the
+ * active log, which the disk thread writes and deletes concurrently. The store
+ * always retains a segment before deleting it from the active log. */
 #ifndef CORRAL_SERVER_HISTORY_SEGMENTS_H
 #define CORRAL_SERVER_HISTORY_SEGMENTS_H
 
@@ -10,53 +11,63 @@
 
 struct known_segment {
     uint32_t generation;
-    zxid_t first; /* as in its name */
+    zxid_t first; /* The zxid in the segment's file name. */
     bool kept;
-    zxid_t erased; /* its last zxid, once it has no forgotten value; else 0 */
+    /* The segment's last zxid once it is known to contain no redacted values,
+     * and otherwise 0. */
+    zxid_t erased;
 };
 
 struct segments {
     char live_dir[VOLUME_PATH_SIZE], kept_dir[VOLUME_PATH_SIZE];
-    struct known_segment *items; /* by generation and zxid, as last listed */
+    /* The result of the last listing, sorted by generation and zxid. */
+    struct known_segment *items;
     size_t count, capacity;
 };
 
-/* ERR_IO: the list is empty. Those that stay kept also stay erased. */
+/* Refreshes the list of segments, preserving the `erased` field of retained
+ * segments. On failure, empties the list and returns ERR_IO. */
 int segments_list(struct segments *segments);
 void segments_finish(struct segments *segments);
-/* How many of the chapter's log may have records after zxid. */
+/* Returns the number of segments in the chapter's log generation that may
+ * contain records after zxid. */
 size_t segments_after(const struct segments *segments,
                       const struct chapter_head *head, zxid_t zxid);
-/* Opens it under either name, and writes that into path. -1, with errno. */
+/* Opens a segment in either the history's or the active log's directory, and
+ * writes its path to `path`. Returns the file descriptor, or -1 with errno
+ * set. */
 int segments_open(const struct segments *segments, uint32_t generation,
                   zxid_t first, char *path);
 
-/* Reads the records of a chapter's log. */
+/* Reads the records of a chapter's log sequentially, across segments. */
 struct reader {
     struct segments *segments;
     const struct chapter_head *head;
-    struct volume volume; /* has the text of a failure */
-    struct log_walk walk; /* has the record */
+    struct volume volume; /* Holds the error message after a failure. */
+    struct log_walk walk; /* Holds the current record. */
     char path[VOLUME_PATH_SIZE];
-    zxid_t segment; /* 0: none is open */
-    zxid_t last;    /* the last record given */
+    /* The zxid in the open segment's name, or 0 if none is open. */
+    zxid_t segment;
+    zxid_t last; /* The zxid of the last record returned. */
 };
 
-/* The first record will be the one after zxid. */
+/* Initializes a reader that starts with the first record after zxid. */
 void reader_init(struct reader *reader, struct segments *segments,
                  const struct chapter_head *head, zxid_t zxid);
 void reader_finish(struct reader *reader);
-/* Saves the search for that record. ERR_CORRUPT: the record before it is not in
- * this place. ERR_IO. */
+/* Moves the reader directly to a position saved by reader_place(), which avoids
+ * searching for the next record. Returns ERR_CORRUPT if the preceding record is
+ * no longer at that position, or ERR_IO. */
 int reader_resume(struct reader *reader, const struct log_place *place);
-/* For a record that is known to be durable. ERR_CORRUPT: it is missing or
- * damaged. ERR_IO. */
+/* Reads the next record, which the caller must know to be durable. Returns
+ * ERR_CORRUPT if the record is missing or corrupt, or ERR_IO. */
 int reader_next(struct reader *reader);
 struct log_place reader_place(const struct reader *reader);
-/* For a log that was replaced: the last zxid that it knew as committed. */
+/* Returns the highest zxid that the log's batch headers record as committed.
+ * Used for a log that a snapshot has replaced. */
 zxid_t reader_committed(struct reader *reader);
-/* Opens a segment for a walk of the caller's. ERR_CORRUPT: it is missing.
- * ERR_IO. */
+/* Opens a segment, so that the caller can iterate over it with reader->walk.
+ * Returns ERR_CORRUPT if the segment is missing, or ERR_IO. */
 int reader_enter(struct reader *reader, zxid_t first);
 
 #endif

@@ -1,26 +1,32 @@
-/* What operators see of a history: plain data. */
+/* The status of the history as reported to operators. This header contains only
+ * plain data types. */
 #ifndef CORRAL_SERVER_HISTORY_STATUS_H
 #define CORRAL_SERVER_HISTORY_STATUS_H
 
 #include "proto/history.h"
 
-/* One more drops the oldest. */
+/* The maximum number of chapters. Adding another one deletes the oldest. */
 #define HISTORY_CHAPTERS_MAX 16
 
 enum history_state {
-    HISTORY_OFF, /* historyBytes=0 */
+    HISTORY_OFF, /* The history is disabled (historyBytes=0). */
     HISTORY_ON,
-    HISTORY_PAUSED, /* it answers no questions: see reason */
+    /* Queries are rejected. history_status.reason explains why. */
+    HISTORY_PAUSED,
 };
 
 struct history_status {
     enum history_state state;
-    const char *reason; /* static; "" while it is on */
+    /* A static string, which is empty while the history is on. */
+    const char *reason;
     uint64_t bytes, bytes_max;
-    zxid_t indexed; /* of the last chapter; 0: its index was not needed yet */
-    uint64_t rebuilds; /* of indexes that were damaged, since the start */
-    /* Oldest first. The last zxid of a chapter that is not indexed yet is the
-     * one that it should reach. */
+    /* The last indexed zxid of the current chapter, or 0 if its index has not
+     * been needed yet. */
+    zxid_t indexed;
+    /* The number of failed indexes deleted for rebuilding since startup. */
+    uint64_t rebuilds;
+    /* The chapters, oldest first. For a chapter that is not indexed yet, the
+     * last zxid is the one that the chapter is expected to end with. */
     struct zk_history_chapter chapters[HISTORY_CHAPTERS_MAX];
     size_t chapters_count;
 };

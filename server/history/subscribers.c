@@ -1,4 +1,5 @@
-/* Keeps the clients that wait for changes, and finds those that have some. */
+/* Tracks the clients that are waiting for changes, and notifies those whose
+ * feeds have new changes. */
 #include "server/history/subscribers.h"
 
 #include "base/bytes.h"
@@ -6,8 +7,10 @@
 #include "base/mem.h"
 #include "proto/path.h"
 
-#define BYTES_MAX ((size_t)16 << 20) /* some ten thousand followers */
-/* Changes that one call looks at; what it costs to begin reading a feed. */
+/* The memory limit, which is enough for roughly ten thousand subscribers. */
+#define BYTES_MAX ((size_t)16 << 20)
+/* The number of changes that one call may examine, followed by the fixed cost
+ * of starting to read a feed, in the same unit. */
 #define STEPS_MAX 100000
 #define STEPS_OF_A_FEED 50
 /* A change to a path longer than this makes every subscriber check its feed. */
@@ -19,18 +22,20 @@
 struct followed_path {
     struct map_link link;
     size_t followers;
-    zxid_t changed; /* the last change at or below it */
+    zxid_t changed; /* The zxid of the last change at or below this path. */
     uint8_t path[];
 };
 
 struct follower {
     struct map_link link;
-    struct arena *arena; /* has the follower itself */
+    /* Owns the subscriber's memory, including this struct. */
+    struct arena *arena;
     struct followed_path *path;
-    struct history_question question; /* asks for one entry after from */
+    /* A query for the first entry after `from`. */
+    struct history_question question;
     zxid_t from, quiet;
     int64_t expires_ms;
-    uint64_t round; /* of its last turn */
+    uint64_t round; /* The last round in which this subscriber was checked. */
     bool rung;
 };
 
@@ -101,7 +106,8 @@ void followers_changed(void *arg, struct slice path, zxid_t zxid)
     }
 }
 
-/* Leaves its key in followers->key. */
+/* Returns the subscriber with the query's connection, depth and path, or NULL.
+ * Leaves the lookup key in the `key` buffer for reuse. */
 static struct follower *find(struct followers *followers,
                              const struct asking *asking)
 {
@@ -116,7 +122,8 @@ static struct follower *find(struct followers *followers,
         map_find_bytes(&followers->by_key, buf_bytes(&followers->key)));
 }
 
-/* A connection's identities only grow. */
+/* Detects a change of credentials by comparing the number of identities, which
+ * is sufficient because a connection can only gain identities. */
 zxid_t followers_quiet(struct followers *followers, const struct asking *asking)
 {
     const struct follower *follower = find(followers, asking);
@@ -142,13 +149,14 @@ static void copy_question(struct follower *follower,
 
     client_request_encode(&request, &frame);
     question.frame = slice_after(buf_bytes(&frame), sizeof(int32_t));
-    question.administers = false; /* who is not needed */
+    /* The authors of changes are not needed here. */
+    question.administers = false;
     follower->question = history_question_copy(&question, follower->arena);
     buf_finish(&frame);
 }
 
-/* Two followers of one connection and path, with other zxids, are one: it is
- * rung for the earlier. */
+/* Merges two subscriptions that have the same connection and path but different
+ * zxids. The client is then notified of changes after the earlier zxid. */
 bool followers_add(struct followers *followers, const struct asking *asking)
 {
     struct follower *follower = find(followers, asking);
@@ -192,7 +200,8 @@ bool followers_add(struct followers *followers, const struct asking *asking)
     return true;
 }
 
-/* In doubt it has: its question will tell. */
+/* Returns true if the subscriber may have unread changes. Errors also return
+ * true, so that the client's next query reports them. */
 static bool has_news(const struct followers *followers,
                      struct follower *follower, struct sources *sources,
                      const struct chapter *live, size_t *steps)

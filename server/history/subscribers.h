@@ -1,7 +1,8 @@
-/* Clients that wait for changes (ZK_HISTORY_WATCH). The indexer notes which of
- * their paths have changed; only those followers' feeds are read. A follower is
- * rung only for what it may read. Nobody tells of closed connections: their
- * followers expire. */
+/* Tracks the clients that are waiting for new changes in the change feed
+ * (ZK_HISTORY_WATCH). The indexer records which subscribed paths have changed,
+ * and only the feeds of the affected subscribers are read. A subscriber is
+ * notified only of changes that it may read. Closed connections are not
+ * reported to this module, so their subscriptions simply expire. */
 #ifndef CORRAL_SERVER_HISTORY_SUBSCRIBERS_H
 #define CORRAL_SERVER_HISTORY_SUBSCRIBERS_H
 
@@ -9,26 +10,32 @@
 #include "server/history/query.h"
 
 struct followers {
-    struct map by_key; /* connection, depth and path */
+    /* The subscribers, keyed by connection, depth and path. */
+    struct map by_key;
     struct map paths;
     size_t bytes;
-    zxid_t all_changed; /* the last change that may concern any path */
+    /* The zxid of the last change that may affect any path. */
+    zxid_t all_changed;
     struct buf key;
-    uint64_t round; /* each has one turn in it; it may take several calls */
+    /* The current notification round, in which each subscriber is checked once.
+     * A round may span several calls. */
+    uint64_t round;
 };
 
 void followers_init(struct followers *followers, uint64_t hash_seed);
 void followers_finish(struct followers *followers);
-/* A change_listener; arg is the followers. */
+/* Records a change to path. This is a change_listener callback, and arg points
+ * to the set of subscribers. */
 void followers_changed(void *arg, struct slice path, zxid_t zxid);
 
-/* If the question repeats that of a follower: up to which zxid it has missed
- * nothing. Otherwise 0. */
+/* If the query repeats the query of a waiting subscriber, returns the zxid up
+ * to which there is known to be nothing to report. Otherwise returns 0. */
 zxid_t followers_quiet(struct followers *followers,
                        const struct asking *asking);
-/* For a question that has got the last page. False: there are too many. */
+/* Subscribes the client of a query that has reached the last page of the feed.
+ * Returns false if there are too many subscribers. */
 bool followers_add(struct followers *followers, const struct asking *asking);
-/* As history_ring(). */
+/* Implements history_ring(). */
 bool followers_ring(struct followers *followers, struct sources *sources,
                     history_ring_fn *ring, void *arg);
 
