@@ -1,6 +1,9 @@
 threads_sources = \
+	io/blocking.c io/blocking.h \
 	io/mailbox.c io/mailbox.h \
 	io/resolver.c io/resolver.h \
+	io/socket.c io/socket.h \
+	io/stream.h \
 	io/thread.c io/thread.h
 noinst_LIBRARIES += io/libthreads.a
 io_libthreads_a_SOURCES = $(threads_sources)

@@ -83,7 +83,7 @@ extra_for() {
 }
 
 check base 'base' "$pure"
-check io 'base io' '*'
+check io 'base io io/tls' '*'
 check io/tls 'base io/tls' '*'
 check proto 'base proto' "$pure"
 check proto/apache 'base proto proto/apache' "$pure zlib"
@@ -116,7 +116,7 @@ check http 'base io io/tls proto http' '*'
 check http/gateway 'base io proto client-lib client-lib/admin http' '*'
 check tools/guard 'base io io/tls proto client-lib tools/guard' '*'
 check tools 'base client-lib tools' '*'
-check tools/bench 'base io/tls proto client-lib tools' '*'
+check tools/bench 'base io io/tls proto client-lib tools' '*'
 for topic in '' /backup /ensemble /history /migrate /nodes /recipes; do
     check tools/corral$topic 'znode base io proto proto/apache client-lib
 client-lib/admin http tools/guard tools' '*'

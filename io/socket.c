@@ -1,0 +1,102 @@
+/* Creates connecting and listening TCP sockets. */
+#include "io/socket.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <unistd.h>
+
+#include "base/check.h"
+
+/* Ignores errors, because the socket also works without the option. */
+static void set_option(int fd, int level, int name, int value)
+{
+    (void)setsockopt(fd, level, name, &value, sizeof(value));
+}
+
+/* Closes the socket after a failed call, and returns that call's error. */
+static int close_failed(int fd)
+{
+    int error = errno;
+
+    (void)close(fd);
+    return -error;
+}
+
+int socket_open(int family, unsigned options)
+{
+    int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+    if (fd < 0) {
+        return -errno;
+    }
+    if ((options & SOCKET_NO_DELAY) != 0) {
+        set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+    }
+    if ((options & SOCKET_KEEP_ALIVE) != 0) {
+        set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+    }
+    return fd;
+}
+
+int socket_connect(const void *address, socklen_t len, unsigned options)
+{
+    const struct sockaddr *remote = address;
+    int fd = socket_open(remote->sa_family, options);
+
+    if (fd >= 0 && connect(fd, remote, len) != 0 && errno != EINPROGRESS) {
+        return close_failed(fd);
+    }
+    return fd;
+}
+
+int socket_error(int fd)
+{
+    int error = 0;
+    socklen_t len = sizeof(error);
+
+    return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0 ? error
+                                                                   : errno;
+}
+
+int socket_listen(const void *address, socklen_t len, unsigned options,
+                  int backlog)
+{
+    const struct sockaddr *local = address;
+    int fd = socket_open(local->sa_family, options);
+
+    if (fd < 0) {
+        return fd;
+    }
+    set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1);
+    if (local->sa_family == AF_INET6) {
+        set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY,
+                   (options & SOCKET_V6_ONLY) != 0);
+    }
+    if (bind(fd, local, len) != 0 || listen(fd, backlog) != 0) {
+        return close_failed(fd);
+    }
+    return fd;
+}
+
+int socket_listen_any(uint16_t port, unsigned options, int backlog)
+{
+    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6,
+                              .sin6_port = htons(port)};
+    struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(port)};
+    int fd = socket_listen(&v6, sizeof(v6), options, backlog);
+
+    if (fd == -EAFNOSUPPORT || fd == -EADDRNOTAVAIL) {
+        fd = socket_listen(&v4, sizeof(v4), options, backlog);
+    }
+    return fd;
+}
+
+uint16_t socket_port(int fd)
+{
+    struct sockaddr_in6 local = {0};
+    socklen_t len = sizeof(local);
+
+    CHECK(getsockname(fd, (struct sockaddr *)&local, &len) == 0);
+    return ntohs(local.sin6_port); /* IPv4 has the port at the same offset. */
+}

@@ -1,0 +1,37 @@
+/* Creates TCP sockets. Every socket is non-blocking and close-on-exec.
+ *
+ * The functions that create a socket return its descriptor, which the caller
+ * must close, or a negative errno value. */
+#ifndef CORRAL_IO_SOCKET_H
+#define CORRAL_IO_SOCKET_H
+
+#include <stdint.h>
+#include <sys/socket.h>
+
+/* Flags for the options parameter. Accepted sockets inherit the options of the
+ * listening socket. */
+enum {
+    SOCKET_NO_DELAY = 1,   /* TCP_NODELAY */
+    SOCKET_KEEP_ALIVE = 2, /* SO_KEEPALIVE */
+    SOCKET_V6_ONLY = 4,    /* an IPv6 listener does not accept IPv4 clients */
+};
+
+/* Creates a socket that is neither bound nor connected. */
+int socket_open(int family, unsigned options);
+
+/* Starts a connection attempt to a struct sockaddr of any family. When the
+ * socket becomes writable, socket_error() returns the result. */
+int socket_connect(const void *address, socklen_t len, unsigned options);
+/* Returns 0 if the connection attempt succeeded, or an errno value. */
+int socket_error(int fd);
+
+/* Creates a listening socket with SO_REUSEADDR. */
+int socket_listen(const void *address, socklen_t len, unsigned options,
+                  int backlog);
+/* Listens on all addresses with one IPv6 socket, or with an IPv4 socket if the
+ * machine has no IPv6. */
+int socket_listen_any(uint16_t port, unsigned options, int backlog);
+/* Returns the local port of a bound socket. */
+uint16_t socket_port(int fd);
+
+#endif
