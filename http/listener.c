@@ -1,8 +1,6 @@
 /* The listener: its port, its thread, and what other threads ask of it. */
 #include <errno.h>
 #include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,6 +11,8 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "http/http_internal.h"
+#include "io/resolver.h"
+#include "io/socket.h"
 #include "io/thread.h"
 
 enum {
@@ -49,73 +49,31 @@ static void set_defaults(struct http_settings *settings)
     }
 }
 
-static struct addrinfo *find_address(const struct http_settings *settings,
-                                     struct buf *why)
-{
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
-                                   .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
-    struct addrinfo *found = NULL;
-    char port[8];
-    int err;
-
-    (void)snprintf(port, sizeof(port), "%u", settings->port);
-    /* "::" takes IPv4, too. */
-    err = getaddrinfo(settings->address == NULL ? "::" : settings->address,
-                      port, &hints, &found);
-    if (err != 0 && settings->address == NULL) {
-        err = getaddrinfo("0.0.0.0", port, &hints, &found);
-    }
-    if (err != 0) {
-        buf_append_text(why, gai_strerror(err));
-    }
-    return err == 0 ? found : NULL;
-}
-
-static int listen_on(const struct addrinfo *address)
-{
-    const int on = 1, off = 0;
-    int fd = socket(address->ai_family,
-                    SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-
-    if (fd < 0) {
-        return -1;
-    }
-    /* Accepted sockets inherit these. A failure does no harm. */
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    if (address->ai_family == AF_INET6) {
-        (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
-    }
-    if (bind(fd, address->ai_addr, address->ai_addrlen) != 0 ||
-        listen(fd, BACKLOG) != 0) {
-        int err = errno;
-
-        (void)close(fd);
-        errno = err;
-        return -1;
-    }
-    return fd;
-}
-
+/* Returns a listening socket. On failure, returns a negative value and appends
+ * the reason to why. */
 static int bind_port(const struct http_settings *settings, struct buf *why)
 {
-    struct addrinfo *address = find_address(settings, why);
-    struct http_settings four = *settings;
-    int fd = address == NULL ? -1 : listen_on(address);
-    int err = errno;
+    const unsigned options = SOCKET_NO_DELAY | SOCKET_KEEP_ALIVE;
+    int fd;
 
-    if (address == NULL) {
-        return -1;
-    }
-    freeaddrinfo(address);
-    if (fd < 0 && settings->address == NULL &&
-        (err == EAFNOSUPPORT || err == EADDRNOTAVAIL)) {
-        four.address = "0.0.0.0";
-        return bind_port(&four, why);
+    if (settings->address == NULL) {
+        fd = socket_listen_any(settings->port, options, BACKLOG);
+    } else {
+        const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
+                                       .ai_flags = AI_PASSIVE};
+        struct addrinfo *found;
+        int err = getaddrinfo(settings->address, "0", &hints, &found);
+
+        if (err != 0) {
+            buf_append_text(why, gai_strerror(err));
+            return -1;
+        }
+        resolver_set_port(found->ai_addr, settings->port);
+        fd = socket_listen(found->ai_addr, found->ai_addrlen, options, BACKLOG);
+        freeaddrinfo(found);
     }
     if (fd < 0) {
-        buf_append_text(why, errno_text(err));
+        buf_append_text(why, errno_text(-fd));
     }
     return fd;
 }
@@ -256,8 +214,6 @@ int http_open(const struct http_settings *settings, struct http **opened,
 {
     int fd = bind_port(settings, why);
     struct event_config *config;
-    struct sockaddr_in6 bound = {0};
-    socklen_t len = sizeof(bound);
     struct http *http;
 
     if (fd < 0) {
@@ -267,8 +223,7 @@ int http_open(const struct http_settings *settings, struct http **opened,
     http->settings = *settings;
     set_defaults(&http->settings);
     http->fd = fd;
-    CHECK(getsockname(fd, (struct sockaddr *)&bound, &len) == 0);
-    http->port = ntohs(bound.sin6_port); /* IPv4 has it in the same place */
+    http->port = socket_port(fd);
     guard_init(&http->guard, settings->names, clock_monotonic_ms());
     list_init(&http->conns);
     list_init(&http->orphans);

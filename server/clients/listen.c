@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -14,6 +13,7 @@
 #include "base/log.h"
 #include "base/portable.h"
 #include "io/resolver.h"
+#include "io/socket.h"
 #include "proto/address.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
@@ -35,54 +35,14 @@ static int fail(const struct net_endpoint *place, const char *reason)
     return ERR_IO;
 }
 
-static int bind_to(const struct config *config, const struct sockaddr *address,
-                   socklen_t len, int *fd)
+static unsigned options_of(const struct config *config)
 {
-    const int on = 1;
-    const int off = 0;
-
-    *fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC,
-                 0);
-    if (*fd < 0) {
-        return -errno;
-    }
-    /* Accepted sockets inherit these. A failure does no harm. */
-    (void)setsockopt(*fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    (void)setsockopt(*fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    if (config->tcp_keep_alive) {
-        (void)setsockopt(*fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-    }
-    if (address->sa_family == AF_INET6) {
-        (void)setsockopt(*fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
-    }
-    if (bind(*fd, address, len) < 0 ||
-        listen(*fd, config->listen_backlog > 0 ? config->listen_backlog
-                                               : BACKLOG) < 0) {
-        int err = errno;
-
-        (void)close(*fd);
-        return -err;
-    }
-    return 0;
+    return SOCKET_NO_DELAY | (config->tcp_keep_alive ? SOCKET_KEEP_ALIVE : 0);
 }
 
-/* One IPv6 socket for all addresses; IPv4 where the machine has no IPv6. */
-static int bind_any(const struct net_endpoint *place, int *fd)
+static int backlog_of(const struct config *config)
 {
-    struct sockaddr_in6 six = {.sin6_family = AF_INET6,
-                               .sin6_port = htons(place->port),
-                               .sin6_addr = IN6ADDR_ANY_INIT};
-    struct sockaddr_in four = {.sin_family = AF_INET,
-                               .sin_port = htons(place->port),
-                               .sin_addr.s_addr = htonl(INADDR_ANY)};
-    int err =
-        bind_to(place->config, (const struct sockaddr *)&six, sizeof(six), fd);
-
-    if (err == -EAFNOSUPPORT || err == -EADDRNOTAVAIL) {
-        err = bind_to(place->config, (const struct sockaddr *)&four,
-                      sizeof(four), fd);
-    }
-    return err;
+    return config->listen_backlog > 0 ? config->listen_backlog : BACKLOG;
 }
 
 void net_listen_key(const struct sockaddr_storage *from, uint8_t key[16],
@@ -104,18 +64,6 @@ void net_listen_key(const struct sockaddr_storage *from, uint8_t key[16],
     }
 }
 
-static uint16_t bound_port(int fd)
-{
-    struct sockaddr_storage bound = {0};
-    socklen_t len = sizeof(bound);
-    uint8_t key[16];
-    uint16_t port;
-
-    CHECK(getsockname(fd, (struct sockaddr *)&bound, &len) == 0);
-    net_listen_key(&bound, key, &port);
-    return port;
-}
-
 static bool came_before(const struct addrinfo *all, const struct addrinfo *at)
 {
     for (; all != at; all = all->ai_next) {
@@ -127,15 +75,16 @@ static bool came_before(const struct addrinfo *all, const struct addrinfo *at)
     return false;
 }
 
+/* Returns a listening socket, or a negative errno value. */
 static int bind_one(const struct config *config, const struct addrinfo *at,
-                    uint16_t port, int *fd)
+                    uint16_t port)
 {
     struct sockaddr_storage address = {0};
 
     memcpy(&address, at->ai_addr, at->ai_addrlen);
     resolver_set_port((struct sockaddr *)&address, port);
-    return bind_to(config, (const struct sockaddr *)&address, at->ai_addrlen,
-                   fd);
+    return socket_listen(&address, at->ai_addrlen, options_of(config),
+                         backlog_of(config));
 }
 
 /* Listens on all addresses of a name, with one port, except those that this
@@ -145,24 +94,25 @@ static int bind_each(const struct net_endpoint *place,
                      const struct addrinfo *found, int fds[NET_LISTENERS_MAX])
 {
     uint16_t port = place->port;
-    int count = 0, err = -EADDRNOTAVAIL;
+    int count = 0, fd = -EADDRNOTAVAIL;
 
     for (const struct addrinfo *at = found;
          at != NULL && count < NET_LISTENERS_MAX; at = at->ai_next) {
         if (came_before(found, at)) {
             continue;
         }
-        err = bind_one(place->config, at, port, &fds[count]);
-        if (err == 0) {
-            port = bound_port(fds[count++]);
-        } else if (err != -EADDRNOTAVAIL && err != -EAFNOSUPPORT) {
+        fd = bind_one(place->config, at, port);
+        if (fd >= 0) {
+            fds[count++] = fd;
+            port = socket_port(fd);
+        } else if (fd != -EADDRNOTAVAIL && fd != -EAFNOSUPPORT) {
             while (count > 0) {
                 (void)close(fds[--count]);
             }
-            return err;
+            return fd;
         }
     }
-    return count > 0 ? count : err;
+    return count > 0 ? count : fd;
 }
 
 /* 0: the name has no address of this machine; *why says more. */
@@ -240,10 +190,10 @@ int net_listen_open(const struct net_endpoint *place,
     int count;
 
     if (place->address == NULL || config_is_any(place->address)) {
-        int err = bind_any(place, &fds[0]);
-
-        count = err == 0 ? 1 : 0;
-        why = errno_text(-err);
+        fds[0] = socket_listen_any(place->port, options_of(place->config),
+                                   backlog_of(place->config));
+        count = fds[0] >= 0 ? 1 : 0;
+        why = fds[0] < 0 ? errno_text(-fds[0]) : NULL;
     } else {
         count = bind_name_patiently(place, fds, &why);
         log_hidden(place, fds, count);
@@ -251,7 +201,7 @@ int net_listen_open(const struct net_endpoint *place,
     if (count <= 0) {
         return fail(place, why);
     }
-    *port = bound_port(fds[0]);
+    *port = socket_port(fds[0]);
     return count;
 }
 

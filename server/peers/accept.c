@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/portable.h"
+#include "io/socket.h"
 #include "proto/address.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
@@ -22,30 +23,6 @@
 #define ACCEPT_PAUSE_MS 100
 #define LISTEN_AGAIN_MS 1000
 #define NOTE_EVERY_MS 30000 /* between lines about our own name */
-
-/* Gives a listening socket, or -errno. */
-static int bind_to(const struct sockaddr_storage *at, bool dual)
-{
-    const int on = 1, six_only = dual ? 0 : 1;
-    int err, fd = socket(at->ss_family,
-                         SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-
-    if (fd < 0) {
-        return -errno;
-    }
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    if (at->ss_family == AF_INET6) {
-        (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &six_only,
-                         sizeof(six_only));
-    }
-    if (bind(fd, (const struct sockaddr *)at, sizeof(*at)) == 0 &&
-        listen(fd, BACKLOG) == 0) {
-        return fd;
-    }
-    err = errno;
-    (void)close(fd);
-    return -err;
-}
 
 static void drop_oldest(struct net_peer *net, const char *why)
 {
@@ -166,19 +143,8 @@ static void add_listener(struct net_peer *net, int fd, enum hello_link link)
 static int listen_on_all(struct net_peer *net, uint16_t port,
                          enum hello_link link)
 {
-    struct sockaddr_in6 six = {.sin6_family = AF_INET6,
-                               .sin6_port = htons(port)};
-    struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(port)};
-    struct sockaddr_storage at = {0};
-    int fd;
+    int fd = socket_listen_any(port, 0, BACKLOG);
 
-    memcpy(&at, &six, sizeof(six));
-    fd = bind_to(&at, true);
-    if (fd == -EAFNOSUPPORT || fd == -EADDRNOTAVAIL) {
-        memset(&at, 0, sizeof(at));
-        memcpy(&at, &four, sizeof(four));
-        fd = bind_to(&at, false);
-    }
     if (fd < 0) {
         return fd;
     }
@@ -205,7 +171,7 @@ static int listen_on_name(struct net_peer *net, uint16_t port,
          i < name->count && net->port.listeners_count < PEER_LISTENERS_MAX;
          i++) {
         struct sockaddr_storage at = peer_name_address(name, i, port);
-        int fd = bind_to(&at, false);
+        int fd = socket_listen(&at, sizeof(at), SOCKET_V6_ONLY, BACKLOG);
 
         if (fd >= 0) {
             add_listener(net, fd, link);

@@ -1,15 +1,13 @@
 /* Connects to members: address by address, with pauses between attempts. */
 #include <errno.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/portable.h"
+#include "io/socket.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
 
@@ -38,7 +36,6 @@ static int64_t connect_ms_max(const struct peer_dial *dial)
 /* True: the connect is under way. */
 static bool dial_address(struct peer_dial *dial, const char **why)
 {
-    const int on = 1;
     const struct peer_member *member = &dial->net->members[dial->member];
     uint16_t port = dial->link == PEER_LINK_ELECTION
                         ? member->line.election_port
@@ -49,19 +46,11 @@ static bool dial_address(struct peer_dial *dial, const char **why)
         peer_name_address(&member->name, dial->next,
                           fed ? dial->net->config->observer_port : port);
     struct peer_conn *conn;
-    int fd =
-        socket(at.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int fd = socket_connect(&at, sizeof(at), SOCKET_NO_DELAY);
 
     dial->address = member->name.at[dial->next++];
     if (fd < 0) {
-        *why = errno_text(errno);
-        return false;
-    }
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    if (connect(fd, (const struct sockaddr *)&at, sizeof(at)) < 0 &&
-        errno != EINPROGRESS) {
-        *why = errno_text(errno);
-        (void)close(fd);
+        *why = errno_text(-fd);
         return false;
     }
     conn = peer_link_create(dial->net, fd);
@@ -204,12 +193,8 @@ void peer_dial_named(struct peer_dial *dial, bool changed)
 
 void peer_dial_connected(struct peer_conn *conn)
 {
-    int err = 0;
-    socklen_t len = sizeof(err);
+    int err = socket_error(conn->fd);
 
-    if (getsockopt(conn->fd, SOL_SOCKET, SO_ERROR, &err, &len) < 0) {
-        err = errno;
-    }
     if (err != 0) {
         peer_link_end(conn, errno_text(err));
         return;

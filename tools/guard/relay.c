@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -13,6 +12,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "io/socket.h"
 #include "tools/guard/link.h"
 #include "tools/guard/peer_user.h"
 #include "tools/guard/timer.h"
@@ -46,43 +46,25 @@ struct relay {
 
 /* ---- the listeners ------------------------------------------------------- */
 
+/* Listens on the loopback address of a family. Returns the socket, or -1 with
+ * errno set. */
 static int listen_on(int family, uint16_t port)
 {
-    const int on = 1;
     struct sockaddr_in four = {.sin_family = AF_INET,
                                .sin_port = htons(port),
                                .sin_addr = {htonl(INADDR_LOOPBACK)}};
     struct sockaddr_in6 six = {.sin6_family = AF_INET6,
                                .sin6_port = htons(port),
                                .sin6_addr = IN6ADDR_LOOPBACK_INIT};
-    int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    int err;
+    int fd = family == AF_INET
+                 ? socket_listen(&four, sizeof(four), SOCKET_NO_DELAY, BACKLOG)
+                 : socket_listen(&six, sizeof(six), SOCKET_NO_DELAY, BACKLOG);
 
     if (fd < 0) {
+        errno = -fd;
         return -1;
     }
-    /* Accepted sockets inherit these. A failure does no harm. */
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    if ((family == AF_INET
-             ? bind(fd, (struct sockaddr *)&four, sizeof(four))
-             : bind(fd, (struct sockaddr *)&six, sizeof(six))) == 0 &&
-        listen(fd, BACKLOG) == 0) {
-        return fd;
-    }
-    err = errno;
-    (void)close(fd);
-    errno = err;
-    return -1;
-}
-
-static uint16_t port_of(int fd)
-{
-    struct sockaddr_in address = {0};
-    socklen_t len = sizeof(address);
-
-    CHECK(getsockname(fd, (struct sockaddr *)&address, &len) == 0);
-    return ntohs(address.sin_port);
+    return fd;
 }
 
 /* Both addresses have the same port. False: errno. */
@@ -95,7 +77,7 @@ static bool listen_at(struct relay *relay, uint16_t port)
         if (relay->fds[IPV4] < 0) {
             return false;
         }
-        relay->port = port_of(relay->fds[IPV4]);
+        relay->port = socket_port(relay->fds[IPV4]);
         relay->fds[IPV6] = listen_on(AF_INET6, relay->port);
         err = errno;
         if (relay->fds[IPV6] >= 0 || err != EADDRINUSE) {
