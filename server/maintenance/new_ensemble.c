@@ -7,21 +7,19 @@
  * znode, and its client would otherwise still believe that it holds a lock. */
 #include "server/maintenance/new_ensemble.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <netdb.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "io/blocking.h"
 #include "io/resolver.h"
 #include "proto/cluster_id.h"
 #include "proto/members_text.h"
@@ -214,24 +212,6 @@ static int64_t last_time_ms(const struct making *making)
 
 /* ---- what is said ---- */
 
-static bool connects(const struct addrinfo *address)
-{
-    int fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK, 0);
-    struct pollfd wait = {.fd = fd, .events = POLLOUT};
-    int err = 0;
-    socklen_t size = sizeof(err);
-    bool does;
-
-    if (fd < 0) {
-        return false;
-    }
-    does = connect(fd, address->ai_addr, address->ai_addrlen) == 0 ||
-           (errno == EINPROGRESS && poll(&wait, 1, ANSWER_MS_MAX) == 1 &&
-            getsockopt(fd, SOL_SOCKET, SO_ERROR, &err, &size) == 0 && err == 0);
-    (void)close(fd); /* nothing was written */
-    return does;
-}
-
 /* Does anybody listen for elections at the server's address? */
 static bool answers(const struct server_line *line)
 {
@@ -242,7 +222,7 @@ static bool answers(const struct server_line *line)
         return false;
     }
     for (struct addrinfo *at = found; at != NULL && !does; at = at->ai_next) {
-        does = connects(at);
+        does = blocking_probe(at->ai_addr, at->ai_addrlen, ANSWER_MS_MAX) == 0;
     }
     freeaddrinfo(found);
     return does;

@@ -3,20 +3,16 @@
 
 #include <errno.h>
 #include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "base/check.h"
-#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "io/blocking.h"
 #include "io/resolver.h"
+#include "io/socket.h"
 #include "io/tls/tls.h"
 #include "server/config/config.h"
 
@@ -34,89 +30,43 @@ static int fail(struct link *link, const char *why)
 }
 
 /* Waits for the socket; fd -1: only for the time or the stop. */
-static int wait_for(struct link *link, int fd, short events, int timeout_ms)
+static struct wait_limit limit_of(const struct link *link, int timeout_ms)
 {
-    struct pollfd fds[] = {{.fd = link->stop_fd, .events = POLLIN},
-                           {.fd = fd, .events = events}};
-    int ready;
+    return (struct wait_limit){.timeout_ms = timeout_ms,
+                               .stop_fd = link->stop_fd};
+}
 
-    do {
-        ready = poll(fds, 2, timeout_ms);
-    } while (ready < 0 && errno == EINTR);
-    CHECK(ready >= 0);
-    if (fds[0].revents != 0) {
+/* Sets link->why for a result of io/blocking.h, and turns a timeout into
+ * ERR_IO. */
+static int check_result(struct link *link, int err, const char *timeout_text)
+{
+    if (err == ERR_CLOSED) {
         (void)fail(link, "stopped");
-        return ERR_CLOSED;
+    } else if (err != 0) {
+        return fail(link, err == ERR_BUSY ? timeout_text
+                                          : stream_error_text(&link->stream));
     }
-    return ready > 0 ? 0 : ERR_BUSY;
+    return err;
 }
 
 /* ---- connecting ---- */
 
-static int connect_to(struct link *link, const struct addrinfo *at)
-{
-    const int on = 1;
-    socklen_t len = sizeof(int);
-    int err = 0;
-
-    link->fd =
-        socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (link->fd < 0) {
-        return fail(link, errno_text(errno));
-    }
-    (void)setsockopt(link->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    if (connect(link->fd, at->ai_addr, at->ai_addrlen) < 0 &&
-        errno != EINPROGRESS) {
-        return fail(link, errno_text(errno));
-    }
-    err = wait_for(link, link->fd, POLLOUT, CONNECT_MS);
-    if (err != 0) {
-        return err == ERR_BUSY ? fail(link, "no connection in time") : err;
-    }
-    if (getsockopt(link->fd, SOL_SOCKET, SO_ERROR, &err, &len) < 0 ||
-        err != 0) {
-        return fail(link, errno_text(err));
-    }
-    return 0;
-}
-
-static int secure(struct link *link, const char *host,
-                  const struct tls_context *tls, bool check_name)
-{
-    int err;
-
-    link->tls = tls_stream_create(tls, link->fd, check_name ? host : NULL);
-    while ((err = tls_handshake(link->tls)) == ERR_BUSY) {
-        short events = tls_has_output(link->tls) ? POLLIN | POLLOUT : POLLIN;
-
-        err = wait_for(link, link->fd, events, CONNECT_MS);
-        if (err != 0) {
-            return err == ERR_BUSY ? fail(link, "no TLS in time") : err;
-        }
-    }
-    return err == 0 ? 0 : fail(link, tls_reason(link->tls));
-}
-
 void link_close(struct link *link)
 {
-    tls_stream_destroy(link->tls);
-    if (link->fd >= 0) {
-        (void)close(link->fd);
-    }
+    stream_close(&link->stream);
     buf_finish(&link->input);
     buf_finish(&link->output);
-    link->tls = NULL;
-    link->fd = -1;
     link->taken = 0;
 }
 
 int link_open(struct link *link, const struct server_line *server,
               const struct tls_context *tls, bool check_name)
 {
+    struct wait_limit limit = limit_of(link, CONNECT_MS);
     struct addrinfo *found = NULL;
     int err;
 
-    link->fd = -1;
+    link->stream.fd = -1;
     err = resolve(server->host, server->quorum_port, LOOKUP_MS, link->stop_fd,
                   &found);
     if (err != 0) {
@@ -127,54 +77,39 @@ int link_open(struct link *link, const struct server_line *server,
     for (const struct addrinfo *at = found; at != NULL && err == ERR_IO;
          at = at->ai_next) {
         link_close(link);
-        err = connect_to(link, at);
+        err = blocking_connect(&link->stream, at->ai_addr, at->ai_addrlen,
+                               SOCKET_NO_DELAY, limit);
+        err = check_result(link, err, "no connection in time");
     }
     freeaddrinfo(found);
     if (err == 0 && tls != NULL) {
-        err = secure(link, server->host, tls, check_name);
+        link->stream.tls = tls_stream_create(tls, link->stream.fd,
+                                             check_name ? server->host : NULL);
+        err = check_result(link, blocking_handshake(&link->stream, limit),
+                           "no TLS in time");
     }
     return err;
 }
 
 /* ---- bytes ---- */
 
-static ssize_t receive(struct link *link, void *bytes, size_t size)
-{
-    return link->tls != NULL ? tls_recv(link->tls, bytes, size)
-                             : recv(link->fd, bytes, size, 0);
-}
-
 int link_fill(struct link *link, int timeout_ms)
 {
     size_t left = link->input.len - link->taken;
     ssize_t got;
-    int err;
 
     if (link->taken > 0) {
         memmove(link->input.data, link->input.data + link->taken, left);
         link->input.len = left;
         link->taken = 0;
     }
-    for (;;) {
-        (void)buf_extend(&link->input, READ_SIZE);
-        link->input.len = left;
-        got = receive(link, link->input.data + left, READ_SIZE);
-        if (got > 0) {
-            link->input.len += (size_t)got;
-            return 0;
-        }
-        if (got == 0) {
-            return fail(link, "it closed the connection");
-        }
-        if (errno != EAGAIN && errno != EINTR) {
-            return fail(link, link->tls != NULL ? tls_reason(link->tls)
-                                                : errno_text(errno));
-        }
-        err = wait_for(link, link->fd, POLLIN, timeout_ms);
-        if (err != 0) {
-            return err;
-        }
+    got = blocking_recv(&link->stream, buf_extend(&link->input, READ_SIZE),
+                        READ_SIZE, limit_of(link, timeout_ms));
+    link->input.len = left + (got > 0 ? (size_t)got : 0);
+    if (got >= 0) {
+        return got > 0 ? 0 : fail(link, "it closed the connection");
     }
+    return got == ERR_BUSY ? ERR_BUSY : check_result(link, (int)got, NULL);
 }
 
 struct slice link_bytes(const struct link *link)
@@ -213,32 +148,12 @@ int link_receive(struct link *link, struct quorum_packet *packet,
     }
 }
 
-static ssize_t send_some(struct link *link, struct slice bytes)
-{
-    return link->tls != NULL
-               ? tls_send(link->tls, bytes.ptr, bytes.len)
-               : send(link->fd, bytes.ptr, bytes.len, MSG_NOSIGNAL);
-}
-
 int link_write(struct link *link, struct slice left)
 {
-    while (left.len > 0 || (link->tls != NULL && tls_has_output(link->tls))) {
-        ssize_t sent =
-            left.len > 0 ? send_some(link, left) : tls_flush(link->tls);
-        int err = 0;
+    int err = blocking_send(&link->stream, left, limit_of(link, SEND_MS));
 
-        if (sent >= 0) {
-            left = slice_after(left, (size_t)sent);
-        } else if (errno == EAGAIN || errno == EINTR) {
-            err = wait_for(link, link->fd, POLLOUT, SEND_MS);
-        } else {
-            return fail(link, errno_text(errno));
-        }
-        if (err != 0) {
-            return err == ERR_BUSY ? fail(link, "it takes no bytes") : err;
-        }
-    }
-    return 0;
+    return err == ERR_IO ? fail(link, errno_text(errno))
+                         : check_result(link, err, "it takes no bytes");
 }
 
 int link_send(struct link *link, const struct quorum_packet *packet)

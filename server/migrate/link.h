@@ -5,15 +5,14 @@
 #define CORRAL_SERVER_MIGRATE_LINK_H
 
 #include "base/buf.h"
+#include "io/stream.h"
 #include "proto/apache/quorum.h"
 
 struct server_line;
-struct tls_context;
-struct tls_stream;
 
 struct link {
-    int fd, stop_fd; /* stop_fd: readable when calls are to end; borrowed */
-    struct tls_stream *tls;
+    struct stream stream;
+    int stop_fd; /* cancels the calls when it is readable; borrowed */
     struct buf input;
     size_t taken; /* of input */
     struct buf output;

@@ -164,7 +164,7 @@ static struct tls_context *make_tls(const struct config *config,
 static bool try_server(struct source *source, const struct server_line *server)
 {
     const struct config *config = source->config;
-    struct link link = {.fd = -1, .stop_fd = source->stop_fd};
+    struct link link = {.stream.fd = -1, .stop_fd = source->stop_fd};
     struct buf why = {0};
     struct tls_context *tls = make_tls(config, &why);
     struct follow *follow = NULL;
