@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/bytes.h"
@@ -47,7 +46,7 @@ void conn_init(struct conn *conn, struct hosts *hosts, uint64_t entropy)
                    .names = names_create(hosts),
                    .reason = "no address"},
         .outbox = {.window = WINDOW_FIRST},
-        .link = {.fd = -1},
+        .link = {.stream.fd = -1},
         .arena = arena_create(ARENA_SIZE),
     };
     prng_init(&search->prng, entropy);
@@ -62,7 +61,7 @@ void conn_finish(struct conn *conn)
     struct search *search = &conn->search;
     struct outbox *outbox = &conn->outbox;
 
-    CHECK(conn->link.fd < 0);
+    CHECK(conn->link.stream.fd < 0);
     CHECK(list_empty(&session->auths));
     names_destroy(search->names);
     hosts_destroy(search->hosts);
@@ -78,24 +77,16 @@ void conn_finish(struct conn *conn)
 
 /* ---- in ------------------------------------------------------------------ */
 
-static ssize_t receive_bytes(struct conn *conn, void *bytes, size_t size)
-{
-    struct link *link = &conn->link;
-
-    return link->tls == NULL ? recv(link->fd, bytes, size, 0)
-                             : tls_recv(link->tls, bytes, size);
-}
-
 const char *conn_reason(struct conn *conn)
 {
     struct search *search = &conn->search;
     struct link *link = &conn->link;
 
-    if (link->tls == NULL || errno != EPROTO) {
+    if (link->stream.tls == NULL || errno != EPROTO) {
         return errno_text(errno);
     }
     (void)snprintf(search->reason_text, sizeof(search->reason_text), "TLS: %s",
-                   tls_reason(link->tls));
+                   tls_reason(link->stream.tls));
     return search->reason_text;
 }
 
@@ -137,14 +128,14 @@ static void receive(struct corral *client)
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
 
-    link->held = link->tls != NULL;
+    link->held = link->stream.tls != NULL;
     for (int reads = 0; reads < READS_MAX; reads++) {
         size_t room;
         ssize_t got;
 
         make_room(client);
         room = conn->in_capacity - link->in_end;
-        got = receive_bytes(conn, conn->in + link->in_end, room);
+        got = stream_recv(&link->stream, conn->in + link->in_end, room);
         if (got < 0 && errno == EINTR) {
             continue;
         }
@@ -161,7 +152,7 @@ static void receive(struct corral *client)
         link->in_end += (size_t)got;
         link->heard_ms = clock_boot_ms();
         input_frames(client);
-        if (link->fd < 0 || link->input_left || (size_t)got < room) {
+        if (link->stream.fd < 0 || link->input_left || (size_t)got < room) {
             return;
         }
     }
@@ -172,7 +163,7 @@ void conn_ready(struct corral *client, bool readable, bool writable)
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
 
-    if (link->fd < 0) {
+    if (link->stream.fd < 0) {
         return;
     }
     if (conn->phase == CONN_DIALING) {
@@ -193,7 +184,7 @@ void conn_ready(struct corral *client, bool readable, bool writable)
     if (link->input_left) {
         input_frames(client);
     }
-    if ((readable || link->held) && !link->input_left && link->fd >= 0) {
+    if ((readable || link->held) && !link->input_left && link->stream.fd >= 0) {
         receive(client);
     }
 }
@@ -204,7 +195,8 @@ bool conn_wants_write(const struct conn *conn)
 {
     const struct link *link = &conn->link;
 
-    return conn->phase == CONN_DIALING || (link->fd >= 0 && link->blocked);
+    return conn->phase == CONN_DIALING ||
+           (link->stream.fd >= 0 && link->blocked);
 }
 
 /* Sends setWatches frames one by one. The time-out of an answer begins when its
@@ -230,14 +222,6 @@ static void set_again(struct conn *conn)
     }
 }
 
-static ssize_t send_some(struct conn *conn, const void *bytes, size_t size)
-{
-    struct link *link = &conn->link;
-
-    return link->tls == NULL ? send(link->fd, bytes, size, MSG_NOSIGNAL)
-                             : tls_send(link->tls, bytes, size);
-}
-
 /* Was all of it sent? */
 static bool send_bytes(struct corral *client, const uint8_t *from, size_t *at,
                        size_t end)
@@ -246,7 +230,7 @@ static bool send_bytes(struct corral *client, const uint8_t *from, size_t *at,
     struct link *link = &conn->link;
 
     while (*at < end) {
-        ssize_t sent = send_some(conn, from + *at, end - *at);
+        ssize_t sent = stream_send(&link->stream, from + *at, end - *at);
 
         if (sent < 0 && errno == EINTR) {
             continue;
@@ -261,7 +245,7 @@ static bool send_bytes(struct corral *client, const uint8_t *from, size_t *at,
         }
         *at += (size_t)sent;
     }
-    link->blocked = link->tls != NULL && tls_has_output(link->tls);
+    link->blocked = stream_has_output(&link->stream);
     link->sent_ms = clock_boot_ms();
     return true;
 }
@@ -273,7 +257,7 @@ static bool flush_tls(struct corral *client)
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
 
-    if (link->tls == NULL || link->blocked || tls_flush(link->tls) == 0) {
+    if (link->blocked || stream_flush(&link->stream) == 0) {
         return true;
     }
     if (errno == EAGAIN || conn->pushing) {
@@ -319,7 +303,7 @@ void conn_flush(struct corral *client)
         !flush_tls(client)) {
         return;
     }
-    while (link->fd >= 0 && !link->blocked) {
+    while (link->stream.fd >= 0 && !link->blocked) {
         set_again(conn);
         if (link->urgent.len > 0) {
             if (!send_bytes(client, link->urgent.data, &link->urgent_at,
@@ -339,7 +323,7 @@ void conn_flush(struct corral *client)
         size_t end = outbox->at + outbox->sendable;
         bool all = send_bytes(client, outbox->bytes.data, &outbox->at, end);
 
-        if (link->fd < 0) {
+        if (link->stream.fd < 0) {
             return;
         }
         outbox->sendable = end - outbox->at;
@@ -377,18 +361,15 @@ void conn_hang_up(struct corral *client)
 {
     struct link *link = &client->conn.link;
 
-    if (link->fd >= 0) {
-        if (client->hooks.fd_closing != NULL) {
-            client->hooks.fd_closing(client->hooks.arg);
-        }
-        tls_stream_destroy(link->tls);
-        (void)close(link->fd);
+    if (link->stream.fd >= 0 && client->hooks.fd_closing != NULL) {
+        client->hooks.fd_closing(client->hooks.arg);
     }
+    stream_close(&link->stream);
     login_end(&link->login);
     blocking_job_destroy(link->probe.job);
     buf_finish(&link->urgent);
     buf_finish(&link->set_watches.bytes);
-    *link = (struct link){.fd = -1};
+    *link = (struct link){.stream.fd = -1};
     (void)pthread_mutex_lock(&client->lock);
     client->server[0] = '\0';
     (void)pthread_mutex_unlock(&client->lock);

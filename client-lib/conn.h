@@ -11,6 +11,7 @@
 #include "client-lib/history/history.h"
 #include "client-lib/hosts.h"
 #include "client-lib/request_queue.h"
+#include "io/stream.h"
 
 struct corral;
 struct blocking_job;
@@ -18,7 +19,6 @@ struct names;
 struct sasl;
 struct sasl_user;
 struct secure;
-struct tls_stream;
 struct watches;
 
 enum conn_phase {
@@ -74,8 +74,7 @@ struct set_watches {
 
 /* One connection, from connect() until the socket is closed. */
 struct link {
-    int fd;                 /* -1: none */
-    struct tls_stream *tls; /* on fd; NULL: plain */
+    struct stream stream;
     struct login login;
     uint64_t ghost;           /* the session that it is to end; 0: none */
     bool ghost_closes;        /* closeSession was sent for that */

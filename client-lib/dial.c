@@ -1,7 +1,5 @@
 /* Finds a server, connects, and handles time-outs and pings. */
 #include <errno.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -16,6 +14,7 @@
 #include "client-lib/find_server.h"
 #include "client-lib/names.h"
 #include "client-lib/reason.h"
+#include "io/socket.h"
 #include "io/tls/tls.h"
 
 #define ADDRESSES_MAX 256 /* of one round */
@@ -136,7 +135,8 @@ static void recheck(struct corral *client)
     begin_round(client);
     memset(&there, 0, sizeof(there));
     if (search->addresses_count > 0 && names_sure(search->names) &&
-        getpeername(conn->link.fd, (struct sockaddr *)&there, &len) == 0 &&
+        getpeername(conn->link.stream.fd, (struct sockaddr *)&there, &len) ==
+            0 &&
         !hosts_contains(search->hosts, (struct sockaddr *)&there, len)) {
         conn_break(client, "its server is not among the hosts any more");
     }
@@ -176,9 +176,9 @@ void dial_secure(struct corral *client)
 {
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
-    int err = tls_handshake(link->tls);
+    int err = tls_handshake(link->stream.tls);
 
-    link->blocked = tls_has_output(link->tls);
+    link->blocked = tls_has_output(link->stream.tls);
     if (err == 0) {
         handshake_begin(client, clock_boot_ms());
     } else if (err != ERR_BUSY) {
@@ -205,15 +205,11 @@ void dial_done(struct corral *client)
 {
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
-    int err = 0;
-    socklen_t len = sizeof(err);
+    int err = socket_error(link->stream.fd);
 
-    if (getsockopt(link->fd, SOL_SOCKET, SO_ERROR, &err, &len) != 0) {
-        err = errno;
-    }
     if (err != 0) {
         conn_break(client, errno_text(err));
-    } else if (is_itself(link->fd)) {
+    } else if (is_itself(link->stream.fd)) {
         conn_break(client, "nobody listens");
     } else if (conn->secure == NULL) {
         handshake_begin(client, clock_boot_ms());
@@ -224,8 +220,8 @@ void dial_done(struct corral *client)
             client_log(client, CORRAL_LOG_WARN,
                        "the TLS files of before are used: %s", corral_reason());
         }
-        link->tls = secure_stream(
-            conn->secure, link->fd,
+        link->stream.tls = secure_stream(
+            conn->secure, link->stream.fd,
             host_address_name(hosts_last(conn->search.hosts), text));
         conn->phase = CONN_TLS;
         dial_secure(client);
@@ -240,7 +236,7 @@ static void dial(struct corral *client, const struct host_address *address,
     const struct sockaddr *addr = (const void *)&address->addr;
     int64_t share_ms =
         corral_timeout_ms(client) / (int64_t)(conn->search.addresses_count + 1);
-    int one = 1;
+    int fd;
 
     (void)pthread_mutex_lock(&client->lock);
     host_address_text(addr, client->server, sizeof(client->server));
@@ -248,27 +244,21 @@ static void dial(struct corral *client, const struct host_address *address,
     link->attempt_until_ms =
         now_ms + (share_ms < ATTEMPT_MIN_MS ? ATTEMPT_MIN_MS : share_ms);
     if (client->hooks.connect != NULL) {
-        link->fd = client->hooks.connect(client->hooks.connect_arg);
-        if (link->fd < 0) {
+        link->stream.fd = client->hooks.connect(client->hooks.connect_arg);
+        if (link->stream.fd < 0) {
             conn_break(client, "nobody listens");
         } else {
             handshake_begin(client, now_ms);
         }
         return;
     }
-    link->fd =
-        socket(addr->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (link->fd < 0) {
-        conn_break(client, errno_text(errno));
+    fd = socket_connect(addr, address->len, SOCKET_NO_DELAY);
+    if (fd < 0) {
+        conn_break(client, errno_text(-fd));
         return;
     }
-    (void)setsockopt(link->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+    link->stream.fd = fd;
     conn->phase = CONN_DIALING;
-    if (connect(link->fd, addr, address->len) == 0) {
-        dial_done(client);
-    } else if (errno != EINPROGRESS) {
-        conn_break(client, errno_text(errno));
-    }
 }
 
 static void next_address(struct corral *client, int64_t now_ms)
@@ -298,7 +288,7 @@ static bool is_waiting(const struct conn *conn)
     int bytes = 0;
 
     return link->input_left || link->held ||
-           (ioctl(link->fd, FIONREAD, &bytes) == 0 && bytes > 0);
+           (ioctl(link->stream.fd, FIONREAD, &bytes) == 0 && bytes > 0);
 }
 
 static void check_lost(struct corral *client, int64_t now_ms)

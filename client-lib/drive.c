@@ -46,8 +46,8 @@ void drive_wants(struct corral *client, struct drive_wants *wants)
     const struct conn *conn = &client->conn;
     int64_t now_ms = clock_boot_ms();
 
-    wants->fd = conn->link.fd;
-    wants->read = conn->link.fd >= 0 && conn->phase != CONN_DIALING;
+    wants->fd = conn->link.stream.fd;
+    wants->read = conn->link.stream.fd >= 0 && conn->phase != CONN_DIALING;
     wants->write = conn_wants_write(conn);
     wants->timeout_ms = -1;
     if (client->closed) {

@@ -305,7 +305,7 @@ void input_frames(struct corral *client)
     int64_t until_ms = clock_boot_ms() + corral_timeout_ms(client) / 12;
 
     link->input_left = false;
-    for (unsigned count = 1; link->fd >= 0; count++) {
+    for (unsigned count = 1; link->stream.fd >= 0; count++) {
         struct slice frame, bytes = slice_make(conn->in + link->in_at,
                                                link->in_end - link->in_at);
         size_t used;

@@ -94,8 +94,8 @@ void loop_connect_by(struct corral *client, int (*fn)(void *arg), void *arg)
 void loop_abandon(struct corral *client, void (*closed)(void *arg), void *arg)
 {
     /* A client that leaves waits for answers as long as it is connected. */
-    if (client->conn.link.fd >= 0) {
-        (void)shutdown(client->conn.link.fd, SHUT_RDWR);
+    if (client->conn.link.stream.fd >= 0) {
+        (void)shutdown(client->conn.link.stream.fd, SHUT_RDWR);
     }
     client_request_close(client, &(struct close_request){.ending = ENDING_LEAVE,
                                                          .free_self = true,

@@ -172,7 +172,7 @@ static void begin(struct fuzz *fuzz, uint8_t how)
 
     CHECK(drive_open(&options, &fuzz->client) == CORRAL_OK);
     CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) == 0);
-    fuzz->client->conn.link.fd = pair[0];
+    fuzz->client->conn.link.stream.fd = pair[0];
     fuzz->server = pair[1];
     fuzz->client->conn.link.attempt_until_ms = clock_monotonic_ms() + 60000;
     handshake_begin(fuzz->client, clock_monotonic_ms());
