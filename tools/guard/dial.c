@@ -3,12 +3,9 @@
 
 #include <errno.h>
 #include <event2/event.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
-#include <unistd.h>
 
 #include "base/array_size.h"
 #include "base/check.h"
@@ -17,6 +14,7 @@
 #include "base/portable.h"
 #include "client-lib/auth/secure.h"
 #include "io/resolver.h"
+#include "io/socket.h"
 #include "io/tls/tls.h"
 #include "tools/guard/timer.h"
 
@@ -47,11 +45,10 @@ struct dial {
     struct lookup *lookup;
     struct host_address addresses[ADDRESSES_MAX];
     size_t count, at;
-    int fd; /* connects; -1: none */
+    struct stream stream;
     bool hurries;
-    bool only_looks;        /* dial_server() */
-    const char *why;        /* the last failure, unless it was said; static */
-    struct tls_stream *tls; /* on fd */
+    bool only_looks; /* dial_server() */
+    const char *why; /* the last failure, unless it was said; static */
     struct event *event;
 };
 
@@ -132,33 +129,22 @@ static void wait_for(struct dial *dial, int fd, short what, int timeout_ms,
     timer_set(dial->event, timeout_ms);
 }
 
-static void hang_up(struct dial *dial)
-{
-    tls_stream_destroy(dial->tls);
-    dial->tls = NULL;
-    if (dial->fd >= 0) {
-        (void)close(dial->fd);
-    }
-    dial->fd = -1;
-}
-
 void dial_cancel(struct dial *dial)
 {
     if (dial == NULL) {
         return;
     }
     stop_waiting(dial);
-    hang_up(dial);
+    stream_close(&dial->stream);
     mem_free(dial);
 }
 
 static void finish(struct dial *dial)
 {
-    struct tls_stream *tls = dial->tls;
+    struct stream stream = dial->stream;
     struct servers *servers = dial->servers;
-    int fd = dial->fd;
 
-    if (fd >= 0) {
+    if (stream.fd >= 0) {
         servers->unreachable = false;
     } else if (!dial->only_looks && !servers->unreachable &&
                dial->why != NULL) {
@@ -170,9 +156,8 @@ static void finish(struct dial *dial)
         servers->settings.warn(servers->settings.arg, text);
         mem_free(text);
     }
-    dial->fd = -1;
-    dial->tls = NULL;
-    dial->done(dial->arg, fd, tls, current_server(dial));
+    dial->stream = (struct stream){.fd = -1};
+    dial->done(dial->arg, stream, current_server(dial));
     dial_cancel(dial);
 }
 
@@ -233,27 +218,19 @@ static bool is_relay(const struct servers *servers,
 /* False: it has failed at once. */
 static bool begin_connect(struct dial *dial, const struct host_address *address)
 {
-    const int on = 1;
+    int fd;
 
     if (is_relay(dial->servers, address)) {
         dial->why = "that is the relay itself";
         return false;
     }
-    dial->fd = socket(address->addr.ss_family,
-                      SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (dial->fd < 0) {
-        dial->why = errno_text(errno);
+    fd = socket_connect(&address->addr, address->len, SOCKET_NO_DELAY);
+    if (fd < 0) {
+        dial->why = errno_text(-fd);
         return false;
     }
-    (void)setsockopt(dial->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    if (connect(dial->fd, (const struct sockaddr *)&address->addr,
-                address->len) == 0 ||
-        errno == EINPROGRESS) {
-        return true;
-    }
-    dial->why = errno_text(errno);
-    hang_up(dial);
-    return false;
+    dial->stream.fd = fd;
+    return true;
 }
 
 static void advance(struct dial *dial);
@@ -262,19 +239,20 @@ static void on_secured(evutil_socket_t fd, short what, void *arg)
 {
     struct dial *dial = arg;
     bool late = (what & EV_TIMEOUT) != 0;
-    int err = late ? ERR_CLOSED : tls_handshake(dial->tls);
+    int err = late ? ERR_CLOSED : tls_handshake(dial->stream.tls);
 
     stop_waiting(dial);
     if (err == 0) {
         finish(dial);
     } else if (err == ERR_BUSY) {
-        wait_for(dial, fd, tls_has_output(dial->tls) ? EV_WRITE : EV_READ,
+        wait_for(dial, fd,
+                 tls_has_output(dial->stream.tls) ? EV_WRITE : EV_READ,
                  dial->hurries ? TLS_HURRY_MS : TLS_MS, on_secured);
     } else {
         servers_warn(dial->servers, current_server(dial), "TLS",
-                     late ? "no answer in time" : tls_reason(dial->tls));
+                     late ? "no answer in time" : tls_reason(dial->stream.tls));
         dial->why = NULL;
-        hang_up(dial);
+        stream_close(&dial->stream);
         advance(dial);
     }
 }
@@ -288,22 +266,20 @@ static void begin_tls(struct dial *dial)
         servers_warn(servers, server, "the TLS files of before are used",
                      corral_reason());
     }
-    dial->tls = secure_stream(servers->settings.secure, dial->fd,
-                              servers_name(servers, server));
-    on_secured(dial->fd, EV_WRITE, dial);
+    dial->stream.tls = secure_stream(servers->settings.secure, dial->stream.fd,
+                                     servers_name(servers, server));
+    on_secured(dial->stream.fd, EV_WRITE, dial);
 }
 
 static void on_connected(evutil_socket_t fd, short what, void *arg)
 {
     struct dial *dial = arg;
-    socklen_t len = sizeof(int);
-    int err = ETIMEDOUT;
+    int err = (what & EV_WRITE) != 0 ? socket_error(fd) : ETIMEDOUT;
 
     stop_waiting(dial);
-    if ((what & EV_WRITE) == 0 ||
-        getsockopt(fd, SOL_SOCKET, SO_ERROR, &err, &len) != 0 || err != 0) {
+    if (err != 0) {
         dial->why = errno_text(err);
-        hang_up(dial);
+        stream_close(&dial->stream);
         advance(dial);
     } else if (dial->only_looks || dial->servers->settings.secure == NULL) {
         finish(dial);
@@ -334,7 +310,8 @@ static void advance(struct dial *dial)
     for (;;) {
         while (dial->at < dial->count) {
             if (begin_connect(dial, &dial->addresses[dial->at++])) {
-                wait_for(dial, dial->fd, EV_WRITE, CONNECT_MS, on_connected);
+                wait_for(dial, dial->stream.fd, EV_WRITE, CONNECT_MS,
+                         on_connected);
                 return;
             }
         }
@@ -361,7 +338,7 @@ static struct dial *start(struct servers *servers, size_t first, size_t count,
     dial->arg = arg;
     dial->first = first;
     dial->steps = 2 * count;
-    dial->fd = -1;
+    dial->stream.fd = -1;
     wait_for(dial, -1, 0, 0, on_found);
     return dial;
 }

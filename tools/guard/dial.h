@@ -6,12 +6,12 @@
 #include <stddef.h>
 
 #include "client-lib/hosts.h"
+#include "io/stream.h"
 
 struct event_base;
 struct secure;
 struct servers;
 struct dial;
-struct tls_stream;
 
 struct servers_settings {
     struct event_base *base;
@@ -33,9 +33,10 @@ const char *servers_name(const struct servers *servers, size_t server);
 void servers_warn(struct servers *servers, size_t server, const char *what,
                   const char *why);
 
-/* fd: connected and non-blocking, gives; -1: none accepts. tls: on fd, after
- * its handshake, gives; or NULL. The dial is over. */
-typedef void dial_fn(void *arg, int fd, struct tls_stream *tls, size_t server);
+/* Reports the result of a dial, which is freed afterward. The callback takes
+ * ownership of the stream, whose TLS handshake is complete. stream.fd is -1 if
+ * no server accepted the connection. */
+typedef void dial_fn(void *arg, struct stream stream, size_t server);
 
 /* Never calls back before it returns. */
 struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg);

@@ -2,22 +2,18 @@
 #include "tools/guard/endpoint.h"
 
 #include <errno.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "base/check.h"
-#include "io/tls/tls.h"
 
-void half_open(struct half *half, int fd, struct tls_stream *tls,
+void half_open(struct half *half, struct stream stream,
                const struct half_events *events)
 {
-    CHECK(half->fd < 0);
-    half->fd = fd;
-    half->tls = tls;
+    CHECK(half->stream.fd < 0);
+    half->stream = stream;
     half->broken = false;
-    half->readable = event_new(events->base, fd, EV_READ | EV_PERSIST,
+    half->readable = event_new(events->base, stream.fd, EV_READ | EV_PERSIST,
                                events->readable, events->arg);
-    half->writable = event_new(events->base, fd, EV_WRITE | EV_PERSIST,
+    half->writable = event_new(events->base, stream.fd, EV_WRITE | EV_PERSIST,
                                events->writable, events->arg);
     CHECK(half->readable != NULL);
     CHECK(half->writable != NULL);
@@ -26,15 +22,12 @@ void half_open(struct half *half, int fd, struct tls_stream *tls,
 
 void half_close(struct half *half)
 {
-    if (half->fd < 0) {
+    if (half->stream.fd < 0) {
         return;
     }
     event_free(half->readable);
     event_free(half->writable);
-    tls_stream_destroy(half->tls);
-    half->tls = NULL;
-    (void)close(half->fd);
-    half->fd = -1;
+    stream_close(&half->stream);
     half->sent = 0;
     buf_wipe(&half->unsent);
 }
@@ -42,13 +35,13 @@ void half_close(struct half *half)
 bool half_has_unsent(const struct half *half)
 {
     return half->unsent.len > 0 ||
-           (half->tls != NULL && !half->broken && tls_has_output(half->tls));
+           (!half->broken && stream_has_output(&half->stream));
 }
 
 /* What TLS has taken from the socket already makes no event. */
 static void look_for_input(const struct half *half)
 {
-    if (half->tls != NULL && tls_has_input(half->tls)) {
+    if (stream_has_input(&half->stream)) {
         event_active(half->readable, EV_READ, 0);
     }
 }
@@ -62,14 +55,12 @@ static void wait_for_room(const struct half *half)
 
 ssize_t half_receive(struct half *half, void *bytes, size_t size)
 {
-    ssize_t n;
-    int err;
+    ssize_t n = stream_recv(&half->stream, bytes, size);
+    int err = errno;
 
-    if (half->tls == NULL) {
-        return recv(half->fd, bytes, size, 0);
+    if (half->stream.tls == NULL) {
+        return n;
     }
-    n = tls_recv(half->tls, bytes, size);
-    err = errno;
     if (n > 0) {
         look_for_input(half);
     }
@@ -84,9 +75,7 @@ static size_t send_some(struct half *half, struct slice bytes)
     ssize_t n;
 
     do {
-        n = half->tls == NULL
-                ? send(half->fd, bytes.ptr, bytes.len, MSG_NOSIGNAL)
-                : tls_send(half->tls, bytes.ptr, bytes.len);
+        n = stream_send(&half->stream, bytes.ptr, bytes.len);
     } while (n < 0 && errno == EINTR);
     if ((n < 0 && errno != EAGAIN) || (n == 0 && bytes.len > 0)) {
         half->broken = true;

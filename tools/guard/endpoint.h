@@ -6,14 +6,12 @@
 #include <event2/event.h>
 
 #include "base/buf.h"
+#include "io/stream.h"
 #include "tools/guard/frames.h"
 
-struct tls_stream;
-
 struct half {
-    int fd;                 /* -1: none */
-    struct tls_stream *tls; /* on fd; NULL: plain */
-    bool broken;            /* a send has failed */
+    struct stream stream;
+    bool broken; /* a send has failed */
     struct event *readable, *writable;
     struct buf unsent;
     size_t sent; /* of unsent */
@@ -26,8 +24,9 @@ struct half_events {
     void *arg;
 };
 
-/* fd, tls: taken. Reads at once; is writable only while something is unsent. */
-void half_open(struct half *half, int fd, struct tls_stream *tls,
+/* Takes ownership of the stream and starts reading. The writable callback runs
+ * only while there is unsent data. */
+void half_open(struct half *half, struct stream stream,
                const struct half_events *events);
 void half_close(struct half *half); /* also if it is closed */
 /* As recv(). EPROTO: see tls_reason(). */

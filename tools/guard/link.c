@@ -115,7 +115,7 @@ static struct link *make(struct links *links, enum link_phase phase)
     struct link *link = MEM_NEW(struct link);
 
     link->links = links;
-    link->client.fd = link->server.fd = -1;
+    link->client.stream.fd = link->server.stream.fd = -1;
     link->timer = evtimer_new(links->base, on_timer, link);
     CHECK(link->timer != NULL);
     list_push_back(&links->all, &link->link);
@@ -305,18 +305,17 @@ static void look_at_client(struct link *link, struct slice bytes)
 
 /* ---- ends of connections ------------------------------------------------- */
 
-static void on_checked(void *arg, int fd, struct tls_stream *tls, size_t server)
+static void on_checked(void *arg, struct stream stream, size_t server)
 {
     struct link *link = arg;
 
-    (void)tls;
     (void)server;
     link->dial = NULL;
-    if (fd < 0) {
+    if (stream.fd < 0) {
         link_destroy(link); /* the session stays in the file */
         return;
     }
-    (void)evutil_closesocket(fd);
+    stream_close(&stream);
     forget(link);
 }
 
@@ -398,7 +397,7 @@ static void client_ended(struct link *link)
  * full. */
 static void pass(struct half *from, struct half *to, struct slice bytes)
 {
-    if (to->fd >= 0) {
+    if (to->stream.fd >= 0) {
         half_send(to, bytes);
         half_read(from, !half_has_unsent(to));
     }
@@ -417,9 +416,10 @@ static void on_server_readable(evutil_socket_t fd, short what, void *arg)
         return;
     }
     /* TLS 1.3 refuses our certificate after its handshake. */
-    if (n < 0 && link->server.tls != NULL && link->server.frames.count == 0) {
+    if (n < 0 && link->server.stream.tls != NULL &&
+        link->server.frames.count == 0) {
         servers_warn(link->links->servers, link->server_index, "TLS",
-                     tls_reason(link->server.tls));
+                     tls_reason(link->server.stream.tls));
     }
     if (n <= 0) {
         server_ended(link);
@@ -490,7 +490,7 @@ static void note_server(const struct link *link, size_t server)
     }
 }
 
-static void on_dialled(void *arg, int fd, struct tls_stream *tls, size_t server)
+static void on_dialled(void *arg, struct stream stream, size_t server)
 {
     struct link *link = arg;
     const struct half_events events = {link->links->base, on_server_readable,
@@ -500,15 +500,15 @@ static void on_dialled(void *arg, int fd, struct tls_stream *tls, size_t server)
     link->dial = NULL;
     link->server_index = server;
     if (link->phase == LINK_RESUMES) {
-        timer_set(link->timer, fd < 0 ? PAUSE_MS : ANSWER_MS);
+        timer_set(link->timer, stream.fd < 0 ? PAUSE_MS : ANSWER_MS);
     }
-    if (fd < 0) {
+    if (stream.fd < 0) {
         if (link->phase != LINK_RESUMES) {
             link_destroy(link);
         }
         return;
     }
-    half_open(&link->server, fd, tls, &events);
+    half_open(&link->server, stream, &events);
     if (link->phase == LINK_RESUMES) {
         send_handshake(link);
     } else if (!link->raw && credentials_exist(link->links->credentials)) {
@@ -541,7 +541,8 @@ static void drop_older(const struct link *link)
 
         if (older->phase == LINK_DIALS || older->phase == LINK_GREETS
                 ? older->asked == link->asked
-                : older->session == link->asked && older->client.fd < 0) {
+                : older->session == link->asked &&
+                      older->client.stream.fd < 0) {
             if (older->phase == LINK_DIALS) {
                 note_server(older, dial_current(older->dial));
             }
@@ -617,8 +618,8 @@ static void on_client_readable(evutil_socket_t fd, short what, void *arg)
     }
     if (n == 0 && link->raw) {
         /* "echo ruok | nc" waits for the answer. TLS has no half close. */
-        if (link->server.tls == NULL) {
-            (void)shutdown(link->server.fd, SHUT_WR);
+        if (link->server.stream.tls == NULL) {
+            (void)shutdown(link->server.stream.fd, SHUT_WR);
         }
         half_read(&link->client, false);
     } else if (n <= 0) {
@@ -641,7 +642,7 @@ void link_create(struct links *links, int fd)
     const struct half_events events = {links->base, on_client_readable,
                                        on_client_writable, link};
 
-    half_open(&link->client, fd, NULL, &events);
+    half_open(&link->client, (struct stream){.fd = fd}, &events);
     timer_set(link->timer, BEGIN_MS);
 }
 
@@ -677,7 +678,7 @@ void link_end(struct link *link)
         move(link, LINK_CLOSES);
     } else if (link->session == 0) {
         return; /* the handshake is on its way */
-    } else if (link->server.fd < 0 ||
+    } else if (link->server.stream.fd < 0 ||
                !frames_is_between(&link->client.frames)) {
         /* Or the program has died within a request: by a new connection. */
         link_destroy(link);
