@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/prng.h"
 #include "base/ring.h"
+#include "io/stream.h"
 #include "proto/client.h"
 
 /* ---- Histogram of nanoseconds: 128 steps in each doubling, so that a value is
@@ -75,7 +76,6 @@ struct bench_conn;
 struct sasl;
 struct sasl_user;
 struct secure;
-struct tls_stream;
 
 enum bench_state {
     BENCH_CLOSED,
@@ -116,10 +116,9 @@ struct bench_conn {
     uint64_t zxids_back; /* replies with an older one */
     uint8_t password[16];
     const struct bench_server *server; /* of this connection */
-    struct tls_stream *tls;            /* NULL: plain */
-    struct sasl *sasl;                 /* NULL: none, or done */
-    bool sasl_last;                    /* our last token was sent */
-    int fd;
+    struct stream stream;
+    struct sasl *sasl; /* NULL: none, or done */
+    bool sasl_last;    /* our last token was sent */
     int32_t next_xid;
     enum bench_state state;
     bool write_armed;

@@ -1,6 +1,6 @@
 /* A connection that speaks ZooKeeper's client protocol. */
 #include <errno.h>
-#include <netinet/tcp.h>
+#include <netinet/in.h>
 #include <unistd.h>
 
 #include "base/bytes.h"
@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "client-lib/auth/sasl.h"
 #include "client-lib/auth/secure.h"
+#include "io/socket.h"
 #include "io/tls/tls.h"
 #include "proto/frame.h"
 #include "tools/bench/bench.h"
@@ -27,7 +28,7 @@ struct bench_conn *bench_conn_create(struct event_base *base,
     conn->base = base;
     conn->events = events;
     conn->owner = owner;
-    conn->fd = -1;
+    conn->stream.fd = -1;
     ring_init(&conn->pending, sizeof(struct bench_pending));
     return conn;
 }
@@ -41,12 +42,9 @@ void bench_conn_close(struct bench_conn *conn)
     event_free(conn->write_event);
     conn->read_event = NULL;
     conn->write_event = NULL;
-    tls_stream_destroy(conn->tls);
-    conn->tls = NULL;
+    stream_close(&conn->stream);
     sasl_destroy(conn->sasl);
     conn->sasl = NULL;
-    (void)close(conn->fd);
-    conn->fd = -1;
     conn->state = BENCH_CLOSED;
     conn->write_armed = false;
     conn->in_used = 0;
@@ -110,10 +108,8 @@ void bench_conn_flush(struct bench_conn *conn)
         return;
     }
     while (conn->out_sent < conn->out.len) {
-        const uint8_t *from = conn->out.data + conn->out_sent;
-        size_t size = conn->out.len - conn->out_sent;
-        ssize_t n = conn->tls == NULL ? write(conn->fd, from, size)
-                                      : tls_send(conn->tls, from, size);
+        ssize_t n = stream_send(&conn->stream, conn->out.data + conn->out_sent,
+                                conn->out.len - conn->out_sent);
 
         if (n < 0 && errno == EINTR) {
             continue;
@@ -130,7 +126,7 @@ void bench_conn_flush(struct bench_conn *conn)
     }
     conn->out_sent = 0;
     buf_clear(&conn->out);
-    if (conn->tls != NULL && tls_has_output(conn->tls)) {
+    if (stream_has_output(&conn->stream)) {
         arm_write(conn);
     }
 }
@@ -138,16 +134,16 @@ void bench_conn_flush(struct bench_conn *conn)
 /* Goes on with the TLS handshake. */
 static void secure(struct bench_conn *conn)
 {
-    int err = tls_handshake(conn->tls);
+    int err = tls_handshake(conn->stream.tls);
 
     if (err == 0) {
         conn->state = BENCH_SHAKING;
         bench_conn_flush(conn);
     } else if (err != ERR_BUSY) {
         (void)fprintf(stderr, "corral-bench: %s: TLS: %s\n", conn->server->name,
-                      tls_reason(conn->tls));
+                      tls_reason(conn->stream.tls));
         fail(conn);
-    } else if (tls_has_output(conn->tls)) {
+    } else if (tls_has_output(conn->stream.tls)) {
         arm_write(conn);
     }
 }
@@ -156,30 +152,26 @@ static void on_write(evutil_socket_t fd, short what, void *arg)
 {
     struct bench_conn *conn = arg;
 
-    (void)fd;
     (void)what;
     conn->write_armed = false;
     if (conn->state == BENCH_CONNECTING) {
-        int err = 0;
-        socklen_t size = sizeof(err);
-
-        if (getsockopt(conn->fd, SOL_SOCKET, SO_ERROR, &err, &size) != 0 ||
-            err != 0) {
+        if (socket_error(fd) != 0) {
             fail(conn);
             return;
         }
         conn->state = BENCH_SHAKING;
         if (conn->server->access->secure != NULL) {
             conn->state = BENCH_SECURING;
-            conn->tls = secure_stream(conn->server->access->secure, conn->fd,
-                                      conn->server->host);
+            conn->stream.tls =
+                secure_stream(conn->server->access->secure, conn->stream.fd,
+                              conn->server->host);
         }
     }
     if (conn->state == BENCH_SECURING) {
         secure(conn);
         return;
     }
-    if (conn->tls != NULL && tls_flush(conn->tls) != 0) {
+    if (stream_flush(&conn->stream) != 0) {
         if (errno == EAGAIN) {
             arm_write(conn);
         } else {
@@ -369,6 +361,7 @@ static void on_read(evutil_socket_t fd, short what, void *arg)
     struct bench_conn *conn = arg;
     ssize_t n;
 
+    (void)fd;
     (void)what;
     if (conn->state == BENCH_CONNECTING) {
         return;
@@ -377,8 +370,7 @@ static void on_read(evutil_socket_t fd, short what, void *arg)
         secure(conn);
         return;
     }
-    n = conn->tls == NULL ? read(fd, chunk, sizeof(chunk))
-                          : tls_recv(conn->tls, chunk, sizeof(chunk));
+    n = stream_recv(&conn->stream, chunk, sizeof(chunk));
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
         return;
     }
@@ -400,7 +392,7 @@ static void on_read(evutil_socket_t fd, short what, void *arg)
     }
     /* TLS may hold more bytes, for which the socket does not become
      * readable. */
-    if (conn->tls != NULL && (size_t)n == sizeof(chunk)) {
+    if (conn->stream.tls != NULL && (size_t)n == sizeof(chunk)) {
         event_active(conn->read_event, EV_READ, 0);
     }
 }
@@ -408,8 +400,8 @@ static void on_read(evutil_socket_t fd, short what, void *arg)
 void bench_conn_open(struct bench_conn *conn, const struct bench_server *server,
                      int32_t timeout_ms)
 {
-    int on = 1;
     struct client_connect hello = {.has_read_only = true};
+    int fd = socket_open(server->address.ss_family, SOCKET_NO_DELAY);
 
     CHECK(conn->state == BENCH_CLOSED);
     if (!conn->resumes) {
@@ -419,29 +411,25 @@ void bench_conn_open(struct bench_conn *conn, const struct bench_server *server,
     }
     conn->expired = false;
     conn->server = server;
-    conn->fd = socket(server->address.ss_family,
-                      SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (conn->fd < 0) {
-        perror("corral-bench: socket");
+    if (fd < 0) {
+        (void)fprintf(stderr, "corral-bench: socket: %s\n", errno_text(-fd));
         conn->events->closed(conn);
         return;
     }
-    (void)setsockopt(conn->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    choose_source(conn->fd, &server->address);
-    if (connect(conn->fd, (const struct sockaddr *)&server->address,
+    conn->stream.fd = fd;
+    choose_source(fd, &server->address);
+    if (connect(fd, (const struct sockaddr *)&server->address,
                 server->address_size) != 0 &&
         errno != EINPROGRESS) {
-        (void)close(conn->fd);
-        conn->fd = -1;
+        stream_close(&conn->stream);
         conn->events->closed(conn);
         return;
     }
     conn->state = BENCH_CONNECTING;
     conn->next_xid = 1;
     conn->read_event =
-        event_new(conn->base, conn->fd, EV_READ | EV_PERSIST, on_read, conn);
-    conn->write_event =
-        event_new(conn->base, conn->fd, EV_WRITE, on_write, conn);
+        event_new(conn->base, fd, EV_READ | EV_PERSIST, on_read, conn);
+    conn->write_event = event_new(conn->base, fd, EV_WRITE, on_write, conn);
     CHECK(conn->read_event != NULL);
     CHECK(conn->write_event != NULL);
     hello.request.timeout = timeout_ms;
