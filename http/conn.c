@@ -2,7 +2,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -46,7 +45,7 @@ void http_conn_create(struct http *http, int fd,
      * interface. */
     (void)getsockname(fd, (struct sockaddr *)&conn->local_address, &len);
     conn->http = http;
-    conn->fd = fd;
+    conn->stream.fd = fd;
     conn->address = *address;
     address_text(address, conn->client);
     conn->undecided = http->settings.speaks != HTTP_PLAIN;
@@ -66,8 +65,7 @@ void http_conn_destroy(struct http_conn *conn)
     if (conn->event != NULL) {
         event_free(conn->event);
     }
-    tls_stream_destroy(conn->tls);
-    (void)close(conn->fd);
+    stream_close(&conn->stream);
     buf_finish(&conn->id);
     buf_finish(&conn->in);
     buf_finish(&conn->out);
@@ -80,8 +78,7 @@ void http_conn_destroy(struct http_conn *conn)
 
 static bool has_unsent(const struct http_conn *conn)
 {
-    return conn->out.len > conn->out_at ||
-           (conn->tls != NULL && tls_has_output(conn->tls));
+    return conn->out.len > conn->out_at || stream_has_output(&conn->stream);
 }
 
 void http_conn_check_time(struct http_conn *conn, int64_t now_ms)
@@ -135,7 +132,7 @@ static void decide(struct http_conn *conn)
 {
     struct http *http = conn->http;
     uint8_t first;
-    ssize_t got = recv(conn->fd, &first, 1, MSG_PEEK);
+    ssize_t got = recv(conn->stream.fd, &first, 1, MSG_PEEK);
 
     if (got <= 0) {
         conn->failed = got == 0 || (errno != EAGAIN && errno != EINTR);
@@ -144,7 +141,7 @@ static void decide(struct http_conn *conn)
     conn->undecided = false;
     if (first == TLS_HANDSHAKE) {
         CHECK(pthread_mutex_lock(&http->tls_mutex) == 0);
-        conn->tls = tls_stream_create(http->tls, conn->fd, NULL);
+        conn->stream.tls = tls_stream_create(http->tls, conn->stream.fd, NULL);
         CHECK(pthread_mutex_unlock(&http->tls_mutex) == 0);
     } else if (http->settings.speaks == HTTP_TLS) {
         conn->failed = true;
@@ -162,9 +159,7 @@ static void receive(struct http_conn *conn)
     if (room == 0 || conn->undecided || conn->failed) {
         return;
     }
-    got = conn->tls != NULL
-              ? tls_recv(conn->tls, buf_extend(&conn->in, room), room)
-              : recv(conn->fd, buf_extend(&conn->in, room), room, 0);
+    got = stream_recv(&conn->stream, buf_extend(&conn->in, room), room);
     conn->in.len = before + (got > 0 ? (size_t)got : 0);
     if (got == 0) {
         conn->ended = true;
@@ -191,8 +186,8 @@ static void drop_input(struct http_conn *conn, size_t count)
 /* The handshake is over: something has been received. */
 static void identify(struct http_conn *conn)
 {
-    if (conn->tls != NULL && conn->id.len == 0 &&
-        tls_peer_id(conn->tls, conn->http->settings.ids, &conn->id)) {
+    if (conn->stream.tls != NULL && conn->id.len == 0 &&
+        tls_peer_id(conn->stream.tls, conn->http->settings.ids, &conn->id)) {
         buf_append(&conn->id, slice_make("", 1));
     }
 }
@@ -285,11 +280,8 @@ static bool send_output(struct http_conn *conn)
     bool had_some = has_unsent(conn);
 
     while (conn->out.len > conn->out_at) {
-        const uint8_t *bytes = conn->out.data + conn->out_at;
-        size_t len = conn->out.len - conn->out_at;
-        ssize_t sent = conn->tls != NULL
-                           ? tls_send(conn->tls, bytes, len)
-                           : send(conn->fd, bytes, len, MSG_NOSIGNAL);
+        ssize_t sent = stream_send(&conn->stream, conn->out.data + conn->out_at,
+                                   conn->out.len - conn->out_at);
 
         if (sent < 0) {
             conn->failed = errno != EAGAIN && errno != EINTR;
@@ -298,8 +290,8 @@ static bool send_output(struct http_conn *conn)
         conn->out_at += (size_t)sent;
         conn->since_ms = clock_monotonic_ms();
     }
-    if (conn->tls != NULL && tls_has_output(conn->tls) &&
-        tls_flush(conn->tls) != 0 && errno != EAGAIN && errno != EINTR) {
+    if (stream_has_output(&conn->stream) && stream_flush(&conn->stream) != 0 &&
+        errno != EAGAIN && errno != EINTR) {
         conn->failed = true;
     }
     drop_output(conn);
@@ -317,9 +309,9 @@ static bool send_output(struct http_conn *conn)
  * the client may lose the answer: so the client goes first. */
 static void linger(struct http_conn *conn)
 {
-    tls_stream_destroy(conn->tls);
-    conn->tls = NULL;
-    (void)shutdown(conn->fd, SHUT_WR);
+    tls_stream_destroy(conn->stream.tls);
+    conn->stream.tls = NULL;
+    (void)shutdown(conn->stream.fd, SHUT_WR);
     conn->state = CONN_LINGER;
     conn->since_ms = clock_monotonic_ms();
 }
@@ -369,7 +361,7 @@ static void on_ready(evutil_socket_t fd, short what, void *arg)
         }
         advance(conn);
         /* What the stream holds the socket does not report. */
-    } while (!conn->failed && conn->tls != NULL && tls_has_input(conn->tls) &&
+    } while (!conn->failed && stream_has_input(&conn->stream) &&
              conn->in.len < IN_MAX && (what |= EV_READ) != 0);
     if (conn->in.len == 0) {
         buf_finish(&conn->in);
@@ -391,8 +383,8 @@ static void watch(struct http_conn *conn)
         conn->request != NULL && conn->request->asked ? HTTP_LATER : HTTP_SOON;
 
     if (conn->event == NULL) {
-        conn->event =
-            event_new(conn->http->base, conn->fd, EV_PERSIST, on_ready, conn);
+        conn->event = event_new(conn->http->base, conn->stream.fd, EV_PERSIST,
+                                on_ready, conn);
         CHECK(conn->event != NULL &&
               event_priority_set(conn->event, HTTP_SOON) == 0);
     }
@@ -400,7 +392,7 @@ static void watch(struct http_conn *conn)
         return;
     }
     (void)event_del(conn->event);
-    CHECK(event_assign(conn->event, conn->http->base, conn->fd,
+    CHECK(event_assign(conn->event, conn->http->base, conn->stream.fd,
                        (short)(events | EV_PERSIST), on_ready, conn) == 0 &&
           event_priority_set(conn->event, priority) == 0);
     if (events != 0) {

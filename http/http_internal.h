@@ -15,6 +15,7 @@
 #include "http/csrf.h"
 #include "http/parse.h"
 #include "io/mailbox.h"
+#include "io/stream.h"
 #include "io/tls/tls.h"
 #include "proto/address.h"
 
@@ -73,12 +74,11 @@ enum http_conn_state {
 struct http_conn {
     struct http *http;
     struct list link;
-    int fd;
+    struct stream stream;
     struct sockaddr_storage address, local_address;
     char client[ADDRESS_TEXT_MAX];
     bool undecided; /* plain or TLS: the first byte says */
-    struct tls_stream *tls;
-    struct buf id; /* of the client's certificate, with a NUL; or empty */
+    struct buf id;  /* of the client's certificate, with a NUL; or empty */
     struct event *event;
     short events; /* that event waits for */
     int priority; /* of event */

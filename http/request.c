@@ -17,7 +17,7 @@ struct http_request *http_request_create(struct http_conn *conn)
     memcpy(request->client, conn->client, sizeof(request->client));
     request->address = conn->address;
     request->local_address = conn->local_address;
-    request->tls = conn->tls != NULL;
+    request->tls = conn->stream.tls != NULL;
     if (conn->id.len > 0) {
         request->certificate = mem_copy_text((char *)conn->id.data);
     }
