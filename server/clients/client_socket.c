@@ -9,7 +9,6 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "io/tls/tls.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 
@@ -162,7 +161,7 @@ struct client_socket *client_socket_create(int fd)
 {
     struct client_socket *sock = MEM_NEW(struct client_socket);
 
-    sock->fd = fd;
+    sock->stream.fd = fd;
     list_init(&sock->timed);
     list_init(&sock->dirty);
     list_init(&sock->blocked);
@@ -194,7 +193,7 @@ void client_socket_sub_memory(struct client_socket *sock, size_t size)
 
 static void shut(struct client_socket *sock)
 {
-    if (sock->fd < 0) {
+    if (sock->stream.fd < 0) {
         return;
     }
     client_socket_free_input(sock);
@@ -202,9 +201,7 @@ static void shut(struct client_socket *sock)
     client_socket_detach(sock);
     client_socket_end_handshake(sock);
     client_socket_sub_memory(sock, sock->encrypted);
-    tls_stream_destroy(sock->tls);
-    (void)close(sock->fd);
-    sock->fd = -1;
+    stream_close(&sock->stream);
 }
 
 void client_socket_free(struct client_socket *sock)
@@ -223,8 +220,8 @@ static void on_ready(evutil_socket_t fd, short what, void *arg)
     client_sockets_wake_up(sockets);
     if (!sock->opened) {
         if (list_empty(&sock->blocked)) {
-            list_push_back(sock->tls != NULL ? &sockets->handshaking
-                                             : &sockets->waiting,
+            list_push_back(sock->stream.tls != NULL ? &sockets->handshaking
+                                                    : &sockets->waiting,
                            &sock->blocked);
         }
         client_socket_watch(sock);
@@ -233,7 +230,7 @@ static void on_ready(evutil_socket_t fd, short what, void *arg)
     if ((what & EV_WRITE) != 0) {
         client_socket_write(sock);
     }
-    if ((what & EV_READ) != 0 && sock->fd >= 0) {
+    if ((what & EV_READ) != 0 && sock->stream.fd >= 0) {
         client_socket_read(sock);
     }
     if (sockets->take != NULL && total_is_over(sockets->total)) {
@@ -244,7 +241,7 @@ static void on_ready(evutil_socket_t fd, short what, void *arg)
 void client_socket_watch(struct client_socket *sock)
 {
     bool reads = client_socket_may_read(sock) && list_empty(&sock->blocked);
-    bool writes = sock->output.unsent > 0 || client_socket_has_output(sock);
+    bool writes = sock->output.unsent > 0 || stream_has_output(&sock->stream);
     short what =
         (short)(EV_PERSIST | (reads ? EV_READ : 0) | (writes ? EV_WRITE : 0));
 
@@ -255,12 +252,12 @@ void client_socket_watch(struct client_socket *sock)
         sock->reads = reads;
         sock->writes = writes;
         if (reads || writes) {
-            CHECK(event_assign(&sock->event, sock->sockets->base, sock->fd,
-                               what, on_ready, sock) == 0);
+            CHECK(event_assign(&sock->event, sock->sockets->base,
+                               sock->stream.fd, what, on_ready, sock) == 0);
             CHECK(event_add(&sock->event, NULL) == 0);
         }
     }
-    if (reads && client_socket_has_input(sock)) {
+    if (reads && stream_has_input(&sock->stream)) {
         event_active(&sock->event, EV_READ, 0);
     }
 }
@@ -396,7 +393,7 @@ void client_sockets_handle(struct client_sockets *sockets,
     if (message->type == SOCKET_FREE) {
         /* Callers may still look at it. */
         list_push_back(&sockets->ended, &message->sock->dirty);
-    } else if (message->sock->fd >= 0) {
+    } else if (message->sock->stream.fd >= 0) {
         handle_message(message->sock, message);
     }
 }

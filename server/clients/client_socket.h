@@ -17,13 +17,13 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "base/map.h"
+#include "io/stream.h"
 #include "server/clients/channel.h"
 
 struct config;
 struct loop;
 struct tls_context;
 struct tls_id_rule;
-struct tls_stream;
 
 #define SOCKETS_BUFFER ((size_t)256 * 1024) /* for reading and for writing */
 
@@ -99,7 +99,9 @@ struct client_socket {
     struct client_conn *conn;    /* the other half: only a name in messages */
     struct net_from from;        /* until CONN_CLOSED */
     struct tls_context *context; /* for tls, until that begins */
-    struct tls_stream *tls;      /* NULL: plain, or nothing has come */
+    /* stream.tls is NULL until the client starts a handshake. stream.fd is -1
+     * while a closed socket waits for SOCKET_FREE. */
+    struct stream stream;
     char *id;          /* of an adopted client's certificate; NULL: none */
     struct list timed; /* in sockets->silent or sockets->stuck */
     struct list dirty; /* in sockets->dirty, sockets->late or sockets->ended */
@@ -112,7 +114,6 @@ struct client_socket {
     size_t encrypted; /* memory of those that wait in tls */
     int64_t since_ms; /* when accepted, last wrote, or began to close */
     const char *why;  /* it closes, for the log */
-    int fd;           /* -1: closed, waits for SOCKET_FREE */
     enum client_socket_speaks speaks;
     bool opened : 1;        /* CONN_OPENED was sent */
     bool speaks_frames : 1; /* speaks frames: no four-letter word */
@@ -216,16 +217,11 @@ void client_socket_sub_memory(struct client_socket *sock, size_t size);
 
 /* ---- socket_io.c: the only place that reads and writes ---- */
 
-/* Like recv() and writev(). */
-ssize_t client_socket_recv(struct client_socket *sock, void *bytes,
-                           size_t size);
+/* Behaves like writev(), and encrypts the data if the client uses TLS. */
 ssize_t client_socket_send(struct client_socket *sock,
                            const struct iovec *pieces, int count);
-/* True: TLS has received bytes for which no event comes. */
-bool client_socket_has_input(const struct client_socket *sock);
-/* Bytes that were taken, but not by the socket; client_socket_push() tries
- * again. False: the connection broke. */
-bool client_socket_has_output(const struct client_socket *sock);
+/* Retries the encrypted output that the socket has not accepted yet. Returns
+ * false if the connection is broken. */
 bool client_socket_push(struct client_socket *sock);
 
 /* ---- socket_input.c ---- */

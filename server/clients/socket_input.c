@@ -168,7 +168,7 @@ static struct slice notify_frames(struct client_socket *sock,
 {
     bool too_big = true;
 
-    while (too_big && sock->fd >= 0) {
+    while (too_big && sock->stream.fd >= 0) {
         size_t used;
 
         bytes = slice_after(bytes, skip(sock, bytes.len));
@@ -178,7 +178,7 @@ static struct slice notify_frames(struct client_socket *sock,
                                  slice_make(bytes.ptr, used));
             bytes = slice_after(bytes, used);
         }
-        if (too_big && sock->fd >= 0) {
+        if (too_big && sock->stream.fd >= 0) {
             used = refuse_frame(sock, bytes);
             if (used == 0) {
                 return bytes;
@@ -198,7 +198,7 @@ static void notify_kept_frames(struct client_socket *sock)
     client_socket_sub_memory(sock, kept.capacity);
     sock->input = (struct buf){0};
     rest = notify_frames(sock, buf_bytes(&kept));
-    if (sock->fd >= 0) {
+    if (sock->stream.fd >= 0) {
         keep(sock, rest);
     }
     buf_finish(&kept);
@@ -247,10 +247,10 @@ static void take(struct client_socket *sock, struct slice bytes)
         }
         notify_kept_frames(sock);
     }
-    if (sock->fd >= 0) {
+    if (sock->stream.fd >= 0) {
         bytes = notify_frames(sock, bytes);
     }
-    if (sock->fd >= 0) {
+    if (sock->stream.fd >= 0) {
         keep(sock, bytes);
     }
 }
@@ -305,7 +305,7 @@ static bool is_blocked(struct client_socket *sock)
         if (!loop_full(sockets->loop)) {
             return false;
         }
-        if (!client_socket_has_input(sock)) {
+        if (!stream_has_input(&sock->stream)) {
             return true; /* its event comes again in the next wake-up */
         }
     } else if (!channel_full(sockets->up) && !total_is_over(sockets->total)) {
@@ -341,14 +341,14 @@ void client_socket_read(struct client_socket *sock)
     if (is_blocked(sock)) {
         return;
     }
-    got = client_socket_recv(sock, sock->sockets->buffer, SOCKETS_BUFFER);
+    got = stream_recv(&sock->stream, sock->sockets->buffer, SOCKETS_BUFFER);
     if (got > 0) {
         struct slice bytes = slice_make(sock->sockets->buffer, (size_t)got);
 
         if (sock->speaks_frames || detect_word(sock, bytes)) {
             take(sock, bytes);
         }
-        if (sock->fd >= 0 && client_socket_has_input(sock)) {
+        if (sock->stream.fd >= 0 && stream_has_input(&sock->stream)) {
             client_socket_watch(sock);
         }
     } else if (got == 0 || (errno != EAGAIN && errno != EINTR)) {

@@ -25,7 +25,7 @@
 static int detect_protocol(struct client_socket *sock)
 {
     uint8_t first[4];
-    ssize_t got = recv(sock->fd, first, sizeof(first), MSG_PEEK);
+    ssize_t got = recv(sock->stream.fd, first, sizeof(first), MSG_PEEK);
     const char *who;
 
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
@@ -82,19 +82,20 @@ static void begin(struct client_socket *sock)
     }
     list_push_back(&sockets->unfinished, &sock->unfinished);
     sockets->unfinished_count++;
-    sock->tls = tls_stream_create(sock->context, sock->fd, NULL);
+    sock->stream.tls = tls_stream_create(sock->context, sock->stream.fd, NULL);
 }
 
 static int shake_hands(struct client_socket *sock)
 {
     int err;
 
-    if (sock->tls == NULL) {
+    if (sock->stream.tls == NULL) {
         begin(sock);
     }
-    err = tls_handshake(sock->tls);
-    return err == 0 || err == ERR_BUSY ? err
-                                       : refuse(sock, tls_reason(sock->tls));
+    err = tls_handshake(sock->stream.tls);
+    return err == 0 || err == ERR_BUSY
+               ? err
+               : refuse(sock, tls_reason(sock->stream.tls));
 }
 
 /* Takes the id from the client's certificate, if it has shown one. */
@@ -103,7 +104,7 @@ static int identify(struct client_socket *sock, struct buf *id)
     const struct config_tls *config = &sock->sockets->config->client_tls;
     char address[64];
 
-    (void)tls_peer_id(sock->tls, sock->sockets->ids,
+    (void)tls_peer_id(sock->stream.tls, sock->sockets->ids,
                       id); /* or it stays empty */
     if (id->len > ID_MAX) {
         return refuse(sock, "the name in the certificate is too long");
@@ -113,7 +114,7 @@ static int identify(struct client_socket *sock, struct buf *id)
         return 0;
     }
     net_listen_text(sock->from.key, address, sizeof(address));
-    return tls_peer_matches(sock->tls, address)
+    return tls_peer_matches(sock->stream.tls, address)
                ? 0
                : refuse(sock,
                         "the certificate is not for the client's address");
@@ -121,7 +122,7 @@ static int identify(struct client_socket *sock, struct buf *id)
 
 static void continue_handshake(struct client_socket *sock)
 {
-    int err = sock->tls == NULL ? detect_protocol(sock) : 0;
+    int err = sock->stream.tls == NULL ? detect_protocol(sock) : 0;
     struct buf id = {0};
 
     if (err == 0 && sock->speaks == SOCKET_TLS) {
@@ -163,16 +164,10 @@ void client_sockets_handshake(struct client_sockets *sockets)
     }
 }
 
-ssize_t client_socket_recv(struct client_socket *sock, void *bytes, size_t size)
-{
-    return sock->tls != NULL ? tls_recv(sock->tls, bytes, size)
-                             : recv(sock->fd, bytes, size, 0);
-}
-
 /* What a client does not read takes memory when it is encrypted, too. */
 static void count_encrypted(struct client_socket *sock)
 {
-    size_t now = tls_memory(sock->tls);
+    size_t now = tls_memory(sock->stream.tls);
 
     if (now != sock->encrypted) {
         client_socket_sub_memory(sock, sock->encrypted);
@@ -213,9 +208,10 @@ static ssize_t encrypt_frame(struct client_socket *sock, struct slice bytes)
     ssize_t taken;
 
     if (sock->asked) { /* The reply to a four-letter command has no frames. */
-        return tls_encrypt(sock->tls, bytes.ptr, bytes.len);
+        return tls_encrypt(sock->stream.tls, bytes.ptr, bytes.len);
     }
-    taken = tls_encrypt(sock->tls, bytes.ptr, advance_in_frame(&ahead, bytes));
+    taken = tls_encrypt(sock->stream.tls, bytes.ptr,
+                        advance_in_frame(&ahead, bytes));
     if (taken > 0) {
         (void)advance_in_frame(&sock->encrypting,
                                slice_make(bytes.ptr, (size_t)taken));
@@ -255,11 +251,11 @@ static ssize_t send_tls(struct client_socket *sock, const struct iovec *pieces,
 {
     ssize_t taken;
 
-    if (tls_has_output(sock->tls) && tls_flush(sock->tls) < 0) {
+    if (tls_has_output(sock->stream.tls) && tls_flush(sock->stream.tls) < 0) {
         return -1;
     }
     taken = encrypt_pieces(sock, pieces, count);
-    if (taken < 0 || (tls_flush(sock->tls) < 0 && errno != EAGAIN)) {
+    if (taken < 0 || (tls_flush(sock->stream.tls) < 0 && errno != EAGAIN)) {
         return -1;
     }
     count_encrypted(sock);
@@ -269,30 +265,21 @@ static ssize_t send_tls(struct client_socket *sock, const struct iovec *pieces,
 ssize_t client_socket_send(struct client_socket *sock,
                            const struct iovec *pieces, int count)
 {
-    if (sock->tls != NULL) {
+    if (sock->stream.tls != NULL) {
         return send_tls(sock, pieces, count);
     }
-    return count == 1 ? send(sock->fd, pieces[0].iov_base, pieces[0].iov_len,
-                             MSG_NOSIGNAL)
-                      : writev(sock->fd, pieces, count);
-}
-
-bool client_socket_has_input(const struct client_socket *sock)
-{
-    return sock->tls != NULL && tls_has_input(sock->tls);
-}
-
-bool client_socket_has_output(const struct client_socket *sock)
-{
-    return sock->tls != NULL && tls_has_output(sock->tls);
+    return count == 1 ? send(sock->stream.fd, pieces[0].iov_base,
+                             pieces[0].iov_len, MSG_NOSIGNAL)
+                      : writev(sock->stream.fd, pieces, count);
 }
 
 bool client_socket_push(struct client_socket *sock)
 {
     bool works = true;
 
-    if (client_socket_has_output(sock)) {
-        works = tls_flush(sock->tls) == 0 || errno == EAGAIN || errno == EINTR;
+    if (stream_has_output(&sock->stream)) {
+        works = tls_flush(sock->stream.tls) == 0 || errno == EAGAIN ||
+                errno == EINTR;
         count_encrypted(sock);
     }
     return works;

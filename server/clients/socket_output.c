@@ -24,7 +24,7 @@
  * lose what it was sent last. */
 static void close_softly(struct client_socket *sock)
 {
-    (void)!client_socket_recv(sock, sock->sockets->buffer, SOCKETS_BUFFER);
+    (void)!stream_recv(&sock->stream, sock->sockets->buffer, SOCKETS_BUFFER);
     client_socket_close(sock, sock->why);
 }
 
@@ -55,7 +55,7 @@ static void after_write(struct client_socket *sock)
     bool was_choked = sock->output_full;
 
     if (sock->closing && sock->output.unsent == 0 &&
-        !client_socket_has_output(sock)) {
+        !stream_has_output(&sock->stream)) {
         close_softly(sock);
         return;
     }
@@ -70,7 +70,7 @@ static void after_write(struct client_socket *sock)
     set_output_full(sock);
     if (was_choked != sock->output_full ||
         sock->writes !=
-            (sock->output.unsent > 0 || client_socket_has_output(sock))) {
+            (sock->output.unsent > 0 || stream_has_output(&sock->stream))) {
         client_socket_watch(sock);
     }
 }
@@ -250,14 +250,14 @@ size_t client_socket_send_now(struct client_socket *sock, struct slice packet)
 {
     ssize_t sent;
 
-    if (packet.len > SEND_NOW_MAX || sock->fd < 0 || sock->tls != NULL ||
-        sock->closing || sock->asked || sock->output.unsent > 0 ||
-        !list_empty(&sock->dirty) ||
+    if (packet.len > SEND_NOW_MAX || sock->stream.fd < 0 ||
+        sock->stream.tls != NULL || sock->closing || sock->asked ||
+        sock->output.unsent > 0 || !list_empty(&sock->dirty) ||
         sock->output.queued + packet.len >=
             sock->sockets->config->output_mark) {
         return 0;
     }
-    sent = send(sock->fd, packet.ptr, packet.len, MSG_NOSIGNAL);
+    sent = send(sock->stream.fd, packet.ptr, packet.len, MSG_NOSIGNAL);
     if (sent < 0) {
         return 0; /* its thread will see the same */
     }
