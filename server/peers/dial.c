@@ -193,7 +193,7 @@ void peer_dial_named(struct peer_dial *dial, bool changed)
 
 void peer_dial_connected(struct peer_conn *conn)
 {
-    int err = socket_error(conn->fd);
+    int err = socket_error(conn->stream.fd);
 
     if (err != 0) {
         peer_link_end(conn, errno_text(err));

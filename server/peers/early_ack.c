@@ -14,7 +14,8 @@ static struct peer_conn *idle_leader_link(const struct net_peer *net)
         struct peer_conn *conn = net->members[i].links[PEER_LINK_LEADER];
 
         if (conn != NULL && conn->stage == PEER_UP && !conn->send_blocked &&
-            conn->tls == NULL && evbuffer_get_length(conn->output) == 0) {
+            conn->stream.tls == NULL &&
+            evbuffer_get_length(conn->output) == 0) {
             return conn;
         }
     }
@@ -76,7 +77,7 @@ static bool send_ack(struct peer_early_ack *early, zxid_t zxid)
     early->ack.zxid = zxid;
     buf_clear(bytes);
     peer_msg_encode_head(&early->ack, bytes);
-    n = send(early->lent->fd, bytes->data, bytes->len,
+    n = send(early->lent->stream.fd, bytes->data, bytes->len,
              MSG_DONTWAIT | MSG_NOSIGNAL);
     if (n <= 0) {
         early->ack.zxid = 0;

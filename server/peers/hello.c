@@ -328,7 +328,7 @@ void peer_hello_read(struct peer_conn *conn)
             if (len < HELLO_SIZE_MIN || len > HELLO_SIZE_MAX) {
                 peer_log_refused(conn, 0,
                                  conn->input[0] == PEER_TLS_FIRST_BYTE &&
-                                         conn->tls == NULL
+                                         conn->stream.tls == NULL
                                      ? "it uses TLS, which is off here"
                                      : "no hello",
                                  slice_make(conn->input, conn->end));
@@ -340,7 +340,8 @@ void peer_hello_read(struct peer_conn *conn)
         if (conn->end == want) {
             break;
         }
-        n = peer_secure_recv(conn, conn->input + conn->end, want - conn->end);
+        n = stream_recv(&conn->stream, conn->input + conn->end,
+                        want - conn->end);
         if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
             return;
         }

@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -27,7 +26,7 @@ static void discard(struct peer_conn *conn)
     uint8_t bytes[16 * 1024];
 
     for (unsigned i = 0; i < READS_MAX; i++) {
-        ssize_t n = recv(conn->fd, bytes, sizeof(bytes), 0);
+        ssize_t n = recv(conn->stream.fd, bytes, sizeof(bytes), 0);
 
         if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
             return;
@@ -74,7 +73,7 @@ struct peer_conn *peer_link_create(struct net_peer *net, int fd)
     struct peer_conn *conn = MEM_NEW(struct peer_conn);
 
     conn->net = net;
-    conn->fd = fd;
+    conn->stream.fd = fd;
     conn->member = SIZE_MAX;
     conn->output = evbuffer_new();
     CHECK(conn->output != NULL);
@@ -131,7 +130,7 @@ void peer_link_watch(struct peer_conn *conn, bool reads, bool writes)
     conn->reads = reads;
     conn->writes = writes;
     if (reads || writes) {
-        CHECK(event_assign(&conn->event, conn->net->base, conn->fd, what,
+        CHECK(event_assign(&conn->event, conn->net->base, conn->stream.fd, what,
                            on_ready, conn) == 0);
         CHECK(event_add(&conn->event, NULL) == 0);
     }
@@ -146,11 +145,8 @@ void peer_link_free(struct peer_conn *conn)
     list_remove(&conn->dirty);
     list_remove(&conn->behind);
     peer_link_watch(conn, false, false);
-    peer_secure_end(conn);
     peer_early_ack_end(conn);
-    if (conn->fd >= 0) {
-        (void)close(conn->fd);
-    }
+    stream_close(&conn->stream);
     evbuffer_free(conn->output);
     mem_free(conn->input);
     mem_free(conn);
@@ -276,7 +272,7 @@ void peer_link_read(struct peer_conn *conn)
 
         make_room(conn);
         room = conn->capacity - conn->end;
-        n = peer_secure_recv(conn, conn->input + conn->end, room);
+        n = stream_recv(&conn->stream, conn->input + conn->end, room);
         if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
             return;
         }
@@ -293,7 +289,7 @@ void peer_link_read(struct peer_conn *conn)
             return;
         }
     }
-    if (conn->reads && peer_secure_has_input(conn)) {
+    if (conn->reads && stream_has_input(&conn->stream)) {
         list_push_back(&conn->net->behind, &conn->behind);
     }
 }
@@ -301,7 +297,8 @@ void peer_link_read(struct peer_conn *conn)
 void peer_link_resume(struct peer_conn *conn)
 {
     feed(conn);
-    if (conn->stage == PEER_UP && conn->reads && peer_secure_has_input(conn)) {
+    if (conn->stage == PEER_UP && conn->reads &&
+        stream_has_input(&conn->stream)) {
         peer_link_read(conn);
     }
 }
@@ -357,7 +354,7 @@ bool peer_link_write(struct peer_conn *conn)
     if (conn->stage == PEER_CLOSING && !conn->shut &&
         !peer_secure_has_output(conn)) {
         conn->shut = true;
-        (void)shutdown(conn->fd, SHUT_WR); /* reading reports an error */
+        (void)shutdown(conn->stream.fd, SHUT_WR); /* reading reports an error */
     }
     return true;
 }
@@ -374,10 +371,8 @@ void peer_link_end(struct peer_conn *conn, const char *why)
     if (conn->stage == PEER_UP) {
         peer_log(conn, "peer_down", why);
         peer_link_watch(conn, false, false);
-        peer_secure_end(conn);
         peer_early_ack_end(conn);
-        (void)close(conn->fd);
-        conn->fd = -1;
+        stream_close(&conn->stream);
         list_remove(&conn->dirty);
         list_remove(&conn->behind);
         (void)evbuffer_drain(conn->output, peer_link_unsent(conn));

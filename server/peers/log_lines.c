@@ -70,7 +70,7 @@ void peer_log(struct peer_conn *conn, const char *event, const char *why)
         log_text(&line, "reason", why);
     } else {
         log_int(&line, "version", conn->version);
-        if (conn->tls != NULL) {
+        if (conn->stream.tls != NULL) {
             log_text(&line, "tls", "yes");
         }
         if (peer_secret_is_set(conn->net)) {

@@ -511,7 +511,7 @@ static void report_up(struct peer_conn *conn)
     conn->up_ms = clock_monotonic_ms();
     conn->received_ms = conn->up_ms;
     peer_link_watch(conn, true, peer_secure_has_output(conn));
-    if (peer_secure_has_input(conn)) {
+    if (stream_has_input(&conn->stream)) {
         list_push_back(&net->behind, &conn->behind);
     }
     report(net, REPLICA_PEER_UP, link, conn->member, conn->version);

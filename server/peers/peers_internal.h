@@ -18,6 +18,7 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "base/prng.h"
+#include "io/stream.h"
 #include "proto/hello.h"
 #include "proto/server_id.h"
 #include "proto/server_line.h"
@@ -107,7 +108,7 @@ struct peer_conn {
     struct list in;    /* by stage: net->unidentified, news, closing; or none */
     struct list dirty; /* in net->dirty while it has output */
     struct list behind; /* in net->behind while frames wait */
-    int fd;
+    struct stream stream;
     struct sockaddr_storage at; /* the other end's address */
     enum peer_stage stage;
     enum peer_link link;
@@ -116,9 +117,8 @@ struct peer_conn {
         *dial;        /* the attempt it is part of, until it is up; else NULL */
     uint32_t version; /* agreed */
     struct peer_proof proof;
-    struct tls_stream *tls; /* NULL: plain */
-    int64_t since_ms;       /* in this stage */
-    int64_t up_ms;          /* UP since */
+    int64_t since_ms; /* in this stage */
+    int64_t up_ms;    /* UP since */
     int64_t received_ms, sent_ms;
     int64_t partial_ms; /* the last report of a partial frame to the replica */
     uint8_t *input;     /* received, not yet decoded: begin .. end */
@@ -356,16 +356,12 @@ void peer_secure_dial(struct peer_conn *conn);
 bool peer_secure_ready(struct peer_conn *conn);
 /* False: its certificate is not for that member's host. */
 bool peer_secure_is(const struct peer_conn *conn, size_t member);
-/* Like recv(). */
-ssize_t peer_secure_recv(struct peer_conn *conn, void *bytes, size_t size);
 /* Sends of the output: how many bytes it took, or -1 with errno. */
 ssize_t peer_secure_send(struct peer_conn *conn);
-/* TLS has bytes for which no event will come. */
-bool peer_secure_has_input(const struct peer_conn *conn);
+/* Returns true if the output buffer or TLS holds unsent bytes. */
 bool peer_secure_has_output(const struct peer_conn *conn);
 /* Why recv or send failed; until the next failure. */
 const char *peer_secure_why(const struct peer_conn *conn);
-void peer_secure_end(struct peer_conn *conn); /* before its socket is closed */
 
 /* secret.c */
 /* Logs the result; after a failure the earlier secrets stay. */

@@ -102,8 +102,8 @@ static void prove(const struct peer_conn *conn, bool by_dialler,
     bytes_store64(text.dialler, conn->accepted ? other : own);
     bytes_store64(text.acceptor, conn->accepted ? own : other);
     memcpy(text.nonces, conn->proof.nonces, sizeof(text.nonces));
-    if (conn->tls != NULL) {
-        tls_binding(conn->tls, text.binding);
+    if (conn->stream.tls != NULL) {
+        tls_binding(conn->stream.tls, text.binding);
     }
     CHECK(HMAC(EVP_sha256(), secret->bytes, (int)secret->len,
                (const uint8_t *)&text, sizeof(text), proof, &len) != NULL);

@@ -101,7 +101,8 @@ static bool begin(struct peer_conn *conn)
         wait_for_turn(conn->net);
         return false;
     }
-    conn->tls = tls_stream_create(conn->net->secure.accepts, conn->fd, NULL);
+    conn->stream.tls =
+        tls_stream_create(conn->net->secure.accepts, conn->stream.fd, NULL);
     return true;
 }
 
@@ -244,7 +245,7 @@ static bool choose(struct peer_conn *conn)
 {
     const struct net_peer *net = conn->net;
     uint8_t first;
-    ssize_t n = recv(conn->fd, &first, 1, MSG_PEEK);
+    ssize_t n = recv(conn->stream.fd, &first, 1, MSG_PEEK);
 
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
         return false;
@@ -270,18 +271,18 @@ bool peer_secure_ready(struct peer_conn *conn)
     int err;
 
     conn->secured |= !is_on(conn->net);
-    if (!conn->secured && conn->tls == NULL && !choose(conn)) {
+    if (!conn->secured && conn->stream.tls == NULL && !choose(conn)) {
         return false;
     }
     if (conn->secured) {
         return true;
     }
-    err = tls_handshake(conn->tls);
+    err = tls_handshake(conn->stream.tls);
     if (err != 0 && err != ERR_BUSY) {
-        refuse(conn, keep(conn->net, tls_reason(conn->tls)));
+        refuse(conn, keep(conn->net, tls_reason(conn->stream.tls)));
         return false;
     }
-    peer_link_watch(conn, true, tls_has_output(conn->tls));
+    peer_link_watch(conn, true, tls_has_output(conn->stream.tls));
     if (err == ERR_BUSY) {
         return false;
     }
@@ -303,8 +304,8 @@ void peer_secure_dial(struct peer_conn *conn)
         peer_hello_send(conn);
         return;
     }
-    conn->tls = tls_stream_create(
-        net->secure.dials, conn->fd,
+    conn->stream.tls = tls_stream_create(
+        net->secure.dials, conn->stream.fd,
         net->config->peer_tls.check_server_name ? host : NULL);
     peer_link_set_stage(conn, PEER_HANDSHAKE);
     peer_link_watch(conn, true, false);
@@ -317,19 +318,13 @@ bool peer_secure_is(const struct peer_conn *conn, size_t member)
     const struct net_peer *net = conn->net;
     const struct config_tls *tls = &net->config->peer_tls;
 
-    return conn->tls == NULL || !tls->check_client_name ||
+    return conn->stream.tls == NULL || !tls->check_client_name ||
            tls->client_auth != TLS_PEER_MUST ||
            *net->members[member].line.host == '\0' || /* a guest */
-           tls_peer_matches(conn->tls, net->members[member].line.host);
+           tls_peer_matches(conn->stream.tls, net->members[member].line.host);
 }
 
 /* ---- bytes ---- */
-
-ssize_t peer_secure_recv(struct peer_conn *conn, void *bytes, size_t size)
-{
-    return conn->tls != NULL ? tls_recv(conn->tls, bytes, size)
-                             : recv(conn->fd, bytes, size, 0);
-}
 
 /* Small pieces go into one record. */
 static ssize_t send_some(struct peer_conn *conn)
@@ -340,7 +335,7 @@ static ssize_t send_some(struct peer_conn *conn)
     ssize_t sent;
 
     if (len == 0) {
-        return tls_flush(conn->tls);
+        return tls_flush(conn->stream.tls);
     }
     CHECK(evbuffer_peek(conn->output, -1, NULL, &piece, 1) > 0);
     if (piece.iov_len < len && piece.iov_len < RECORD_SIZE) {
@@ -348,7 +343,7 @@ static ssize_t send_some(struct peer_conn *conn)
             (size_t)evbuffer_copyout(conn->output, record, RECORD_SIZE);
         piece.iov_base = record;
     }
-    sent = tls_send(conn->tls, piece.iov_base, piece.iov_len);
+    sent = tls_send(conn->stream.tls, piece.iov_base, piece.iov_len);
     if (sent > 0) {
         (void)evbuffer_drain(conn->output, (size_t)sent);
     }
@@ -357,29 +352,20 @@ static ssize_t send_some(struct peer_conn *conn)
 
 ssize_t peer_secure_send(struct peer_conn *conn)
 {
-    return conn->tls != NULL ? send_some(conn)
-                             : evbuffer_write(conn->output, conn->fd);
-}
-
-bool peer_secure_has_input(const struct peer_conn *conn)
-{
-    return conn->tls != NULL && tls_has_input(conn->tls);
+    return conn->stream.tls != NULL
+               ? send_some(conn)
+               : evbuffer_write(conn->output, conn->stream.fd);
 }
 
 bool peer_secure_has_output(const struct peer_conn *conn)
 {
     return evbuffer_get_length(conn->output) > 0 ||
-           (conn->tls != NULL && tls_has_output(conn->tls));
+           stream_has_output(&conn->stream);
 }
 
 const char *peer_secure_why(const struct peer_conn *conn)
 {
-    return conn->tls != NULL ? keep(conn->net, tls_reason(conn->tls))
-                             : errno_text(errno);
-}
-
-void peer_secure_end(struct peer_conn *conn)
-{
-    tls_stream_destroy(conn->tls);
-    conn->tls = NULL;
+    return conn->stream.tls != NULL
+               ? keep(conn->net, tls_reason(conn->stream.tls))
+               : errno_text(errno);
 }
