@@ -47,8 +47,7 @@ struct auth {
 struct login {
     struct blocking_job *turn; /* NULL: the server's turn */
     struct sasl *sasl;         /* NULL: the job has it */
-    bool last;                 /* our last token was sent */
-    int32_t xid;               /* of its request */
+    int32_t xid;               /* of the last request */
 };
 
 /* While the server is read-only: looks for one that takes writes. */

@@ -41,11 +41,24 @@ struct sasl *sasl_create(const struct sasl_user *user, const char *host)
     UNREACHABLE();
 }
 
-enum sasl_turn sasl_step(struct sasl *sasl, struct slice token, struct buf *out)
+enum sasl_status sasl_step(struct sasl *sasl)
 {
     (void)sasl;
-    (void)token;
+    UNREACHABLE();
+}
+
+void sasl_encode_request(const struct sasl *sasl, int32_t xid, struct buf *out)
+{
+    (void)sasl;
+    (void)xid;
     (void)out;
+    UNREACHABLE();
+}
+
+enum sasl_status sasl_handle_reply(struct sasl *sasl, struct slice frame)
+{
+    (void)sasl;
+    (void)frame;
     UNREACHABLE();
 }
 
@@ -55,18 +68,15 @@ const char *sasl_reason(const struct sasl *sasl)
     UNREACHABLE();
 }
 
-struct blocking_work sasl_work(struct sasl *sasl, struct slice token)
+struct blocking_work sasl_work(struct sasl *sasl)
 {
     (void)sasl;
-    (void)token;
     UNREACHABLE();
 }
 
-enum sasl_turn sasl_work_result(void *arg, struct sasl **sasl,
-                                struct slice *token)
+enum sasl_status sasl_work_result(void *arg, struct sasl **sasl)
 {
     (void)arg;
     (void)sasl;
-    (void)token;
     UNREACHABLE();
 }

@@ -7,10 +7,10 @@
 #include "client-lib/blocking_job.h"
 #include "client-lib/client.h"
 
-static void begin_turn(struct corral *client, struct slice token)
+static void begin_turn(struct corral *client)
 {
     struct login *login = &client->conn.link.login;
-    struct blocking_work work = sasl_work(login->sasl, token);
+    struct blocking_work work = sasl_work(login->sasl);
 
     login->sasl = NULL;
     login->turn = blocking_job_start(client, &work);
@@ -30,16 +30,7 @@ void login_begin(struct corral *client)
     link->attempt_until_ms = clock_boot_ms() + corral_timeout_ms(client) / 3;
     link->login.sasl = sasl_create(
         conn->user, host_address_name(hosts_last(conn->search.hosts), text));
-    begin_turn(client, slice_make("", 0));
-}
-
-static void send_token(struct corral *client, struct slice token)
-{
-    struct client_request request = {.op = ZK_OP_SASL, .token.token = token};
-
-    request.xid = client_next_xid(client);
-    client->conn.link.login.xid = request.xid;
-    client_request_encode(&request, &client->conn.link.urgent);
+    begin_turn(client);
 }
 
 void login_end(struct login *login)
@@ -53,32 +44,25 @@ void login_tick(struct corral *client)
 {
     struct search *search = &client->conn.search;
     struct login *login = &client->conn.link.login;
-    enum sasl_turn result;
-    struct slice token;
+    enum sasl_status status;
 
     if (login->turn == NULL || !blocking_job_is_done(login->turn)) {
         return;
     }
-    result =
-        sasl_work_result(blocking_job_arg(login->turn), &login->sasl, &token);
-    switch (result) {
-        case SASL_TURN_MORE:
-        case SASL_TURN_LAST:
-            login->last = result == SASL_TURN_LAST;
-            send_token(client, token);
-            break;
-        case SASL_TURN_DONE:
-            login_end(login);
-            handshake_done(client);
-            return;
-        case SASL_TURN_FAILED:
-            (void)snprintf(search->reason_text, sizeof(search->reason_text),
-                           "SASL: %s", sasl_reason(login->sasl));
-            conn_break(client, search->reason_text);
-            return;
-    }
+    status = sasl_work_result(blocking_job_arg(login->turn), &login->sasl);
     blocking_job_destroy(login->turn);
     login->turn = NULL;
+    if (status == SASL_CONTINUE) {
+        login->xid = client_next_xid(client);
+        sasl_encode_request(login->sasl, login->xid, &client->conn.link.urgent);
+    } else if (status == SASL_DONE) {
+        login_end(login);
+        handshake_done(client);
+    } else {
+        (void)snprintf(search->reason_text, sizeof(search->reason_text),
+                       "SASL: %s", sasl_reason(login->sasl));
+        conn_break(client, search->reason_text);
+    }
 }
 
 static void refuse(struct corral *client, const char *reason)
@@ -92,28 +76,25 @@ void login_answer(struct corral *client, struct slice frame)
 {
     struct login *login = &client->conn.link.login;
     struct zk_reply_header header;
-    struct client_reply reply;
 
     if (client_reply_header_decode(frame, &header) != 0 ||
         login->turn != NULL || header.xid != login->xid) {
         conn_break(client, "an answer that SASL did not ask for");
         return;
     }
-    if (header.err != ZK_OK) {
-        refuse(client, corral_code_text(header.err));
-        return;
-    }
-    if (client_reply_decode(frame, ZK_OP_SASL, client->conn.arena, &reply) !=
-        0) {
-        conn_break(client, "an answer of SASL that does not parse");
-        return;
-    }
-    if (login->last) {
-        login_end(login);
-        handshake_done(client);
-    } else if (reply.token.token.len == 0) {
-        refuse(client, "the server has no SASL, or not this mechanism");
-    } else {
-        begin_turn(client, reply.token.token);
+    switch (sasl_handle_reply(login->sasl, frame)) {
+        case SASL_CONTINUE:
+            begin_turn(client);
+            break;
+        case SASL_DONE:
+            login_end(login);
+            handshake_done(client);
+            break;
+        case SASL_FAILED:
+            refuse(client, sasl_reason(login->sasl));
+            break;
+        case SASL_MALFORMED:
+            conn_break(client, "an answer of SASL that does not parse");
+            break;
     }
 }

@@ -13,6 +13,7 @@
 #include "client-lib/auth/kerberos.h"
 #include "client-lib/auth/library.h"
 #include "client-lib/reason.h"
+#include "proto/client.h"
 #include "proto/digest_md5.h"
 
 #define LIBRARY "libgsasl.so.18"
@@ -51,6 +52,8 @@ struct sasl {
     char *name; /* DIGEST-MD5 */
     bool is_kerberos;
     struct kerberos kerberos;
+    struct buf token; /* the server's token before a step, the client's after */
+    bool last;        /* the client's token is its last one */
     const char *reason;
 };
 
@@ -206,6 +209,7 @@ void sasl_destroy(struct sasl *sasl)
         library.gsasl_finish(sasl->session);
     }
     kerberos_finish(&sasl->kerberos);
+    buf_wipe(&sasl->token);
     mem_free(sasl->name);
     mem_free(sasl);
 }
@@ -224,40 +228,73 @@ static const char *refusal(struct sasl *sasl, int code)
     return reason != NULL ? reason : library.gsasl_strerror(code);
 }
 
-enum sasl_turn sasl_step(struct sasl *sasl, struct slice token, struct buf *out)
+enum sasl_status sasl_step(struct sasl *sasl)
 {
+    struct slice token = buf_bytes(&sasl->token);
     char *ours = NULL;
     size_t len = 0;
     int code;
 
     if (sasl->reason != NULL) {
-        return SASL_TURN_FAILED;
+        return SASL_FAILED;
     }
     if (sasl->is_kerberos) {
         sasl->reason = kerberos_enter(&sasl->kerberos);
         if (sasl->reason != NULL) {
-            return SASL_TURN_FAILED;
+            return SASL_FAILED;
         }
     } else if (token.len > 0 && !digest_md5_is_token(token)) {
         sasl->reason = "the server's token is malformed";
-        return SASL_TURN_FAILED;
+        return SASL_FAILED;
     }
     code = library.gsasl_step(sasl->session, (const char *)token.ptr, token.len,
                               &ours, &len);
     if (code != GSASL_OK && code != GSASL_NEEDS_MORE) {
         sasl->reason = refusal(sasl, code);
-        return SASL_TURN_FAILED;
+        return SASL_FAILED;
     }
+    buf_clear(&sasl->token);
     if (sasl->is_kerberos) {
-        buf_append(out, slice_make(ours, len));
+        buf_append(&sasl->token, slice_make(ours, len));
     } else {
-        digest_md5_set_name(slice_make(ours, len), sasl->name, out);
+        digest_md5_set_name(slice_make(ours, len), sasl->name, &sasl->token);
     }
     library.gsasl_free(ours);
-    if (code == GSASL_NEEDS_MORE) {
-        return SASL_TURN_MORE;
+    sasl->last = code == GSASL_OK;
+    return sasl->last && len == 0 ? SASL_DONE : SASL_CONTINUE;
+}
+
+void sasl_encode_request(const struct sasl *sasl, int32_t xid, struct buf *out)
+{
+    struct client_request request = {.xid = xid, .op = ZK_OP_SASL};
+
+    /* Java servers accept an empty token, but fail if the token is absent. */
+    request.token.token =
+        sasl->token.len == 0 ? SLICE_LITERAL("") : buf_bytes(&sasl->token);
+    client_request_encode(&request, out);
+}
+
+enum sasl_status sasl_handle_reply(struct sasl *sasl, struct slice frame)
+{
+    struct arena *arena = arena_create(256);
+    enum sasl_status status = SASL_FAILED;
+    struct client_reply reply;
+
+    if (client_reply_decode(frame, ZK_OP_SASL, arena, &reply) != 0) {
+        status = SASL_MALFORMED;
+    } else if (reply.code != ZK_OK) {
+        sasl->reason = corral_code_text(reply.code);
+    } else if (sasl->last) {
+        status = SASL_DONE;
+    } else if (reply.token.token.len == 0) {
+        sasl->reason = "the server has no SASL, or not this mechanism";
+    } else {
+        buf_clear(&sasl->token);
+        buf_append(&sasl->token, reply.token.token);
+        status = SASL_CONTINUE;
     }
-    return len > 0 ? SASL_TURN_LAST : SASL_TURN_DONE;
+    arena_destroy(arena);
+    return status;
 }
 
 const char *sasl_reason(const struct sasl *sasl)
@@ -270,19 +307,15 @@ const char *sasl_reason(const struct sasl *sasl)
 /* Passed to the job's thread and back. */
 struct turn {
     struct sasl *sasl;
-    struct buf token; /* the server's, then ours */
-    enum sasl_turn result;
+    enum sasl_status result;
 };
 
 static void run_turn(struct blocking_job *job, void *arg)
 {
     struct turn *turn = arg;
-    struct buf ours = {.len = 0};
 
     (void)job;
-    turn->result = sasl_step(turn->sasl, buf_bytes(&turn->token), &ours);
-    buf_finish(&turn->token);
-    turn->token = ours;
+    turn->result = sasl_step(turn->sasl);
 }
 
 static void free_turn(void *arg)
@@ -290,27 +323,22 @@ static void free_turn(void *arg)
     struct turn *turn = arg;
 
     sasl_destroy(turn->sasl);
-    buf_finish(&turn->token);
     mem_free(turn);
 }
 
-struct blocking_work sasl_work(struct sasl *sasl, struct slice token)
+struct blocking_work sasl_work(struct sasl *sasl)
 {
     struct turn *turn = MEM_NEW(struct turn);
 
     turn->sasl = sasl;
-    buf_append(&turn->token, token);
     return (struct blocking_work){run_turn, free_turn, turn};
 }
 
-enum sasl_turn sasl_work_result(void *arg, struct sasl **sasl,
-                                struct slice *token)
+enum sasl_status sasl_work_result(void *arg, struct sasl **sasl)
 {
     struct turn *turn = arg;
 
     *sasl = turn->sasl;
     turn->sasl = NULL;
-    /* Java's servers want an empty token, and fail without one. */
-    *token = turn->token.len == 0 ? slice_make("", 0) : buf_bytes(&turn->token);
     return turn->result;
 }

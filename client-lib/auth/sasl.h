@@ -24,23 +24,29 @@ const char *sasl_user_name(const struct sasl_user *user);
 struct sasl *sasl_create(const struct sasl_user *user, const char *host);
 void sasl_destroy(struct sasl *sasl); /* NULL is fine */
 
-enum sasl_turn {
-    SASL_TURN_MORE,  /* send the token, and give the answer to the next step */
-    SASL_TURN_LAST,  /* the same, but the answer only says that all is well */
-    SASL_TURN_DONE,  /* the server is done, too: send nothing */
-    SASL_TURN_FAILED /* see sasl_reason() */
+/* An exchange repeats three calls until one of them reports the result:
+ * sasl_step(), sasl_encode_request() and sasl_handle_reply(). None of them
+ * accesses the connection. */
+enum sasl_status {
+    SASL_CONTINUE, /* make the next of the three calls */
+    SASL_DONE,     /* authentication has succeeded */
+    SASL_FAILED,   /* see sasl_reason() */
+    SASL_MALFORMED /* the reply cannot be decoded */
 };
-/* Takes the server's token, empty at first, and appends ours to out. May block:
- * Kerberos asks its servers. */
-enum sasl_turn sasl_step(struct sasl *sasl, struct slice token,
-                         struct buf *out);
+/* Computes the client's next token. May block, because Kerberos contacts its
+ * servers. */
+enum sasl_status sasl_step(struct sasl *sasl);
+/* Appends the request frame that contains the client's token. */
+void sasl_encode_request(const struct sasl *sasl, int32_t xid, struct buf *out);
+/* Handles the server's reply, whose xid the caller has checked. SASL_FAILED
+ * means that the server has refused the client. */
+enum sasl_status sasl_handle_reply(struct sasl *sasl, struct slice frame);
 const char *sasl_reason(const struct sasl *sasl); /* static text */
 
-/* A step as a blocking job. Takes sasl. */
-struct blocking_work sasl_work(struct sasl *sasl, struct slice token);
-/* arg: of such a job that is done. Gives *sasl back; *token is ours, and lives
- * as long as the job. */
-enum sasl_turn sasl_work_result(void *arg, struct sasl **sasl,
-                                struct slice *token);
+/* Wraps sasl_step() in a blocking job, which takes ownership of sasl. */
+struct blocking_work sasl_work(struct sasl *sasl);
+/* Returns the result for the arg of a completed job, and passes the ownership
+ * of *sasl back to the caller. */
+enum sasl_status sasl_work_result(void *arg, struct sasl **sasl);
 
 #endif

@@ -118,7 +118,6 @@ struct bench_conn {
     const struct bench_server *server; /* of this connection */
     struct stream stream;
     struct sasl *sasl; /* NULL: none, or done */
-    bool sasl_last;    /* our last token was sent */
     int32_t next_xid;
     enum bench_state state;
     bool write_armed;

@@ -203,28 +203,20 @@ static void logged_in(struct bench_conn *conn)
     conn->events->opened(conn);
 }
 
-static void step_sasl(struct bench_conn *conn, struct slice token)
+static void step_sasl(struct bench_conn *conn)
 {
-    struct client_request request = {.op = ZK_OP_SASL, .xid = conn->next_xid++};
-    struct buf ours = {.len = 0};
-    enum sasl_turn turn = sasl_step(conn->sasl, token, &ours);
+    enum sasl_status status = sasl_step(conn->sasl);
 
-    if (turn == SASL_TURN_DONE) {
-        buf_finish(&ours);
+    if (status == SASL_CONTINUE) {
+        sasl_encode_request(conn->sasl, conn->next_xid++, &conn->out);
+        bench_conn_flush(conn);
+    } else if (status == SASL_DONE) {
         logged_in(conn);
-        return;
-    }
-    if (turn == SASL_TURN_FAILED) {
+    } else {
         (void)fprintf(stderr, "corral-bench: SASL: %s\n",
                       sasl_reason(conn->sasl));
         fail(conn);
-        return;
     }
-    conn->sasl_last = turn == SASL_TURN_LAST;
-    request.token.token = ours.len == 0 ? slice_make("", 0) : buf_bytes(&ours);
-    client_request_encode(&request, &conn->out);
-    buf_finish(&ours);
-    bench_conn_flush(conn);
 }
 
 static void take_hello(struct bench_conn *conn, struct slice frame)
@@ -245,8 +237,7 @@ static void take_hello(struct bench_conn *conn, struct slice frame)
         conn->state = BENCH_LOGIN;
         conn->sasl =
             sasl_create(conn->server->access->user, conn->server->host);
-        conn->sasl_last = false;
-        step_sasl(conn, slice_make("", 0));
+        step_sasl(conn);
         return;
     }
     logged_in(conn);
@@ -254,20 +245,16 @@ static void take_hello(struct bench_conn *conn, struct slice frame)
 
 static void take_token(struct bench_conn *conn, struct slice frame)
 {
-    struct client_reply reply;
-    struct arena *arena = arena_create(4096);
+    enum sasl_status status = sasl_handle_reply(conn->sasl, frame);
 
-    if (client_reply_decode(frame, ZK_OP_SASL, arena, &reply) != 0 ||
-        reply.code != ZK_OK ||
-        (!conn->sasl_last && reply.token.token.len == 0)) {
-        (void)fprintf(stderr, "corral-bench: SASL was refused\n");
-        fail(conn);
-    } else if (conn->sasl_last) {
+    if (status == SASL_CONTINUE) {
+        step_sasl(conn);
+    } else if (status == SASL_DONE) {
         logged_in(conn);
     } else {
-        step_sasl(conn, reply.token.token);
+        (void)fprintf(stderr, "corral-bench: SASL was refused\n");
+        fail(conn);
     }
-    arena_destroy(arena);
 }
 
 /* As a client does; -1 means none. */

@@ -22,7 +22,6 @@ struct relay_login {
     struct buf input;
     struct sasl *sasl;        /* NULL: the job has it, or SASL is over */
     struct blocking_job *job; /* NULL: the server's turn */
-    bool last;                /* our last token was sent */
     struct slice auths;       /* not sent yet */
     int wake_fd;              /* of the job; -1: none */
     struct event *wake, *end;
@@ -79,9 +78,9 @@ static void wake(void *arg)
     (void)eventfd_write(login->wake_fd, 1);
 }
 
-static void begin_turn(struct relay_login *login, struct slice token)
+static void begin_turn(struct relay_login *login)
 {
-    struct blocking_work work = sasl_work(login->sasl, token);
+    struct blocking_work work = sasl_work(login->sasl);
 
     login->sasl = NULL;
     login->job = blocking_job_start_for(wake, login, &work);
@@ -93,23 +92,20 @@ static void begin_turn(struct relay_login *login, struct slice token)
 static void on_turn_done(evutil_socket_t fd, short what, void *arg)
 {
     struct relay_login *login = arg;
-    struct client_request request = {.xid = XID_SASL, .op = ZK_OP_SASL};
     struct buf out = {0};
-    enum sasl_turn turn;
+    enum sasl_status status;
 
     (void)what;
     (void)eventfd_read(fd, &(eventfd_t){0});
-    turn = sasl_work_result(blocking_job_arg(login->job), &login->sasl,
-                            &request.token.token);
+    status = sasl_work_result(blocking_job_arg(login->job), &login->sasl);
     if (login->over) {
         /* Nobody waits for it. */
-    } else if (turn == SASL_TURN_FAILED) {
+    } else if (status == SASL_FAILED) {
         finish(login, "SASL", sasl_reason(login->sasl));
-    } else if (turn == SASL_TURN_DONE) {
+    } else if (status == SASL_DONE) {
         send_auth(login);
     } else {
-        login->last = turn == SASL_TURN_LAST;
-        client_request_encode(&request, &out);
+        sasl_encode_request(login->sasl, XID_SASL, &out);
         half_send(login->settings.server, buf_bytes(&out));
         buf_wipe(&out);
     }
@@ -119,20 +115,20 @@ static void on_turn_done(evutil_socket_t fd, short what, void *arg)
 
 static void take_token(struct relay_login *login, struct slice frame)
 {
-    struct arena *arena = arena_create(256);
-    struct client_reply reply;
-
-    if (client_reply_decode(frame, ZK_OP_SASL, arena, &reply) != 0) {
-        finish(login, "SASL", "an answer that does not parse");
-    } else if (login->last) {
-        send_auth(login);
-    } else if (reply.token.token.len == 0) {
-        finish(login, "SASL was refused",
-               "the server has no SASL, or not this mechanism");
-    } else {
-        begin_turn(login, reply.token.token);
+    switch (sasl_handle_reply(login->sasl, frame)) {
+        case SASL_CONTINUE:
+            begin_turn(login);
+            break;
+        case SASL_DONE:
+            send_auth(login);
+            break;
+        case SASL_FAILED:
+            finish(login, "SASL was refused", sasl_reason(login->sasl));
+            break;
+        case SASL_MALFORMED:
+            finish(login, "SASL", "an answer that does not parse");
+            break;
     }
-    arena_destroy(arena);
 }
 
 /* ---- the whole ----------------------------------------------------------- */
@@ -146,11 +142,10 @@ static void take_answer(struct relay_login *login, struct slice frame)
     if (client_reply_header_decode(frame, &header) != 0 || login->job != NULL ||
         header.xid != (sasl ? XID_SASL : ZK_XID_AUTH)) {
         finish(login, "the login", "an answer that it did not ask for");
-    } else if (header.err != ZK_OK) {
-        finish(login, sasl ? "SASL was refused" : "credentials were refused",
-               corral_code_text(header.err));
     } else if (sasl) {
         take_token(login, frame);
+    } else if (header.err != ZK_OK) {
+        finish(login, "credentials were refused", corral_code_text(header.err));
     } else {
         send_auth(login);
     }
@@ -209,7 +204,7 @@ relay_login_start(const struct relay_login_settings *settings)
         CHECK(login->wake != NULL);
         CHECK(event_add(login->wake, NULL) == 0);
         login->sasl = sasl_create(user, settings->host);
-        begin_turn(login, slice_make("", 0));
+        begin_turn(login);
     }
     return login;
 }
