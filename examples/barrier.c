@@ -1,4 +1,5 @@
-/* Several processes begin a step together and end it together.
+/* Uses a double barrier to make several processes start a task together and
+ * finish it together.
  *
  *     cc -o barrier barrier.c $(pkg-config --cflags --libs libcorral)
  *     ./barrier 127.0.0.1:2181 /steps/1 3      # in three shells */
@@ -14,12 +15,13 @@ static int run(struct corral *client, const char *path, int count)
     if (code)
         return code;
     printf("waiting for %d\n", count);
-    /* After a time-out we stand outside, and so does nobody know of us. */
+    /* If this call times out, the process has not entered the barrier, and the
+     * other processes do not count it. */
     code = corral_double_barrier_enter_wait(barrier, 60000);
     if (code == CORRAL_OK) {
         printf("all are in\n");
-        /* ... here the work of this step. A process that dies in it is not
-         * waited for: its place goes with its session. */
+        /* Do the work here. If a process crashes now, its znode is deleted with
+         * its session, so the other processes stop waiting for it. */
         code = corral_double_barrier_leave_wait(barrier, 60000);
     }
     if (code == CORRAL_OK)

@@ -1,11 +1,11 @@
-/* Keeps a subtree in memory, here the switches of a program, and looks one up
- * before each piece of work, which asks no server. Until Ctrl-C.
+/* Caches a subtree of feature flags in memory, and checks one flag before each
+ * unit of work without contacting a server. Runs until you press Ctrl-C.
  *
  *     cc -o cache cache.c $(pkg-config --cflags --libs libcorral)
  *     ./cache 127.0.0.1:2181 /switches new-checkout
  *
- * In another shell: corral create -p /switches/new-checkout on, then
- * corral set /switches/new-checkout off. */
+ * To try it, run `corral create -p /switches/new-checkout on` and then `corral
+ * set /switches/new-checkout off` in another shell. */
 #include <corral/recipes.h>
 
 #include <signal.h>
@@ -38,6 +38,8 @@ static int is_on(const struct corral_cache *cache, const char *path)
     return on;
 }
 
+/* Checks the flag every 10 ms and prints each change, until a signal
+ * arrives. */
 static void work(const struct corral_cache *cache, const char *path,
                  const sigset_t *signals)
 {
@@ -65,7 +67,8 @@ int main(int argc, char **argv)
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGTERM);
-    pthread_sigmask(SIG_BLOCK, &signals, NULL); /* for the client's thread */
+    /* Block the signals before the client's thread is created. */
+    pthread_sigmask(SIG_BLOCK, &signals, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
     int code = corral_connect(argv[1], 10000, &client);
     if (code) {

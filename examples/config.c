@@ -1,12 +1,13 @@
-/* Shows a node's data, and again whenever they change, until Ctrl-C: a
- * program's configuration that takes effect without a restart.
+/* Prints a znode's data now and whenever it changes, until you press Ctrl-C.
+ * Use this pattern to reload a configuration without restarting.
  *
  *     cc -o config config.c $(pkg-config --cflags --libs libcorral)
  *     ./config 127.0.0.1:2181 /config/web
  *
- * Each read sets a one-shot watch, so no change between two reads is missed;
- * the watch survives reconnects, and reports afterwards what changed meanwhile.
- * Only the newest data are seen, not each that ever was. */
+ * Each read sets a one-shot watch, so a change between two reads is never
+ * missed. The watch survives a reconnect, and then reports any change that
+ * happened in the meantime. The program always sees the latest data, but may
+ * skip intermediate versions. */
 #include <corral/corral.h>
 
 #include <signal.h>
@@ -25,15 +26,15 @@ static void changed(void *arg, const struct corral_event *event)
 }
 static const struct corral_watch watch = {.fn = changed};
 
-/* What a read may end with besides an answer. Asked again it waits for the next
- * connection by itself; what cannot get better ends the program. */
+/* Handles a failed read. After a connection loss, retries the read, which waits
+ * for the next connection. Exits on any permanent error. */
 static void failed(int code)
 {
     if (code == CORRAL_CONNECTION_LOSS) {
         read_it();
     } else if (code != CORRAL_CLOSING) {
         fprintf(stderr, "%s: %s\n", path, corral_code_text(code));
-        kill(getpid(), SIGTERM); /* main waits for it */
+        kill(getpid(), SIGTERM); /* wake main(), which then exits */
     }
 }
 
@@ -41,9 +42,9 @@ static void looked(void *arg, const struct corral_result *result)
 {
     (void)arg;
     if (result->code == CORRAL_NO_NODE)
-        printf("nothing there yet\n"); /* the watch is set all the same */
+        printf("nothing there yet\n"); /* the watch is still set */
     else if (result->code == CORRAL_OK)
-        read_it(); /* it was made meanwhile */
+        read_it(); /* the znode was created in the meantime */
     else
         failed(result->code);
 }
@@ -78,7 +79,8 @@ int main(int argc, char **argv)
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGTERM);
-    pthread_sigmask(SIG_BLOCK, &signals, NULL); /* for the client's thread */
+    /* Block the signals before the client's thread is created. */
+    pthread_sigmask(SIG_BLOCK, &signals, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
     int code = corral_connect(hosts, 10000, &client);
     if (code) {

@@ -1,9 +1,11 @@
-/* One of several processes leads; when it ends, or is cut off, another does.
+/* Elects one of several processes as the leader. If the leader exits or is
+ * disconnected, another process takes over.
  *
  *     cc -o election election.c $(pkg-config --cflags --libs libcorral)
  *     ./election 127.0.0.1:2181 /leader alpha      # and beta, and gamma
  *
- * Until Ctrl-C. Everything here is asynchronous but the end. */
+ * The program runs until you press Ctrl-C. The election uses only asynchronous
+ * calls. */
 #include <corral/recipes.h>
 
 #include <signal.h>
@@ -11,12 +13,13 @@
 #include <string.h>
 #include <unistd.h>
 
-static struct corral_claim *place; /* callbacks and main take turns with it */
+static struct corral_claim *place; /* shared by main() and the callbacks */
 
 static void campaign(void);
 
-/* Held: lead. Lost while still waiting in line: stand in it again. What cannot
- * get better (the session is over, no permission) ends the program. */
+/* Handles the result of a campaign. Campaigns again if the position in the wait
+ * queue was lost. Exits on a permanent error, such as an expired session or
+ * missing permissions. */
 static void elected(void *arg, int code)
 {
     (void)arg;
@@ -26,12 +29,13 @@ static void elected(void *arg, int code)
         campaign();
     } else if (code != CORRAL_CLOSING && code != CORRAL_OPERATION_TIMEOUT) {
         fprintf(stderr, "election: %s\n", corral_code_text(code));
-        kill(getpid(), SIGTERM); /* main waits for it */
+        kill(getpid(), SIGTERM); /* wake main(), which then exits */
     }
 }
 
-/* Lost: stop at once whatever a leader does. Within a third of the session's
- * time-out another may lead. */
+/* Handles the loss of leadership. A real leader must stop its work immediately,
+ * because another process may be elected within a third of the session
+ * timeout. */
 static void changed(void *arg, int code)
 {
     (void)arg;
@@ -60,7 +64,8 @@ int main(int argc, char **argv)
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGTERM);
-    pthread_sigmask(SIG_BLOCK, &signals, NULL); /* for the client's thread */
+    /* Block the signals before the client's thread is created. */
+    pthread_sigmask(SIG_BLOCK, &signals, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
     struct corral_claim_options options = {.kind = CORRAL_LEADER,
                                            .data = argv[3],
@@ -72,7 +77,8 @@ int main(int argc, char **argv)
         if (code == CORRAL_OK) {
             campaign();
             sigwait(&signals, &number);
-            corral_claim_destroy(place); /* the next one leads at once */
+            /* Resign, so that the next candidate takes over immediately. */
+            corral_claim_destroy(place);
         }
         corral_close(client);
     }

@@ -1,14 +1,15 @@
-/* Prints what has changed in a subtree since its last run, and ends. It keeps
- * its place in a file. The first run prints all nodes, and so does one whose
- * place is too old for the server.
+/* Prints the changes to a subtree since the previous run, and exits. The
+ * program saves its cursor in a file. It prints all znodes on the first run,
+ * and whenever the cursor is too old for the server's history.
  *
  *     cc -o follow follow.c $(pkg-config --cflags --libs libcorral)
- *     ./follow 127.0.0.1:2181 /app place.txt */
+ *     ./follow 127.0.0.1:2181 /app cursor.txt */
 #include <corral/follow.h>
 
 #include <stdio.h>
 
-/* id: where to begin, or ""; it gets the place at the end. */
+/* Prints the changes after the cursor id, or all znodes if id is "", until the
+ * feed has caught up. Stores the new cursor in id. */
 static int catch_up(struct corral *client, const char *path, char *id)
 {
     struct corral_follow_options options = {.id = *id ? id : NULL,
@@ -28,7 +29,7 @@ static int catch_up(struct corral *client, const char *path, char *id)
             snprintf(id, CORRAL_FEED_ID_SIZE, "%s", event->id);
         if (event->type == CORRAL_FEED_CURRENT)
             break;
-        code = event->code; /* of CORRAL_FEED_END */
+        code = event->code; /* nonzero only for CORRAL_FEED_END */
     }
     corral_follow_stop(follower);
     return code;
@@ -61,7 +62,8 @@ int main(int argc, char **argv)
         fprintf(stderr, "%s: %s\n", argv[2], corral_code_text(code));
         return 1;
     }
-    /* The changes first: after a crash they come twice rather than never. */
+    /* Flush the output before saving the cursor, so that a crash causes changes
+     * to be repeated rather than lost. */
     file = fflush(stdout) == 0 ? fopen(argv[3], "w") : NULL;
     if (!file || fprintf(file, "%s\n", id) < 0 || fclose(file) != 0) {
         perror(argv[3]);

@@ -1,6 +1,6 @@
-# Programs that users may copy: they see the public headers only, are built
-# with plain flags, and link what is installed. tests/system/client/test_examples.py
-# runs them.
+# Example programs that users can copy. They use only the public headers and
+# the installed library, and are built with ordinary compiler flags.
+# tests/system/client/test_examples.py runs them.
 example_programs = \
 	examples/barrier \
 	examples/cache \
@@ -15,7 +15,8 @@ example_programs = \
 	examples/queue
 noinst_PROGRAMS += $(example_programs)
 
-# Neither config.h nor our own dialect and warnings.
+# Build the examples as a user would, without config.h or the project's own
+# language and warning options.
 example_cppflags = -I$(top_srcdir)/client-lib
 example_cflags = $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) -Wall -Wextra \
 	$(CORRAL_WERROR)

@@ -1,9 +1,10 @@
-/* Does a piece of work that only one process at a time may do.
+/* Uses a lock to ensure that only one process at a time performs a task.
  *
  *     cc -o lock lock.c $(pkg-config --cflags --libs libcorral)
  *     ./lock 127.0.0.1:2181 /locks/deploy 4
  *
- * Run it in two shells: the second begins when the first is done, or dead. */
+ * Run it in two shells. The second process starts working when the first one
+ * finishes or crashes. */
 #include <corral/recipes.h>
 
 #include <inttypes.h>
@@ -12,13 +13,14 @@
 #include <string.h>
 #include <time.h>
 
-/* What the lock protects. The token goes with every write to whatever keeps
- * the data: a store that refuses tokens smaller than the greatest it has seen
- * is safe even from a process that was frozen in the middle of a step. */
+/* Performs the work that the lock protects. A real program should send the
+ * fencing token with every write to its data store. If the store rejects tokens
+ * smaller than the largest that it has seen, the data is safe even if a former
+ * holder was paused in the middle of a step. */
 static int work(const struct corral_claim *lock, int steps)
 {
     for (int step = 1; step <= steps; step++) {
-        if (!corral_claim_held(lock)) { /* asks nobody: it is cheap */
+        if (!corral_claim_held(lock)) { /* a cheap, local check */
             printf("lost before step %d: stopped\n", step);
             return CORRAL_LOST;
         }
@@ -29,7 +31,8 @@ static int work(const struct corral_claim *lock, int steps)
     return CORRAL_OK;
 }
 
-/* On the client's thread, at the very moment; the work looks at each step. */
+/* Runs on the client's thread as soon as the lock is lost or revoked. It only
+ * prints a message, because work() checks the lock before each step. */
 static void changed(void *arg, int code)
 {
     (void)arg;
@@ -40,7 +43,7 @@ static int run(struct corral *client, const char *path, int steps)
 {
     struct corral_claim_options options = {
         .kind = CORRAL_LOCK,
-        .data = "examples/lock", /* for people who look at the line */
+        .data = "examples/lock", /* shown to operators by `corral line` */
         .data_len = strlen("examples/lock"),
         .changed = changed,
     };
@@ -57,7 +60,7 @@ static int run(struct corral *client, const char *path, int steps)
         code = corral_claim_release_wait(lock);
     if (code == CORRAL_OK)
         printf("released\n");
-    corral_claim_destroy(lock); /* gives up what it may still hold */
+    corral_claim_destroy(lock); /* also releases the lock if still held */
     return code;
 }
 

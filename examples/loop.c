@@ -1,10 +1,11 @@
-/* A client on the program's own libevent loop: no thread, no locks.
+/* Runs a client on the program's own libevent loop, without threads or mutexes.
  *
  *     cc -o loop loop.c $(pkg-config --cflags --libs libcorral libevent_core)
  *     ./loop 127.0.0.1:2181 /counter
  *
- * Four times, each half second, adds one to a number in a node by compare and
- * set. Ends, too, when the session is over. */
+ * Every half second, the program increments a number in a znode by
+ * compare-and-set. It exits after four attempts, or when the session is
+ * over. */
 #include <corral/corral.h>
 #include <event2/event.h>
 
@@ -24,7 +25,8 @@ static void closed(void *arg)
     event_base_loopbreak(((struct program *)arg)->base);
 }
 
-/* Ends the session on the base, which must go on running for it. */
+/* Starts closing the client. The event loop must keep running until closed() is
+ * called. */
 static void finish(struct program *p)
 {
     event_del(p->timer);
@@ -36,7 +38,9 @@ static void done(void *arg, const struct corral_result *result)
     struct program *p = arg;
     if (result->code == CORRAL_CLOSING)
         return;
-    if (result->code) /* BAD_VERSION: somebody was faster; the next time */
+    /* BAD_VERSION means that another client updated the znode first. The next
+     * tick tries again. */
+    if (result->code)
         printf("not added: %s\n", corral_code_text(result->code));
     else
         printf("added\n");
@@ -68,7 +72,9 @@ static void tick(evutil_socket_t fd, short what, void *arg)
     struct program *p = arg;
     (void)fd, (void)what;
     int code = corral_get(p->client, p->path, NULL, got, p);
-    if (code) { /* such a call never calls back: the session is over */
+    /* The session is over. A call that fails immediately never invokes its
+     * callback, so shut down here. */
+    if (code) {
         fprintf(stderr, "%s: %s\n", p->path, corral_code_text(code));
         finish(p);
     }
@@ -80,7 +86,8 @@ int main(int argc, char **argv)
                         .path = argc > 2 ? argv[2] : "/counter"};
     struct corral_options options = {
         .hosts = argc > 1 ? argv[1] : "127.0.0.1:2181", .base = p.base};
-    int code = corral_open(&options, &p.client); /* does not wait */
+    /* This call returns immediately and connects in the background. */
+    int code = corral_open(&options, &p.client);
     if (code) {
         fprintf(stderr, "%s: %s\n", options.hosts, corral_code_text(code));
         return 1;

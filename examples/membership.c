@@ -1,10 +1,12 @@
-/* Joins a group and shows who else is in it, until Ctrl-C.
+/* Joins a group and prints its members as they join and leave, until you press
+ * Ctrl-C.
  *
  *     cc -o membership membership.c $(pkg-config --cflags --libs libcorral)
  *     ./membership 127.0.0.1:2181 /workers alpha "on port 8080"
  *
- * Run it in several shells with other names; kill -9 one of them: it is gone
- * from the others' lists when its session ends. */
+ * Run it in several shells with different names. If you kill one process with
+ * kill -9, the other processes report that it has left when its session
+ * expires. */
 #include <corral/recipes.h>
 
 #include <signal.h>
@@ -24,8 +26,8 @@ static void seen(void *arg, enum corral_member_change change, const char *name,
                len ? (const char *)data : "");
 }
 
-/* Of our own membership. After CORRAL_LOST nothing needs to be done: it joins
- * again by itself as long as the session lives. */
+/* Prints changes to this process's own membership. CORRAL_LOST needs no action,
+ * because the library rejoins automatically while the session is alive. */
 static void changed(void *arg, int code)
 {
     (void)arg;
@@ -59,14 +61,14 @@ static int run(struct corral *client, char **argv, const sigset_t *signals)
     return code;
 }
 
-/* An expired session does not come back: a program with nothing else to do
- * ends, and its supervisor starts it again. */
+/* Exits when the session expires. An expired session cannot be resumed, so this
+ * program relies on its supervisor to restart it. */
 static void state(void *arg, const struct corral_event *event)
 {
     (void)arg;
     fprintf(stderr, "session: %s\n", corral_state_text(event->state));
     if (event->state == CORRAL_STATE_EXPIRED)
-        kill(getpid(), SIGTERM); /* main waits for it */
+        kill(getpid(), SIGTERM); /* wake main(), which then exits */
 }
 
 int main(int argc, char **argv)
@@ -77,7 +79,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: membership HOSTS PATH NAME DATA\n");
         return 2;
     }
-    /* Before the client's thread begins, so that it blocks them, too. */
+    /* Block the signals before the client's thread is created. */
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGTERM);

@@ -1,11 +1,12 @@
-/* Keeps a subtree in memory through any number of sessions, and prints what
- * changes. With Corral's servers a new session reads only what it has missed.
- * Until Ctrl-C.
+/* Caches a subtree across any number of sessions, and prints each change until
+ * you press Ctrl-C. With Corral servers, a new session reads only the changes
+ * that the program missed.
  *
  *     cc -o mirror mirror.c $(pkg-config --cflags --libs libcorral)
  *     ./mirror 127.0.0.1:2181 /app
  *
- * Stop it with Ctrl-Z for a minute, change /app meanwhile, and type fg. */
+ * To try it, suspend the program with Ctrl-Z for a minute, change /app in the
+ * meantime, and then type fg. */
 #include <corral/recipes.h>
 
 #include <signal.h>
@@ -23,7 +24,8 @@ static void changed(void *arg, enum corral_cache_change change,
            data ? (const char *)data : "");
 }
 
-/* On the client's thread: wakes main(). */
+/* Wakes main() when the session expires, so that it opens a new client. Runs on
+ * the client's thread. */
 static void on_state(void *arg, const struct corral_event *event)
 {
     (void)arg;
@@ -47,7 +49,8 @@ int main(int argc, char **argv)
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGTERM);
     sigaddset(&signals, SIGUSR1);
-    pthread_sigmask(SIG_BLOCK, &signals, NULL); /* for the client's thread */
+    /* Block the signals before the client's thread is created. */
+    pthread_sigmask(SIG_BLOCK, &signals, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
     while (code == CORRAL_OK && number == SIGUSR1) {
         struct corral *old_client = client;

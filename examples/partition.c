@@ -1,10 +1,11 @@
-/* Eight shares of a job, spread over all processes that run.
+/* Distributes eight partitions of a job over all running processes.
  *
  *     cc -o partition partition.c $(pkg-config --cflags --libs libcorral)
  *     ./partition 127.0.0.1:2181 /jobs/mail
  *
- * Run it in several shells, end some, kill -9 others: no share is ever worked
- * on by two, and none is left out for long. */
+ * Run it in several shells, and then stop some processes with Ctrl-C or kill
+ * -9. Two processes never work on the same partition, and no partition stays
+ * unassigned for long. */
 #include <corral/recipes.h>
 
 #include <signal.h>
@@ -14,7 +15,8 @@
 
 enum { SHARES = 8 };
 
-static atomic_bool asked[SHARES]; /* another is to have it */
+/* True for each partition that this process has been asked to release. */
+static atomic_bool asked[SHARES];
 
 static void changed(void *arg, enum corral_share_change change, int share)
 {
@@ -24,16 +26,18 @@ static void changed(void *arg, enum corral_share_change change, int share)
     printf("share %d: %s\n", share, words[change]);
 }
 
-/* The session is over: the supervisor starts us again. */
+/* Exits after a permanent error, such as an expired session. A supervisor is
+ * expected to restart the program. */
 static void ended(void *arg, int code)
 {
     (void)arg;
     fprintf(stderr, "%s\n", corral_code_text(code));
-    kill(getpid(), SIGTERM); /* main waits for it */
+    kill(getpid(), SIGTERM); /* wake main(), which then exits */
 }
 
-/* A step of each share's work, then the next. A share is given up between two
- * steps, and no step begins that might be somebody else's. */
+/* Performs one unit of work on each held partition in turn, until a signal
+ * arrives. Partitions are released only between units of work, and ownership is
+ * checked before each unit. */
 static void work(struct corral_partition *partition, const sigset_t *signals)
 {
     const struct timespec pause = {.tv_nsec = 200000000};
@@ -62,7 +66,8 @@ int main(int argc, char **argv)
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGTERM);
-    pthread_sigmask(SIG_BLOCK, &signals, NULL); /* for the client's thread */
+    /* Block the signals before the client's thread is created. */
+    pthread_sigmask(SIG_BLOCK, &signals, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
     int code = corral_connect(argv[1], 10000, &client);
     if (code == CORRAL_OK) {

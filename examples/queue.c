@@ -1,11 +1,11 @@
-/* A queue of work that loses nothing: put, and take and finish.
+/* Produces and consumes the items of a reliable work queue.
  *
  *     cc -o queue queue.c $(pkg-config --cflags --libs libcorral)
  *     ./queue 127.0.0.1:2181 /jobs put one two three
  *     ./queue 127.0.0.1:2181 /jobs work        # in as many shells as you like
  *
- * An item is taken, worked on, and removed only then: kill -9 a worker in the
- * middle, and another one is given its item when the session ends. */
+ * An item is deleted only after it has been processed. If you kill a worker
+ * with kill -9, another worker receives its item when the session expires. */
 #include <corral/recipes.h>
 
 #include <stdio.h>
@@ -23,7 +23,7 @@ static int put_all(struct corral_queue *queue, char **texts, int count)
     return CORRAL_OK;
 }
 
-/* Until nothing has come for two seconds. */
+/* Processes items until the queue has been empty for two seconds. */
 static int work(struct corral_queue *queue)
 {
     for (;;) {
@@ -36,8 +36,9 @@ static int work(struct corral_queue *queue)
             return code;
         const char *text = corral_item_data(item, &len);
         printf("working on %.*s\n", (int)len, len ? text : "");
-        /* ... here the work. It counts when finish says so: after LOST
-         * another may do it again, so let its effect be all or nothing. */
+        /* Process the item here. The item is complete only if the next call
+         * succeeds. After CORRAL_LOST, another worker may process it again, so
+         * the work should be atomic or safe to repeat. */
         code = corral_item_finish_wait(item);
         if (code == CORRAL_LOST)
             fprintf(stderr, "no longer ours: what was done does not count\n");

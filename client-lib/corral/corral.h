@@ -1,36 +1,40 @@
-/* Corral's C client, for servers of Corral and of Apache ZooKeeper.
+/* Corral's C client library. It works with both Corral and Apache ZooKeeper
+ * servers.
  *
- * A client is one session. Asynchronous calls return at once and answer through
- * a callback. Each has a blocking form, whose name ends in _wait, with the same
- * arguments and results.
+ * Each client represents one session. Asynchronous functions return immediately
+ * and deliver their result to a callback. Each has a blocking form, whose name
+ * ends in _wait, with the same arguments and results. Comments often omit the
+ * CORRAL_ prefix of constants.
  *
- * Threads. Opened without an event_base, a client has a thread of its own: its
- * calls may come from any thread, also from inside callbacks, and callbacks run
- * on the client's thread, one at a time, in the order of the answers. A _wait
- * form called on the client's own thread could never end, so it returns
- * CORRAL_WOULD_DEADLOCK at once. If callbacks keep the client from reading
- * answers for two thirds of the session's time-out, the session counts as LOST.
- * Opened on an event_base, a client has no thread: calls come from the thread
- * that runs the base, callbacks run there, and _wait forms always return
- * CORRAL_WOULD_DEADLOCK. No callback runs inside the call that asked for it.
- * corral_close() frees the client: no other thread may be in a call on it, or
- * begin one.
+ * Threads. By default, a client runs a dedicated thread. Its functions may be
+ * called from any thread, including from callbacks. Callbacks run on the
+ * client's thread, one at a time, in the order of the replies. A _wait function
+ * would deadlock on that thread, so it returns CORRAL_WOULD_DEADLOCK instead.
+ * If callbacks prevent the client from reading replies for two thirds of the
+ * session timeout, the state becomes LOST.
  *
- * Ownership. The client copies the arguments that it needs after the call. A
- * callback's result is valid until the callback returns. The caller frees the
- * result of a _wait form with corral_result_free().
+ * A client that is opened on an event_base has no thread. It must be called
+ * from the thread that runs the base, its callbacks run on that thread, and
+ * _wait functions always return CORRAL_WOULD_DEADLOCK. In both modes, a
+ * callback never runs inside the call that registered it. No other thread may
+ * use a client during or after corral_close().
  *
- * Answers. A call that returns CORRAL_OK has its callback called exactly once,
- * also when the client is closed (CORRAL_CLOSING). A call that returns anything
- * else never calls back. After CORRAL_CONNECTION_LOSS and
- * CORRAL_OPERATION_TIMEOUT, a write may or may not have been done.
+ * Ownership. The client copies any arguments that it needs after a call
+ * returns. A result that is passed to a callback is valid until the callback
+ * returns. The caller must free the result of a _wait function with
+ * corral_result_free().
  *
- * Order. The servers execute the requests of one client in the order of the
- * calls. When a connection breaks, its requests without an answer end with
- * CORRAL_CONNECTION_LOSS. Requests made without a connection wait for one, at
- * most for the session's time-out, unless fail_fast is set.
+ * Completion. If a call returns CORRAL_OK, its callback is called exactly once,
+ * even if the client is closed first (with CORRAL_CLOSING). If a call returns
+ * an error, its callback is never called. After CORRAL_CONNECTION_LOSS or
+ * CORRAL_OPERATION_TIMEOUT, a write may or may not have been applied.
  *
- * The process ends when memory runs out.
+ * Ordering. The servers execute a client's requests in the order of the calls.
+ * When a connection is lost, its outstanding requests fail with
+ * CORRAL_CONNECTION_LOSS. Requests that are made while disconnected wait up to
+ * the session timeout for a connection, unless fail_fast is set.
+ *
+ * Memory. The library terminates the process if it runs out of memory.
  *
  * NULL. A function that returns a code returns CORRAL_BAD_ARGUMENTS if a
  * required pointer is NULL. Other functions do nothing or return an empty value
@@ -45,10 +49,10 @@
  * listed in docs/client.md. A canceled request continues, and its result is
  * discarded.
  *
- * Compatibility. New releases add fields at the end of structs named
- * ..._options; 0 in a new field keeps the old behaviour. No other struct that
- * callers fill, copy or index changes. See docs/client.md, also for callers
- * from other languages. */
+ * Compatibility. New releases may append fields to structs named ..._options,
+ * and 0 in a new field selects the previous behavior. No other struct that
+ * callers fill in, copy or index will change. See docs/client.md, which also
+ * explains how to call the library from other languages. */
 #ifndef CORRAL_CORRAL_H
 #define CORRAL_CORRAL_H
 
@@ -62,17 +66,19 @@ extern "C" {
 
 #define CORRAL_API __attribute__((visibility("default")))
 
-/* Functions that read options are defined inline at the end of this header, and
- * pass the size that the options have here. Define CORRAL_NO_INLINE first to
- * define such a function yourself, as mocks do. */
+/* Marks functions that take an options struct. They are defined inline at the
+ * end of the header, so that they can pass the struct's compile-time size to
+ * the library. To define such a function yourself, for example in a mock,
+ * define CORRAL_NO_INLINE before including this header. */
 #ifdef CORRAL_NO_INLINE
 #define CORRAL_SIZED CORRAL_API
 #else
 #define CORRAL_SIZED static __inline__
 #endif
 
-/* The version of this header; corral_version() returns the library's.
- * CORRAL_VERSION is one number to compare: 1002003 is 1.2.3. */
+/* The version of this header. corral_version() returns the version of the
+ * library. CORRAL_VERSION is a single number for comparisons: version 1.2.3 is
+ * 1002003. */
 #define CORRAL_VERSION_MAJOR 0
 #define CORRAL_VERSION_MINOR 4
 #define CORRAL_VERSION_PATCH 0
@@ -80,13 +86,14 @@ extern "C" {
     (CORRAL_VERSION_MAJOR * 1000000 + CORRAL_VERSION_MINOR * 1000 + \
      CORRAL_VERSION_PATCH)
 
-struct corral;     /* a client; opaque */
-struct event_base; /* libevent's */
+struct corral;     /* an opaque client handle */
+struct event_base; /* a libevent event loop */
 
-/* ---- codes --------------------------------------------------------------- */
+/* ---- error codes --------------------------------------------------------- */
 
-/* name, number, text. Negative numbers are ZooKeeper's, on the wire and in its
- * C client; those below -1000 are ours. */
+/* Lists each code as X(name, number, description). The numbers match
+ * ZooKeeper's protocol and C client, except that numbers below -1000 are
+ * specific to Corral. */
 #define CORRAL_CODE_MAP(X)                                                   \
     X(CORRAL_OK, 0, "ok")                                                    \
     X(CORRAL_SYSTEM_ERROR, -1, "system error")                               \
@@ -131,23 +138,28 @@ enum corral_code {
 #undef X
 };
 
-/* "no node", and "CORRAL_NO_NODE". Static text, any number. Any thread. */
+/* Return the description ("no node") and the name ("CORRAL_NO_NODE") of a code
+ * as static strings. Both accept any number and are thread-safe. */
 CORRAL_API const char *corral_code_text(int code);
 CORRAL_API const char *corral_code_name(int code);
+
+/* Returns the version of the library as a static string. */
 CORRAL_API const char *corral_version(void);
-/* Details of an error, such as "too big: 2000060 bytes, at most 1048575
- * (request_size_max)": of the last call on this thread that did not return OK
- * or, inside a callback, of its result. "" if there are none. Valid until the
- * thread's next call. */
+
+/* Returns details about the last failed call on this thread or, inside a
+ * callback, about the callback's result. An example is "too big: 2000060 bytes,
+ * at most 1048575 (request_size_max)". Returns "" if there are no details. The
+ * string is valid until this thread next calls the library. */
 CORRAL_API const char *corral_reason(void);
 
-/* ---- plain data ---------------------------------------------------------- */
+/* ---- data types ---------------------------------------------------------- */
 
+/* The metadata of a znode, equivalent to ZooKeeper's Stat. */
 struct corral_stat {
     int64_t czxid, mzxid;
-    int64_t ctime, mtime; /* ms since 1970, the leader's clock */
+    int64_t ctime, mtime; /* ms since the Unix epoch, by the leader's clock */
     int32_t version, cversion, aversion;
-    int64_t ephemeral_owner; /* session id, or 0 */
+    int64_t ephemeral_owner; /* the owner's session ID; 0 if not ephemeral */
     int32_t data_length, children_count;
     int64_t pzxid;
 };
@@ -162,7 +174,7 @@ enum corral_perm {
 };
 
 struct corral_acl {
-    int perms; /* of enum corral_perm; 0 in what whoami gives */
+    int perms; /* a mask of enum corral_perm; 0 in corral_whoami() results */
     const char *scheme, *id;
 };
 
@@ -171,7 +183,8 @@ struct corral_acl_list {
     size_t count;
 };
 
-/* world:anyone:cdrwa; world:anyone:r; all permissions for the creator. */
+/* Predefined ACLs: all permissions for everyone, read permission for everyone,
+ * and all permissions for the znode's creator. */
 CORRAL_API extern const struct corral_acl_list corral_acl_open;
 CORRAL_API extern const struct corral_acl_list corral_acl_read;
 CORRAL_API extern const struct corral_acl_list corral_acl_creator;
@@ -188,17 +201,17 @@ enum corral_kind {
 
 struct corral_create_options {
     enum corral_kind kind;
-    int64_t ttl_ms;                    /* of the TTL kinds only */
-    const struct corral_acl_list *acl; /* NULL: corral_acl_open */
+    int64_t ttl_ms;                    /* used only by the TTL kinds */
+    const struct corral_acl_list *acl; /* NULL selects corral_acl_open */
 };
 
-/* The result of a request. Only the fields that the call's comment names are
- * set; the others are zero. Strings end with NUL. */
+/* The result of a request. Each function documents which fields it sets, and
+ * the remaining fields are zero. Strings are NUL-terminated. */
 struct corral_result {
-    int code;     /* enum corral_code, or another number from the server */
-    int64_t zxid; /* of the answer; 0 without one */
+    int code;     /* an enum corral_code, or another server error number */
+    int64_t zxid; /* the zxid in the reply, or 0 if there was no reply */
     const char *path;
-    const void *data; /* NULL: the node has no data at all */
+    const void *data; /* NULL if the znode's data is null rather than empty */
     size_t data_len;
     const struct corral_stat *stat;
     const char *const *names;
@@ -206,76 +219,84 @@ struct corral_result {
     const struct corral_acl *acl;
     size_t acl_count;
     int32_t number;
-    const struct corral_result *parts; /* of a multi, in its order */
+    const struct corral_result *parts; /* one per operation of a multi */
     size_t parts_count;
 };
 
+/* Receives the result of a request. result is valid only during the call. */
 typedef void corral_done_fn(void *arg, const struct corral_result *result);
 
-/* Frees the result of a _wait form. NULL is fine. Any thread. */
+/* Frees the result of a _wait function. Accepts NULL and is thread-safe. */
 CORRAL_API void corral_result_free(struct corral_result *result);
 
 /* ---- events -------------------------------------------------------------- */
 
 enum corral_state {
-    CORRAL_STATE_CONNECTING, /* no connection; the session may still exist */
+    CORRAL_STATE_CONNECTING, /* disconnected; the session may still be alive */
     CORRAL_STATE_CONNECTED,
-    /* Connected to a server without a quorum. Its answers do not keep the
-     * session alive: after two thirds of the time-out, LOST is reported, and
-     * then READ_ONLY again. */
+    /* Connected to a server that has no quorum. Replies from such a server do
+     * not keep the session alive, so after two thirds of the session timeout
+     * the client reports LOST, followed by READ_ONLY again. */
     CORRAL_STATE_READ_ONLY,
-    /* No server has answered for two thirds of the negotiated time-out, counted
-     * from when the last answered request was sent. The servers may end the
-     * session at any time, so locks and ephemeral nodes must count as lost. The
-     * client still looks for a server; if the session has survived, CONNECTED
-     * follows. */
+    /* No server has replied for two thirds of the negotiated session timeout,
+     * measured from when the last acknowledged request was sent. The session
+     * may expire at any time, so the application must treat its locks and
+     * ephemeral znodes as lost. The client keeps trying to connect, and reports
+     * CONNECTED if the session has survived. */
     CORRAL_STATE_LOST,
-    /* Final: only corral_close() is of use. */
+    /* The remaining states are terminal: the client can only be closed. */
     CORRAL_STATE_EXPIRED,
     CORRAL_STATE_AUTH_FAILED,
     CORRAL_STATE_CLOSED
 };
+
+/* Returns the name of a state, such as "connected", as a static string. */
 CORRAL_API const char *corral_state_text(enum corral_state state);
 
 enum corral_event_type {
-    CORRAL_EVENT_SESSION = -1, /* the state changed; path is NULL */
+    CORRAL_EVENT_SESSION = -1, /* the client's state changed; path is NULL */
     CORRAL_EVENT_CREATED = 1,
     CORRAL_EVENT_DELETED = 2,
     CORRAL_EVENT_DATA = 3,
     CORRAL_EVENT_CHILDREN = 4,
-    /* corral_remove_watches() removed this watch */
+    /* These three events report a watch removed by corral_remove_watches(). */
     CORRAL_EVENT_DATA_WATCH_REMOVED = 5,
     CORRAL_EVENT_CHILD_WATCH_REMOVED = 6,
     CORRAL_EVENT_PERSISTENT_WATCH_REMOVED = 7
 };
+
+/* Returns the name of an event type, such as "created", as a static string. */
 CORRAL_API const char *corral_event_text(enum corral_event_type type);
 
 struct corral_event {
     enum corral_event_type type;
     enum corral_state state;
-    const char *path; /* below the chroot */
-    int64_t zxid;     /* of the change; -1 if the server does not send it */
+    const char *path; /* relative to the chroot */
+    int64_t zxid;     /* the zxid of the change; -1 if the server omits it */
 };
 typedef void corral_event_fn(void *arg, const struct corral_event *event);
 
-/* Called when a node changes. Two watches of one path and kind with the same fn
- * and arg are one. A one-shot watch reports one change. If its request fails,
- * it is not set (exists: "no node" sets it). The client sets watches again on
- * each new connection. One-shot watches then report what they missed;
- * persistent ones do not, since ZooKeeper's servers do not send it. */
+/* Describes a watch, whose fn is called when a znode changes. Watches with the
+ * same path, kind, fn and arg are merged into one. A one-shot watch reports a
+ * single change. A watch is not set if its request fails, except that
+ * corral_exists() also sets it on NO_NODE.
+ *
+ * The client restores its watches after each reconnect. One-shot watches then
+ * report any change that they missed. Persistent watches do not, because
+ * ZooKeeper servers do not send the missed events. */
 struct corral_watch {
     corral_event_fn *fn;
     void *arg;
-    /* Called when the client no longer needs arg: the watch fired or was
-     * removed, its request failed, the client was closed, or an equal watch is
-     * already set. Called once for each call that took this watch and returned
-     * OK, so count the calls that share an arg. May be NULL. The client's
-     * thread. */
+    /* An optional callback that runs on the client's thread when arg is no
+     * longer needed: the watch fired or was removed, its request failed, the
+     * client was closed, or an identical watch was already set. It runs once
+     * for each call that accepted this watch and returned OK, so use a
+     * reference count if several calls share one arg. */
     void (*release)(void *arg);
-    bool session_events; /* also report changed states */
+    bool session_events; /* also call fn when the client's state changes */
 };
 
-/* ---- a client's life ----------------------------------------------------- */
+/* ---- client lifecycle ---------------------------------------------------- */
 
 enum corral_log_level {
     CORRAL_LOG_ERROR = 1,
@@ -283,7 +304,9 @@ enum corral_log_level {
     CORRAL_LOG_INFO,
     CORRAL_LOG_DEBUG
 };
-/* One line, no newline, no secrets. Any thread. */
+
+/* Receives one log line, which contains no newline and no secrets. May be
+ * called on any thread. */
 typedef void corral_log_fn(void *arg, enum corral_log_level level,
                            const char *line);
 
@@ -292,70 +315,85 @@ struct corral_session {
     uint8_t password[16];
 };
 
-/* How the server's certificate is checked. */
+/* Selects whether to use TLS and how to verify the server's certificate. */
 enum corral_tls {
-    CORRAL_TLS_OFF = 0, /* plain connections */
-    /* It must be valid, and for the name or address in hosts. */
+    CORRAL_TLS_OFF = 0, /* use plaintext connections */
+    /* Require a valid certificate that matches the name or address in hosts. */
     CORRAL_TLS_ON,
-    /* It must be valid, for any name: every holder of a certificate of the same
-     * authority can pretend to be a server. */
+    /* Require a valid certificate, but skip hostname verification. Anyone with
+     * a certificate from the same CA can impersonate a server. */
     CORRAL_TLS_ANY_NAME,
-    /* It is not checked: an attacker on the network can read and change
-     * everything. */
+    /* Do not verify the certificate. An attacker on the network can read and
+     * modify all traffic. */
     CORRAL_TLS_INSECURE
 };
 
-/* Only hosts is required; everything else may be 0. */
+/* The options of corral_open(). Only hosts is required. Leave any other field 0
+ * to use its default. */
 struct corral_options {
-    /* "a:2181,[::1]:2182/chroot"; the default port is 2181. The chroot follows
-     * the last host, or each host. Names are looked up again in each round of
-     * attempts, each on a short-lived thread. */
+    /* The connection string, such as "a:2181,[::1]:2182/chroot". The default
+     * port is 2181. The chroot may follow the last host or every host. Host
+     * names are resolved again for each round of connection attempts, each on a
+     * short-lived thread. */
     const char *hosts;
-    int timeout_ms;            /* requested; 0: 10 s. The server decides */
-    corral_event_fn *listener; /* of session events; may be NULL */
+    /* The requested session timeout (default 10 s). The server may adjust
+     * it. */
+    int timeout_ms;
+    corral_event_fn *listener; /* receives session events; may be NULL */
     void *listener_arg;
-    struct event_base *base; /* NULL: a thread of the client's own */
-    bool read_only;  /* also connect to a server without a quorum, for reads */
-    bool keep_order; /* do not shuffle the hosts */
-    bool fail_fast;  /* see Order above: requests end at each failed attempt */
-    bool no_watch_reset; /* do not set watches again after a reconnect */
-    const struct corral_session *resume; /* NULL: a new session */
-    size_t outstanding_max;       /* requests without an answer; 0: 1,000,000 */
-    size_t outstanding_bytes_max; /* their bytes; 0: 256 MB */
-    uint32_t reply_size_max;      /* bytes of one frame received; 0: 64 MB */
-    uint32_t request_size_max; /* jute.maxbuffer of the servers; 0: 1,048,575 */
-    corral_log_fn *log;        /* NULL: warnings and errors go to stderr */
+    struct event_base *base; /* the event loop; NULL for a dedicated thread */
+    bool read_only;  /* also accept read-only servers that have no quorum */
+    bool keep_order; /* try the hosts in order instead of shuffling them */
+    /* fail queued requests whenever a connection attempt fails */
+    bool fail_fast;
+    bool no_watch_reset; /* do not restore watches after a reconnect */
+    const struct corral_session *resume; /* a session to resume, or NULL */
+    /* The maximum number of outstanding requests (default 1,000,000). */
+    size_t outstanding_max;
+    /* The maximum total size of outstanding requests (default 256 MB). */
+    size_t outstanding_bytes_max;
+    uint32_t reply_size_max; /* maximum reply size in bytes (default 64 MB) */
+    /* The maximum request size in bytes, which should match the servers'
+     * jute.maxbuffer (default 1,048,575). */
+    uint32_t request_size_max;
+    corral_log_fn *log; /* if NULL, warnings and errors go to stderr */
     void *log_arg;
-    enum corral_log_level log_level; /* 0: warnings */
+    enum corral_log_level log_level; /* the default is CORRAL_LOG_WARN */
     enum corral_tls tls;
-    /* Files. Changed ones are read again at the next connect. */
-    const char *tls_ca;       /* PEM: authorities; NULL: the system's */
-    const char *tls_cert;     /* ours, with its chain; NULL: none */
-    const char *tls_key;      /* PEM: its key; NULL: it is in tls_cert */
-    const char *tls_password; /* of the key; NULL: none */
-    /* The SASL mechanism: "DIGEST-MD5" (user, password) or "GSSAPI" (Kerberos);
-     * NULL: no SASL. If a server refuses the client, its state becomes
-     * AUTH_FAILED. */
+    /* TLS files that have changed are reloaded at the next connect. */
+    const char *tls_ca; /* PEM file of trusted CAs; NULL for the system's CAs */
+    const char *tls_cert; /* client certificate and chain file, or NULL */
+    const char *tls_key;  /* PEM private key file; NULL if it is in tls_cert */
+    const char *tls_password; /* the private key's password, or NULL */
+    /* The SASL mechanism: "DIGEST-MD5" (user name and password), "GSSAPI"
+     * (Kerberos), or NULL to disable SASL. If a server rejects the client, the
+     * state becomes AUTH_FAILED. */
     const char *sasl;
-    const char *sasl_user;     /* GSSAPI: of sasl_keytab; NULL: its first */
-    const char *sasl_password; /* of DIGEST-MD5 */
-    /* The servers' Kerberos principal: NULL for "zookeeper" at each server's
-     * host, or "zookeeper/zk.example.com" for all. */
+    /* The SASL user name. For GSSAPI, this is a principal in sasl_keytab, and
+     * NULL selects the keytab's first principal. */
+    const char *sasl_user;
+    const char *sasl_password; /* the password for DIGEST-MD5 */
+    /* The servers' Kerberos principal, such as "zookeeper/zk.example.com". If
+     * NULL, each server's principal is "zookeeper/" followed by its host. */
     const char *sasl_service;
-    const char *sasl_keytab; /* of GSSAPI; NULL: the tickets of kinit */
-    /* A dead program holds nothing (docs/client.md). The session is written to
-     * this file, and what the last run has left there is ended before the
-     * client connects. NULL: no file. */
+    const char *sasl_keytab; /* GSSAPI keytab; NULL to use kinit's tickets */
+    /* An optional file in which the client records its session. Before
+     * connecting, the client closes any sessions that a previous run left in
+     * this file, which releases the locks of a crashed process. See
+     * docs/client.md. */
     const char *state_file;
-    /* The program `corral`, which is started to end the session as soon as this
-     * process and its children are gone. NULL: with a state_file the one in
-     * PATH, else none; "": none. */
+    /* The path of the `corral` program, which is started as a helper that
+     * closes the session as soon as this process and its children have exited.
+     * If NULL, `corral` is looked up in PATH when state_file is set, and no
+     * helper is started otherwise. "" disables the helper. */
     const char *helper;
 };
 
-/* Opens a client without waiting for a connection. *client is set before the
- * first callback. BAD_ARGUMENTS (hosts do not parse, a file cannot be used),
- * SYSTEM_ERROR (no thread, no descriptors, the named helper does not start). */
+/* Creates a client and starts connecting in the background. *client is set
+ * before the first callback runs, and must be freed with corral_close().
+ * Returns BAD_ARGUMENTS if hosts is malformed or a file is unusable, or
+ * SYSTEM_ERROR if a thread, a file descriptor or the specified helper process
+ * cannot be created. */
 CORRAL_SIZED int corral_open(const struct corral_options *options,
                              struct corral **client);
 
@@ -366,147 +404,203 @@ CORRAL_SIZED int corral_open(const struct corral_options *options,
  * expired). */
 CORRAL_API int corral_connect(const char *hosts, int timeout_ms,
                               struct corral **client);
-/* Waits until the state is CONNECTED (or READ_ONLY if options.read_only is
- * set). OPERATION_TIMEOUT, SESSION_EXPIRED, AUTH_FAILED, WOULD_DEADLOCK. */
+
+/* Waits up to timeout_ms until the state is CONNECTED, or READ_ONLY if
+ * options.read_only is set. Returns OK, OPERATION_TIMEOUT, SESSION_EXPIRED,
+ * AUTH_FAILED or WOULD_DEADLOCK. */
 CORRAL_API int corral_connect_wait(struct corral *client, int timeout_ms);
 
-/* Ends the session and frees the client; NULL is fine. Requests without an
- * answer end with CORRAL_CLOSING; after that, no callback is called. Waits for
- * the servers at most a second, and at most the time-out. On the client's own
- * thread (from a callback, or on an event_base) it returns at once and does the
- * rest after the callback; on a base, the caller runs the base until `closed`
- * is called (corral_close_notify). */
+/* Closes the session and frees the client. Accepts NULL. Outstanding requests
+ * fail with CORRAL_CLOSING, and no callbacks run after that. Waits for the
+ * servers for at most one second or the session timeout, whichever is shorter.
+ *
+ * On the client's own thread (in a callback, or on an event_base), returns
+ * immediately and finishes closing after the current callback. An event_base
+ * must keep running until then; use corral_close_notify() to find out when the
+ * client is closed. */
 CORRAL_API void corral_close(struct corral *client);
-/* The same, never waits, any thread; closed (may be NULL) is called last. */
+
+/* Like corral_close(), but never blocks. If closed is not NULL, it is called as
+ * the client's last callback. May be called on any thread. */
 CORRAL_API void corral_close_notify(struct corral *client,
                                     void (*closed)(void *arg), void *arg);
-/* As corral_close(), but leaves the session alive on the servers, to be
- * resumed by options.resume, here or in another process. */
+
+/* Like corral_close(), but leaves the session open on the servers, so that this
+ * or another process can resume it with options.resume. */
 CORRAL_API void corral_leave(struct corral *client);
 
-/* Any thread. */
+/* Returns the client's current state. Thread-safe. */
 CORRAL_API enum corral_state corral_state(const struct corral *client);
-CORRAL_API struct corral_session
-corral_session(const struct corral *client); /* id 0: none yet */
-CORRAL_API int corral_timeout_ms(const struct corral *client); /* negotiated */
-/* "127.0.0.1:2181" of the current connection, into text; "" without one. */
+
+/* Returns the session's ID and password. The ID is 0 if no session has been
+ * established yet. Thread-safe. */
+CORRAL_API struct corral_session corral_session(const struct corral *client);
+
+/* Returns the negotiated session timeout in milliseconds. Thread-safe. */
+CORRAL_API int corral_timeout_ms(const struct corral *client);
+
+/* Writes the address of the connected server, such as "127.0.0.1:2181", to
+ * text, a buffer of size bytes. Writes "" if the client is disconnected. */
 CORRAL_API void corral_server(const struct corral *client, char *text,
                               size_t size);
-/* Time in ms until the state becomes LOST if no server answers; 0 or less: it
- * is LOST, or there is no session. Recipes and fencing rely on it. */
+
+/* Returns the number of milliseconds until the state becomes LOST unless a
+ * server replies. Returns 0 or less if the state is already LOST or there is no
+ * session. Recipes and fencing tokens rely on this value. */
 CORRAL_API int corral_time_left_ms(const struct corral *client);
 
-/* Changes the servers. The client leaves its current connection if that server
- * is not among them. The chroot must be the same. BAD_ARGUMENTS. */
+/* Replaces the list of servers, and disconnects from the current server if it
+ * is not in the new list. Returns BAD_ARGUMENTS if hosts is malformed or has a
+ * different chroot. */
 CORRAL_API int corral_set_hosts(struct corral *client, const char *hosts);
 
-/* More listeners of session events. fn runs on the client's thread. A listener
- * may remove itself. After unlisten returns (on another thread than the
- * client's: it waits for a running fn) fn is not called any more. */
+/* corral_listen() registers an additional listener for session events, whose fn
+ * runs on the client's thread. It returns NULL if an argument is invalid.
+ *
+ * corral_unlisten() removes a listener, and may be called from the listener
+ * itself. On other threads, it waits for a running fn to return. fn is never
+ * called after corral_unlisten() returns. */
 struct corral_listener;
 CORRAL_API struct corral_listener *
 corral_listen(struct corral *client, corral_event_fn *fn, void *arg);
 CORRAL_API void corral_unlisten(struct corral *client,
                                 struct corral_listener *listener);
 
-/* Runs fn on the client's thread after after_ms, in the order of the posts. If
- * the client is closed before, fn runs then. Only posts with an after_ms that
- * are made once the state is CLOSED are dropped. */
+/* Schedules fn to run on the client's thread after after_ms milliseconds.
+ * Functions run in the order in which they were posted. If the client is closed
+ * first, fn runs early, during the close. fn is dropped only if after_ms is
+ * positive and the state is already CLOSED. */
 CORRAL_API void corral_post(struct corral *client, int after_ms,
                             void (*fn)(void *arg), void *arg);
-/* Is this the thread that callbacks run on? */
+
+/* Returns true if the calling thread is the one that runs the callbacks. */
 CORRAL_API bool corral_on_thread(const struct corral *client);
 
 /* ---- requests ------------------------------------------------------------
  *
- * Each returns OK, BAD_ARGUMENTS (a bad path, a size over request_size_max),
- * BUSY (outstanding_max), SESSION_EXPIRED, AUTH_FAILED or CLOSING (the client
- * has ended). Unless it returns OK, done is not called. done may be NULL. Paths
- * are absolute, below the chroot, and checked by ZooKeeper's rules before they
- * are sent. version -1 matches any version. The _wait forms return the result's
- * code, or what the call returned; result may be NULL, and *result is NULL when
- * the call itself failed. */
+ * Each function returns OK if the request was queued. Otherwise, it does not
+ * call done, and returns one of these errors:
+ *
+ * - BAD_ARGUMENTS: the path is invalid or the request exceeds request_size_max.
+ * - BUSY: the limit on outstanding requests has been reached.
+ * - SESSION_EXPIRED, AUTH_FAILED or CLOSING: the client is no longer usable.
+ *
+ * done and watch are optional. Paths start with "/", are relative to the
+ * chroot, and are validated by ZooKeeper's rules before they are sent. A
+ * version of -1 matches any version. */
 
-/* Gives path (with the number of sequential nodes) and, if the server has
- * create2 (all since 3.5), stat. options NULL: persistent, open to all. */
+/* Creates a znode. If options is NULL, the znode is persistent and has an open
+ * ACL. The result contains path, including any sequence number, and stat if the
+ * server supports create2 (ZooKeeper 3.5 and later). */
 CORRAL_SIZED int corral_create(struct corral *client, const char *path,
                                const void *data, size_t len,
                                const struct corral_create_options *options,
                                corral_done_fn *done, void *arg);
+
+/* Deletes a znode if its version matches and it has no children. */
 CORRAL_API int corral_delete(struct corral *client, const char *path,
                              int32_t version, corral_done_fn *done, void *arg);
-/* Gives stat. NO_NODE sets the watch, too. */
+
+/* Checks whether a znode exists. The result contains stat. The watch is set
+ * even if the result is NO_NODE. */
 CORRAL_API int corral_exists(struct corral *client, const char *path,
                              const struct corral_watch *watch,
                              corral_done_fn *done, void *arg);
-/* Gives data and stat. */
+
+/* Reads a znode. The result contains data and stat. */
 CORRAL_API int corral_get(struct corral *client, const char *path,
                           const struct corral_watch *watch,
                           corral_done_fn *done, void *arg);
-/* Gives stat. */
+
+/* Replaces a znode's data if its version matches. The result contains stat. */
 CORRAL_API int corral_set(struct corral *client, const char *path,
                           const void *data, size_t len, int32_t version,
                           corral_done_fn *done, void *arg);
-/* Gives names (not sorted) and stat. */
+
+/* Lists a znode's children. The result contains names (unsorted) and stat. */
 CORRAL_API int corral_children(struct corral *client, const char *path,
                                const struct corral_watch *watch,
                                corral_done_fn *done, void *arg);
-/* A part of a list that corral_children() does not give because it is too long
- * (MARSHALLING_ERROR). Gives the names that follow after (NULL: from the
- * first), in byte order, stat, and number: how many names follow this page.
- * Each page is consistent. Nodes created or deleted between two pages may or
- * may not be listed; all others are listed once. Only Corral's servers have it:
- * Apache's answer UNIMPLEMENTED and close the connection. */
+
+/* Lists one page of a znode's children. Use this function if corral_children()
+ * fails with MARSHALLING_ERROR because the list is too long. Pass the last name
+ * of the previous page as after, or NULL for the first page. The result
+ * contains names in byte order, stat, and number, which is the count of names
+ * after this page.
+ *
+ * Each page is consistent. Children that are created or deleted between two
+ * pages may or may not be listed, and all other children are listed exactly
+ * once. Apache ZooKeeper servers reply with UNIMPLEMENTED and close the
+ * connection. */
 CORRAL_API int corral_children_page(struct corral *client, const char *path,
                                     const char *after, corral_done_fn *done,
                                     void *arg);
-/* Gives acl and stat. */
+
+/* Reads a znode's ACL. The result contains acl and stat. */
 CORRAL_API int corral_get_acl(struct corral *client, const char *path,
                               corral_done_fn *done, void *arg);
-/* Gives stat; version is the node's aversion. */
+
+/* Replaces a znode's ACL if version matches the znode's aversion. The result
+ * contains stat. */
 CORRAL_API int corral_set_acl(struct corral *client, const char *path,
                               const struct corral_acl_list *acl,
                               int32_t version, corral_done_fn *done, void *arg);
-/* Gives path. Later reads see every write that any client had an answer to
- * before this call. */
+
+/* Ensures that subsequent reads see every write that was acknowledged to any
+ * client before this call. The result contains path. */
 CORRAL_API int corral_sync(struct corral *client, const char *path,
                            corral_done_fn *done, void *arg);
-/* Gives names: the session's ephemerals that begin with prefix. */
+
+/* Lists this session's ephemeral znodes whose paths start with prefix. The
+ * result contains the paths in names. */
 CORRAL_API int corral_ephemerals(struct corral *client, const char *prefix,
                                  corral_done_fn *done, void *arg);
-/* Gives number: of all descendants. */
+
+/* Counts all descendants of a znode. The result contains the count in
+ * number. */
 CORRAL_API int corral_count(struct corral *client, const char *path,
                             corral_done_fn *done, void *arg);
-/* Gives acl: the identities of this connection. */
+
+/* Lists the identities of this connection. The result contains them in acl. */
 CORRAL_API int corral_whoami(struct corral *client, corral_done_fn *done,
                              void *arg);
-/* Gives data (the new membership) and stat. Lists are comma-separated, NULL
- * where none; members replaces all. */
+
+/* A change of the ensemble's membership. Each list is comma-separated, or NULL
+ * if unused. members replaces the entire membership. */
 struct corral_reconfig {
     const char *joining, *leaving, *members;
-    int64_t from_config; /* -1: any */
+    int64_t from_config; /* the expected config version, or -1 for any */
 };
+
+/* Reconfigures the ensemble. The result contains data (the new membership) and
+ * stat. */
 CORRAL_API int corral_reconfig(struct corral *client,
                                const struct corral_reconfig *change,
                                corral_done_fn *done, void *arg);
-/* The same for Corral's servers, with more actions, for superusers; `corral
- * member` uses it. servers: separated by commas; lines as in zoo.cfg for ADD
- * (which also changes the line of a present member) and REPLACE, otherwise
- * numbers. Gives data and stat. */
+
+/* The actions of corral_change_members(). */
 enum corral_members_action {
     CORRAL_MEMBERS_ADD = 1,
     CORRAL_MEMBERS_REMOVE,
-    CORRAL_MEMBERS_UPGRADE, /* no servers: after it no older release can join */
-    CORRAL_MEMBERS_LEAD,    /* one: makes it the leader */
-    CORRAL_MEMBERS_REPLACE, /* as ADD: others have their numbers */
+    /* permanently exclude older releases; takes no servers */
+    CORRAL_MEMBERS_UPGRADE,
+    CORRAL_MEMBERS_LEAD,    /* transfer leadership to the one given server */
+    CORRAL_MEMBERS_REPLACE, /* give existing server IDs to new machines */
 };
+
+/* Like corral_reconfig(), but supports more actions, and requires a Corral
+ * server and superuser credentials. `corral member` uses this function. servers
+ * is a comma-separated list of zoo.cfg server lines for ADD and REPLACE, and of
+ * server IDs otherwise. ADD also updates the line of an existing server. The
+ * result contains data and stat. */
 CORRAL_API int corral_change_members(struct corral *client,
                                      enum corral_members_action action,
                                      const char *servers, corral_done_fn *done,
                                      void *arg);
-/* Adds credentials, which the client sends again on each new connection. done
- * gets the server's answer; a refusal ends the client (AUTH_FAILED). cert is
- * never logged. */
+
+/* Adds credentials, which the client resends on each new connection. done
+ * receives the server's reply. If the server rejects the credentials, the
+ * client enters the terminal AUTH_FAILED state. cert is never logged. */
 CORRAL_API int corral_add_auth(struct corral *client, const char *scheme,
                                const void *cert, size_t len,
                                corral_done_fn *done, void *arg);
@@ -516,37 +610,48 @@ enum corral_op_type {
     CORRAL_OP_DELETE,
     CORRAL_OP_SET,
     CORRAL_OP_CHECK,
-    CORRAL_OP_GET,      /* these two make a multi of reads: */
-    CORRAL_OP_CHILDREN, /* not together with the others */
-    /* A check that also fails for a node that was deleted and created again.
-     * data is a struct corral_stat, len its size. BAD_VERSION unless the node
-     * has its czxid, version and aversion (-1: any version). Only Corral's
-     * servers since 0.3.0 have it: others refuse the whole multi. */
+    /* GET and CHILDREN are reads, which cannot be combined with the other
+     * operations in one multi. */
+    CORRAL_OP_GET,
+    CORRAL_OP_CHILDREN,
+    /* Like CHECK, but also fails if the znode was deleted and re-created. data
+     * points to a struct corral_stat, and len is the size of that struct. Fails
+     * with BAD_VERSION unless the znode's czxid, version and aversion all match
+     * (-1 matches any version). Requires Corral 0.3.0 or later; other servers
+     * reject the entire multi. */
     CORRAL_OP_CHECK_STAT
 };
 
+/* One operation of a multi. */
 struct corral_op {
     enum corral_op_type type;
     const char *path;
-    const void *data; /* CREATE, SET, CHECK_STAT */
+    const void *data; /* used by CREATE, SET and CHECK_STAT */
     size_t len;
-    int32_t version;                     /* DELETE, SET, CHECK */
-    struct corral_create_options create; /* CREATE */
+    int32_t version;                     /* used by DELETE, SET and CHECK */
+    struct corral_create_options create; /* used by CREATE */
 };
-/* Writes are atomic; reads succeed or fail one by one. A Corral server accepts
- * at most 10,000 operations in one multi, and the client library accepts at
- * most 131,072. Gives parts: CREATE path and stat, SET stat, GET data and stat,
- * CHILDREN names, and each a code. When a write fails, the result's code is
- * that of the failing part. */
+
+/* Executes several operations in one request. Writes are applied atomically,
+ * whereas reads succeed or fail individually. A Corral server accepts at most
+ * 10,000 operations in one multi, and the client library accepts at most
+ * 131,072.
+ *
+ * The result contains one entry in parts for each operation. Each entry has a
+ * code, plus path and stat for CREATE, stat for SET, data and stat for GET, and
+ * names for CHILDREN. If a write fails, the result's code is the code of that
+ * operation. */
 CORRAL_SIZED int corral_multi(struct corral *client,
                               const struct corral_op *ops, size_t count,
                               corral_done_fn *done, void *arg);
 
 enum corral_watch_mode {
     CORRAL_WATCH_PERSISTENT = 0,
-    CORRAL_WATCH_RECURSIVE = 1 /* and all descendants; no CHILDREN events */
+    CORRAL_WATCH_RECURSIVE = 1 /* also watch descendants; no CHILDREN events */
 };
-/* Sets a watch that stays. The node need not exist. */
+
+/* Adds a persistent watch, which remains set after it fires. The znode does not
+ * need to exist. */
 CORRAL_API int corral_add_watch(struct corral *client, const char *path,
                                 enum corral_watch_mode mode,
                                 const struct corral_watch *watch,
@@ -558,15 +663,26 @@ enum corral_watch_kind {
     CORRAL_WATCHES_ANY = 3,
     CORRAL_WATCHES_PERSISTENT = 4,
     CORRAL_WATCHES_RECURSIVE = 5,
-    CORRAL_WATCHES_LOCAL = 16 /* added: also if no server answers */
+    /* A flag to combine with one of the kinds above: remove the watches locally
+     * even if no server is reachable. */
+    CORRAL_WATCHES_LOCAL = 16
 };
-/* Removes watches of path: the one with this fn and arg, or all if watch is
- * NULL. Each gets a ..._WATCH_REMOVED event. NO_WATCHER. */
+
+/* Removes the watch on path that has the same fn and arg as watch, or all
+ * watches on path if watch is NULL. kind is an enum corral_watch_kind. Each
+ * removed watch receives a ..._WATCH_REMOVED event. Fails with NO_WATCHER if no
+ * watch matches. */
 CORRAL_API int corral_remove_watches(struct corral *client, const char *path,
                                      int kind, const struct corral_watch *watch,
                                      corral_done_fn *done, void *arg);
 
-/* ---- the blocking forms -------------------------------------------------- */
+/* ---- blocking functions --------------------------------------------------
+ *
+ * Each function sends the same request as its asynchronous form, waits for the
+ * reply, and returns the result's code. Unless result is NULL, *result receives
+ * the result, which the caller must free with corral_result_free(). If the
+ * request cannot be queued, the function returns that error and sets *result to
+ * NULL. */
 
 CORRAL_SIZED int corral_create_wait(struct corral *client, const char *path,
                                     const void *data, size_t len,
@@ -621,17 +737,18 @@ CORRAL_API int corral_remove_watches_wait(struct corral *client,
                                           const char *path, int kind,
                                           const struct corral_watch *watch);
 
-/* Creates path and its missing parents (persistent, open to all). OK if path
- * exists. */
+/* Creates path and any missing parents as persistent znodes with an open ACL.
+ * Succeeds if path already exists. */
 CORRAL_API int corral_make_path(struct corral *client, const char *path,
                                 corral_done_fn *done, void *arg);
 CORRAL_API int corral_make_path_wait(struct corral *client, const char *path);
 
-/* ---- functions that read options ------------------------------------------
+/* ---- functions that take the size of their options -----------------------
  *
- * F_sized is F with the size that the options, or one op, have for the caller:
- * fields beyond it count as 0. BAD_ARGUMENTS: a field is set that this library
- * does not know. */
+ * Each _sized function behaves like the function without that suffix. size is
+ * the size of the options struct, or of one struct corral_op, as compiled into
+ * the caller. Fields beyond size are treated as 0. Returns BAD_ARGUMENTS if the
+ * caller has set a field that this version of the library does not know. */
 
 CORRAL_API int corral_open_sized(const struct corral_options *options,
                                  struct corral **client, size_t size);
@@ -697,8 +814,8 @@ CORRAL_SIZED int corral_multi_wait(struct corral *client,
 #ifdef __cplusplus
 }
 
-/* C++ has these names without `struct` and `enum`, too: the functions of the
- * same names hide the types. */
+/* In C++, the functions with the same names hide these three types. The aliases
+ * let you refer to the types without writing `struct` or `enum`. */
 typedef struct corral_session corral_session_t;
 typedef struct corral_reconfig corral_reconfig_t;
 typedef enum corral_state corral_state_t;

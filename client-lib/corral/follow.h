@@ -1,9 +1,11 @@
-/* The feed: every change of a subtree with its value, in order, none missing
- * and none twice, also across reconnects. docs/history.md has the rules.
+/* The change feed delivers every change to a subtree, with its data, in order
+ * and exactly once, even across reconnects. See docs/history.md for the
+ * guarantees.
  *
- * A follower is a recipe, and the rules of recipes.h hold: stop it before you
- * close its client. It keeps at most two pages of history.h in memory, and asks
- * for the next one when their events have been taken. */
+ * A subscriber to the feed (struct corral_follower) is a recipe, so the rules
+ * in recipes.h apply. In particular, stop it before you close its client. A
+ * subscriber keeps at most two history pages in memory, and requests the next
+ * page only after their events have been consumed. */
 #ifndef CORRAL_FOLLOW_H
 #define CORRAL_FOLLOW_H
 
@@ -13,20 +15,24 @@
 extern "C" {
 #endif
 
-struct corral_follower; /* opaque */
+struct corral_follower; /* an opaque subscription handle */
 
 enum corral_feed_type {
-    /* A node of the state (CORRAL_ENTRY_NODE), or a change. DELETED, EXPIRED
-     * and GONE remove a node and all below it; they may name one that the feed
-     * never had. Each node of a subtree that becomes readable is APPEARED. */
+    /* Delivers either a znode of the initial state (CORRAL_ENTRY_NODE) or a
+     * change. DELETED, EXPIRED and GONE entries remove a znode and its
+     * descendants, and may refer to a znode that the feed never reported. When
+     * a subtree becomes readable, each of its znodes is reported as
+     * APPEARED. */
     CORRAL_FEED_ENTRY,
-    /* Only an id: where the changes begin, after the state; then every mark_ms,
-     * and after a transaction whose last entry had none. */
+    /* A bookmark, which carries only a cursor (id). It is delivered between the
+     * initial state and the first change, every mark_ms, and after a
+     * transaction whose last entry carried no cursor. */
     CORRAL_FEED_MARK,
-    /* A mark, and the server has no more changes: once at the beginning, and
-     * once after each STALE. */
+    /* A bookmark that also indicates that the subscriber has caught up with the
+     * server. It is delivered once after the start and once after each STALE
+     * event. */
     CORRAL_FEED_CURRENT,
-    CORRAL_FEED_STALE, /* no connection: changes may be late */
+    CORRAL_FEED_STALE, /* disconnected, so changes may be delayed */
     /* The last event. Its code is either an error from history.h or an error
      * that indicates the end of the session. HISTORY_UNKNOWN means that the
      * cursor is too old for this server, that the data was restored, or that
@@ -35,61 +41,77 @@ enum corral_feed_type {
     CORRAL_FEED_END
 };
 
-#define CORRAL_FEED_ID_SIZE 96 /* enough for each id and its NUL */
+/* the buffer size for an event ID, including NUL */
+#define CORRAL_FEED_ID_SIZE 96
 
 struct corral_feed_event {
     enum corral_feed_type type;
-    int code;                         /* of END */
-    const char *reason;               /* of END: a sentence, or "" */
-    const struct corral_entry *entry; /* of ENTRY */
-    /* The place to go on from once this event is handled, on any server of the
-     * ensemble. NULL: the state or the transaction has more events. */
+    int code;           /* the error code of an END event */
+    const char *reason; /* details of an END event's error, or "" */
+    const struct corral_entry *entry; /* set only in ENTRY events */
+    /* The cursor from which to resume after this event has been processed. It
+     * is valid on any server of the ensemble. NULL if the initial state or the
+     * current transaction has more events. */
     const char *id;
 };
 
-/* The event is valid until it returns. False: the follower delivers nothing but
- * the end of its session until corral_follow_resume(). */
+/* Receives an event, which is valid only during the call. Return false to pause
+ * the feed until corral_follow_resume() is called. While paused, the subscriber
+ * reports only the end of its session. */
 typedef bool corral_feed_fn(void *arg, const struct corral_feed_event *event);
 
-/* All may be 0: the changes from now on, for corral_follow_next(). */
+/* The options of corral_follow(). If all fields are 0, the feed starts at the
+ * current state, and the caller reads events with corral_follow_next(). */
 struct corral_follow_options {
-    const char *id; /* of an earlier event; instead of moment and at */
+    /* The ID of an earlier event to resume from, as an alternative to moment
+     * and at. */
+    const char *id;
     int64_t at;
     enum corral_moment moment;
-    int with_state; /* not 0: first all nodes as they were at that place */
+    /* If nonzero, first deliver all znodes as they were at the starting
+     * point. */
+    int with_state;
     corral_feed_fn *fn;
     void *arg;
-    int mark_ms; /* 0: 15 s; at most 30 s */
-    /* The feed ends with OPERATION_TIMEOUT if the server's index stays behind
-     * for this long. 0: no limit. */
+    int mark_ms; /* the bookmark interval (default 15 s, at most 30 s) */
+    /* How long to wait for the server's history index to catch up before the
+     * feed fails with OPERATION_TIMEOUT. 0 means no limit. */
     int wait_ms;
 };
 
-/* Follows path and all below it that the client may read. The node need not
- * exist. options may be NULL. *follower is set before the first callback.
- * BAD_ARGUMENTS, or why there is no session. */
+/* Subscribes to the changes of path and of all its descendants that the client
+ * may read. The znode does not need to exist, and options may be NULL.
+ * *follower is set before the first callback runs, and must be freed with
+ * corral_follow_stop(). Returns BAD_ARGUMENTS if an argument is invalid, or an
+ * error such as SESSION_EXPIRED if the client is no longer usable. */
 CORRAL_SIZED int corral_follow(struct corral *client, const char *path,
                                const struct corral_follow_options *options,
                                struct corral_follower **follower);
-/* Frees the follower; no callback follows. NULL is fine. */
+
+/* Stops and frees a subscriber. No callbacks run afterward. Accepts NULL. */
 CORRAL_API void corral_follow_stop(struct corral_follower *follower);
+
+/* Resumes a subscriber whose callback returned false. */
 CORRAL_API void corral_follow_resume(struct corral_follower *follower);
 
-/* The blocking form, of a follower without fn, for one thread at a time. The
- * event is valid until the next call for this follower; END repeats itself.
- * wait_ms negative: no limit. OK, OPERATION_TIMEOUT, WOULD_DEADLOCK. */
+/* Waits up to wait_ms for the next event, or indefinitely if wait_ms is
+ * negative. The subscriber must not have a callback, and only one thread at a
+ * time may call this function for it. *event is valid until the next call for
+ * this subscriber. After the END event, every call returns that event again.
+ * Returns OK, OPERATION_TIMEOUT or WOULD_DEADLOCK. */
 CORRAL_API int corral_follow_next(struct corral_follower *follower, int wait_ms,
                                   const struct corral_feed_event **event);
 
-/* After END: gives a follower on another client, with the same chroot and
- * credentials, whose first event is the one that was next, also inside a
- * transaction. The ended one must still be stopped. INVALID_STATE: it has not
- * ended, or was continued already. */
+/* Continues a feed on another client after an END event. The client must have
+ * the same chroot and credentials. The new subscriber starts with the next
+ * undelivered event, even in the middle of a transaction. The caller must still
+ * stop the old subscriber. Returns INVALID_STATE if the old subscriber has not
+ * ended or has already been continued. */
 CORRAL_API int corral_follow_continue(struct corral *client,
                                       struct corral_follower *ended,
                                       struct corral_follower **follower);
 
-/* ---- functions that read options: as in corral.h ------------------------- */
+/* ---- functions that take the size of their options (see corral.h) -------- */
 
 CORRAL_API int corral_follow_sized(struct corral *client, const char *path,
                                    const struct corral_follow_options *options,

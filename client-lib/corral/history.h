@@ -1,11 +1,14 @@
-/* The history that Corral's servers keep: who changed a node, and what was
- * there before. docs/history.md has the rules.
+/* Queries the change history that Corral servers keep, which records who
+ * changed each znode and what the znode contained before. See docs/history.md
+ * for details.
  *
- * Threads, ownership and answers are as in corral.h. A question sees at least
- * what the client's earlier requests have seen; later requests may overtake it.
+ * The rules for threads, ownership and completion in corral.h apply. A query
+ * sees a state at least as recent as the client's earlier requests did, but
+ * later requests may complete before the query.
  *
- * Servers without a history (Apache's, or Corral's up to release 0.2.0) are not
- * asked: the answer is CORRAL_UNIMPLEMENTED, and the connection stays. */
+ * The client does not send queries to servers that have no history (Apache
+ * ZooKeeper, and Corral up to 0.2.0). Such a query fails with
+ * CORRAL_UNIMPLEMENTED, and the connection stays open. */
 #ifndef CORRAL_HISTORY_H
 #define CORRAL_HISTORY_H
 
@@ -15,114 +18,135 @@
 extern "C" {
 #endif
 
-/* ---- questions ----------------------------------------------------------- */
+/* ---- queries ------------------------------------------------------------- */
 
+/* The type of a history query. */
 enum corral_question {
-    /* Changes up to the moment, newest first. */
+    /* Lists the changes up to the given point in time, newest first. */
     CORRAL_HISTORY_LOG = 1,
-    /* The node at the moment, and those down to depth below it: parents first,
-     * names in the order of their bytes. NO_NODE: it was not there then. */
+    /* Lists the znode and its descendants, down to the given depth, as they
+     * were at the given point in time. Parents come first, and siblings are in
+     * byte order. Fails with NO_NODE if the znode did not exist then. */
     CORRAL_HISTORY_STATE,
-    /* Changes after the moment, oldest first. */
+    /* Lists the changes after the given point in time, oldest first. */
     CORRAL_HISTORY_CHANGES,
-    /* How far back the history of this server reaches. */
+    /* Lists the ranges of zxids that this server's history covers. */
     CORRAL_HISTORY_CHAPTERS,
-    /* Erases the values that were written up to the moment, on this server
-     * only. For administrators. */
+    /* Redacts the data that was written up to the given point in time. Requires
+     * administrator permissions. The redaction applies only to the connected
+     * server, unless the page has the CORRAL_PAGE_REPLICATED note. */
     CORRAL_HISTORY_FORGET
 };
 
+/* Specifies a point in time, together with the `at` field of the options. */
 enum corral_moment {
-    CORRAL_AT_NOW, /* the server's last transaction */
-    /* After the transaction `at`, which need not be a real one: at - 1 is the
-     * state before it. */
+    CORRAL_AT_NOW, /* the server's latest transaction */
+    /* The state after the transaction with the zxid `at`. That zxid does not
+     * need to exist, so at - 1 selects the state before a transaction. */
     CORRAL_AT_ZXID,
-    CORRAL_AT_TIME, /* `at` in ms since 1970, by the leader's clock */
-    /* STATE, CHANGES: the oldest moment from which the history reaches the
-     * present without a gap. */
+    /* The time `at`, in ms since the Unix epoch by the leader's clock. */
+    CORRAL_AT_TIME,
+    /* The oldest point from which the history has no gaps up to the present.
+     * Valid for STATE and CHANGES queries. */
     CORRAL_AT_START
 };
 
 enum corral_history_flag {
-    CORRAL_HISTORY_VALUES = 2, /* without it entries have no data */
-    /* ACLs keep their hashes where corral_get_acl() would give them, then and
-     * now. It takes them to create a node again. */
+    CORRAL_HISTORY_VALUES = 2, /* include each znode's data in the entries */
+    /* Include the password hashes in ACLs if corral_get_acl() would reveal them
+     * to the client, both at that point in time and now. The hashes are needed
+     * to re-create a znode. */
     CORRAL_HISTORY_EXACT_ACLS = 4,
-    CORRAL_HISTORY_ONLY_DELETED = 8 /* LOG: deletions of missing nodes */
+    /* Restrict a LOG query to the deletions of znodes that no longer exist. */
+    CORRAL_HISTORY_ONLY_DELETED = 8
 };
 
 #define CORRAL_ALL_DEPTHS (-1)
 
-/* Only question is required; everything else may be 0. */
+/* Describes a history query. Only question is required, and any other field may
+ * be 0. */
 struct corral_history_options {
     enum corral_question question;
     enum corral_moment moment;
     int64_t at;
-    int flags; /* of enum corral_history_flag */
-    /* 0: the node alone; CORRAL_ALL_DEPTHS: its subtree. Only STATE takes other
-     * numbers. */
+    int flags; /* a mask of enum corral_history_flag */
+    /* 0 selects only the znode, and CORRAL_ALL_DEPTHS selects its whole
+     * subtree. Other depths are valid only for STATE queries. */
     int depth;
-    int64_t since_zxid; /* LOG: only changes after this one */
-    int64_t since_time; /* LOG: only changes since then, in ms since 1970 */
-    const char *user;   /* LOG: only changes by this user */
-    /* That of an earlier page. The answer is HISTORY_UNKNOWN if the data are of
-     * another cluster now, as after a restore. */
+    int64_t since_zxid; /* limits a LOG query to changes after this zxid */
+    /* Limits a LOG query to changes since this time, in ms since the Unix
+     * epoch. */
+    int64_t since_time;
+    const char *user; /* limits a LOG query to changes made by this user */
+    /* An optional cluster ID from an earlier page. The query fails with
+     * HISTORY_UNKNOWN if the data now belongs to a different cluster, for
+     * example after a restore. */
     const char *cluster;
-    /* That of the last page, with the same path and options. NULL: the first
-     * page. */
+    /* The next token of the previous page, or NULL for the first page. The path
+     * and the other options must stay the same between pages. */
     const char *next;
-    int limit; /* of entries in this page; 0: as many as fit into a page */
-    /* The client repeats the question while the server's index is behind, at
-     * most this long; then the answer is OPERATION_TIMEOUT. 0: no limit. */
+    int limit; /* the maximum number of entries; 0 for as many as fit */
+    /* How long the client retries the query while the server's index is
+     * catching up, before failing with OPERATION_TIMEOUT. 0 means no limit. */
     int wait_ms;
 };
 
-/* ---- answers ------------------------------------------------------------- */
+/* ---- results ------------------------------------------------------------- */
 
 enum corral_entry_kind {
-    CORRAL_ENTRY_NODE, /* STATE: zxid and time are of its last change */
+    /* A znode in a STATE result. zxid and time refer to its last change. */
+    CORRAL_ENTRY_NODE,
     CORRAL_ENTRY_CREATED,
     CORRAL_ENTRY_SET,
     CORRAL_ENTRY_ACL_SET,
     CORRAL_ENTRY_DELETED,
-    CORRAL_ENTRY_EXPIRED, /* an ephemeral node, deleted with its session */
-    /* CHANGES: the client may read the node from here on. STATE at this zxid
-     * has what is below it. */
+    CORRAL_ENTRY_EXPIRED, /* an ephemeral znode was deleted with its session */
+    /* The znode became readable to the client (CHANGES only). Use a STATE query
+     * at this zxid to get its descendants. */
     CORRAL_ENTRY_APPEARED,
-    /* CHANGES: it may no longer read the node, or anything below it. */
+    /* The znode and its descendants became unreadable (CHANGES only). */
     CORRAL_ENTRY_GONE,
-    /* LOG: what happened up to this zxid is unknown, back to the next entry or
-     * to the beginning. time is when the server began to keep changes. */
+    /* A gap in the history (LOG only). The changes between the next older
+     * entry, or the beginning, and this zxid are unknown. time is when the
+     * server started recording changes. */
     CORRAL_ENTRY_GAP
 };
-/* "node", "created", "set", "acl-set" and so on. Static text. */
+
+/* Returns the name of an entry kind, such as "node", "created", "set" or
+ * "acl-set", as a static string. */
 CORRAL_API const char *corral_entry_text(enum corral_entry_kind kind);
 
 enum corral_entry_flag {
-    CORRAL_ENTRY_NAME_ONLY = 1,  /* not readable: no data, ACL or stat */
-    CORRAL_ENTRY_FORGOTTEN = 2,  /* its data were erased */
-    CORRAL_ENTRY_DATA_LOST = 4,  /* the file with its data is damaged */
-    CORRAL_ENTRY_ACL_MASKED = 8, /* hashes are replaced by "x" */
-    CORRAL_ENTRY_ENDS_TXN = 16,  /* CHANGES: the last entry of its zxid */
-    CORRAL_ENTRY_BY_SERVER = 32, /* a container or TTL node that timed out */
+    /* The client may not read the znode, so the entry has no data, ACL or
+     * stat. */
+    CORRAL_ENTRY_NAME_ONLY = 1,
+    CORRAL_ENTRY_FORGOTTEN = 2,  /* the data was redacted */
+    CORRAL_ENTRY_DATA_LOST = 4,  /* the file that held the data is corrupt */
+    CORRAL_ENTRY_ACL_MASKED = 8, /* password hashes are replaced by "x" */
+    /* the last entry of its transaction in a CHANGES result */
+    CORRAL_ENTRY_ENDS_TXN = 16,
+    /* the server deleted an expired container or TTL znode */
+    CORRAL_ENTRY_BY_SERVER = 32,
     /* Set together with DATA_LOST if the znode is the usage counter of a quota.
      * The servers compute the data of such a znode, so the history does not
      * record that data. */
     CORRAL_ENTRY_NOT_RECORDED = 64
 };
 
-/* A node after a change; of DELETED and EXPIRED, before it. */
+/* Describes a znode after a change. DELETED and EXPIRED entries describe the
+ * znode just before its deletion. */
 struct corral_entry {
     enum corral_entry_kind kind;
-    int flags; /* of enum corral_entry_flag */
+    int flags; /* a mask of enum corral_entry_flag */
     int64_t zxid;
-    int64_t time;     /* ms since 1970, by the leader's clock */
-    const char *path; /* below the chroot; may be "" in a GAP */
-    /* Who made the change, for administrators only. 0 and NULL: not known. */
+    int64_t time;     /* ms since the Unix epoch, by the leader's clock */
+    const char *path; /* relative to the chroot; may be "" in a GAP entry */
+    /* The next three fields identify the author of the change, and are visible
+     * only to administrators. They are 0 or NULL if unknown. */
     int64_t session;
     const char *address;
-    const char *users; /* with commas between them; "": it had no login */
-    const void *data;  /* NULL: no data at all, or see flags */
+    const char *users; /* comma-separated; "" if the author was anonymous */
+    const void *data;  /* NULL if the data is null or unavailable (see flags) */
     size_t data_len;
     struct corral_acl_list acl;
     struct corral_stat stat;
@@ -130,30 +154,38 @@ struct corral_entry {
     int64_t ttl_ms;
 };
 
+/* The reason why the server started a new chapter of its history. */
 enum corral_chapter_cause {
-    CORRAL_CHAPTER_BEGAN = 1, /* there was none, or the last one has a gap */
-    CORRAL_CHAPTER_CONTINUED, /* the last one was long enough */
-    CORRAL_CHAPTER_REPLACED   /* by a copy from the leader, or by a restore */
+    /* There was no earlier chapter, or a gap follows the previous chapter. */
+    CORRAL_CHAPTER_BEGAN = 1,
+    CORRAL_CHAPTER_CONTINUED, /* the previous chapter grew long enough */
+    /* The data was replaced by a snapshot from the leader or by a restore. */
+    CORRAL_CHAPTER_REPLACED
 };
 
-/* Every state from the zxid first to last is known. There is a gap before a
- * chapter whose first is not the last of the one before. */
+/* A chapter is a contiguous segment of the history, in which every state from
+ * the zxid first to the zxid last is known. If first differs from the previous
+ * chapter's last, there is a gap between the two chapters. */
 struct corral_chapter {
     int64_t first, last;
-    int64_t began; /* ms since 1970, by the server's own clock */
+    /* start time in ms since the Unix epoch, by the server's clock */
+    int64_t began;
     enum corral_chapter_cause cause;
-    int64_t bytes; /* on disk; 0 unless the client administers */
+    int64_t bytes; /* disk usage; 0 unless the client is an administrator */
 };
 
+/* Flags that provide additional information about the result of a query. */
 enum corral_page_note {
-    /* The leader's clock passed this time more than once. The answer is for the
-     * first time. */
+    /* The leader's clock went backward and passed the requested time more than
+     * once. The result refers to the first occurrence. */
     CORRAL_PAGE_CLOCK_WENT_BACK = 1,
-    /* FORGET: the values are hidden, but files still have them, mostly the
-     * server's own log or checkpoint. */
+    /* After a FORGET request, the data is hidden but still present in files on
+     * disk, usually the server's transaction log or checkpoint. */
     CORRAL_PAGE_STILL_ON_DISK = 4,
-    CORRAL_PAGE_HAS_ARCHIVE = 8, /* FORGET: it leaves archiveDir alone */
-    /* No transaction had the zxid, or the one behind it: a slip, probably. */
+    /* The server has an archiveDir, which a FORGET request does not modify. */
+    CORRAL_PAGE_HAS_ARCHIVE = 8,
+    /* No transaction had the requested zxid or the zxid after it, so the zxid
+     * was probably mistyped. */
     CORRAL_PAGE_NO_SUCH_ZXID = 16,
     /* FORGET: every server will apply the redaction, including servers that
      * join later. If this flag is not set, only the connected server has
@@ -161,43 +193,58 @@ enum corral_page_note {
     CORRAL_PAGE_REPLICATED = 32
 };
 
-/* code is that of a get, or:
- *   HISTORY_UNKNOWN  the moment is before the history, or in a gap
- *   HISTORY_OFF      the server keeps no history
- *   UNIMPLEMENTED    the server does not know of histories */
+/* One page of query results. code is any code that corral_get() can report, or
+ * one of the following:
+ *
+ * - HISTORY_UNKNOWN: the point in time precedes the history or is in a gap.
+ * - HISTORY_OFF: the history is disabled on the server.
+ * - UNIMPLEMENTED: the server does not support history queries. */
 struct corral_page {
     int code;
-    int notes;          /* of enum corral_page_note */
-    const char *reason; /* a sentence about a code that is not OK, or "" */
-    /* What the moment meant. CHANGES: the last transaction of which nothing is
-     * left to tell. */
+    int notes;          /* a mask of enum corral_page_note */
+    const char *reason; /* a description of the error, or "" */
+    /* The zxid that the requested point in time resolved to. For CHANGES, the
+     * last transaction that has been reported completely. */
     int64_t zxid;
-    const char *cluster; /* hexadecimal; "" if the server did not answer */
-    const char *next;    /* NULL in the last page; other pages may be empty */
+    const char *cluster; /* the cluster ID in hex; "" if there was no reply */
+    /* The token for requesting the next page, or NULL on the last page. Pages
+     * before the last one may be empty. */
+    const char *next;
     const struct corral_entry *entries;
     size_t entries_count;
-    /* Oldest first: for CHAPTERS, and with HISTORY_UNKNOWN. */
+    /* The available chapters, oldest first. Set for CHAPTERS queries and when
+     * code is HISTORY_UNKNOWN. */
     const struct corral_chapter *chapters;
     size_t chapters_count;
 };
 
+/* Receives a page, which is valid only during the call unless you retain it
+ * with corral_page_keep(). */
 typedef void corral_page_fn(void *arg, const struct corral_page *page);
 
-/* Asks for one page about path. Returns as corral_get() does. */
+/* Requests one page of the history of path. Returns the same codes as
+ * corral_get(). */
 CORRAL_SIZED int corral_history(struct corral *client, const char *path,
                                 const struct corral_history_options *options,
                                 corral_page_fn *done, void *arg);
-/* Returns the page's code, or what the call returned: *page is NULL then. */
+
+/* Like corral_history(), but waits for the page and returns its code. The
+ * caller must free *page with corral_page_free(). If the query cannot be
+ * queued, returns that error and sets *page to NULL. */
 CORRAL_SIZED int
 corral_history_wait(struct corral *client, const char *path,
                     const struct corral_history_options *options,
                     struct corral_page **page);
-/* Keeps a callback's page beyond the callback: the caller frees it. */
+
+/* Retains a page that was passed to a callback, for use after the callback
+ * returns. The caller must free the result with corral_page_free(). */
 CORRAL_API struct corral_page *corral_page_keep(const struct corral_page *page);
-/* Frees a page of the two functions above. NULL is fine. Any thread. */
+
+/* Frees a page from corral_history_wait() or corral_page_keep(). Accepts NULL
+ * and is thread-safe. */
 CORRAL_API void corral_page_free(struct corral_page *page);
 
-/* ---- functions that read options: as in corral.h ------------------------- */
+/* ---- functions that take the size of their options (see corral.h) -------- */
 
 CORRAL_API int
 corral_history_sized(struct corral *client, const char *path,

@@ -1,36 +1,41 @@
-/* Recipes on Corral's client: locks, elections, queues, barriers, membership,
- * shares of a job, counters, a cached tree.
+/* Coordination recipes built on the Corral client: locks, leader elections,
+ * queues, barriers, group membership, work partitioning, counters and a subtree
+ * cache. See docs/recipes.md for a guide.
  *
- * Threads. The rules of struct corral hold: a recipe may be used from any
- * thread, its callbacks run on the client's thread, one at a time, and its
- * _wait forms return CORRAL_WOULD_DEADLOCK there. Each _wait form has an
- * asynchronous form: the same name without _wait, or with _await if waiting is
- * all it does. Those of corral_lock() and corral_unlock() are
- * corral_claim_acquire() and corral_claim_release(). Several recipes may share
- * a client. Destroy a recipe before you close its client. That releases what
- * the recipe holds, without waiting for the servers, and ends its open calls
- * with CORRAL_CLOSING; no callback follows.
+ * Threads. The rules in corral.h apply. A recipe may be used from any thread.
+ * Its callbacks run on the client's thread, one at a time, and its _wait
+ * functions return CORRAL_WOULD_DEADLOCK on that thread. Each _wait function
+ * has an asynchronous form without the suffix, or with the suffix _await if the
+ * function does nothing but wait. The asynchronous forms of corral_lock() and
+ * corral_unlock() are corral_claim_acquire() and corral_claim_release().
  *
- * Connection loss. A recipe repeats each request until the servers answer it or
- * the session ends. A create whose answer was lost is not done twice: node
- * names have an id, by which the recipe finds its own node.
+ * Lifetime. Several recipes may share a client. Destroy each recipe before you
+ * close its client. Destroying a recipe releases whatever it holds without
+ * waiting for the servers, and fails its pending calls with CORRAL_CLOSING. No
+ * callbacks run afterward.
  *
- * Loss. A lock, membership or share counts as lost when its node is deleted, or
- * when the client's state becomes LOST, EXPIRED, AUTH_FAILED or CLOSED. (LOST:
- * no server has answered for two thirds of the time-out, so the servers cannot
- * have ended the session yet.) The recipe reports the loss at once. It is
- * final: acquire again. The recipe deletes nodes that are left as soon as a
- * server answers. A lock, membership or share is also lost if the client loses
- * permission to read the znode. After CORRAL_LOST, corral_reason() describes
- * the cause.
+ * Connection loss. A recipe retries each request until a server replies or the
+ * session is over. A znode is never created twice if a reply is lost, because
+ * its name contains a unique ID that lets the recipe find it.
  *
- * wait_ms: the longest wait; negative: no limit; 0: try once. A call that fails
- * with CORRAL_OPERATION_TIMEOUT leaves no nodes behind.
+ * Loss of ownership. A lock, membership or partition is lost when its znode is
+ * deleted or becomes unreadable to the client, or when the client's state
+ * becomes LOST, EXPIRED, AUTH_FAILED or CLOSED. The state becomes LOST when no
+ * server has replied for two thirds of the session timeout, which is before the
+ * servers can expire the session. The recipe reports the loss immediately with
+ * CORRAL_LOST, and corral_reason() describes the cause. A loss is permanent, so
+ * a lost lock must be acquired again. The recipe deletes any leftover znodes as
+ * soon as a server is reachable.
  *
- * Parents. Missing parents are created as container nodes, which the servers
- * delete when they are empty, or as persistent nodes if the server has no
- * containers. Those of queues, counters and plain barriers are persistent. A
- * chroot is created, too, if only its last part is missing (persistent). */
+ * Timeouts. wait_ms is the maximum time to wait. A negative value waits
+ * indefinitely, and 0 makes a single attempt. A call that fails with
+ * CORRAL_OPERATION_TIMEOUT leaves no znodes behind.
+ *
+ * Parent znodes. Missing parents are created as containers, which the servers
+ * delete once they are empty, or as persistent znodes if the server does not
+ * support containers. Queues, counters and simple barriers always use
+ * persistent parents. The chroot is also created, as a persistent znode, if
+ * only its last component is missing. */
 #ifndef CORRAL_RECIPES_H
 #define CORRAL_RECIPES_H
 
@@ -40,46 +45,50 @@
 extern "C" {
 #endif
 
-/* The callback of asynchronous forms, called once. */
+/* Receives a result code. The done callback of an asynchronous function is
+ * called exactly once. */
 typedef void corral_code_fn(void *arg, int code);
 
-/* ---- lock, read-write lock, semaphore, election ---------------------------
+/* ---- locks, read-write locks, semaphores and elections -------------------
  *
- * All four are claims: they queue as ephemeral sequential nodes below a path,
- * and differ in how many may hold at the same time. A release wakes only the
- * next in line. */
+ * These four recipes share one type of lock handle, called a claim. Contenders
+ * form a wait queue of ephemeral sequential znodes under a common path, and the
+ * kind of claim determines how many may hold the lock at once. Releasing a lock
+ * wakes only the next contender in the queue. */
 
 enum corral_claim_kind {
-    CORRAL_LOCK,       /* one */
-    CORRAL_READ_LOCK,  /* all readers, while no earlier writer */
-    CORRAL_WRITE_LOCK, /* one, while no earlier claim */
-    CORRAL_SEMAPHORE,  /* as many as leases */
-    CORRAL_LEADER      /* one; its data identifies the leader */
+    CORRAL_LOCK,       /* an exclusive lock */
+    CORRAL_READ_LOCK,  /* shared by readers with no writer ahead of them */
+    CORRAL_WRITE_LOCK, /* exclusive; waits for all earlier contenders */
+    CORRAL_SEMAPHORE,  /* held by up to options.leases contenders */
+    CORRAL_LEADER      /* exclusive; the znode's data identifies the leader */
 };
 
-/* How our own nodes are named, so that programs with kazoo or Curator can wait
- * in the same line: see docs/recipes.md. Nodes of the others are understood in
- * every layout. */
+/* Selects the naming scheme for the znodes that a recipe creates, so that it
+ * can share a lock with kazoo or Curator clients. See docs/recipes.md. The
+ * znodes of other clients are recognized in either layout. */
 enum corral_layout { CORRAL_LAYOUT_KAZOO, CORRAL_LAYOUT_CURATOR };
 
 struct corral_claim_options {
     enum corral_claim_kind kind;
     enum corral_layout layout;
-    int leases; /* of a semaphore: the same in all programs */
-    /* Of our node: identifies us to people. NULL: a line such as "anna@web3 pid
-     * 4711 nightly.sh"; "": nothing. */
+    int leases; /* a semaphore's capacity; must be equal in all clients */
+    /* The data of the lock's znode, which identifies the holder to operators.
+     * If NULL, a description such as "anna@web3 pid 4711 nightly.sh" is used.
+     * Use "" to store no data. */
     const void *data;
     size_t data_len;
-    const struct corral_acl_list *acl; /* NULL: open */
-    /* Called when something happens to a held claim; may be NULL:
-     *   CORRAL_LOST     it is no longer held (see Loss)
-     *   CORRAL_REVOKED  another client asked for it (corral_claim_revoke()): it
-     *                   is still held, to be released when convenient */
+    const struct corral_acl_list *acl; /* NULL selects an open ACL */
+    /* An optional callback that reports events while the lock is held:
+     *
+     * - CORRAL_LOST: the lock was lost (see "Loss of ownership" above).
+     * - CORRAL_REVOKED: another client called corral_claim_revoke(). The lock
+     *   is still held, and should be released when convenient. */
     corral_code_fn *changed;
     void *changed_arg;
 };
 
-struct corral_claim; /* opaque */
+struct corral_claim; /* an opaque lock handle */
 
 /* Creates a lock handle without sending any request. path is the znode of the
  * wait queue. options may be NULL for a plain lock. Returns BAD_ARGUMENTS if an
@@ -87,20 +96,30 @@ struct corral_claim; /* opaque */
 CORRAL_SIZED int corral_claim_create(struct corral *client, const char *path,
                                      const struct corral_claim_options *options,
                                      struct corral_claim **claim);
-/* NULL is fine. */
+
+/* Releases the lock if it is held, and frees the handle. Accepts NULL. */
 CORRAL_API void corral_claim_destroy(struct corral_claim *claim);
 
-/* done: CORRAL_OK: held now. OPERATION_TIMEOUT, LOST (while waiting, too),
- * REVOKED (released while waiting), SESSION_EXPIRED, CLOSING, NO_AUTH and other
- * errors of the servers; BAD_ARGUMENTS: kazoo's node has another number of
- * leases. Returns INVALID_STATE if the claim is held or waiting already. */
+/* Joins the wait queue and waits up to wait_ms for the lock. Returns
+ * INVALID_STATE if the handle already holds the lock or is waiting for it. done
+ * receives one of these codes:
+ *
+ * - OK: the lock is now held.
+ * - OPERATION_TIMEOUT: the lock was not acquired in time.
+ * - LOST: the position in the wait queue was lost.
+ * - REVOKED: corral_claim_release() was called during the wait.
+ * - BAD_ARGUMENTS: a semaphore in kazoo's layout exists with a different number
+ *   of leases.
+ * - SESSION_EXPIRED, CLOSING, NO_AUTH or another server error. */
 CORRAL_API int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_acquire_wait(struct corral_claim *claim,
                                          int wait_ms);
-/* Releases the claim, or stops waiting for it. done is called when the node is
- * deleted or the session has ended: others may then hold the claim.
- * INVALID_STATE: neither held nor waiting. */
+
+/* Releases the lock, or stops waiting for it. done is called once the znode has
+ * been deleted or the session is over, at which point other clients can acquire
+ * the lock. Returns INVALID_STATE if the handle is neither holding nor waiting
+ * for the lock. */
 CORRAL_API int corral_claim_release(struct corral_claim *claim,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_release_wait(struct corral_claim *claim);
@@ -109,49 +128,60 @@ CORRAL_API int corral_claim_release_wait(struct corral_claim *claim);
  * If the lock was lost, corral_reason() describes the cause. May be called on
  * any thread. */
 CORRAL_API bool corral_claim_held(const struct corral_claim *claim);
-/* The fencing token: the czxid of the holder's node. Each later holder gets a
- * larger token. 0 when not held. */
+
+/* Returns the fencing token, which is the czxid of the holder's znode, or 0 if
+ * the lock is not held. Each subsequent holder gets a larger token. */
 CORRAL_API int64_t corral_claim_token(const struct corral_claim *claim);
-/* Copies the name of our node, for logs, into text; "" without one. */
+
+/* Writes the name of this handle's znode to text, a buffer of size bytes, for
+ * use in log messages. Writes "" if there is no znode. */
 CORRAL_API void corral_claim_node(const struct corral_claim *claim, char *text,
                                   size_t size);
 
-/* Lists the line, holders first: gives names (of nodes) and, for each, a part
- * with path, data, stat, and number: 1 if it holds the claim, 0 if it waits. A
- * node that we may not read has neither data nor stat. The line is empty if
- * path does not exist. */
+/* Lists a lock's wait queue, starting with the holders. The result contains the
+ * znode names in names, and one entry in parts for each znode. An entry has
+ * path, data, stat and number, which is 1 for a holder and 0 for a waiter.
+ * Entries for unreadable znodes have no data or stat. The list is empty if path
+ * does not exist. */
 CORRAL_API int corral_claim_line(struct corral *client, const char *path,
                                  corral_done_fn *done, void *arg);
 CORRAL_API int corral_claim_line_wait(struct corral *client, const char *path,
                                       struct corral_result **result);
-/* Asks the holder to release: writes to the node of the first in line. Holders
- * that use Corral or Curator are notified. NO_NODE: there is no holder. */
+
+/* Requests that the holder release the lock, by writing to the first znode in
+ * the wait queue. Only holders that use Corral or Curator are notified. Fails
+ * with NO_NODE if the lock has no holder. */
 CORRAL_API int corral_claim_revoke(struct corral *client, const char *path,
                                    corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_revoke_wait(struct corral *client,
                                         const char *path);
 
-/* The short forms for a plain lock. */
-CORRAL_API int
-corral_lock(struct corral *client, const char *path,
-            struct corral_claim **lock); /* waits without limit */
-/* Releases and frees the lock; LOST: it was lost before. On the client's own
- * thread it does not wait for the servers. */
+/* Creates an exclusive lock and waits indefinitely to acquire it. On success,
+ * the caller must pass *lock to corral_unlock(). */
+CORRAL_API int corral_lock(struct corral *client, const char *path,
+                           struct corral_claim **lock);
+
+/* Releases and frees a lock. Returns LOST if the lock had already been lost.
+ * Does not wait for the servers when called on the client's thread. */
 CORRAL_API int corral_unlock(struct corral_claim *lock);
 
-/* ---- queues ---------------------------------------------------------------
- */
+/* ---- queues -------------------------------------------------------------- */
 
-struct corral_queue; /* opaque */
+struct corral_queue; /* an opaque queue handle */
 
-/* path has the layout of kazoo's LockingQueue: items below path/entries, marks
- * of taken ones below path/taken. Smaller priority numbers come first; equal
- * ones are first in, first out. */
+/* Creates a queue handle without sending any request. The queue uses the layout
+ * of kazoo's LockingQueue, with items under path/entries and the locks of taken
+ * items under path/taken. Items with smaller priority numbers are delivered
+ * first, and items with equal priority in FIFO order. */
 CORRAL_API int corral_queue_create(struct corral *client, const char *path,
                                    struct corral_queue **queue);
+
+/* Frees a queue handle, and fails its pending calls with CLOSING. The items
+ * remain on the servers. Accepts NULL. */
 CORRAL_API void corral_queue_destroy(struct corral_queue *queue);
 
-/* priority: 0 to 999, usually 100. The item is put exactly once. */
+/* Adds an item to the queue exactly once, even if the connection is lost.
+ * priority ranges from 0 to 999, and is usually 100. */
 CORRAL_API int corral_queue_put(struct corral_queue *queue, const void *data,
                                 size_t len, int priority, corral_code_fn *done,
                                 void *arg);
@@ -159,70 +189,101 @@ CORRAL_API int corral_queue_put_wait(struct corral_queue *queue,
                                      const void *data, size_t len,
                                      int priority);
 
-struct corral_item; /* taken, not finished; opaque */
-/* code OK: the item is the caller's until it is finished or returned. Otherwise
- * item is NULL. No other client gets a taken item. It returns to its place when
- * the session ends, or by corral_item_return(). */
+struct corral_item; /* an opaque handle for an item taken from a queue */
+
+/* Receives the result of corral_queue_take(). If code is OK, the caller owns
+ * item and must finish or return it. Otherwise, item is NULL. */
 typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
+
+/* Takes the next available item, waiting up to wait_ms for one. No other client
+ * can take the item while the caller holds it. The item goes back to its
+ * position in the queue if the session ends or corral_item_return() is
+ * called. */
 CORRAL_API int corral_queue_take(struct corral_queue *queue, int wait_ms,
                                  corral_item_fn *done, void *arg);
 CORRAL_API int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
                                       struct corral_item **item);
-/* Counts the items, taken ones included. Gives number; the blocking form
- * returns it, or a negative code. */
+
+/* Counts the items in the queue, including taken items. The result contains the
+ * count in number. The blocking form returns the count, or a negative error
+ * code. */
 CORRAL_API int corral_queue_count(struct corral_queue *queue,
                                   corral_done_fn *done, void *arg);
 CORRAL_API int corral_queue_count_wait(struct corral_queue *queue);
 
+/* Returns an item's data, and stores its length in *len unless len is NULL. The
+ * data is valid until the item is finished or returned. */
 CORRAL_API const void *corral_item_data(const struct corral_item *item,
                                         size_t *len);
+
+/* Returns the name of an item's znode. The string is valid until the item is
+ * finished or returned. */
 CORRAL_API const char *corral_item_name(const struct corral_item *item);
-/* Deletes a processed item. CORRAL_LOST: the item was no longer ours, and
- * another client may process it or have done so. Always frees the item. */
+
+/* Deletes a processed item from the queue, and frees the handle regardless of
+ * the outcome. Fails with CORRAL_LOST if the caller no longer held the item, in
+ * which case another client may process it or may already have done so. */
 CORRAL_API int corral_item_finish(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_finish_wait(struct corral_item *item);
-/* Returns the item to its place in the queue, and frees it. */
+
+/* Puts an item back at its position in the queue, and frees the handle. */
 CORRAL_API int corral_item_return(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_return_wait(struct corral_item *item);
-/* Is the item still ours? Any thread; see Loss. */
+
+/* Returns true if the caller still holds the item (see "Loss of ownership"
+ * above). Thread-safe. */
 CORRAL_API bool corral_item_held(const struct corral_item *item);
 
-/* ---- barriers -------------------------------------------------------------
- */
+/* ---- barriers ------------------------------------------------------------ */
 
-/* A barrier is up while its node exists. */
+/* Raises a barrier by creating its znode. The barrier blocks waiting clients
+ * for as long as the znode exists. Succeeds if it is already raised. */
 CORRAL_API int corral_barrier_raise(struct corral *client, const char *path,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_barrier_raise_wait(struct corral *client,
                                          const char *path);
+
+/* Lifts a barrier by deleting its znode. Succeeds if it is not raised. */
 CORRAL_API int corral_barrier_lift(struct corral *client, const char *path,
                                    corral_code_fn *done, void *arg);
 CORRAL_API int corral_barrier_lift_wait(struct corral *client,
                                         const char *path);
-/* Waits until the barrier is lifted. */
+
+/* Waits up to wait_ms until the barrier is lifted. */
 CORRAL_API int corral_barrier_await(struct corral *client, const char *path,
                                     int wait_ms, corral_code_fn *done,
                                     void *arg);
 CORRAL_API int corral_barrier_wait(struct corral *client, const char *path,
                                    int wait_ms);
 
-/* A double barrier: count members enter together, and leave together. Node
- * names are those of kazoo and Curator. enter: OK for all when count members
- * are there; OPERATION_TIMEOUT: this member has not entered. */
-struct corral_double_barrier; /* opaque */
+/* A double barrier lets a fixed number of members start a task together and
+ * finish it together. Its znode names are compatible with kazoo and Curator. */
+struct corral_double_barrier; /* an opaque handle for one member */
+
+/* Creates a handle for a barrier of count members, without sending any request.
+ * Returns BAD_ARGUMENTS unless count is between 1 and 5000. */
 CORRAL_API int
 corral_double_barrier_create(struct corral *client, const char *path, int count,
                              struct corral_double_barrier **barrier);
+
+/* Removes this member from the barrier and frees the handle. Accepts NULL. */
 CORRAL_API void
 corral_double_barrier_destroy(struct corral_double_barrier *barrier);
+
+/* Waits until count members have arrived, and then succeeds for all of them.
+ * OPERATION_TIMEOUT means that this member has not entered. Fails with
+ * INVALID_STATE if this member has already entered. */
 CORRAL_API int
 corral_double_barrier_enter(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);
 CORRAL_API int
 corral_double_barrier_enter_wait(struct corral_double_barrier *barrier,
                                  int wait_ms);
+
+/* Leaves the barrier and waits until the other members have also left. Fails
+ * with INVALID_STATE if this member has not entered. */
 CORRAL_API int
 corral_double_barrier_leave(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);
@@ -230,52 +291,65 @@ CORRAL_API int
 corral_double_barrier_leave_wait(struct corral_double_barrier *barrier,
                                  int wait_ms);
 
-/* ---- membership -----------------------------------------------------------
- */
+/* ---- group membership ---------------------------------------------------- */
 
-/* A member is an ephemeral node with data below the group's path. */
-struct corral_member; /* opaque */
-/* Joins and stays joined: if the node is deleted while the session lives, it is
- * created again. changed (may be NULL) gets CORRAL_OK after joining,
- * CORRAL_LOST when the membership is lost, and NODE_EXISTS while another
- * session has the name. Any other code (SESSION_EXPIRED, NO_AUTH, ...) is the
- * last one; corral_member_wait() returns it, too. */
+/* A member of a group is an ephemeral znode, with application-defined data,
+ * under the group's path. */
+struct corral_member; /* an opaque membership handle */
+
+/* Joins the group at path under the given name. If the member's znode is
+ * deleted while the session is alive, it is re-created. The caller must free
+ * *member with corral_member_leave().
+ *
+ * The optional changed callback receives OK after joining, LOST when the
+ * membership is lost, and NODE_EXISTS while another session is using the name.
+ * Any other code, such as SESSION_EXPIRED or NO_AUTH, is a permanent failure,
+ * which corral_member_wait() also returns. */
 CORRAL_API int corral_member_join(struct corral *client, const char *path,
                                   const char *name, const void *data,
                                   size_t len, corral_code_fn *changed,
                                   void *changed_arg,
                                   struct corral_member **member);
-/* Waits until the member has joined. */
+
+/* Waits up to wait_ms until the member has joined its group. */
 CORRAL_API int corral_member_await(struct corral_member *member, int wait_ms,
                                    corral_code_fn *done, void *arg);
 CORRAL_API int corral_member_wait(struct corral_member *member, int wait_ms);
-/* Changes the member's data. Before it has joined, the data is kept until then.
- */
+
+/* Replaces the member's data. If the member has not joined yet, the data is
+ * written when it joins. */
 CORRAL_API int corral_member_set(struct corral_member *member, const void *data,
                                  size_t len, corral_code_fn *done, void *arg);
 CORRAL_API int corral_member_set_wait(struct corral_member *member,
                                       const void *data, size_t len);
-/* Leaves and frees; waits for the servers at most a second when not on the
- * client's thread. NULL is fine. */
+
+/* Leaves the group and frees the handle. Waits up to one second for the
+ * servers, unless called on the client's thread. Accepts NULL. */
 CORRAL_API void corral_member_leave(struct corral_member *member);
-/* Gives names, sorted, and parts with their data. The group is empty if path
- * does not exist. */
+
+/* Lists the members of a group. The result contains their sorted names, and
+ * their data in parts. The list is empty if path does not exist. */
 CORRAL_API int corral_members(struct corral *client, const char *path,
                               corral_done_fn *done, void *arg);
 CORRAL_API int corral_members_wait(struct corral *client, const char *path,
                                    struct corral_result **result);
 
-/* Reports all members, then each change. After a connection loss it reports the
- * differences. */
+/* The events of a watched group. The existing members are reported first,
+ * followed by each change. After a reconnect, only the differences are
+ * reported. */
 enum corral_member_change {
     CORRAL_MEMBER_JOINED,
     CORRAL_MEMBER_LEFT,
-    CORRAL_MEMBER_CHANGED, /* its data */
-    CORRAL_MEMBERS_KNOWN   /* all first members have been reported */
+    CORRAL_MEMBER_CHANGED, /* the member's data changed */
+    CORRAL_MEMBERS_KNOWN   /* all initial members have been reported */
 };
+
+/* Receives an event of a watched group. name and data are valid only during the
+ * call, and are NULL for CORRAL_MEMBERS_KNOWN. */
 typedef void corral_member_fn(void *arg, enum corral_member_change change,
                               const char *name, const void *data, size_t len);
-struct corral_group; /* opaque: a watched group */
+struct corral_group; /* an opaque handle for a watched group */
+
 /* Starts watching a group. If the group can no longer be watched, the failed
  * callback is called once with an error such as NO_AUTH or SESSION_EXPIRED. No
  * further changes are reported, but the caller must still destroy the group. If
@@ -285,6 +359,7 @@ CORRAL_API int corral_group_subscribe(struct corral *client, const char *path,
                                       corral_member_fn *fn,
                                       corral_code_fn *failed, void *arg,
                                       struct corral_group **group);
+
 /* Like corral_group_subscribe() with failed set to NULL, but returns NO_AUTH if
  * the client may not read the group. To check the permission, this function
  * waits up to one second for a reply. The check is skipped if the client is not
@@ -292,72 +367,92 @@ CORRAL_API int corral_group_subscribe(struct corral *client, const char *path,
 CORRAL_API int corral_group_watch(struct corral *client, const char *path,
                                   corral_member_fn *fn, void *arg,
                                   struct corral_group **group);
+
+/* Stops watching a group and frees the handle. Accepts NULL. */
 CORRAL_API void corral_group_destroy(struct corral_group *group);
 
-/* ---- shares of a job -------------------------------------------------------
- */
+/* ---- work partitioning --------------------------------------------------- */
 
-/* A job has a number of shares (queues, customers, files by their hash), spread
- * evenly over the members that are alive. When a member joins or leaves, as few
- * shares as possible move. Two members never hold the same share. All members
- * must give the same shares. */
-struct corral_partition; /* opaque: one member */
+/* Distributes the partitions of a job, which this API calls shares, evenly over
+ * the live members. A partition can represent a queue, a customer or a range of
+ * file hashes, for example. When a member joins or leaves, as few partitions as
+ * possible are reassigned. Two members never hold the same partition at once.
+ * All members must specify the same set of partitions. */
+struct corral_partition; /* an opaque handle for one member */
 enum corral_share_change {
-    CORRAL_SHARE_TAKEN, /* ours: begin */
-    /* Another member needs the share: finish, then call
-     * corral_partition_give(). It is ours until then, without a limit. */
+    CORRAL_SHARE_TAKEN, /* the partition was acquired; start working on it */
+    /* Another member needs the partition. Finish the current work, and then
+     * call corral_partition_give(). This member keeps the partition until then,
+     * with no time limit. */
     CORRAL_SHARE_ASKED,
-    CORRAL_SHARE_LOST /* not ours any more (see Loss): stop at once */
+    CORRAL_SHARE_LOST /* the partition was lost; stop work immediately */
 };
-/* share: its number, from 0. */
+
+/* Receives an event for the partition with the zero-based index share. */
 typedef void corral_share_fn(void *arg, enum corral_share_change change,
                              int share);
 
 struct corral_partition_options {
-    int count;                /* of all shares; at most 10,000 */
-    const char *const *names; /* their nodes' names; NULL: their numbers */
-    const void *data;         /* of our nodes: identifies us to people */
+    int count; /* the total number of partitions, at most 10,000 */
+    /* The znode name of each partition, or NULL to use the indexes as names. */
+    const char *const *names;
+    const void *data; /* znode data that identifies this member to operators */
     size_t data_len;
-    const struct corral_acl_list *acl; /* NULL: open */
+    const struct corral_acl_list *acl; /* NULL selects an open ACL */
     corral_share_fn *changed;
-    /* Called once, after each share's LOST, when the membership has ended:
-     * SESSION_EXPIRED, NO_AUTH, ... May be NULL. */
+    /* An optional callback that is called once if the membership fails
+     * permanently, with an error such as SESSION_EXPIRED or NO_AUTH. It is
+     * called after SHARE_LOST has been reported for each held partition. */
     corral_code_fn *ended;
-    void *arg; /* of both */
+    void *arg; /* passed to changed and ended */
 };
 
-/* Joins until corral_partition_leave(). After a LOST, shares are taken again as
- * soon as a server answers. */
+/* Joins the job at path until corral_partition_leave() is called.
+ * options->count and options->changed are required. If the client's state
+ * becomes LOST, the member acquires partitions again as soon as a server
+ * replies. */
 CORRAL_SIZED int
 corral_partition_join(struct corral *client, const char *path,
                       const struct corral_partition_options *options,
                       struct corral_partition **partition);
-/* Gives up a share after SHARE_ASKED, once the work on it has stopped. done
- * (may be NULL) is called when another member may take it. INVALID_STATE: there
- * was no SHARE_ASKED, or the share is lost. */
+
+/* Releases a partition in response to SHARE_ASKED. Stop working on the
+ * partition first. done, which may be NULL, is called when another member can
+ * acquire the partition. Returns INVALID_STATE if the partition was not
+ * requested or has been lost. */
 CORRAL_API int corral_partition_give(struct corral_partition *partition,
                                      int share, corral_code_fn *done,
                                      void *arg);
-/* Any thread, at once, without asking the servers. */
+
+/* Returns true if this member holds the partition, without blocking or
+ * contacting the servers. Thread-safe. */
 CORRAL_API bool corral_partition_held(const struct corral_partition *partition,
                                       int share);
-/* The share's fencing token. Each later holder gets a larger token. 0 when not
- * held. */
+
+/* Returns the partition's fencing token, or 0 if the partition is not held.
+ * Each subsequent holder gets a larger token. */
 CORRAL_API int64_t
 corral_partition_token(const struct corral_partition *partition, int share);
-/* Gives up all shares and frees. Stop the work on them before. NULL is fine. */
+
+/* Releases all partitions and frees the handle. Stop working on the partitions
+ * first. Accepts NULL. */
 CORRAL_API void corral_partition_leave(struct corral_partition *partition);
 
-/* ---- counter ---------------------------------------------------------------
- */
+/* ---- counters ------------------------------------------------------------ */
 
-/* A number in a node's data as decimal text (kazoo's Counter; Curator's with
- * eight bytes where layout says so). Gives the value after adding; add 0 reads.
- * The addition is done once, even if connections break. CONNECTION_LOSS: it is
- * unknown whether it was done, since the session counts as lost or the ACL
- * forbids children. BAD_ARGUMENTS: the sum does not fit. DATA_INCONSISTENCY:
- * the data is not a number. */
+/* Receives the new value of a counter. value is valid only if code is OK. */
 typedef void corral_number_fn(void *arg, int code, int64_t value);
+
+/* Atomically adds add to the counter at path, and reports the new value. Adding
+ * 0 reads the counter. The value is stored as decimal text, like kazoo's
+ * Counter, or as eight bytes in Curator's layout. The addition is never applied
+ * twice, even if the connection is lost. Errors include:
+ *
+ * - CONNECTION_LOSS: the outcome is unknown, either because the client's state
+ *   became LOST, or because a reply was lost and the ACL forbids creating the
+ *   child znode that would reveal the outcome.
+ * - BAD_ARGUMENTS: the sum would overflow.
+ * - DATA_INCONSISTENCY: the znode's data is not a number. */
 CORRAL_API int corral_counter_add(struct corral *client, const char *path,
                                   enum corral_layout layout, int64_t add,
                                   corral_number_fn *done, void *arg);
@@ -365,52 +460,65 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
                                        enum corral_layout layout, int64_t add,
                                        int64_t *value);
 
-/* ---- cache -----------------------------------------------------------------
- */
+/* ---- subtree cache ------------------------------------------------------- */
 
-/* A copy of a subtree in memory, kept current by a persistent recursive watch.
- * Servers do not report what such a watch missed, so after a reconnect it asks
- * the history (history.h) which nodes to read again, or reads them all. */
-struct corral_cache; /* opaque */
+/* A cache is an in-memory copy of a subtree, kept up to date by a persistent
+ * recursive watch. Servers do not resend the events that such a watch missed.
+ * After a reconnect, the cache therefore queries the history (see history.h) to
+ * find the znodes that changed, or reloads the whole subtree. */
+struct corral_cache; /* an opaque cache handle */
 enum corral_cache_change {
     CORRAL_CACHE_ADDED,
     CORRAL_CACHE_CHANGED,
     CORRAL_CACHE_REMOVED,
-    CORRAL_CACHE_KNOWN, /* the whole subtree is in memory (again) */
-    CORRAL_CACHE_STALE  /* no connection: the copy may be old */
+    CORRAL_CACHE_KNOWN, /* the whole subtree has been loaded or refreshed */
+    CORRAL_CACHE_STALE  /* disconnected, so the cache may be out of date */
 };
+
+/* Receives a cache event. path, data and stat are valid only during the call,
+ * and are NULL for CORRAL_CACHE_KNOWN and CORRAL_CACHE_STALE. */
 typedef void corral_cache_fn(void *arg, enum corral_cache_change change,
                              const char *path, const void *data, size_t len,
                              const struct corral_stat *stat);
-/* fn may be NULL. */
+
+/* Creates a cache of the subtree at path, and starts loading it in the
+ * background. fn may be NULL. The caller must free *cache with
+ * corral_cache_destroy(). */
 CORRAL_API int corral_cache_create(struct corral *client, const char *path,
                                    corral_cache_fn *fn, void *arg,
                                    struct corral_cache **cache);
-/* The same after the end of earlier's session, on a new client with the same
- * credentials. It begins with a copy of earlier's nodes, and reports only what
- * has changed since. earlier must still be destroyed. */
+
+/* Creates a cache that replaces earlier, whose session is over. client must
+ * have the same credentials as the old client. The new cache starts with a copy
+ * of the old cache's znodes, and reports only the changes since then. The
+ * caller must still destroy earlier. */
 CORRAL_API int corral_cache_create_from(struct corral *client,
                                         struct corral_cache *earlier,
                                         corral_cache_fn *fn, void *arg,
                                         struct corral_cache **cache);
+
+/* Stops updating a cache and frees it. Accepts NULL. */
 CORRAL_API void corral_cache_destroy(struct corral_cache *cache);
+
 /* Waits until the whole subtree is in memory. Fails with NO_AUTH if the client
  * may not read the root of the subtree. After an error such as SESSION_EXPIRED,
  * the cache is no longer updated. */
 CORRAL_API int corral_cache_await(struct corral_cache *cache, int wait_ms,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_cache_wait(struct corral_cache *cache, int wait_ms);
-/* Returns the data, stat and child names of a znode from memory. Fails with
- * NO_NODE if the znode does not exist, INVALID_STATE if the subtree is not in
- * memory yet, or NO_AUTH if the client may not read the root of the subtree.
- * May be called on any thread. */
+
+/* Returns the data, stat and child names of a znode from memory. The caller
+ * must free *result with corral_result_free(). Fails with NO_NODE if the znode
+ * does not exist, INVALID_STATE if the subtree is not in memory yet, or NO_AUTH
+ * if the client may not read the root of the subtree. Thread-safe. */
 CORRAL_API int corral_cache_get(const struct corral_cache *cache,
                                 const char *path,
                                 struct corral_result **result);
+
+/* Returns the number of cached znodes. Thread-safe. */
 CORRAL_API size_t corral_cache_count(const struct corral_cache *cache);
 
-/* ---- functions that read options: as in corral.h ---------------------------
- */
+/* ---- functions that take the size of their options (see corral.h) -------- */
 
 CORRAL_API int
 corral_claim_create_sized(struct corral *client, const char *path,

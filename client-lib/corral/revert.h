@@ -1,8 +1,10 @@
-/* Differences between two moments of the history, and plans that bring earlier
- * states back: undo and revert. docs/history.md has the rules.
+/* Compares a subtree at two points in its history, and builds and applies plans
+ * that restore an earlier state (undo, revert and undelete). See
+ * docs/history.md for details.
  *
- * Threads and answers are as in corral.h. Unlike there, a callback owns the
- * diff or plan that it gets, and has to free it. */
+ * The rules for threads and completion in corral.h apply. Ownership differs,
+ * however: a callback owns the diff or plan that it receives, and must free
+ * it. */
 #ifndef CORRAL_REVERT_H
 #define CORRAL_REVERT_H
 
@@ -17,70 +19,87 @@ extern "C" {
 struct corral_diff_options {
     enum corral_moment from_moment, to_moment;
     int64_t from_at, to_at;
-    int depth;        /* as of CORRAL_HISTORY_STATE */
-    int flags;        /* 0 or CORRAL_HISTORY_EXACT_ACLS */
-    size_t bytes_max; /* of memory for the differences; 0: 256 MB */
-    /* Asked with the call's arg between pages. True ends the work with
-     * CORRAL_CLOSING. May be NULL; leave it so in a _wait form. */
+    int depth; /* how deep to compare, as in a CORRAL_HISTORY_STATE query */
+    int flags; /* 0 or CORRAL_HISTORY_EXACT_ACLS */
+    size_t bytes_max; /* the memory limit for the result (default 256 MB) */
+    /* An optional callback that is polled between pages with the call's arg. If
+     * it returns true, the operation fails with CORRAL_CLOSING. Leave it NULL
+     * for the _wait functions. */
     bool (*cancelled)(void *arg);
 };
 
+/* Flags that describe how a znode differs between two points in time. */
 enum corral_differs {
     CORRAL_DIFFERS_CREATED = 1,
     CORRAL_DIFFERS_DELETED = 2,
-    CORRAL_DIFFERS_REPLACED = 4, /* deleted, and created again */
+    CORRAL_DIFFERS_REPLACED = 4, /* the znode was deleted and re-created */
     CORRAL_DIFFERS_DATA = 8,
     CORRAL_DIFFERS_ACL = 16,
-    /* It was written between the moments, and a value is forgotten or lost. */
+    /* The data was written between the two points in time, but one of the
+     * values was redacted or lost, so they cannot be compared. */
     CORRAL_DIFFERS_DATA_UNKNOWN = 32,
-    /* The ACL was set between the moments, and its hashes are hidden. */
+    /* The ACL was set between the two points in time, but its password hashes
+     * are hidden, so it cannot be compared. */
     CORRAL_DIFFERS_ACL_UNKNOWN = 64,
-    /* The client may not read the node. Nothing below it is compared. */
+    /* The client may not read the znode, so its descendants are skipped. */
     CORRAL_DIFFERS_UNREADABLE = 128
 };
 
 struct corral_difference {
     const char *path;
-    int differs;                          /* of enum corral_differs */
-    const struct corral_entry *from, *to; /* NULL: the node is not there */
+    int differs; /* a mask of enum corral_differs */
+    /* The znode at each point in time, or NULL if it did not exist then. */
+    const struct corral_entry *from, *to;
 };
 
-/* code is that of a page, or MARSHALLING_ERROR above bytes_max. NO_NODE: the
- * node is there at neither moment. */
+/* The result of a comparison. code is any code of struct corral_page, or
+ * MARSHALLING_ERROR if the result would exceed bytes_max. NO_NODE means that
+ * the znode existed at neither point in time. */
 struct corral_diff {
     int code;
-    int notes; /* of enum corral_page_note */
+    int notes; /* a mask of enum corral_page_note */
     const char *reason;
-    int64_t from_zxid, to_zxid;            /* what the moments meant */
-    const struct corral_difference *items; /* parents first */
+    /* the zxids that the two points in time resolved to */
+    int64_t from_zxid, to_zxid;
+    const struct corral_difference *items; /* parents precede their children */
     size_t count;
-    const struct corral_chapter *chapters; /* with HISTORY_UNKNOWN */
+    const struct corral_chapter *chapters; /* set if code is HISTORY_UNKNOWN */
     size_t chapters_count;
 };
 
+/* Receives a diff, which the callback must free with corral_diff_free(). */
 typedef void corral_diff_fn(void *arg, struct corral_diff *diff);
 
-/* Compares path at two moments. Returns as corral_get() does. */
+/* Compares path at two points in time. Returns the same codes as
+ * corral_get(). */
 CORRAL_SIZED int corral_compare(struct corral *client, const char *path,
                                 const struct corral_diff_options *options,
                                 corral_diff_fn *done, void *arg);
-/* Returns the diff's code, or what the call returned: *diff is NULL then. */
+
+/* Like corral_compare(), but waits for the diff and returns its code. The
+ * caller must free *diff with corral_diff_free(). If the comparison cannot be
+ * started, returns that error and sets *diff to NULL. */
 CORRAL_SIZED int corral_compare_wait(struct corral *client, const char *path,
                                      const struct corral_diff_options *options,
                                      struct corral_diff **diff);
-CORRAL_API void corral_diff_free(struct corral_diff *diff); /* NULL is fine */
+
+/* Frees a diff and all of its entries. Accepts NULL. */
+CORRAL_API void corral_diff_free(struct corral_diff *diff);
 
 /* ---- plans --------------------------------------------------------------- */
 
 enum corral_plan_kind {
-    /* Takes back what the transaction `at`, a CORRAL_AT_ZXID, did at and below
-     * the path. Nodes that have changed since stay. */
+    /* Reverses the changes that the transaction `at` made to the path and its
+     * descendants. moment must be CORRAL_AT_ZXID. Znodes that have changed
+     * since that transaction are left unchanged. */
     CORRAL_PLAN_UNDO = 1,
-    /* Makes the path as it was at the moment. NO_NODE: it was not there. */
+    /* Restores the path to its state at the given point in time. Fails with
+     * NO_NODE if the znode did not exist then. */
     CORRAL_PLAN_REVERT,
-    /* Creates the nodes that were there at the moment and are missing, and
-     * changes no others. With CORRAL_AT_NOW the moment is that before the path
-     * was last deleted, with the run of deletions below it that led to this. */
+    /* Re-creates the missing znodes that existed at the given point in time,
+     * and changes no other znodes. CORRAL_AT_NOW selects the state before the
+     * path was last deleted, and before the series of deletions of descendants
+     * that led up to that. */
     CORRAL_PLAN_UNDELETE
 };
 
@@ -88,13 +107,16 @@ struct corral_plan_options {
     enum corral_plan_kind kind;
     enum corral_moment moment;
     int64_t at;
-    /* The state that the plan starts from; 0: the present. With `zxid` and
-     * `base` of an earlier plan this one has the same steps, and is refused if
-     * their nodes have changed since. */
+    /* The zxid of the state to which the plan applies, or 0 for the current
+     * state. If you pass the zxid and base of an earlier plan as at and base,
+     * the new plan has the same steps, and is rejected if their znodes have
+     * changed since. */
     int64_t base;
-    size_t bytes_max; /* these two: as of a diff */
+    /* bytes_max and cancelled work as in struct corral_diff_options. */
+    size_t bytes_max;
     bool (*cancelled)(void *arg);
-    int depth; /* REVERT, UNDELETE: as of CORRAL_HISTORY_STATE */
+    /* The depth of a REVERT or UNDELETE, as in a CORRAL_HISTORY_STATE query. */
+    int depth;
     int unused;
 };
 
@@ -102,14 +124,18 @@ enum corral_action {
     CORRAL_STEP_CREATE,
     CORRAL_STEP_SET,
     CORRAL_STEP_DELETE,
-    /* A multi cannot have it: a request of its own, after the multi. */
+    /* Sent as a separate request after the multi, because a multi cannot set
+     * ACLs. */
     CORRAL_STEP_SET_ACL,
-    CORRAL_STEP_STAYS /* something differs, and is left as it is */
+    CORRAL_STEP_STAYS /* the znode differs but is left unchanged */
 };
-/* "create", "set", "delete", "set-acl", "stays". Static text. */
+
+/* Returns the name of an action ("create", "set", "delete", "set-acl" or
+ * "stays") as a static string. */
 CORRAL_API const char *corral_action_text(enum corral_action action);
 
-/* name, word, text. The last two are remarks on a CREATE. */
+/* Lists the explanations for a step as X(name, keyword, description). The last
+ * two are remarks about a CREATE step. */
 #define CORRAL_WHY_MAP(X)                                                      \
     X(CORRAL_WHY_NONE, "", "")                                                 \
     X(CORRAL_WHY_CHANGED, "changed", "it has changed since")                   \
@@ -135,66 +161,87 @@ enum corral_why {
     CORRAL_WHY_MAP(X)
 #undef X
 };
-CORRAL_API const char *corral_why_word(enum corral_why why); /* static text */
+
+/* Returns the keyword of an explanation, such as "changed", as a static
+ * string. */
+CORRAL_API const char *corral_why_word(enum corral_why why);
+
+/* Returns the description of an explanation as a static string. */
 CORRAL_API const char *corral_why_text(enum corral_why why);
 
-/* A node may have several steps. */
+/* One step of a plan. A znode may need several steps. */
 struct corral_step {
     enum corral_action action;
     enum corral_why why;
     const char *path;
-    const struct corral_entry *then, *now; /* NULL: the node is not there */
-    int code;  /* corral_plan_apply(): why this step failed, or OK */
-    bool done; /* corral_plan_apply() has done it */
+    /* The znode's earlier and current states, or NULL where it does not
+     * exist. */
+    const struct corral_entry *then, *now;
+    int code;  /* set by corral_plan_apply() to OK or the step's error */
+    bool done; /* true once corral_plan_apply() has applied the step */
 };
 
-/* code is that of a diff; NO_NODE also means that there is no such transaction
- * or deletion. A plan with steps and a code that is not OK is refused, and
- * reason says why: MARSHALLING_ERROR if it does not fit into one multi,
- * otherwise what the leader answered to a trial that changes nothing. */
+/* The steps needed to restore an earlier state. code is any code of struct
+ * corral_diff. NO_NODE can also mean that the requested transaction or deletion
+ * was not found.
+ *
+ * If a plan has steps but its code is not OK, the plan was rejected, and reason
+ * explains why. The code is then MARSHALLING_ERROR if the steps do not fit in
+ * one multi, or else the error that the leader returned for a dry run. */
 struct corral_plan {
     int code;
-    int notes; /* of enum corral_page_note */
+    int notes; /* a mask of enum corral_page_note */
     const char *reason;
-    int64_t zxid; /* of the state that comes back */
-    int64_t base; /* of the state that the steps change */
-    /* UNDO: a change of the transaction. UNDELETE with CORRAL_AT_NOW: the first
-     * deletion. It says who made it, and when. Otherwise NULL. */
+    int64_t zxid; /* the zxid of the state to restore */
+    int64_t base; /* the zxid of the state to which the steps apply */
+    /* The change being reversed, which shows who made it and when. For UNDO,
+     * this is one change of the transaction. For UNDELETE with CORRAL_AT_NOW,
+     * it is the first deletion. Otherwise, it is NULL. */
     const struct corral_entry *cause;
-    const struct corral_step *steps; /* parents first */
+    const struct corral_step *steps; /* parents precede their children */
     size_t steps_count;
-    size_t changes;  /* steps other than STAYS */
-    int64_t applied; /* corral_plan_apply(): the multi's zxid; 0: none */
-    const struct corral_chapter *chapters; /* with HISTORY_UNKNOWN */
+    size_t changes;  /* the number of steps other than CORRAL_STEP_STAYS */
+    int64_t applied; /* the zxid of the applied multi, or 0 if not applied */
+    const struct corral_chapter *chapters; /* set if code is HISTORY_UNKNOWN */
     size_t chapters_count;
 };
 
 typedef void corral_plan_fn(void *arg, struct corral_plan *plan);
 
-/* Makes a plan, and changes nothing. Returns as corral_get() does. */
+/* Builds a plan without changing any znodes. The callback must free the plan
+ * with corral_plan_free(). Returns the same codes as corral_get(). */
 CORRAL_SIZED int corral_plan_make(struct corral *client, const char *path,
                                   const struct corral_plan_options *options,
                                   corral_plan_fn *done, void *arg);
-/* Returns the plan's code, or what the call returned: *plan is NULL then. */
+
+/* Like corral_plan_make(), but waits for the plan and returns its code. The
+ * caller must free *plan with corral_plan_free(). If planning cannot be
+ * started, returns that error and sets *plan to NULL. */
 CORRAL_SIZED int
 corral_plan_make_wait(struct corral *client, const char *path,
                       const struct corral_plan_options *options,
                       struct corral_plan **plan);
 
-/* Sends one multi, which fails as a whole if a node of a step has changed or
- * was created again since plan->base. If it succeeds, the ACLs are set one by
- * one. The plan must live until done is called; by then its code, reason,
- * applied and steps have the outcome. INVALID_STATE: the plan is refused, has
- * no changes, or was applied before. */
+/* Applies a plan in a single multi, which fails atomically if any affected
+ * znode has been changed or re-created since plan->base. If the multi succeeds,
+ * the ACLs are then set one at a time.
+ *
+ * The plan must remain valid until done is called, at which point its code,
+ * reason, applied and steps fields describe the outcome. Returns INVALID_STATE
+ * if the plan was rejected, has no changes, or has already been applied. */
 CORRAL_API int corral_plan_apply(struct corral *client,
                                  struct corral_plan *plan, corral_plan_fn *done,
                                  void *arg);
-/* Returns the plan's code, or what the call returned. */
+
+/* Like corral_plan_apply(), but waits for the outcome. Returns the plan's code,
+ * or the error that prevented the operation from starting. */
 CORRAL_API int corral_plan_apply_wait(struct corral *client,
                                       struct corral_plan *plan);
-CORRAL_API void corral_plan_free(struct corral_plan *plan); /* NULL is fine */
 
-/* ---- functions that read options: as in corral.h ------------------------- */
+/* Frees a plan and all of its steps. Accepts NULL. */
+CORRAL_API void corral_plan_free(struct corral_plan *plan);
+
+/* ---- functions that take the size of their options (see corral.h) -------- */
 
 CORRAL_API int corral_compare_sized(struct corral *client, const char *path,
                                     const struct corral_diff_options *options,

@@ -1,4 +1,5 @@
-/* The numbers of the requests on the wire; zoo_op_t's type is one of them. */
+/* The opcodes of ZooKeeper's wire protocol. The type field of zoo_op_t holds
+ * one of these values. */
 #ifndef PROTO_H_
 #define PROTO_H_
 

@@ -1,5 +1,6 @@
-/* Jute's archives: records to bytes and back. All functions but the getters
- * return 0 or a negative errno. */
+/* Jute archives, which serialize records to bytes and deserialize them.
+ * Functions that return a status return 0 on success or a negative errno
+ * value. */
 #ifndef RECORDIO_H_
 #define RECORDIO_H_
 
@@ -11,7 +12,7 @@ extern "C" {
 #endif
 
 struct buffer {
-    int32_t len; /* -1: there is none, which is not the same as empty */
+    int32_t len; /* -1 for a null buffer, which differs from an empty one */
     char *buff;
 };
 
@@ -51,18 +52,20 @@ struct oarchive {
     void *priv;
 };
 
-/* One that grows. free_buffer 0: what get_buffer() gave goes on living, and is
- * the caller's to free(). */
+/* Creates an output archive that writes to a growing buffer. If you close the
+ * archive with free_buffer set to 0, the buffer from get_buffer() remains
+ * valid, and you must free() it. */
 struct oarchive *create_buffer_oarchive(void);
 void close_buffer_oarchive(struct oarchive **oa, int free_buffer);
 char *get_buffer(struct oarchive *);
 int get_buffer_len(struct oarchive *);
 
-/* Over len bytes that the caller keeps until it is closed. */
+/* Creates an input archive that reads len bytes from buffer. The buffer must
+ * remain valid until the archive is closed. */
 struct iarchive *create_buffer_iarchive(char *buffer, int len);
 void close_buffer_iarchive(struct iarchive **ia);
 
-/* To the order of the wire, and back. */
+/* Converts a 64-bit integer between host and network byte order. */
 int64_t zoo_htonll(int64_t v);
 
 #ifdef __cplusplus

@@ -1,25 +1,28 @@
-/* ZooKeeper's C interface, as Apache's client 3.8 has it, answered by Corral's
- * client. Programs that were compiled against Apache's header run with these
- * libraries, and programs compiled against this one run with Apache's.
+/* The API of Apache ZooKeeper's C client 3.8, implemented on top of Corral's
+ * client. The two implementations are binary compatible: a program compiled
+ * against either header runs with either set of libraries.
  *
- * Two libraries have it. libzookeeper_mt has two threads per handle: one for
- * the socket, one on which watchers and completions run, one at a time, in the
- * order of the server's answers; define THREADED for the calls that wait, which
- * may be made from anywhere, also inside watchers and completions.
- * libzookeeper_st has no thread: the program asks zookeeper_interest() what to
- * wait for and passes the events to zookeeper_process(); watchers and
- * completions run inside those two.
+ * Two libraries implement this API. libzookeeper_mt runs two threads per
+ * handle. One performs socket I/O, and the other runs watchers and completions,
+ * one at a time, in the order of the server's replies. Define THREADED to
+ * declare the synchronous functions, which may be called from any thread,
+ * including from watchers and completions.
  *
- * Ownership. Arguments are borrowed for the call, but for the results of
- * zoo_amulti() and whatever the ops of it point to for their answers, which
- * must live until its completion. What a completion or watcher is given lives
- * until it returns. What zoo_get_children() and zoo_get_acl() put into their
- * vectors is the caller's: deallocate_String_vector(), deallocate_ACL_vector().
+ * libzookeeper_st has no threads. The program calls zookeeper_interest() to
+ * find out which events to wait for, and passes the events that occurred to
+ * zookeeper_process(). Watchers and completions run inside these two functions.
  *
- * Calls return ZOK, or a negative number of enum ZOO_ERRORS. All but
- * zookeeper_close() return ZBADARGUMENTS for a NULL handle or a bad path and
- * ZINVALIDSTATE once the session is at its end. Asynchronous ones that return
- * ZOK have their completion called exactly once. */
+ * Ownership. Arguments only need to remain valid during a call. The exceptions
+ * are the results array of zoo_amulti() and the output buffers of its
+ * operations, which must remain valid until the completion runs. The arguments
+ * of a completion or watcher are valid until it returns. The caller must free
+ * the vectors that zoo_get_children() and zoo_get_acl() fill in, using
+ * deallocate_String_vector() and deallocate_ACL_vector().
+ *
+ * Errors. Functions return ZOK or a negative value of enum ZOO_ERRORS. Except
+ * for zookeeper_close(), they return ZBADARGUMENTS for a NULL handle or an
+ * invalid path, and ZINVALIDSTATE once the session is unrecoverable. If an
+ * asynchronous function returns ZOK, its completion is called exactly once. */
 #ifndef ZOOKEEPER_H_
 #define ZOOKEEPER_H_
 
@@ -40,17 +43,17 @@
 
 #define ZOOAPI
 
-/* ---- codes ---------------------------------------------------------------
+/* ---- error codes ---------------------------------------------------------
  *
- * Smaller than ZAPIERROR: the server's answer to this request. Between 0 and
- * it: something went wrong on the way. Neither of the two marks is ever
- * returned for itself. */
+ * Codes below ZAPIERROR are the server's response to a request. Codes between 0
+ * and ZAPIERROR indicate a system or communication failure. ZSYSTEMERROR and
+ * ZAPIERROR mainly serve to delimit these two ranges. */
 enum ZOO_ERRORS {
     ZOK = 0,
-    ZSYSTEMERROR = -1, /* errno says more */
+    ZSYSTEMERROR = -1, /* see errno for details */
     ZRUNTIMEINCONSISTENCY = -2,
     ZDATAINCONSISTENCY = -3,
-    ZCONNECTIONLOSS = -4, /* a write may or may not have been done */
+    ZCONNECTIONLOSS = -4, /* a write may or may not have been applied */
     ZMARSHALLINGERROR = -5,
     ZUNIMPLEMENTED = -6,
     ZOPERATIONTIMEOUT = -7,
@@ -85,7 +88,8 @@ enum ZOO_ERRORS {
 extern "C" {
 #endif
 
-/* The text of a code; static, any number. */
+/* Returns the description of an error code as a static string. Accepts any
+ * number. */
 ZOOAPI const char *zerror(int c);
 
 /* ---- constants ----------------------------------------------------------- */
@@ -104,27 +108,31 @@ extern ZOOAPI const int ZOO_PERM_DELETE;
 extern ZOOAPI const int ZOO_PERM_ADMIN;
 extern ZOOAPI const int ZOO_PERM_ALL;
 
-/* world:anyone, and auth: (all identities of the client). */
+/* The identity that matches everyone (world:anyone), and the identity that
+ * stands for all of the client's authenticated identities (auth:). */
 extern ZOOAPI struct Id ZOO_ANYONE_ID_UNSAFE;
 extern ZOOAPI struct Id ZOO_AUTH_IDS;
 
-/* world:anyone:cdrwa; world:anyone:r; all permissions for the creator. */
+/* Predefined ACLs: all permissions for everyone, read permission for everyone,
+ * and all permissions for the znode's creator. */
 extern ZOOAPI struct ACL_vector ZOO_OPEN_ACL_UNSAFE;
 extern ZOOAPI struct ACL_vector ZOO_READ_ACL_UNSAFE;
 extern ZOOAPI struct ACL_vector ZOO_CREATOR_ALL_ACL;
 
 #define ZOO_CONFIG_NODE "/zookeeper/config"
 
-/* Flags of zookeeper_init(): also connect to a server without a quorum, for
- * reads; do not log about the machine at the beginning. */
+/* Flags for zookeeper_init(). ZOO_READONLY allows connections to read-only
+ * servers that have no quorum. ZOO_NO_LOG_CLIENTENV suppresses the startup log
+ * messages about the client's environment. */
 #define ZOO_READONLY 1
 #define ZOO_NO_LOG_CLIENTENV 2
 
-/* For zookeeper_interest() and zookeeper_process(). */
+/* I/O event flags for zookeeper_interest() and zookeeper_process(). */
 extern ZOOAPI const int ZOOKEEPER_WRITE;
 extern ZOOAPI const int ZOOKEEPER_READ;
 
-/* Modes of create. ZOO_SEQUENCE is the old name of a flag. */
+/* Modes for creating a znode. ZOO_SEQUENCE is the legacy flag for sequential
+ * znodes. */
 extern ZOOAPI const int ZOO_PERSISTENT;
 extern ZOOAPI const int ZOO_EPHEMERAL;
 extern ZOOAPI const int ZOO_PERSISTENT_SEQUENTIAL;
@@ -134,7 +142,7 @@ extern ZOOAPI const int ZOO_PERSISTENT_WITH_TTL;
 extern ZOOAPI const int ZOO_PERSISTENT_SEQUENTIAL_WITH_TTL;
 extern ZOOAPI const int ZOO_SEQUENCE;
 
-/* States of a handle. The negative ones are the end. */
+/* The states of a handle. Negative states are unrecoverable. */
 extern ZOOAPI const int ZOO_EXPIRED_SESSION_STATE;
 extern ZOOAPI const int ZOO_AUTH_FAILED_STATE;
 extern ZOOAPI const int ZOO_CONNECTING_STATE;
@@ -144,7 +152,7 @@ extern ZOOAPI const int ZOO_READONLY_STATE;
 extern ZOOAPI const int ZOO_SSL_CONNECTING_STATE;
 extern ZOOAPI const int ZOO_NOTCONNECTED_STATE;
 
-/* Types of events. */
+/* The event types that are passed to watchers. */
 extern ZOOAPI const int ZOO_CREATED_EVENT;
 extern ZOOAPI const int ZOO_DELETED_EVENT;
 extern ZOOAPI const int ZOO_CHANGED_EVENT;
@@ -173,13 +181,14 @@ typedef struct _zsock {
 #endif
 } zsock_t;
 
-/* A session, which zookeeper_init() can resume. */
+/* The ID and password of a session, which zookeeper_init() can resume. */
 typedef struct {
     int64_t client_id;
     char passwd[16];
 } clientid_t;
 
-/* One part of a multi; filled by the zoo_..._op_init() functions. */
+/* One operation of a multi. Initialize it with one of the zoo_..._op_init()
+ * functions. */
 typedef struct zoo_op {
     int type;
     union {
@@ -211,8 +220,8 @@ typedef struct zoo_op {
     };
 } zoo_op_t;
 
-/* What became of it: value is the buffer of a create's op with its path, stat
- * the one of a set's op. */
+/* The result of one operation of a multi. For a create, value points to the
+ * operation's path buffer. For a set, stat points to the operation's stat. */
 typedef struct zoo_op_result {
     int err;
     char *value;
@@ -220,47 +229,64 @@ typedef struct zoo_op_result {
     struct Stat *stat;
 } zoo_op_result_t;
 
-/* valuelen -1 with value NULL: no data. The path of what was created goes to
- * path_buffer, cut to fit, always with its NUL; NULL with 0 is fine. */
+/* Initializes a create operation. For null data, pass NULL as value and -1 as
+ * valuelen. The path of the new znode is written to path_buffer, truncated if
+ * necessary and always NUL-terminated. path_buffer may be NULL if
+ * path_buffer_len is 0. */
 void zoo_create_op_init(zoo_op_t *op, const char *path, const char *value,
                         int valuelen, const struct ACL_vector *acl, int mode,
                         char *path_buffer, int path_buffer_len);
+
+/* Initialize a delete, set or version check operation. A version of -1 matches
+ * any version. */
 void zoo_delete_op_init(zoo_op_t *op, const char *path, int version);
 void zoo_set_op_init(zoo_op_t *op, const char *path, const char *buffer,
                      int buflen, int version, struct Stat *stat);
 void zoo_check_op_init(zoo_op_t *op, const char *path, int version);
 
-/* Called for each event. watcherCtx is the watcher's context, or the handle's
- * for the handle's watcher. Session events go to the handle's watcher and to
- * all watchers that are set, which stay set. */
+/* Receives watch and session events. watcherCtx is the context that was
+ * registered with the watcher, or the handle's context for the default watcher.
+ * Session events are delivered to the default watcher and to all registered
+ * watchers, which remain registered. */
 typedef void (*watcher_fn)(zhandle_t *zh, int type, int state, const char *path,
                            void *watcherCtx);
 typedef void (*log_callback_fn)(const char *message);
 
-/* ---- a handle's life ----------------------------------------------------- */
+/* ---- handle lifecycle ---------------------------------------------------- */
 
-/* Begins to connect, never waits. host is "a:2181,b:2181/chroot"; clientid (or
- * NULL) a session to go on with. NULL and errno: EINVAL (bad arguments), an
- * errno for the error of getaddrinfo() (unknown name), ENOMEM and others. */
+/* Creates a handle and starts connecting, without waiting for the connection.
+ * host is a connection string such as "a:2181,b:2181/chroot". fn is the default
+ * watcher, and recv_timeout is the requested session timeout in milliseconds.
+ * clientid is a session to resume, or NULL. The caller must free the handle
+ * with zookeeper_close().
+ *
+ * On failure, returns NULL and sets errno, for example to EINVAL for an invalid
+ * argument, to ENOMEM, or to a value that corresponds to the error of
+ * getaddrinfo() for an unknown host. */
 ZOOAPI zhandle_t *zookeeper_init(const char *host, watcher_fn fn,
                                  int recv_timeout, const clientid_t *clientid,
                                  void *context, int flags);
+
+/* Like zookeeper_init(), but sends the handle's log messages to
+ * log_callback. */
 ZOOAPI zhandle_t *zookeeper_init2(const char *host, watcher_fn fn,
                                   int recv_timeout, const clientid_t *clientid,
                                   void *context, int flags,
                                   log_callback_fn log_callback);
 
-/* By TLS. cert: files and a password, "ca,certificate,key,password"; what is
- * empty or missing at its end is left out. The servers' certificates must be
- * for the names in host, unless CORRAL_TLS=any-name is in the environment. */
+/* Like zookeeper_init(), but connects with TLS. cert has the form
+ * "ca,certificate,key,password", where the first three fields are file names.
+ * Empty fields and missing trailing fields are ignored. Server certificates
+ * must match the names in host, unless the environment contains
+ * CORRAL_TLS=any-name. */
 ZOOAPI zhandle_t *zookeeper_init_ssl(const char *host, const char *cert,
                                      watcher_fn fn, int recv_timeout,
                                      const clientid_t *clientid, void *context,
                                      int flags);
-/* With SASL, by the mechanism of mechlist that comes first: DIGEST-MD5 or
- * GSSAPI. callbacks, as <sasl/sasl.h> has them, are asked for name and password
- * once, inside the call; Cyrus SASL itself is not needed. sasl_params NULL:
- * without. */
+
+/* The SASL parameters of zookeeper_init_sasl(). The client uses DIGEST-MD5 or
+ * GSSAPI, whichever comes first in mechlist. callbacks has the format defined
+ * in <sasl/sasl.h>, but the Cyrus SASL library is not required. */
 struct sasl_callback;
 typedef struct zoo_sasl_params {
     const char *service;
@@ -268,79 +294,115 @@ typedef struct zoo_sasl_params {
     const char *mechlist;
     const struct sasl_callback *callbacks;
 } zoo_sasl_params_t;
+
+/* Like zookeeper_init2(), but authenticates with SASL unless sasl_params is
+ * NULL. The callbacks are invoked once, during this call, to obtain the user
+ * name and password. */
 ZOOAPI zhandle_t *zookeeper_init_sasl(const char *host, watcher_fn fn,
                                       int recv_timeout,
                                       const clientid_t *clientid, void *context,
                                       int flags, log_callback_fn log_callback,
                                       zoo_sasl_params_t *sasl_params);
-/* Callbacks that give these, to be freed by free(): the password is the first
- * line of the file. The texts are borrowed until then. */
+
+/* Returns SASL callbacks that supply the given user and realm, and read the
+ * password from the first line of password_file. The caller must free() the
+ * result, and keep the strings valid until then. */
 ZOOAPI struct sasl_callback *
 zoo_sasl_make_basic_callbacks(const char *user, const char *realm,
                               const char *password_file);
 
-/* Ends the session and frees the handle; what has no answer yet is completed
- * with ZCLOSING. Inside a watcher or completion it returns at once, and the
- * rest follows when that has returned. ZOK, ZBADARGUMENTS. */
+/* Closes the session and frees the handle. Outstanding requests complete with
+ * ZCLOSING. When called from a watcher or completion, returns immediately and
+ * finishes closing after that callback returns. Returns ZOK or
+ * ZBADARGUMENTS. */
 ZOOAPI int zookeeper_close(zhandle_t *zh);
+
+/* Closes the socket of zsock, if it is open. */
 ZOOAPI void close_zsock(zsock_t *zsock);
 
+/* Returns the handle's state, such as ZOO_CONNECTED_STATE. */
 ZOOAPI int zoo_state(zhandle_t *zh);
-/* ZOK, or ZINVALIDSTATE: nothing but zookeeper_close() is of use. */
+
+/* Returns ZINVALIDSTATE if the handle can only be closed, or ZOK otherwise. */
 ZOOAPI int is_unrecoverable(zhandle_t *zh);
-/* Lives as long as the handle, changes with the session. */
+
+/* Returns the session's ID and password. The pointer is valid until the handle
+ * is closed, and its contents change when the session does. */
 ZOOAPI const clientid_t *zoo_client_id(zhandle_t *zh);
-/* In ms: the requested time-out, or once connected, the negotiated one. */
+
+/* Returns the session timeout in milliseconds: the requested value at first,
+ * and the negotiated value once the handle has connected. */
 ZOOAPI int zoo_recv_timeout(zhandle_t *zh);
+
+/* Get and set the context that is passed to the default watcher. */
 ZOOAPI const void *zoo_get_context(zhandle_t *zh);
 ZOOAPI void zoo_set_context(zhandle_t *zh, void *context);
-/* Gives the one before. */
+
+/* Replaces the default watcher and returns the previous one. */
 ZOOAPI watcher_fn zoo_set_watcher(zhandle_t *zh, watcher_fn newFn);
 
-/* Changes the servers; the connection stays if its server is among them. ZOK,
- * ZBADARGUMENTS, ZINVALIDSTATE. */
+/* Replaces the list of servers. The current connection stays open if its server
+ * is in the new list. Returns ZOK, ZBADARGUMENTS or ZINVALIDSTATE. */
 ZOOAPI int zoo_set_servers(zhandle_t *zh, const char *hosts);
-/* Has no effect: names are resolved once per round of attempts. */
+
+/* Has no effect, because host names are resolved once per round of connection
+ * attempts. */
 ZOOAPI int zoo_set_servers_resolution_delay(zhandle_t *zh, int delay_ms);
-/* For tests: steps to the next of the list; its "host:port", static per
- * thread; of the connection where there is one. */
+
+/* Advances to the next server in the list. Intended for tests. */
 ZOOAPI void zoo_cycle_next_server(zhandle_t *zh);
+
+/* Returns the "host:port" of the connected server or, while disconnected, of
+ * the current server in the list. The string is in a thread-local buffer.
+ * Intended for tests. */
 ZOOAPI const char *zoo_get_current_server(zhandle_t *zh);
-/* Fills addr and gives it; NULL without a connection. */
+
+/* Stores the address of the connected server in addr, and returns addr. Returns
+ * NULL if the handle is disconnected. */
 ZOOAPI struct sockaddr *zookeeper_get_connected_host(zhandle_t *zh,
                                                      struct sockaddr *addr,
                                                      socklen_t *addr_len);
-/* Nonzero: handles made from now on try the servers in the order given. */
+
+/* If yesOrNo is nonzero, handles that are created afterward try the servers in
+ * the given order instead of shuffling them. */
 ZOOAPI void zoo_deterministic_conn_order(int yesOrNo);
 
 #ifndef THREADED
-/* What to wait for: fd (-1: nothing), interest of ZOOKEEPER_READ and _WRITE,
- * and no longer than tv. ZOK, ZBADARGUMENTS, ZINVALIDSTATE, ZCONNECTIONLOSS,
- * ZOPERATIONTIMEOUT. */
+/* Reports what the event loop should wait for: the descriptor in *fd (-1 if
+ * there is none), a mask of ZOOKEEPER_READ and ZOOKEEPER_WRITE in *interest,
+ * and the timeout in *tv. Returns ZOK, ZBADARGUMENTS, ZINVALIDSTATE,
+ * ZCONNECTIONLOSS or ZOPERATIONTIMEOUT. */
 ZOOAPI int zookeeper_interest(zhandle_t *zh, int *fd, int *interest,
                               struct timeval *tv);
-/* What happened; 0 is right after a time-out. ZOK, ZNOTHING (nothing to read,
- * not an error), ZBADARGUMENTS, ZINVALIDSTATE, ZCONNECTIONLOSS,
- * ZOPERATIONTIMEOUT, ZSESSIONEXPIRED, ZAUTHFAILED. */
+
+/* Processes the I/O events that occurred. Pass 0 as events if the wait timed
+ * out. Returns ZOK, ZNOTHING (there was nothing to read, which is not an
+ * error), ZBADARGUMENTS, ZINVALIDSTATE, ZCONNECTIONLOSS, ZOPERATIONTIMEOUT,
+ * ZSESSIONEXPIRED or ZAUTHFAILED. */
 ZOOAPI int zookeeper_process(zhandle_t *zh, int events);
 #endif
 
 /* ---- logging ------------------------------------------------------------- */
 
-ZOOAPI void zoo_set_debug_level(ZooLogLevel logLevel); /* 0: nothing at all */
+/* Sets the log level for the whole process. 0 disables logging. */
+ZOOAPI void zoo_set_debug_level(ZooLogLevel logLevel);
 ZOOAPI void zoo_set_log_stream(FILE *logStream);
+
+/* Get and set a handle's log callback. If the callback is NULL, messages go to
+ * the log stream. */
 ZOOAPI log_callback_fn zoo_get_log_callback(const zhandle_t *zh);
 ZOOAPI void zoo_set_log_callback(zhandle_t *zh, log_callback_fn callback);
 
-/* ---- asynchronous calls --------------------------------------------------
+/* ---- asynchronous functions ----------------------------------------------
  *
- * rc is the answer's code; the rest is to be read where it is ZOK. data is what
- * the call was given. */
+ * A completion receives the request's result code in rc, and the caller's data
+ * pointer in data. Its other arguments are valid only if rc is ZOK. */
 
 typedef void (*void_completion_t)(int rc, const void *data);
 typedef void (*stat_completion_t)(int rc, const struct Stat *stat,
                                   const void *data);
-/* value_len -1: the node has no data. */
+
+/* value_len is -1 if the znode's data is null. */
 typedef void (*data_completion_t)(int rc, const char *value, int value_len,
                                   const struct Stat *stat, const void *data);
 typedef void (*strings_completion_t)(int rc,
@@ -358,7 +420,8 @@ typedef void (*string_completion_t)(int rc, const char *value,
 typedef void (*acl_completion_t)(int rc, struct ACL_vector *acl,
                                  struct Stat *stat, const void *data);
 
-/* ttl, in ms, is -1 for modes without one. */
+/* Create a znode. ttl is in milliseconds, and must be -1 for modes that have no
+ * TTL. The create2 variants also report the znode's stat. */
 ZOOAPI int zoo_acreate(zhandle_t *zh, const char *path, const char *value,
                        int valuelen, const struct ACL_vector *acl, int mode,
                        string_completion_t completion, const void *data);
@@ -374,34 +437,48 @@ ZOOAPI int zoo_acreate2_ttl(zhandle_t *zh, const char *path, const char *value,
                             int mode, int64_t ttl,
                             string_stat_completion_t completion,
                             const void *data);
+
+/* Deletes a znode if its version matches. -1 matches any version. */
 ZOOAPI int zoo_adelete(zhandle_t *zh, const char *path, int version,
                        void_completion_t completion, const void *data);
 
-/* watch nonzero: calls the handle's watcher; the w forms call the given one.
- * ZNONODE sets the watch of exists, too. */
+/* Check whether a znode exists. If watch is nonzero, a watch is set for the
+ * default watcher. Here and below, the variants with a "w" in their name use
+ * the given watcher instead. These two functions set the watch even if the
+ * result is ZNONODE. */
 ZOOAPI int zoo_aexists(zhandle_t *zh, const char *path, int watch,
                        stat_completion_t completion, const void *data);
 ZOOAPI int zoo_awexists(zhandle_t *zh, const char *path, watcher_fn watcher,
                         void *watcherCtx, stat_completion_t completion,
                         const void *data);
+
+/* Read a znode's data and stat. */
 ZOOAPI int zoo_aget(zhandle_t *zh, const char *path, int watch,
                     data_completion_t completion, const void *data);
 ZOOAPI int zoo_awget(zhandle_t *zh, const char *path, watcher_fn watcher,
                      void *watcherCtx, data_completion_t completion,
                      const void *data);
-/* The ensemble's members, of ZOO_CONFIG_NODE, whatever the chroot. */
+
+/* Read the ensemble's configuration from ZOO_CONFIG_NODE, ignoring the
+ * chroot. */
 ZOOAPI int zoo_agetconfig(zhandle_t *zh, int watch,
                           data_completion_t completion, const void *data);
 ZOOAPI int zoo_awgetconfig(zhandle_t *zh, watcher_fn watcher, void *watcherCtx,
                            data_completion_t completion, const void *data);
-/* Lists are separated by commas, NULL for none; version -1 is any. */
+
+/* Reconfigures the ensemble. Each list is comma-separated, or NULL if unused. A
+ * version of -1 matches any configuration. */
 ZOOAPI int zoo_areconfig(zhandle_t *zh, const char *joining,
                          const char *leaving, const char *members,
                          int64_t version, data_completion_t dc,
                          const void *data);
+
+/* Replaces a znode's data if its version matches. -1 matches any version. */
 ZOOAPI int zoo_aset(zhandle_t *zh, const char *path, const char *buffer,
                     int buflen, int version, stat_completion_t completion,
                     const void *data);
+
+/* List a znode's children. The children2 variants also report its stat. */
 ZOOAPI int zoo_aget_children(zhandle_t *zh, const char *path, int watch,
                              strings_completion_t completion, const void *data);
 ZOOAPI int zoo_awget_children(zhandle_t *zh, const char *path,
@@ -415,19 +492,28 @@ ZOOAPI int zoo_awget_children2(zhandle_t *zh, const char *path,
                                watcher_fn watcher, void *watcherCtx,
                                strings_stat_completion_t completion,
                                const void *data);
-/* Later reads see every write that any client had an answer to before. */
+
+/* Ensures that subsequent reads see every write that was acknowledged to any
+ * client before this call. */
 ZOOAPI int zoo_async(zhandle_t *zh, const char *path,
                      string_completion_t completion, const void *data);
+
+/* Read and replace a znode's ACL. version refers to the ACL version. */
 ZOOAPI int zoo_aget_acl(zhandle_t *zh, const char *path,
                         acl_completion_t completion, const void *data);
 ZOOAPI int zoo_aset_acl(zhandle_t *zh, const char *path, int version,
                         struct ACL_vector *acl, void_completion_t,
                         const void *data);
+
+/* Executes count operations atomically, and stores their outcomes in results,
+ * which must remain valid until the completion runs. */
 ZOOAPI int zoo_amulti(zhandle_t *zh, int count, const zoo_op_t *ops,
                       zoo_op_result_t *results, void_completion_t,
                       const void *data);
-/* Kept, and proved again at each connection. Refused: ZAUTHFAILED, and the
- * handle is at its end. */
+
+/* Adds credentials, which are resent on each new connection. If the server
+ * rejects them, the result is ZAUTHFAILED and the handle becomes
+ * unrecoverable. */
 ZOOAPI int zoo_add_auth(zhandle_t *zh, const char *scheme, const char *cert,
                         int certLen, void_completion_t completion,
                         const void *data);
@@ -438,10 +524,11 @@ typedef enum {
     ZWATCHTYPE_ANY = 3
 } ZooWatcherType;
 
-/* Removes the watch of path with this watcher and watcherCtx; the all forms
- * remove every watch of path. local nonzero: also if no server answers.
- * ZNOWATCHER: there is none. completion is the function itself, whatever its
- * type says: cast it. */
+/* Removes the watch on path that has the given watcher and watcherCtx. The
+ * _all_ variants remove every watch on path. If local is nonzero, the watches
+ * are removed even if no server is reachable. Fails with ZNOWATCHER if no watch
+ * matches. Despite its declared type, completion must be the function pointer
+ * itself, cast to void_completion_t *. */
 ZOOAPI int zoo_aremove_watches(zhandle_t *zh, const char *path,
                                ZooWatcherType wtype, watcher_fn watcher,
                                void *watcherCtx, int local,
@@ -453,10 +540,13 @@ ZOOAPI int zoo_aremove_all_watches(zhandle_t *zh, const char *path,
 ZOOAPI int zoo_remove_all_watches(zhandle_t *zh, const char *path,
                                   ZooWatcherType wtype, int local);
 
-/* ---- calls that wait (libzookeeper_mt only) ------------------------------ */
+/* ---- synchronous functions (libzookeeper_mt only) ------------------------
+ *
+ * Each function sends the same request as its asynchronous form, waits for the
+ * reply, and returns the result code. */
 
 #ifdef THREADED
-/* path_buffer as in zoo_create_op_init(). */
+/* Create a znode. See zoo_create_op_init() for the use of path_buffer. */
 ZOOAPI int zoo_create(zhandle_t *zh, const char *path, const char *value,
                       int valuelen, const struct ACL_vector *acl, int mode,
                       char *path_buffer, int path_buffer_len);
@@ -476,8 +566,10 @@ ZOOAPI int zoo_exists(zhandle_t *zh, const char *path, int watch,
                       struct Stat *stat);
 ZOOAPI int zoo_wexists(zhandle_t *zh, const char *path, watcher_fn watcher,
                        void *watcherCtx, struct Stat *stat);
-/* *buffer_len is the room on the way in and the length on the way out (as much
- * of it as there was room for), -1 for no data. */
+
+/* Read a znode's data. On input, *buffer_len is the capacity of buffer. On
+ * output, it is the number of bytes copied, or -1 if the data is null. Data
+ * that does not fit is truncated. */
 ZOOAPI int zoo_get(zhandle_t *zh, const char *path, int watch, char *buffer,
                    int *buffer_len, struct Stat *stat);
 ZOOAPI int zoo_wget(zhandle_t *zh, const char *path, watcher_fn watcher,

@@ -1,5 +1,7 @@
-/* Jute's records. Each has serialize_, deserialize_ and deallocate_ (which
- * frees what hangs on it, not the struct); vectors have allocate_, too. */
+/* ZooKeeper's Jute record types. Each type has serialize_, deserialize_ and
+ * deallocate_ functions, and each vector type also has an allocate_ function.
+ * deallocate_ frees the memory that a struct owns, but not the struct
+ * itself. */
 #ifndef ZOOKEEPER_JUTE_H_
 #define ZOOKEEPER_JUTE_H_
 

@@ -1,5 +1,5 @@
-/* The library's own way to log, which programs may use, too. A line goes to the
- * callback or, where that is NULL, to the log stream. */
+/* The library's logging macros, which applications may also use. Each message
+ * goes to the given callback, or to the log stream if the callback is NULL. */
 #ifndef ZK_LOG_H_
 #define ZK_LOG_H_
 
@@ -9,7 +9,7 @@
 extern "C" {
 #endif
 
-/* What is more detailed than this is not logged; see zoo_set_debug_level(). */
+/* The most verbose level that is logged. Set it with zoo_set_debug_level(). */
 extern ZOOAPI ZooLogLevel logLevel;
 
 #define LOGCALLBACK(_zh) zoo_get_log_callback(_zh)
@@ -35,7 +35,7 @@ ZOOAPI void log_message(log_callback_fn callback, ZooLogLevel curLevel,
 #endif
     ;
 
-/* stderr, unless zoo_set_log_stream() was called. */
+/* Returns the stream that was set with zoo_set_log_stream(), or stderr. */
 FILE *zoo_get_log_stream(void);
 
 #ifdef __cplusplus

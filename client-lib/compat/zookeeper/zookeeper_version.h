@@ -1,4 +1,5 @@
-/* The release of Apache's C client whose interface this is. */
+/* The version of Apache ZooKeeper's C client whose API these headers
+ * provide. */
 #ifndef ZOOKEEPER_VERSION_H_
 #define ZOOKEEPER_VERSION_H_
 
