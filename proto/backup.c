@@ -1,4 +1,4 @@
-/* Writes and reads the frame of backup files. */
+/* Writes and parses the file header and the block headers of backup files. */
 #include "proto/backup.h"
 
 #include <string.h>

@@ -9,7 +9,7 @@
 #define PASSWORD_SIZE 16
 #define REQUEST_HEADER_SIZE 8
 #define MULTI_HEADER_SIZE 9
-#define EVENT_SIZE 12 /* without its path */
+#define EVENT_SIZE 12 /* the size of a watch event, excluding its path */
 #define MULTI_FIRST_CAPACITY 8
 
 int client_connect_decode(struct slice frame, struct client_connect *connect)
@@ -30,7 +30,7 @@ void client_connect_encode_reply(const struct zk_connect_response *response,
     size_t size = size_connect_response(response) + (with_read_only ? 1 : 0);
     struct jute_writer writer = {buf_extend(out, LENGTH_SIZE + size)};
 
-    /* The C client reads this reply into 41 bytes. */
+    /* Apache's C client reads this reply into a fixed 41-byte buffer. */
     CHECK(response->password.len == PASSWORD_SIZE);
     jute_write_int(&writer, (int32_t)size);
     write_connect_response(&writer, response);
@@ -124,7 +124,7 @@ int client_event_decode(struct slice body, struct zk_watcher_event *event)
     return reader.err;
 }
 
-/* True if op may be a part of a multi or multiRead. */
+/* Returns true if op is allowed inside the given multi or multiRead. */
 static bool may_nest(enum zk_op multi, int32_t op)
 {
     const struct client_op *row = client_op_find(op);
@@ -138,7 +138,8 @@ static bool has_parts(enum zk_op op)
     return op == ZK_OP_MULTI || op == ZK_OP_MULTI_READ;
 }
 
-/* Reads the header of the next part. False: there are no more parts. */
+/* Reads the header of the next operation of a multi. Returns false at the end
+ * of the multi or on an error. */
 static bool next_part(struct jute_reader *reader, int32_t *type)
 {
     struct zk_multi_header header;
@@ -159,9 +160,10 @@ static void write_end(struct jute_writer *writer)
     write_multi_header(writer, &(struct zk_multi_header){-1, true, -1});
 }
 
-/* The number of parts is not sent, so their array grows while they are read.
- * The old arrays in the arena take less space than the last one, and are freed
- * with the frame. */
+/* Returns an array that contains the items and has space for at least one more.
+ * A multi does not announce its number of operations, so the array doubles as
+ * they are read. The abandoned arrays together are smaller than the final
+ * array, and are freed with the arena. */
 static void *with_room(struct arena *arena, void *items, size_t count,
                        size_t *capacity, size_t item_size)
 {
@@ -181,7 +183,8 @@ static void *with_room(struct arena *arena, void *items, size_t count,
 static void read_requests(struct jute_reader *reader, struct arena *arena,
                           struct client_request *multi);
 
-/* All members of the union of a request or reply begin at the same place. */
+/* Decodes the body of a request. All members of the union have the same
+ * address, so one pointer serves for every record type. */
 static void read_request(struct jute_reader *reader, struct arena *arena,
                          int32_t xid, int32_t type,
                          struct client_request *request)
@@ -190,7 +193,7 @@ static void read_request(struct jute_reader *reader, struct arena *arena,
 
     request->xid = xid;
     request->op = (enum zk_op)type;
-    /* The short forms of create and setWatches lack these fields. */
+    /* Clear the fields that only createTTL and setWatches2 contain. */
     request->create.ttl = 0;
     request->set_watches.persistent = NULL;
     request->set_watches.persistent_count = 0;
@@ -228,8 +231,8 @@ static void read_requests(struct jute_reader *reader, struct arena *arena,
         if (multi->op == ZK_OP_MULTI_READ) {
             op->path_watch.watch = false;
         }
-        /* ZooKeeper decodes these flags into its CreateMode, so invalid ones
-         * fail here and not with BadArguments. */
+        /* ZooKeeper converts these flags to a CreateMode while decoding, so
+         * invalid flags cause a marshalling error instead of BadArguments. */
         if ((type == ZK_OP_CREATE || type == ZK_OP_CREATE2 ||
              type == ZK_OP_CREATE_CONTAINER) &&
             (op->create.flags < ZK_PERSISTENT ||
@@ -386,8 +389,9 @@ int client_reply_decode(struct slice frame, enum zk_op op, struct arena *arena,
     return reader.err;
 }
 
-/* In a failed multi, ops before the failing one are errors with code 0: those
- * parts have op ERROR. */
+/* Returns true if the result must be encoded as an error. In a failed multi,
+ * the operations that precede the failure have the op ZK_OP_ERROR and the code
+ * 0. */
 static bool is_error_part(const struct client_reply *part)
 {
     return part->code != ZK_OK || part->op == ZK_OP_ERROR;
@@ -449,7 +453,7 @@ static void write_replies(struct jute_writer *writer,
             write_part_header(writer, ZK_OP_ERROR, part->code);
             jute_write_int(writer, part->code);
         } else {
-            /* All creates whose reply has a stat are sent as create2. */
+            /* Label every create whose result includes a stat as create2. */
             write_part_header(writer, creates ? ZK_OP_CREATE2 : part->op,
                               ZK_OK);
             write_reply(writer, part);
@@ -489,7 +493,8 @@ void client_reply_write(const struct client_reply *reply, uint8_t *to)
         jute_write_int(&writer, reply->code);
         write_end(&writer);
     }
-    /* Writing the length last saves computing it before. */
+    /* Write the length prefix last, so that it does not have to be computed in
+     * advance. */
     size = (size_t)(writer.at - to) - LENGTH_SIZE;
     CHECK(size <= INT32_MAX);
     bytes_store32(to, (uint32_t)size);

@@ -1,9 +1,10 @@
-/* The ZooKeeper client protocol: records, and their encoding.
+/* The records of the ZooKeeper client protocol, and their encoding.
  *
- * Decoding borrows: slices in a decoded record point into the frame, arrays
- * into the arena, and the record is valid while both are. Replies are encoded
- * in their final place, as their size is computed first. Frames to write
- * include their 4-byte length; frames to decode do not. */
+ * Decoding does not copy data. The slices of a decoded record point into the
+ * frame and its arrays point into the arena, so the record is valid only as
+ * long as both are. The size of a reply is computed first, so that the reply
+ * can be encoded directly into its final buffer. Encoded frames include the
+ * 4-byte length prefix, but frames that are passed to a decoder must not. */
 #ifndef CORRAL_PROTO_CLIENT_H
 #define CORRAL_PROTO_CLIENT_H
 
@@ -13,8 +14,8 @@
 #include "proto/client_op.h"
 #include "proto/zxid.h"
 
-/* struct zk_acl, zk_stat, zk_create_request and so on: see
- * client_records.def */
+/* Generate struct zk_acl, struct zk_stat, struct zk_create_request and the
+ * other records from client_records.def. */
 #define RECORD(name) struct zk_##name {
 #define BOOL(name) bool name;
 #define INT(name) int32_t name;
@@ -33,24 +34,27 @@
     ;
 #include "proto/client_records.def"
 
-/* One authenticated id of a connection. */
+/* An auth ID, which is an identity that a connection has authenticated as. */
 struct zk_auth {
     struct slice scheme, id;
-    bool super; /* bypasses every ACL */
+    bool super; /* the ID has superuser privileges and bypasses every ACL */
 };
 
-/* Limit for the parts of a multi or multiRead, which are processed in one step.
- * A frame of jute.maxbuffer could hold sixty thousand. */
+/* The maximum number of operations in a multi or multiRead, which is processed
+ * as a unit. Without this limit, a frame of jute.maxbuffer bytes could contain
+ * 60,000 operations. */
 #define ZK_MULTI_PARTS_MAX 10000
-/* Limit for the parts of a reply in clients: twice as many as a request of 1 MB
- * can have. Without a limit, a frame full of parts would take fifty times its
- * size in memory. */
+/* The maximum number of results in a multi reply that a client accepts. This is
+ * twice the number of operations that fit into a 1 MB request. Without a limit,
+ * decoding a reply could take 50 times the frame's size in memory. */
 #define ZK_MULTI_REPLY_PARTS_MAX 131072
 
-/* One request, or one part of a multi. Only the member for the record in
- * client_ops.def is set. create's ttl is 0 except for CREATE_TTL, the last two
- * lists of set_watches are empty except for SET_WATCHES2, and the watch flags
- * in a multiRead are false. */
+/* A request, or one operation of a multi. Only the union member for the record
+ * that client_ops.def lists for op is valid.
+ *
+ * create.ttl is 0 except for CREATE_TTL. The lists of persistent and recursive
+ * watches in set_watches are empty except for SET_WATCHES2. The watch flags of
+ * the operations of a multiRead are always false. */
 struct client_request {
     int32_t xid;
     enum zk_op op;
@@ -82,10 +86,13 @@ struct client_request {
     };
 };
 
-/* One reply, or one part of a multi. With code != ZK_OK, only a multi or a part
- * has a body, which repeats the code. Only the member for the record in
- * client_ops.def is set. A part with op ERROR is written as an error even if
- * its code is ZK_OK: these are the parts before the failed one. */
+/* A reply, or the result of one operation of a multi. Only the union member for
+ * the record that client_ops.def lists for op is valid.
+ *
+ * If code is not ZK_OK, the encoded reply has no body, except that a multi or
+ * one of its results repeats the code there. A result whose op is ZK_OP_ERROR
+ * is encoded as an error even if its code is ZK_OK. This represents the
+ * operations that precede the failed operation of a multi. */
 struct client_reply {
     int32_t xid;
     enum zk_op op;
@@ -115,69 +122,78 @@ struct client_reply {
     };
 };
 
-/* The first frame of a connection. */
+/* The connect request, which is the first frame that a client sends. */
 struct client_connect {
     struct zk_connect_request request;
-    /* The optional last byte was present: the reply needs one, too. */
+    /* True if the request included the optional readOnly byte, in which case
+     * the reply must include it too. */
     bool has_read_only;
     bool read_only;
 };
 
-/* frame does not include its length. ERR_MALFORMED. */
+/* Decodes a connect request from a frame without its length prefix. Returns
+ * ERR_MALFORMED if the frame is invalid. */
 int client_connect_decode(struct slice frame, struct client_connect *connect);
-/* Writes 40 or 41 bytes to out, including the length. password has 16 bytes. */
+/* Appends a connect response of 40 or 41 bytes, including the length prefix, to
+ * out. The password must be 16 bytes long. */
 void client_connect_encode_reply(const struct zk_connect_response *response,
                                  bool with_read_only, bool read_only,
                                  struct buf *out);
-/* For clients: writes the frame with its length. */
+/* Appends a connect request with its length prefix to out. Used by clients. */
 void client_connect_encode(const struct client_connect *connect,
                            struct buf *out);
-/* For clients: frame does not include its length. ERR_MALFORMED. */
+/* Decodes a connect response from a frame without its length prefix. Returns
+ * ERR_MALFORMED if the frame is invalid. Used by clients. */
 int client_connect_decode_reply(struct slice frame,
                                 struct zk_connect_response *response,
                                 bool *read_only);
 
-/* Decodes xid and type only; the body may still be invalid. ERR_MALFORMED: the
- * frame is shorter than a header. */
+/* Decodes only the xid and the type of a request, without validating the body.
+ * Returns ERR_MALFORMED if the frame is shorter than a header. */
 int client_header_decode(struct slice frame, struct zk_request_header *header);
 
-/* Decodes a whole request; frame does not include its length. The header's op
- * must be in the table and not INTERNAL; request->op is set to it. The server
- * answers ERR_MALFORMED with ZK_MARSHALLING_ERROR; it includes a part of a
- * multi with unknown create flags, or with an op that is not allowed there.
- * Bytes after the record are ignored. */
+/* Decodes a complete request from a frame without its length prefix, ignoring
+ * any trailing bytes. The opcode in the header must be listed in client_ops.def
+ * and must not be INTERNAL. It is stored in request->op.
+ *
+ * Returns ERR_MALFORMED if the request is invalid, which the server reports as
+ * ZK_MARSHALLING_ERROR. This includes a multi that contains unknown create
+ * flags or an operation that is not allowed in a multi. */
 int client_request_decode(struct slice frame, struct arena *arena,
                           struct client_request *request);
-/* Number of bytes that client_request_encode() would append. */
+/* Returns the number of bytes that client_request_encode() would append. */
 size_t client_request_size(const struct client_request *request);
-/* Appends the request with its length; for clients, tests and forwarding. At
- * most INT32_MAX bytes. */
+/* Appends the request with its length prefix to out. The request must not
+ * exceed INT32_MAX bytes. Used by clients, by tests and for forwarding. */
 void client_request_encode(const struct client_request *request,
                            struct buf *out);
 
-/* Size of the whole packet, including its length. */
+/* Returns the encoded size of the reply, including the length prefix. */
 size_t client_reply_size(const struct client_reply *reply);
-/* Writes exactly client_reply_size() bytes. */
+/* Encodes the reply, writing exactly client_reply_size() bytes. */
 void client_reply_write(const struct client_reply *reply, uint8_t *to);
-/* For clients: frame does not include its length; op is that of the request.
- * ERR_MALFORMED. */
+/* Decodes a reply from a frame without its length prefix. op is the opcode of
+ * the corresponding request. Returns ERR_MALFORMED if the frame is invalid.
+ * Used by clients. */
 int client_reply_decode(struct slice frame, enum zk_op op, struct arena *arena,
                         struct client_reply *reply);
-/* For clients: decodes the header only. ERR_MALFORMED: the frame is too
- * short. */
+/* Decodes only the header of a reply. Returns ERR_MALFORMED if the frame is too
+ * short. Used by clients. */
 int client_reply_header_decode(struct slice frame,
                                struct zk_reply_header *header);
 
-/* Size of a notification packet, including its length. */
+/* Returns the encoded size of a watch notification, including the length
+ * prefix. */
 size_t client_event_size(struct slice path);
 void client_event_write(enum zk_event_type type, zxid_t zxid, struct slice path,
                         uint8_t *to);
-/* For clients: decodes what follows a reply header with xid -1.
- * ERR_MALFORMED. */
+/* Decodes a watch notification, which is the body that follows a reply header
+ * with xid -1. Returns ERR_MALFORMED if the body is invalid. Used by
+ * clients. */
 int client_event_decode(struct slice body, struct zk_watcher_event *event);
 
-/* Single records, for replies that are written in parts (a list of a million
- * children): a reply header has 16 bytes, a stat 68. */
+/* The following sizes and functions support replies that are encoded
+ * incrementally, such as a list of a million children. */
 #define ZK_REPLY_HEADER_SIZE 16
 #define ZK_STAT_SIZE 68
 struct jute_writer;

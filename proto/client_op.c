@@ -1,7 +1,7 @@
-/* The table of the client protocol's operations and error codes. */
+/* Defines the tables of the client protocol's operations and error codes. */
 #include "proto/client_op.h"
 
-#define OP_FIRST ZK_OP_MOVE_SESSION /* the lowest number */
+#define OP_FIRST ZK_OP_MOVE_SESSION /* the lowest opcode */
 
 const struct client_op client_ops[CLIENT_OPS_COUNT] = {
 #define OP(name, number, text, lop, kind, use, ...) \
@@ -9,7 +9,8 @@ const struct client_op client_ops[CLIENT_OPS_COUNT] = {
 #include "proto/client_ops.def"
 };
 
-/* Maps a number to its row plus one; 0: no such operation. */
+/* Maps opcode - OP_FIRST to the index in client_ops plus 1. The value is 0 for
+ * unknown opcodes. */
 static const uint8_t rows[] = {
 #define OP(name, number, ...) [(number)-OP_FIRST] = CLIENT_OP_##name + 1,
 #include "base/array_size.h"

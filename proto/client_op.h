@@ -13,19 +13,22 @@ enum zk_op {
 };
 
 enum zk_op_kind {
-    ZK_OP_WRITE, /* goes through the leader and the log */
-    ZK_OP_READ,  /* answered from the local tree, in the session's order */
-    /* A barrier: it has a place in the leader's order, but no log record. */
+    ZK_OP_WRITE, /* ordered by the leader and written to the log */
+    ZK_OP_READ,  /* served from the local tree, in session order */
+    /* A sync, which the leader orders with the writes but does not log. */
     ZK_OP_SYNC_KIND,
-    ZK_OP_SESSION,  /* ping, auth, sasl: not queued */
-    ZK_OP_NESTED,   /* only inside a multi */
+    ZK_OP_SESSION,  /* ping, auth and sasl, which bypass the request queue */
+    ZK_OP_NESTED,   /* valid only inside a multi */
     ZK_OP_INTERNAL, /* never sent by a client */
 };
 
 enum zk_op_use {
     ZK_OP_ALONE, /* not allowed in a multi */
-    ZK_OP_PART,  /* allowed in a multi; a read also in a multiRead */
-    /* Allowed in a multi; refused while a disk is nearly full. */
+    /* Allowed in a multi if it is a write, or in a multiRead if it is a
+     * read. */
+    ZK_OP_PART,
+    /* Allowed in a multi. The operation can add data, so it is rejected while a
+     * disk is nearly full. */
     ZK_OP_ADDS,
 };
 
@@ -45,7 +48,7 @@ enum client_op_row {
 
 extern const struct client_op client_ops[CLIENT_OPS_COUNT];
 
-/* Finds the row of a received number; NULL: unknown. */
+/* Returns the table entry for an opcode, or NULL if the opcode is unknown. */
 const struct client_op *client_op_find(int32_t op);
 
 #define ZK_CODE_MAP(X)                                                   \
@@ -84,7 +87,8 @@ enum zk_code {
 #undef X
 };
 
-const char *zk_code_text(int32_t code); /* static text */
+/* Returns a description of an error code as a static string. */
+const char *zk_code_text(int32_t code);
 
 enum zk_perm {
     ZK_PERM_READ = 1,
@@ -110,10 +114,11 @@ enum zk_event_type {
     ZK_EVENT_DELETED = 2,
     ZK_EVENT_DATA_CHANGED = 3,
     ZK_EVENT_CHILDREN_CHANGED = 4,
-    ZK_EVENT_CHANGES = 1001, /* Corral's own: proto/history.h */
+    ZK_EVENT_CHANGES = 1001, /* a Corral extension; see proto/history.h */
 };
 
-/* Special xids and the state sent with every notification. */
+/* The reserved xids, and the connection state that every watch notification
+ * reports. */
 enum {
     ZK_XID_NOTIFICATION = -1,
     ZK_XID_PING = -2,
@@ -122,25 +127,32 @@ enum {
     ZK_STATE_CONNECTED = 3,
 };
 
-/* Steps of a restore. */
+/* The steps of restoring a tree from a backup. */
 enum zk_restore_step {
-    ZK_RESTORE_BEGIN = 1,   /* without records */
-    ZK_RESTORE_RECORDS = 2, /* znodes of the new tree, parents first */
-    ZK_RESTORE_END = 3,     /* the new tree replaces the old one */
+    ZK_RESTORE_BEGIN = 1, /* starts the restore; carries no records */
+    /* Carries znodes of the new tree, with parents before their children. */
+    ZK_RESTORE_RECORDS = 2,
+    ZK_RESTORE_END = 3, /* replaces the old tree with the new tree */
 };
 
-/* Changes of the members, and the servers that a request for each lists. */
+/* The kinds of membership changes. Each comment describes the list of servers
+ * that the request carries. */
 enum zk_members_action {
-    /* server.N=...: new servers, and new lines of existing ones. */
+    /* Adds servers or updates existing servers. The list has "server.N=..."
+     * lines. */
     ZK_MEMBERS_ADD = 1,
-    ZK_MEMBERS_REMOVE, /* numbers */
-    /* No servers: use records that the previous release cannot read. */
+    ZK_MEMBERS_REMOVE, /* Removes servers. The list has server numbers. */
+    /* Starts using membership records, which the previous release cannot read.
+     * The list is empty. */
     ZK_MEMBERS_UPGRADE,
-    ZK_MEMBERS_LEAD,    /* one number: the server that becomes the leader */
-    ZK_MEMBERS_REPLACE, /* server.N=...: new machines for existing members */
+    /* Transfers leadership. The list has the number of the new leader. */
+    ZK_MEMBERS_LEAD,
+    /* Moves existing servers to new machines. The list has "server.N=..."
+     * lines. */
+    ZK_MEMBERS_REPLACE,
 };
 
-/* removeWatches and checkWatches */
+/* The watch types that removeWatches and checkWatches accept. */
 enum zk_watcher_type {
     ZK_WATCHER_CHILDREN = 1,
     ZK_WATCHER_DATA = 2,
@@ -149,7 +161,7 @@ enum zk_watcher_type {
     ZK_WATCHER_PERSISTENT_RECURSIVE = 5,
 };
 
-/* addWatch */
+/* The watch modes that addWatch accepts. */
 enum zk_add_watch_mode {
     ZK_ADD_WATCH_PERSISTENT = 0,
     ZK_ADD_WATCH_PERSISTENT_RECURSIVE = 1,

@@ -1,10 +1,12 @@
-/* Private to client.c: what client_records.def gives besides structs.
+/* Generates three functions for each record in client_records.def. Only
+ * client.c may include this file.
  *
- *   read_<name>             from a reader; arrays into the arena
- *   size_<name>             bytes that write_<name> will write
- *   write_<name>
+ *     read_<name>    decodes the record, allocating arrays in the arena
+ *     size_<name>    returns the number of bytes that write_<name> writes
+ *     write_<name>   encodes the record
  *
- * All inline: a request or reply is one run of loads or stores. */
+ * The functions are inline, so that encoding or decoding a message compiles to
+ * a straight sequence of loads and stores. */
 #ifndef CORRAL_PROTO_CLIENT_RECORDS_H
 #define CORRAL_PROTO_CLIENT_RECORDS_H
 
@@ -12,7 +14,8 @@
 #include "proto/client.h"
 #include "proto/jute.h"
 
-/* A null vector leaves *strings NULL, an empty one does not. */
+/* Reads a vector of strings and returns its length. Sets *strings to NULL for a
+ * null vector, but not for an empty vector. */
 static inline size_t read_strings(struct jute_reader *reader,
                                   struct arena *arena,
                                   const struct slice **strings)
@@ -55,7 +58,7 @@ static inline void write_strings(struct jute_writer *writer,
     }
 }
 
-/* Sizes. */
+/* Generate the size_<name>() functions. */
 #define RECORD(name)                                                 \
     static inline size_t size_##name(const struct zk_##name *record) \
     {                                                                \
@@ -85,7 +88,7 @@ static inline void write_strings(struct jute_writer *writer,
     }
 #include "proto/client_records.def"
 
-/* Readers. A vector's reader comes with each record. */
+/* Generate read_<name>() and read_vector_<name>() for each record. */
 #define RECORD(name)                                           \
     static inline void read_##name(struct jute_reader *reader, \
                                    struct arena *arena,        \
@@ -108,7 +111,7 @@ static inline void write_strings(struct jute_writer *writer,
                                             struct arena *arena,             \
                                             const struct zk_##name **vector) \
     {                                                                        \
-        static const struct zk_##name zeros; /* the shortest record */       \
+        static const struct zk_##name zeros; /* has the minimum size */      \
         int32_t count = jute_read_count(reader, size_##name(&zeros));        \
         struct zk_##name *items;                                             \
                                                                              \
@@ -125,7 +128,7 @@ static inline void write_strings(struct jute_writer *writer,
     }
 #include "proto/client_records.def"
 
-/* Writers. */
+/* Generate write_<name>() and write_vector_<name>() for each record. */
 #define RECORD(name)                                                \
     static inline void write_##name(struct jute_writer *writer,     \
                                     const struct zk_##name *record) \
@@ -156,7 +159,8 @@ static inline void write_strings(struct jute_writer *writer,
     }
 #include "proto/client_records.def"
 
-/* Columns of client_ops.def that are not records. */
+/* Define the pseudo-records of client_ops.def: "nothing" is an empty body, and
+ * "invalid" marks an operation that never appears on the wire. */
 #define read_nothing(reader, arena, record) ((void)0)
 #define size_nothing(record) 0
 #define write_nothing(writer, record) ((void)0)

@@ -1,8 +1,10 @@
-/* The id of an ensemble: 16 random bytes, which all its data contain. When most
- * servers are lost for good, a new ensemble is created from the remaining data
- * (server/maintenance/new_ensemble.c). Its id follows the old one, so that a
- * server of the old ensemble which receives it knows that its ensemble was
- * replaced. */
+/* The cluster ID, which consists of 16 random bytes and is stored with all data
+ * of an ensemble.
+ *
+ * If a majority of the servers is permanently lost, a new ensemble is created
+ * from the surviving data (see server/maintenance/new_ensemble.c). Its ID is
+ * derived from the old ID, so a server of the old ensemble that receives the
+ * new ID can detect that its ensemble has been replaced. */
 #ifndef CORRAL_PROTO_CLUSTER_ID_H
 #define CORRAL_PROTO_CLUSTER_ID_H
 
@@ -14,11 +16,12 @@
 
 #define CLUSTER_ID_SIZE 16
 
-/* Bytes that never change; the others are a number. */
+/* The length of the prefix that all successors of an ID share. The remaining
+ * bytes are a counter. */
 enum { CLUSTER_ID_KIN = 8 };
 
-/* Creates the id of the next ensemble. step is random, so that two ensembles
- * created from the same one get different ids. */
+/* Turns id into the ID of a successor ensemble. step must be random, so that
+ * two ensembles created from the same ensemble get different IDs. */
 static inline void cluster_id_advance(uint8_t id[CLUSTER_ID_SIZE],
                                       uint32_t step)
 {
@@ -27,8 +30,8 @@ static inline void cluster_id_advance(uint8_t id[CLUSTER_ID_SIZE],
     bytes_store64(number, bytes_load64(number) + 1 + step);
 }
 
-/* True if the ensemble of this id has replaced that of the other one. The
- * numbers may wrap around. */
+/* Returns true if id belongs to a successor of the ensemble `other`. The
+ * comparison allows for wraparound of the counter. */
 static inline bool cluster_id_follows(const uint8_t id[CLUSTER_ID_SIZE],
                                       const uint8_t other[CLUSTER_ID_SIZE])
 {

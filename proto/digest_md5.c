@@ -3,7 +3,8 @@
 
 #include "base/utf8.h"
 
-/* Takes the first item from the list, with the comma and blanks after it. */
+/* Removes the first item from the list, along with the comma and whitespace
+ * that follow it, and returns the item. */
 static struct slice take_item(struct slice *list)
 {
     struct slice item = {list->ptr, 0};

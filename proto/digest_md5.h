@@ -1,22 +1,25 @@
-/* Tokens of DIGEST-MD5 (RFC 2831): comma-separated items "name=value". GNU SASL
- * crashes on malformed ones, so each token is checked before. */
+/* Helpers for DIGEST-MD5 tokens (RFC 2831), which are comma-separated lists of
+ * "name=value" items. GNU SASL crashes on malformed tokens, so each token is
+ * validated before it is passed to that library. */
 #ifndef CORRAL_PROTO_DIGEST_MD5_H
 #define CORRAL_PROTO_DIGEST_MD5_H
 
 #include "base/buf.h"
 
-/* True if the token has at least one item, and each item has a value. */
+/* Returns true if the token is not empty and each of its items has a value. */
 bool digest_md5_is_token(struct slice token);
-/* Returns the value of an item without its quotes; ptr NULL: there is no such
- * item. */
+/* Returns the value of the named item without its quotes. The slice's ptr is
+ * NULL if there is no such item. */
 struct slice digest_md5_value(struct slice token, const char *name);
 
-/* Appends a user's name or password as it is hashed, with a NUL: in ISO 8859-1
- * if that has all its characters, else in the given UTF-8. */
+/* Appends a username or password in the encoding that DIGEST-MD5 hashes,
+ * followed by a NUL. The UTF-8 text is converted to ISO 8859-1 if all of its
+ * characters can be represented, and is appended unchanged otherwise. */
 void digest_md5_to_hash(const char *text, struct buf *out);
-/* GNU SASL hashes a client's name as it sends it, so it gets the name in the
- * encoding that is hashed. This function appends its token, and replaces the
- * name at the token's beginning by the original. */
+/* Appends the client's token to out, replacing the username at its start with
+ * the original UTF-8 name. This is needed because GNU SASL hashes the name
+ * exactly as it sends it, so the library has to be given the name in the
+ * encoding for hashing. */
 void digest_md5_set_name(struct slice token, const char *name, struct buf *out);
 
 #endif

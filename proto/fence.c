@@ -1,5 +1,6 @@
-/* The names of fences' nodes: the path with "%25" for "%" and "%2F" for "/",
- * behind "try:" for a trial. */
+/* Encodes and decodes the names of the znodes that define subtree ACLs. A name
+ * is the protected path with "%" escaped as "%25" and "/" as "%2F". The prefix
+ * "try:" indicates dry-run mode. */
 #include "proto/fence.h"
 
 #include "proto/path.h"

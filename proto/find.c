@@ -1,4 +1,4 @@
-/* Checks the conditions of the operation find. */
+/* Evaluates the search conditions of the find operation. */
 #include "proto/find.h"
 
 #include "base/utf8.h"
@@ -25,7 +25,8 @@ bool find_request_valid(const struct zk_find_request *request)
            request->kinds <= kinds_max && request->name.len <= FIND_PATTERN_MAX;
 }
 
-/* Takes one character; a byte that is not UTF-8 counts as one. */
+/* Consumes and returns one character. A byte that is not valid UTF-8 counts as
+ * one character. */
 static uint32_t take(struct slice *text)
 {
     uint32_t character;
@@ -46,8 +47,9 @@ static uint32_t take_escaped(struct slice *pattern)
     return character == '\\' && pattern->len > 0 ? take(pattern) : character;
 }
 
-/* Matches a character with the set behind a "[", and takes the set. Without a
- * "]" the "[" stands for itself. */
+/* Consumes the character set that follows a "[" in the pattern, and returns
+ * true if the character matches it. If there is no closing "]", the "[" is
+ * matched literally. */
 static bool set_matches(struct slice *pattern, uint32_t character)
 {
     struct slice at = *pattern;
@@ -74,7 +76,8 @@ static bool set_matches(struct slice *pattern, uint32_t character)
     return found != inverted;
 }
 
-/* Matches the pattern's first element, which is no *, and takes it. */
+/* Consumes the first element of the pattern, which must not be "*", and returns
+ * true if it matches the character. */
 static bool element_matches(struct slice *pattern, uint32_t character)
 {
     if (pattern->ptr[0] == '?') {
@@ -88,11 +91,13 @@ static bool element_matches(struct slice *pattern, uint32_t character)
     return take_escaped(pattern) == character;
 }
 
-/* After a mismatch only the last * has to take one character more: what the
- * earlier ones took is as short as possible. */
+/* After a mismatch, it is enough to backtrack to the last "*" and let it match
+ * one more character, because each earlier "*" has matched as little as
+ * possible. */
 bool find_glob(struct slice pattern, struct slice name)
 {
-    struct slice star = {0}, star_name = {0}; /* behind the last *, if any */
+    /* The positions in the pattern and in the name just after the last "*". */
+    struct slice star = {0}, star_name = {0};
     bool starred = false;
 
     while (name.len > 0 || pattern.len > 0) {
@@ -110,7 +115,8 @@ bool find_glob(struct slice pattern, struct slice name)
             name = rest;
             continue;
         }
-        /* What is left of the pattern would need more of the name. */
+        /* Fail if there is no "*" to backtrack to, or if the name is too short
+         * for the rest of the pattern. */
         if (!starred || name.len == 0) {
             return false;
         }

@@ -1,4 +1,4 @@
-/* Finds frames and four-letter words in the bytes of a connection. */
+/* Extracts frames and four-letter commands from the bytes of a connection. */
 #include "proto/frame.h"
 
 #include "base/array_size.h"
@@ -6,8 +6,9 @@
 
 #define LENGTH_SIZE 4
 
-/* hlth is Corral's own. All words of ZooKeeper 3.10, including those that are
- * never whitelisted, as a refusal has to name them. */
+/* All four-letter commands of ZooKeeper 3.10, and Corral's hlth. Commands that
+ * are never whitelisted are included, because the rejection message must name
+ * the command. */
 static const char words[][5] = {
     "conf", "cons", "crst", "dirs", "dump", "envi", "gtmk",
     "hash", "hlth", "isro", "mntr", "ruok", "srst", "srvr",
@@ -23,8 +24,8 @@ enum frame_status frame_next(struct slice bytes, uint32_t size_max,
         return FRAME_MORE;
     }
     len = bytes_load32(bytes.ptr);
-    /* A negative length is a huge unsigned one, and fails even without a
-     * limit. */
+    /* A negative length is read as a huge unsigned value. Reject it regardless
+     * of size_max. */
     if (len > size_max || len > INT32_MAX) {
         return FRAME_TOO_BIG;
     }

@@ -1,4 +1,4 @@
-/* Encodes and decodes the first frame between servers. */
+/* Encodes and decodes the hello, the first frame on a link between servers. */
 #include "proto/hello.h"
 
 #include "proto/peer.pb-c.h"
@@ -49,7 +49,9 @@ static int check(const Peer__Hello *in)
     if (in->has_proofs != 0 &&
         (in->proofs.len % HELLO_PROOF_SIZE != 0 ||
          in->proofs.len / HELLO_PROOF_SIZE - 1 >= HELLO_PROOFS_MAX)) {
-        return ERR_MALFORMED; /* no proof, too many, or an incomplete one */
+        /* The field contains no proof, too many proofs, or an incomplete
+         * proof. */
+        return ERR_MALFORMED;
     }
     return 0;
 }

@@ -1,7 +1,9 @@
-/* The first frame in each direction of a link between servers: sender,
- * receiver, kind of link, and known versions (docs/peer-protocol.md). The frame
- * is length, CRC-32C, "CRLp", and a `Hello` of peer.proto, which every version
- * can read. */
+/* The hello, which is the first frame in each direction of a link between
+ * servers (see docs/peer-protocol.md). It identifies the sender, the receiver,
+ * the kind of link and the supported protocol versions.
+ *
+ * The frame consists of a length, a CRC-32C, the magic "CRLp" and a Hello
+ * message (see peer.proto). Every protocol version can read this frame. */
 #ifndef CORRAL_PROTO_HELLO_H
 #define CORRAL_PROTO_HELLO_H
 
@@ -9,48 +11,68 @@
 #include "base/buf.h"
 #include "base/slice.h"
 
-#define HELLO_SIZE_MAX 512U /* of a frame without its length */
-#define HELLO_SIZE_MIN 8U   /* CRC and mark */
+#define HELLO_SIZE_MAX 512U /* excluding the length prefix */
+#define HELLO_SIZE_MIN 8U   /* the CRC and the magic */
 #define HELLO_REFUSED_MAX 128U
-/* The address is left out if the frame has a reason for refusal. */
+/* The maximum length of the sender's address. A hello that rejects the link
+ * omits the address. */
 #define HELLO_ADDRESS_MAX 270U
 #define HELLO_CALLED_MAX 255U
 #define HELLO_CLUSTER_ID_SIZE 16
 #define HELLO_OPERATOR_SIZE 34 /* "super:" and a SHA-1 hash in base64 */
 #define HELLO_NONCE_SIZE 32
 #define HELLO_PROOF_SIZE 32
-#define HELLO_PROOFS_MAX 4 /* a server may have several secrets */
+#define HELLO_PROOFS_MAX 4 /* one proof for each of a server's shared secrets \
+                            */
 
-/* Versions of the protocol after this frame. */
+/* The range of protocol versions that are supported for the frames after the
+ * hello. */
 #define HELLO_VERSION_LEAST 1U
 #define HELLO_VERSION 5U
 
 enum hello_link { HELLO_ELECTION = 1, HELLO_QUORUM = 2 };
 
 struct hello {
-    uint32_t version_min, version_max; /* at least 1; min <= max */
+    /* The range of protocol versions that the sender supports. Both are at
+     * least 1. */
+    uint32_t version_min, version_max;
     enum hello_link link;
-    uint64_t sender, receiver; /* ids of servers */
-    bool has_cluster;          /* false: the sender's history is empty */
+    uint64_t sender, receiver; /* server IDs */
+    /* True if cluster_id is set, which is not the case while the sender's
+     * history is empty. */
+    bool has_cluster;
     uint8_t cluster_id[HELLO_CLUSTER_ID_SIZE];
-    struct slice refused; /* reason of a refusal; ptr NULL: no refusal */
-    struct slice nonce;   /* HELLO_NONCE_SIZE bytes; ptr NULL: none */
-    struct slice proofs;  /* concatenated; ptr NULL: none */
-    struct slice address; /* host:port:port of the sender; ptr NULL: none */
-    /* The host by which the receiver knows the sender; ptr NULL: none; left out
-     * if the address is long. */
+    /* The reason why the sender rejects the link. ptr is NULL if it does not
+     * reject the link. */
+    struct slice refused;
+    /* A challenge of HELLO_NONCE_SIZE random bytes. ptr is NULL if there is
+     * none. */
+    struct slice nonce;
+    /* The concatenated proofs of the sender's shared secrets. ptr is NULL if
+     * there are none. */
+    struct slice proofs;
+    /* The sender's address as host:port:port. ptr is NULL if it is not
+     * included. */
+    struct slice address;
+    /* The host name under which the sender knows the receiver. ptr is NULL if
+     * it is not included. The encoder omits it if the address leaves too little
+     * space. */
     struct slice called;
-    /* Digest id of the operator of the sender's machine; ptr NULL: none; left
-     * out if the two above are long. */
+    /* The digest ID of the operator credentials on the sender's machine. ptr is
+     * NULL if it is not included. The encoder omits it if the previous two
+     * fields leave too little space. */
     struct slice operator_digest;
 };
 
-/* frame does not include its length. Slices borrow from the arena. ERR_CORRUPT:
- * wrong checksum; ERR_MALFORMED; ERR_TOO_BIG. */
+/* Decodes a hello from a frame without its length prefix. The slices point into
+ * the arena. Returns ERR_CORRUPT if the checksum is wrong, ERR_TOO_BIG if a
+ * size limit is exceeded, and ERR_MALFORMED if the frame is otherwise
+ * invalid. */
 int hello_decode(struct slice frame, struct arena *arena, struct hello *hello);
-/* Appends the frame with its length. */
+/* Appends the hello frame with its length prefix to out. */
 void hello_encode(const struct hello *hello, struct buf *out);
-/* The highest version that both servers know; 0: none. */
+/* Returns the highest protocol version that both servers support, or 0 if they
+ * have none in common. */
 uint32_t hello_version(const struct hello *a, const struct hello *b);
 
 #endif

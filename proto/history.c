@@ -1,4 +1,4 @@
-/* Checks and copies questions to the history. */
+/* Validates and copies history queries. */
 #include "proto/history.h"
 
 #include "proto/path.h"

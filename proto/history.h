@@ -1,50 +1,64 @@
-/* The operation history: what its numbers mean, for servers and clients.
- * client_records.def has the records, docs/history.md the rules. No state. */
+/* Constants and helpers for the history operation, a Corral extension that
+ * queries past states and changes of the tree. Both servers and clients use
+ * this file. client_records.def defines the records, and docs/history.md
+ * describes the behavior. */
 #ifndef CORRAL_PROTO_HISTORY_H
 #define CORRAL_PROTO_HISTORY_H
 
 #include "proto/client.h"
 
-/* ZooKeeper closes the connection after an operation that it does not know, so
- * a client first asks whether this exists. No node can have such a path, but
- * servers that know the operation answer ZK_OK. The mzxid of the returned stat
- * is a zxid after which no ACL or subtree ACL has changed. Release 0.3.0 always
- * returns an mzxid of 0. The other fields of the stat are 0. */
+/* The path with which a client detects whether the server supports the history
+ * operation. Detection is needed because ZooKeeper closes the connection when
+ * it receives an unknown operation.
+ *
+ * No znode can have this path, but servers that support the operation reply to
+ * exists with ZK_OK. The mzxid of the returned stat is a zxid after which no
+ * ACL or subtree ACL has changed. Release 0.3.0 always returns an mzxid of 0.
+ * The other fields of the stat are 0. */
 #define ZK_HISTORY_PROBE "corral:history"
 
-/* Each question has a path and a moment: zxid, or time with ZK_HISTORY_BY_TIME.
- * A zxid means the state after that transaction; it need not be a real one. */
+/* The types of history queries. Each query has a path and a point in time,
+ * which is a zxid, or a timestamp if ZK_HISTORY_BY_TIME is set. A zxid selects
+ * the state after that transaction, and does not have to belong to an actual
+ * transaction. */
 enum zk_history_question {
-    /* Changes up to the moment and after since_zxid, newest first. */
+    /* Lists the changes after since_zxid and up to the point in time, newest
+     * first. */
     ZK_HISTORY_LOG = 1,
-    /* The node at the moment, and those down to depth below it: parents first,
-     * names in the order of their bytes. */
+    /* Returns the znode and its descendants down to the requested depth, as of
+     * the point in time. Parents precede their children, and siblings are
+     * sorted bytewise by name. */
     ZK_HISTORY_STATE,
-    /* The feed: changes after the moment, oldest first. */
+    /* The change feed: lists the changes after the point in time, oldest
+     * first. */
     ZK_HISTORY_CHANGES,
     ZK_HISTORY_CHAPTERS,
     /* Erases the values that were written up to the given point in time. */
     ZK_HISTORY_FORGET,
 };
 
-/* As a moment: the server's last transaction. Later zxids mean the same, except
- * for CHANGES. */
+/* A zxid that selects the server's latest transaction. Any future zxid has the
+ * same effect, except in a CHANGES query. */
 #define ZK_HISTORY_NOW UINT64_MAX
-/* As the moment of CHANGES or STATE: the oldest from which the history reaches
- * the present without a gap. */
+/* A zxid for CHANGES and STATE queries that selects the oldest point in time
+ * from which the history extends to the present without a gap. */
 #define ZK_HISTORY_START (UINT64_MAX - 1)
 #define ZK_HISTORY_ALL_DEPTHS (-1)
 
 enum zk_history_option {
     ZK_HISTORY_BY_TIME = 1,
-    ZK_HISTORY_VALUES = 2, /* without it entries have no data */
-    /* ACLs keep their hashes for a client that getACL would tell them, then and
-     * now. It takes them to create a node again. */
+    ZK_HISTORY_VALUES = 2, /* include the data of znodes in the entries */
+    /* Returns ACLs with unmasked password hashes, provided that getACL would
+     * reveal them to the client both at the point in time and now. The hashes
+     * are needed to recreate a znode. */
     ZK_HISTORY_EXACT_ACLS = 4,
-    ZK_HISTORY_ONLY_DELETED = 8, /* LOG: deletions of nodes that are missing */
-    /* CHANGES: after the last page the server sends one ZK_EVENT_CHANGES with
-     * the path, when there is more. The event may overtake the reply. A server
-     * waits for ZK_HISTORY_WATCH_MS. */
+    /* Restricts a LOG query to the deletions of znodes that are still
+     * deleted. */
+    ZK_HISTORY_ONLY_DELETED = 8,
+    /* After the last page of a CHANGES query, sets a one-shot watch that sends
+     * ZK_EVENT_CHANGES with the path when further changes are available. The
+     * event may arrive before the reply. The watch expires after
+     * ZK_HISTORY_WATCH_MS. */
     ZK_HISTORY_WATCH = 16,
     ZK_HISTORY_OPTIONS = 31,
 };
@@ -52,71 +66,89 @@ enum zk_history_option {
 
 enum zk_history_outcome {
     ZK_HISTORY_ANSWERED,
-    /* The moment is before the history or in a gap. For CHANGES: read anew. */
+    /* The point in time precedes the history or falls into a gap. A subscriber
+     * to CHANGES must read the current state again. */
     ZK_HISTORY_UNKNOWN,
-    ZK_HISTORY_BUSY, /* the index is behind: ask the same again at once */
-    ZK_HISTORY_OFF,  /* this server keeps none; reason says why */
+    /* The index is catching up. The client should repeat the request
+     * immediately. */
+    ZK_HISTORY_BUSY,
+    /* This server keeps no history. The reply's reason field explains why. */
+    ZK_HISTORY_OFF,
 };
 
-/* Bits of a response's notes. */
+/* The bits of the `notes` field of a history reply. */
 enum zk_history_note {
-    /* The leader's clock went back, and passed this time more than once. The
-     * answer is for the first time. */
+    /* The leader's clock went backward, so the requested time occurred more
+     * than once. The reply refers to the first occurrence. */
     ZK_HISTORY_CLOCK_WENT_BACK = 1,
-    /* Without it the client has to ask again by itself. */
+    /* The server has set the requested watch. If this bit is missing, the
+     * client must poll. */
     ZK_HISTORY_WATCHING = 2,
-    /* FORGET: the values are hidden, but files still have them, mostly the
+    /* For FORGET: the values are hidden but still exist on disk, usually in the
      * server's own log or checkpoint. */
     ZK_HISTORY_STILL_ON_DISK = 4,
-    ZK_HISTORY_HAS_ARCHIVE = 8, /* FORGET: archiveDir, which it leaves alone */
-    /* No transaction had the moment's zxid, or the one behind it. */
+    /* For FORGET: the server has an archiveDir, whose files are not
+     * redacted. */
+    ZK_HISTORY_HAS_ARCHIVE = 8,
+    /* No transaction had the requested zxid or the zxid that follows it. */
     ZK_HISTORY_NO_SUCH_ZXID = 16,
-    /* FORGET: the redaction is committed, so every server will apply it. */
+    /* For FORGET: the redaction is committed, so every server will apply it. */
     ZK_HISTORY_REPLICATED = 32,
 };
 
-/* An entry has the node after the change; of DELETED and EXPIRED, before it. */
+/* The types of history entries. An entry describes the znode after the change,
+ * except that DELETED and EXPIRED entries describe it before the change. */
 enum zk_history_kind {
-    ZK_HISTORY_NODE, /* in STATE: zxid and time are of its last change */
+    /* A znode in a STATE reply. The entry's zxid and time refer to its last
+     * change. */
+    ZK_HISTORY_NODE,
     ZK_HISTORY_CREATED,
     ZK_HISTORY_SET,
     ZK_HISTORY_ACL_SET,
     ZK_HISTORY_DELETED,
-    ZK_HISTORY_EXPIRED, /* an ephemeral node, deleted with its session */
-    /* In CHANGES: from here on the client may read the node. What is below it
-     * has no entries: STATE at this zxid has them. */
+    ZK_HISTORY_EXPIRED, /* an ephemeral znode was deleted with its session */
+    /* In CHANGES: the client has gained permission to read the znode. The
+     * znode's descendants get no entries, so read them with a STATE query at
+     * this zxid. */
     ZK_HISTORY_APPEARED,
-    /* In CHANGES: it may no longer read the node, or anything below it. */
+    /* In CHANGES: the client has lost permission to read the znode and its
+     * descendants. */
     ZK_HISTORY_GONE,
-    /* In LOG: what happened up to this zxid is unknown, back to the next entry
-     * or to the beginning. time is when this server began to keep changes. */
+    /* In LOG: the changes between the next (older) entry, or the beginning, and
+     * this zxid are unknown. The entry's time is when this server started
+     * recording changes. */
     ZK_HISTORY_GAP,
 };
 
-/* Bits of an entry's flags. */
+/* The bits of the `flags` field of a history entry. */
 enum zk_history_flag {
     ZK_HISTORY_NAME_ONLY = 1,  /* the entry has no data, ACL or stat */
-    ZK_HISTORY_FORGOTTEN = 2,  /* its data were erased */
-    ZK_HISTORY_DATA_LOST = 4,  /* the file with its data is damaged */
-    ZK_HISTORY_ACL_MASKED = 8, /* hashes are replaced by "x" */
-    ZK_HISTORY_ENDS_TXN = 16,  /* CHANGES: the last entry of its zxid */
+    ZK_HISTORY_FORGOTTEN = 2,  /* the data was redacted */
+    ZK_HISTORY_DATA_LOST = 4,  /* the file that holds the data is corrupt */
+    ZK_HISTORY_ACL_MASKED = 8, /* password hashes are replaced by "x" */
+    /* In CHANGES: this is the last entry of its transaction. */
+    ZK_HISTORY_ENDS_TXN = 16,
     ZK_HISTORY_BY_SERVER = 32, /* the leader deleted a container or TTL node */
     /* Set together with DATA_LOST if the servers compute the znode's data
      * without transactions, so that the history never contained the data. */
     ZK_HISTORY_NOT_RECORDED = 64,
 };
 
-/* Why a chapter began. */
+/* The reasons for starting a chapter, which is a segment of the history that
+ * consists of a base snapshot and the log that follows it. */
 enum zk_history_cause {
-    ZK_HISTORY_BEGAN = 1, /* there was none, or the last one has a gap */
-    ZK_HISTORY_CONTINUED, /* the last one was long enough */
-    ZK_HISTORY_REPLACED,  /* by a copy from the leader, or by a restore */
+    /* There was no previous chapter, or there is a gap after it. */
+    ZK_HISTORY_BEGAN = 1,
+    ZK_HISTORY_CONTINUED, /* the previous chapter had grown long enough */
+    /* The tree was replaced by a snapshot from the leader or by a restore. */
+    ZK_HISTORY_REPLACED,
 };
 
-/* A question on its way from the replica to the history. All is borrowed. */
+/* A history query as the replica passes it to the history thread. All pointers
+ * are borrowed. */
 struct history_question {
     uint64_t conn_id;
-    struct slice frame; /* a valid request, without its length */
+    struct slice frame; /* a validated request, without its length prefix */
     const struct zk_auth *auth;
     size_t auth_count;
     zxid_t now; /* the last transaction that the server has applied */
@@ -124,8 +156,10 @@ struct history_question {
     bool administers;
 };
 
-/* False: the server refuses the request. */
+/* Returns false if the request is invalid, in which case the server rejects
+ * it. */
 bool history_request_valid(const struct zk_history_request *request);
+/* Returns a deep copy of the query, allocated in the arena. */
 struct history_question
 history_question_copy(const struct history_question *question,
                       struct arena *arena);

@@ -1,4 +1,5 @@
-/* The rare cases of the jute reader: failures, counts and empty strings. */
+/* Implements the out-of-line parts of the jute reader: failures, vector counts
+ * and empty strings. */
 #include "proto/jute.h"
 
 #include "base/err.h"
@@ -9,7 +10,8 @@ void jute_reader_init(struct jute_reader *reader, struct slice bytes)
     reader->err = 0;
 }
 
-/* With no bytes left, every later read fails and returns zero. */
+/* Discards the remaining input, so that every later read fails and returns
+ * zero. */
 void jute_reader_fail(struct jute_reader *reader)
 {
     reader->left = slice_make(NULL, 0);
@@ -35,7 +37,7 @@ struct slice jute_read_bytes_empty(struct jute_reader *reader, int32_t len)
     if (len < JUTE_NULL) {
         jute_reader_fail(reader);
     }
-    /* The length is 0 also after a failed read. */
+    /* Check err as well, because a failed read also returns a length of 0. */
     if (len == 0 && reader->err == 0) {
         return slice_make(reader->left.ptr, 0);
     }

@@ -1,10 +1,11 @@
-/* Jute, ZooKeeper's binary encoding: big-endian numbers, strings and buffers
- * after a 32-bit length (-1 = null), vectors after a 32-bit count.
+/* Jute, ZooKeeper's binary encoding. Numbers are big-endian. Strings and
+ * buffers are preceded by a 32-bit length, and vectors by a 32-bit count. A
+ * length or count of -1 means null.
  *
- * After its first failure the reader returns zeros, so a decoder checks err
- * once, at the end. Lengths and counts are checked against the bytes that are
- * left, before anything is allocated. Inline, as all client traffic passes
- * here. */
+ * After its first failure, a reader returns zeros, so a decoder needs to check
+ * err only once, at the end. Lengths and counts are checked against the
+ * remaining input before anything is allocated. Most functions are inline
+ * because all client traffic passes through them. */
 #ifndef CORRAL_PROTO_JUTE_H
 #define CORRAL_PROTO_JUTE_H
 
@@ -14,23 +15,26 @@
 
 struct jute_reader {
     struct slice left;
-    int err; /* 0, or ERR_MALFORMED */
+    int err; /* 0, or ERR_MALFORMED after a read has failed */
 };
 
 /* The length of a null string, buffer or vector. */
 #define JUTE_NULL (-1)
 
 void jute_reader_init(struct jute_reader *reader, struct slice bytes);
-/* Marks the input as malformed; called by the readers below. */
+/* Marks the input as malformed, so that all further reads fail. */
 void jute_reader_fail(struct jute_reader *reader);
-/* A vector's count, -1 for null. Fails if the bytes that are left cannot hold
- * count elements of at least element_size_min bytes. */
+/* Reads the element count of a vector, which is -1 for a null vector. Fails if
+ * the remaining input cannot hold that many elements of element_size_min
+ * bytes. */
 int32_t jute_read_count(struct jute_reader *reader, size_t element_size_min);
 
-/* Handles strings whose length is 0 or negative. */
+/* Implements the slow path of jute_read_bytes(), for a length that is 0 or
+ * negative. */
 struct slice jute_read_bytes_empty(struct jute_reader *reader, int32_t len);
 
-/* The next n bytes (at least 1); NULL: the reader has failed. */
+/* Consumes n bytes and returns a pointer to them, or NULL if the reader has
+ * failed. n must be at least 1. */
 static inline const uint8_t *jute_take(struct jute_reader *reader, size_t n)
 {
     const uint8_t *at = reader->left.ptr;
@@ -64,7 +68,8 @@ static inline int64_t jute_read_long(struct jute_reader *reader)
     return at == NULL ? 0 : (int64_t)bytes_load64(at);
 }
 
-/* A string or buffer, borrowed from the bytes. Null has ptr NULL. */
+/* Reads a string or buffer. The result points into the input, and its ptr is
+ * NULL for a null value. */
 static inline struct slice jute_read_bytes(struct jute_reader *reader)
 {
     int32_t len = jute_read_int(reader);
@@ -77,7 +82,8 @@ static inline struct slice jute_read_bytes(struct jute_reader *reader)
     return slice_make(at, at == NULL ? 0 : (size_t)len);
 }
 
-/* Writes into memory whose size was computed before. */
+/* Writes to a buffer without bounds checks. The caller must compute the
+ * required size in advance. */
 struct jute_writer {
     uint8_t *at;
 };

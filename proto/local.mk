@@ -33,8 +33,8 @@ proto_libproto_a_SOURCES = \
 	proto/txn.c proto/txn.h \
 	proto/zxid.h
 
-# protoc-c's output: an archive of its own, so that the strict warnings are for
-# our code only.
+# The code that protoc-c generates is built as a separate library, so that the
+# strict compiler warnings apply only to handwritten code.
 noinst_LIBRARIES += proto/libpb.a
 nodist_proto_libpb_a_SOURCES = proto/peer.pb-c.c proto/peer.pb-c.h \
 	proto/record.pb-c.c proto/record.pb-c.h
@@ -52,7 +52,8 @@ proto/record.pb-c.c: proto/record.proto
 	$(AM_V_GEN)$(MKDIR_P) proto && \
 	$(PROTOC_C) --proto_path=$(srcdir) --c_out=. proto/record.proto && \
 	$(SED) -i 's/ _Disk__/ Disk__/' proto/record.pb-c.h
-# Made by the same run; a lost one is made anew.
+# protoc-c generates each header together with its .c file. If a header is
+# missing, generate both files again.
 proto/peer.pb-c.h: proto/peer.pb-c.c
 	@test -f $@ || { rm -f proto/peer.pb-c.c && \
 	$(MAKE) $(AM_MAKEFLAGS) proto/peer.pb-c.c; }

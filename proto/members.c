@@ -1,4 +1,4 @@
-/* Encodes and decodes records of members. */
+/* Encodes and decodes membership records. */
 #include "proto/members.h"
 
 #include "proto/record.pb-c.h"

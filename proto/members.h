@@ -1,10 +1,11 @@
-/* Records of members: the servers of the ensemble, and the votes that count
- * (docs/zab.md#members).
+/* Membership records, which list the servers of the ensemble and their votes
+ * (see docs/zab.md#members).
  *
- * Such a record is an ordinary transaction with one more field, which is
- * encoded first. So zab/ and store/ recognize it by the first byte of the
- * payload. JOINT contains the old and the new members, FINAL the new ones
- * only. */
+ * A membership record is an ordinary transaction with one additional field.
+ * That field is encoded first, so zab/ and store/ can recognize the record by
+ * the first byte of its payload. Membership changes use joint consensus: a
+ * JOINT record contains the old and the new configuration, and a FINAL record
+ * contains only the new configuration. */
 #ifndef CORRAL_PROTO_MEMBERS_H
 #define CORRAL_PROTO_MEMBERS_H
 
@@ -12,19 +13,24 @@
 #include "base/buf.h"
 #include "base/slice.h"
 
-/* Limit for both lists together: a mask has one bit for each member. */
+/* The maximum number of distinct servers in the old and new lists together.
+ * Sets of servers are represented as 64-bit masks. */
 #define MEMBERS_MAX 64
-/* Limit for a record in the log. Two bits are reserved for the server itself
- * and its leader, which the record need not contain. */
+/* The maximum number of servers in a record in the log. Two mask bits are
+ * reserved for the local server and its leader, which the record may not
+ * list. */
 #define MEMBERS_RECORD_MAX (MEMBERS_MAX - 2)
 #define MEMBERS_ADDRESS_MAX 2048
 
 struct member {
-    uint64_t id;          /* proto/server_id.h */
-    uint32_t weight;      /* weight of its vote; 0: an observer */
-    uint32_t group;       /* voting group (group.N); 0: none */
-    uint64_t data;        /* random id of the data that have the vote; 0: any */
-    struct slice address; /* zoo.cfg's text behind "server.N="; may be empty */
+    uint64_t id;     /* the server ID; see proto/server_id.h */
+    uint32_t weight; /* the voting weight, which is 0 for an observer */
+    uint32_t group;  /* the voting group (group.N), or 0 for none */
+    /* The random ID of the data directory contents that hold this vote, or 0 to
+     * accept any. */
+    uint64_t data;
+    /* The text after "server.N=" in zoo.cfg. May be empty. */
+    struct slice address;
 };
 
 struct member_list {
@@ -33,21 +39,24 @@ struct member_list {
 };
 
 struct members {
-    struct member_list old; /* JOINT only; empty in a FINAL */
+    struct member_list old; /* the old configuration; empty in a FINAL record */
     struct member_list now;
 };
 
-/* Releases that can read these records create data with odd ids. So if the id
- * is odd, no older release has ever used the data. */
+/* Returns true if the data ID was created by a release that supports membership
+ * records. Such releases create odd IDs, so an odd ID proves that no older
+ * release has used the data. */
 static inline bool members_data_is_new(uint64_t data)
 {
     return (data & 1) != 0;
 }
 
-/* True if the payload of a log record begins with a record of members. */
+/* Returns true if the payload of a log record begins with a membership
+ * record. */
 static inline bool members_in(struct slice payload)
 {
-    enum { TAG = 8 << 3 | 2 }; /* field 8 of disk.Txn, with a length */
+    /* the protobuf tag of length-delimited field 8 */
+    enum { TAG = 8 << 3 | 2 };
 
     return payload.len > 0 && payload.ptr[0] == TAG;
 }
@@ -57,17 +66,20 @@ static inline bool members_are_joint(const struct members *members)
     return members->old.count > 0;
 }
 
-/* Appends the record; txn_encode() appends the rest of the transaction. Lists
- * that members_decode() would refuse fail a CHECK. */
+/* Appends a membership record to out. The caller then appends the rest of the
+ * transaction with txn_encode(). Lists that members_decode() would reject cause
+ * an assertion failure. */
 void members_encode(const struct members *members, struct buf *out);
-/* Decodes the record at the beginning of a payload, and copies it into the
- * arena, including addresses. ERR_MALFORMED: not a record, duplicate or
- * unsorted ids, no voter, or too many members. */
+/* Decodes the membership record at the start of a payload. The lists and
+ * addresses are copied into the arena. Returns ERR_MALFORMED if there is no
+ * such record, or if a list has duplicate or unsorted IDs, no voter, or too
+ * many servers. */
 int members_decode(struct slice payload, struct arena *arena,
                    struct members *members);
-/* Number of servers in either list. */
+/* Returns the number of distinct servers in the old and new lists. */
 size_t members_count(const struct members *members);
-/* Returns NULL if the list does not contain the id. */
+/* Returns the server with the given ID, or NULL if the list does not contain
+ * it. */
 const struct member *members_find(const struct member_list *list, uint64_t id);
 
 #endif

@@ -1,9 +1,9 @@
-/* Members as text: what /zookeeper/config shows, a dynamicConfigFile has, and
- * reconfig takes.
+/* The text format of the ensemble's membership, which is used by
+ * /zookeeper/config, by the dynamicConfigFile and by reconfig requests:
  *
  *     server.1=a.example:2888:3888:participant;0.0.0.0:2181
- *     group.1=1:2:3        (only with groups, and then weight.N=... too)
- *     version=10000001f    (the zxid of the change, hexadecimal) */
+ *     group.1=1:2:3        (only with groups, together with weight.N=...)
+ *     version=10000001f    (the zxid of the change, in hexadecimal) */
 #ifndef CORRAL_PROTO_MEMBERS_TEXT_H
 #define CORRAL_PROTO_MEMBERS_TEXT_H
 
@@ -11,42 +11,51 @@
 #include "proto/server_line.h"
 #include "proto/zxid.h"
 
-/* Parses lines that are separated by commas or newlines, in any order. Fields
- * that the text does not have (data) are 0. Allocates in the arena. Returns
- * NULL, or an error as static text. */
+/* Parses a configuration whose lines are separated by commas or newlines and
+ * may appear in any order. The list is allocated in the arena. member.data,
+ * which is not part of the text, is set to 0. Returns NULL on success, or a
+ * static error message. */
 const char *members_text_read(struct slice text, struct arena *arena,
                               struct member_list *list);
-/* Parses one "server.N=..." or "N=...". */
+/* Parses a single line of the form "server.N=..." or "N=...". Returns NULL on
+ * success, or a static error message. */
 const char *members_text_server(struct slice line, struct arena *arena,
                                 struct member *member);
-/* Sets the role, also in the member's address, which is allocated in the
- * arena. */
+/* Makes the server an observer or a participant, and updates the role in its
+ * address. The new address is allocated in the arena. */
 void members_text_set_role(struct member *member, bool observer,
                            struct arena *arena);
-/* Returns the number in version=..., or 0. */
+/* Returns the zxid in the "version=" line, or 0 if there is no valid
+ * version. */
 zxid_t members_text_version(struct slice text);
-/* Appends the text, with this host in the server's line if the host there is
- * valid on its own machine only, as 0.0.0.0. False: no change was needed. */
+/* Appends the text to out. If the line of server `id` has a loopback or
+ * wildcard host such as 0.0.0.0, that host is replaced with the given host.
+ * Returns false if nothing was replaced. */
 bool members_text_set_host(struct slice text, uint64_t id, const char *host,
                            struct buf *out);
-/* Appends the whole text, without a final newline. */
+/* Appends the complete configuration to out, without a trailing newline. */
 void members_text_print(const struct member_list *list, zxid_t version,
                         struct buf *out);
 
-/* The first member whose address is valid on its own machine only, while others
- * are on other machines; or NULL. */
+/* Returns the first server that has a loopback or wildcard address although
+ * other servers have remote addresses, and which they therefore cannot reach.
+ * Returns NULL if there is no such server. */
 const struct member *members_find_hidden(const struct member_list *list);
-/* True if any member has a group. Votes have weights then. */
+/* Returns true if any server belongs to a voting group, in which case votes are
+ * weighted. */
 bool members_have_groups(const struct member_list *list);
-/* Returns true if the member would listen on the same address as another server
+/* Returns true if the server would listen on the same address as another server
  * in the list. As in ZooKeeper, wildcard and loopback addresses are ignored. */
 bool members_collide(const struct member *member,
                      const struct member_list *list);
-/* Returns the list with this member added, or in place of the one with its id.
- * The array is allocated in the arena; texts are borrowed. */
+/* Returns a copy of the list with the server added, replacing any server with
+ * the same ID. The array is allocated in the arena, and the addresses are
+ * borrowed. */
 struct member_list members_with(const struct member_list *list,
                                 const struct member *member,
                                 struct arena *arena);
+/* Returns a copy of the list without the given server. The array is allocated
+ * in the arena. */
 struct member_list members_without(const struct member_list *list, uint64_t id,
                                    struct arena *arena);
 

@@ -1,4 +1,5 @@
-/* The encodings of ephemeralOwner, for servers and clients: see txn.h. */
+/* Encodes and decodes the znode types in the ephemeralOwner field, for servers
+ * and clients. The functions are declared in txn.h. */
 #include "base/check.h"
 #include "proto/txn.h"
 
@@ -10,7 +11,8 @@ enum zk_node_kind zk_owner_kind(uint64_t ephemeral_owner)
     if (ephemeral_owner == ZK_OWNER_CONTAINER) {
         return ZK_NODE_CONTAINER;
     }
-    /* No session id begins with 0xff, as no server has that id. */
+    /* A top byte of 0xff marks a TTL znode. No session ID begins with 0xff,
+     * because no server uses that ID. */
     return ephemeral_owner >> 56 == 0xff ? ZK_NODE_TTL : ZK_NODE_EPHEMERAL;
 }
 

@@ -1,9 +1,9 @@
-/* Checks and splits znode paths. */
+/* Validates and splits znode paths. */
 #include "proto/path.h"
 
 #include "base/check.h"
 
-/* ASCII characters that are allowed: most paths have no others. */
+/* Returns true for printable ASCII. Most paths contain no other characters. */
 static inline bool is_plain(uint8_t byte)
 {
     return byte >= 0x20 && byte < 0x7f;
@@ -14,8 +14,8 @@ static bool is_tail(uint8_t byte)
     return (byte & 0xc0) == 0x80;
 }
 
-/* Length of the character at `at`; 0: not allowed in a path, or invalid UTF-8.
- */
+/* Returns the length in bytes of the UTF-8 character at `at`, or 0 if the
+ * character is invalid or not allowed in a path. */
 static size_t char_len(const uint8_t *at, size_t left)
 {
     uint8_t lead = at[0];
@@ -24,11 +24,12 @@ static size_t char_len(const uint8_t *at, size_t left)
         return is_plain(lead);
     }
     if (lead < 0xc2) {
-        return 0; /* a continuation byte, or an overlong form */
+        return 0; /* This is a continuation byte or an overlong encoding. */
     }
     if (lead < 0xe0) {
-        bool fine = left >= 2 && is_tail(at[1]) &&
-                    (lead > 0xc2 || at[1] >= 0xa0); /* U+0080 to U+009F */
+        /* Reject the control characters U+0080 to U+009F. */
+        bool fine =
+            left >= 2 && is_tail(at[1]) && (lead > 0xc2 || at[1] >= 0xa0);
 
         return fine ? 2 : 0;
     }
@@ -42,13 +43,13 @@ static size_t char_len(const uint8_t *at, size_t left)
     return (unit >= 0xd800 && unit <= 0xf8ff) || unit >= 0xfff0 ? 0 : 3;
 }
 
-/* Like PathUtils.validatePath(), which checks UTF-16 units. It refuses
- * surrogates, and so every character of four bytes, the private use area, and
- * U+FFF0 to U+FFFF. Invalid UTF-8 becomes U+FFFD in Java, which is refused,
- * too. */
+/* Follows ZooKeeper's PathUtils.validatePath(), which checks UTF-16 code units.
+ * It rejects surrogates (and therefore all four-byte UTF-8 characters), the
+ * private use area, and U+FFF0 to U+FFFF. Invalid UTF-8 is also rejected,
+ * because Java decodes it as U+FFFD. */
 bool path_is_valid(struct slice path)
 {
-    size_t name = 1; /* start of the current segment */
+    size_t name = 1; /* the offset of the current path component */
 
     if (path.len == 0 || path.ptr[0] != '/') {
         return false;
@@ -80,7 +81,7 @@ bool path_is_valid(struct slice path)
     return true;
 }
 
-/* True if all characters are allowed. */
+/* Returns true if every character of the text is allowed in a path. */
 static bool is_text(struct slice text)
 {
     for (size_t at = 0; at < text.len;) {
@@ -94,7 +95,7 @@ static bool is_text(struct slice text)
     return true;
 }
 
-/* Returns path.len if there is no slash. */
+/* Returns the offset of the last slash, or path.len if there is none. */
 static size_t last_slash(struct slice path)
 {
     size_t at = path.len;
@@ -109,7 +110,8 @@ bool path_is_valid_sequential(struct slice path)
 {
     size_t slash = last_slash(path);
 
-    /* With digits appended, a last name of dots is a valid one. */
+    /* The last component may be empty, "." or "..", because appending digits
+     * makes it valid. */
     return slash < path.len &&
            (slash == 0 ||
             (slash > 1 && path_is_valid(slice_make(path.ptr, slash)))) &&

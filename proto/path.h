@@ -1,5 +1,6 @@
-/* Paths of znodes: validation as in ZooKeeper's PathUtils, over UTF-8 bytes;
- * parents, names and sequence suffixes. No state. */
+/* Stateless helpers for znode paths. They validate UTF-8 paths by the rules of
+ * ZooKeeper's PathUtils, split paths into parent and name, and append sequence
+ * numbers. */
 #ifndef CORRAL_PROTO_PATH_H
 #define CORRAL_PROTO_PATH_H
 
@@ -10,28 +11,34 @@
 #define PATH_SEQUENCE_MAX 20
 
 bool path_is_valid(struct slice path);
-/* True if the path is valid with digits appended, as "/a/" is. */
+/* Returns true if the path is valid once a sequence number is appended. For
+ * example, "/a/" is valid. */
 bool path_is_valid_sequential(struct slice path);
-/* The weaker check of delete and similar ops: the path has a slash and no
- * NUL. */
+/* Returns true if the path contains a slash and no NUL. Delete and similar
+ * operations apply only this weaker check. */
 bool path_is_plausible(struct slice path);
-/* True for "/", "/zookeeper", "/zookeeper/quota" and "/zookeeper/config". */
+/* Returns true for "/", "/zookeeper", "/zookeeper/quota" and
+ * "/zookeeper/config". */
 bool path_is_builtin(struct slice path);
-/* True if path is top or below it. top has no slash at its end, so the root is
- * "". */
+/* Returns true if path equals top or is a descendant of top. top must not end
+ * in a slash, so pass "" for the root. */
 static inline bool path_is_within(struct slice path, struct slice top)
 {
     return (path.len == top.len ||
             (path.len > top.len && path.ptr[top.len] == '/')) &&
            slice_starts_with(path, top);
 }
-/* Returns "/" for "/a". path must have a slash and not be "/". */
+/* Returns the parent's path, which is "/" for "/a". path must contain a slash
+ * and must not be "/". */
 struct slice path_parent(struct slice path);
-struct slice path_name(struct slice path); /* the part after the last slash */
-/* Appends "%010" of the number to path, in the arena. */
+/* Returns the part of the path after the last slash. */
+struct slice path_name(struct slice path);
+/* Returns path followed by the sequence number, zero-padded to ten digits. The
+ * result is allocated in the arena. */
 struct slice path_with_sequence(struct slice path, uint64_t sequence,
                                 struct arena *arena);
-/* Parent before child, siblings in the order of their bytes. */
+/* Compares two paths like strcmp(), but in preorder: parents sort before their
+ * children, and siblings sort bytewise. */
 int path_text_compare(const char *a, const char *b);
 
 #endif

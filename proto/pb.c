@@ -1,4 +1,4 @@
-/* Use of protobuf-c that txn.c and record.c share. */
+/* Implements the protobuf-c helpers that the codecs in proto/ share. */
 #include "proto/pb.h"
 
 #include "proto/record.pb-c.h"
@@ -18,7 +18,9 @@ static void *arena_alloc_fn(void *arena, size_t size)
 
 static void arena_free_fn(void *arena, void *ptr)
 {
-    (void)arena; /* the arena is freed as a whole */
+    /* Nothing is freed here, because the arena frees all allocations at
+     * once. */
+    (void)arena;
     (void)ptr;
 }
 
@@ -39,7 +41,8 @@ size_t pb_pack(const ProtobufCMessage *message, struct buf *out)
     return size;
 }
 
-/* protobuf-c returns NULL for empty bytes; absent ones have has_... = false. */
+/* protobuf-c represents empty bytes with a NULL pointer, which in a slice would
+ * mean an absent value. Return a non-NULL empty slice instead. */
 struct slice pb_slice(const ProtobufCBinaryData *bytes)
 {
     if (bytes->len == 0) {
@@ -50,7 +53,7 @@ struct slice pb_slice(const ProtobufCBinaryData *bytes)
 
 ProtobufCBinaryData pb_bytes(struct slice slice)
 {
-    /* Packing only reads the bytes. */
+    /* Casting away const is safe because packing only reads the bytes. */
     return (ProtobufCBinaryData){slice.len, (uint8_t *)(uintptr_t)slice.ptr};
 }
 

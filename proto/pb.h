@@ -1,6 +1,6 @@
-/* Inside proto/: use of protobuf-c that txn.c and record.c share. Messages to
- * pack are built on the stack and point to the caller's bytes. Unpacked ones
- * are in an arena and are freed with it. */
+/* Helpers for protobuf-c that are internal to proto/. Messages to be packed are
+ * built on the stack and point to the caller's data. Unpacked messages are
+ * allocated in an arena and are freed with it. */
 #ifndef CORRAL_PROTO_PB_H
 #define CORRAL_PROTO_PB_H
 
@@ -13,7 +13,7 @@ struct ProtobufCMessageDescriptor;
 struct ProtobufCBinaryData;
 struct Disk__Acl;
 
-/* ACL entries that fit on the stack. */
+/* The number of ACL entries that can be encoded without a heap allocation. */
 #define PB_ACLS_FEW 4
 struct pb_acls {
     struct Disk__Acl *items;
@@ -21,24 +21,28 @@ struct pb_acls {
     size_t used, capacity;
 };
 
-/* Unpacks a message into the arena; NULL: the bytes are malformed. */
+/* Unpacks a message into the arena. Returns NULL if the input is malformed. */
 void *pb_unpack(const struct ProtobufCMessageDescriptor *type,
                 struct arena *arena, struct slice bytes);
-/* Appends the packed message; returns its size. */
+/* Appends the packed message to out and returns its size. */
 size_t pb_pack(const struct ProtobufCMessage *message, struct buf *out);
 
 struct slice pb_slice(const struct ProtobufCBinaryData *bytes);
 struct ProtobufCBinaryData pb_bytes(struct slice slice);
-/* The same of an optional field, whose slice is absent if the field is. */
+/* Convert between an optional bytes field and a slice. A missing field
+ * corresponds to an absent slice, whose ptr is NULL. */
 struct slice pb_get(int has, const struct ProtobufCBinaryData *bytes);
 void pb_set(int *has, struct ProtobufCBinaryData *bytes, struct slice slice);
 
-/* True for the default ACL: world:anyone with all permissions. */
+/* Returns true for the default ACL, which grants all permissions to
+ * world:anyone. */
 bool pb_acl_is_open(const struct zk_acl *acl, size_t count);
-/* Sets *items to the contents of a message's acl field. */
+/* Converts an ACL to protobuf-c entries in the caller's storage, and sets
+ * *items, which is the acl field of a message, to point to them. */
 void pb_acl_put(struct pb_acls *room, const struct zk_acl *acl, size_t count,
                 struct Disk__Acl ***items);
-/* Reads a message's acl and acl_empty fields; the default ACL is static. */
+/* Converts the acl and acl_empty fields of a message to an ACL. The result is
+ * allocated in the arena, except for the default ACL, which is static. */
 void pb_acl_get(struct Disk__Acl *const *items, size_t items_count, bool empty,
                 struct arena *arena, const struct zk_acl **acl, size_t *count);
 

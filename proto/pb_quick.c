@@ -1,7 +1,7 @@
-/* Encodes and decodes the usual messages without protobuf-c, which interprets a
- * description of all fields for each message: a write is packed three times and
- * unpacked once. Unusual messages are left to the library; the bytes are the
- * same. */
+/* Encodes and decodes the most common messages without protobuf-c. The library
+ * is slow because it interprets a descriptor of all fields for every message,
+ * and each write is packed three times and unpacked once. All other messages
+ * are left to the library, which uses the same encoding. */
 #include "proto/pb_quick.h"
 
 #include "base/check.h"
@@ -10,15 +10,16 @@
 #include "proto/record.pb-c.h"
 #include "proto/txn.h"
 
-/* Wire types: the lower bits of a tag. */
+/* The protobuf wire types, which are stored in the low three bits of a tag. */
 enum { NUMBER = 0, FIXED = 1, BYTES = 2 };
 #define TAG(field, how) ((uint8_t)((field) << 3 | (how)))
 
-#define NUMBER_MAX 10 /* bytes */
-/* Size limit for all tags, numbers and lengths of a message. */
+#define NUMBER_MAX 10 /* the maximum size of a varint in bytes */
+/* An upper bound for the total size of the tags, numbers and lengths in a
+ * message. */
 #define HEAD_MAX ((size_t)192)
 
-/* ---- encoding */
+/* ---- Encoding. */
 
 static uint8_t *write_number(uint8_t *to, uint64_t value)
 {
@@ -35,7 +36,7 @@ static uint8_t *put_number(uint8_t *to, unsigned field, uint64_t value)
     return write_number(to, value);
 }
 
-/* sint32 */
+/* Writes an sint32 field, which uses ZigZag encoding. */
 static uint8_t *put_signed(uint8_t *to, unsigned field, int32_t value)
 {
     uint32_t bits = (uint32_t)value;
@@ -43,7 +44,7 @@ static uint8_t *put_signed(uint8_t *to, unsigned field, int32_t value)
     return put_number(to, field, bits << 1 ^ (value < 0 ? UINT32_MAX : 0));
 }
 
-/* int32 */
+/* Writes an int32 field, which is sign-extended to 64 bits. */
 static uint8_t *put_int(uint8_t *to, unsigned field, int32_t value)
 {
     return put_number(to, field, (uint64_t)(int64_t)value);
@@ -52,7 +53,8 @@ static uint8_t *put_int(uint8_t *to, unsigned field, int32_t value)
 static uint8_t *put_fixed(uint8_t *to, unsigned field, uint64_t value)
 {
     *to++ = TAG(field, FIXED);
-    memcpy(to, &value, sizeof(value)); /* both are little-endian */
+    /* Both the host and the wire format are little-endian. */
+    memcpy(to, &value, sizeof(value));
     return to + sizeof(value);
 }
 
@@ -114,8 +116,8 @@ static uint8_t *put_change(uint8_t *to, const struct txn *txn)
                                    : put_set_data(to, txn);
 }
 
-/* Owners that cannot be a session are left to the library, which checks
- * them. */
+/* Returns true if the fast path supports the transaction's operation. TTL
+ * znodes are left to the general code, which validates their ephemeralOwner. */
 static bool is_usual(const struct txn *txn)
 {
     if (txn->op == ZK_OP_CREATE) {
@@ -152,7 +154,8 @@ size_t pb_quick_put_txn(const struct txn *txn, struct buf *out)
         to = put_signed(to, 5, txn->cxid);
     }
     *to++ = TAG(6, BYTES);
-    /* The length precedes the body, but is known after it. */
+    /* The length prefix is not known until the body is encoded, so encode the
+     * body at an offset and then move it into position. */
     body = to + NUMBER_MAX;
     size = (size_t)(put_change(body, txn) - body);
     to = write_number(to, size);
@@ -205,12 +208,13 @@ size_t pb_quick_put_znode(const Disk__Znode *znode, struct buf *out)
     return out->len - before;
 }
 
-/* ---- decoding */
+/* ---- Decoding. */
 
 static inline bool get_number(struct slice *from, uint64_t *value)
 {
     *value = 0;
-    if (from->len > 0 && from->ptr[0] < 0x80) { /* most are small */
+    /* Most values fit into one byte. */
+    if (from->len > 0 && from->ptr[0] < 0x80) {
         *value = from->ptr[0];
         *from = slice_after(*from, 1);
         return true;
@@ -225,7 +229,7 @@ static inline bool get_number(struct slice *from, uint64_t *value)
     return false;
 }
 
-/* sint32 */
+/* Reads an sint32 value, which uses ZigZag encoding. */
 static bool get_signed(struct slice *from, int32_t *value)
 {
     uint64_t number;
@@ -259,7 +263,9 @@ static bool get_bytes(struct slice *from, struct slice *bytes)
     return true;
 }
 
-/* Both encoders write fields in the order of their numbers. */
+/* Consumes the next byte and returns true if it equals tag. This is sufficient
+ * to find a field, because both this file and protobuf-c write fields in
+ * numerical order. */
 static bool next_is(struct slice *from, uint8_t tag)
 {
     if (from->len == 0 || from->ptr[0] != tag) {
@@ -269,7 +275,8 @@ static bool next_is(struct slice *from, uint8_t tag)
     return true;
 }
 
-/* Returns false if the field is present and malformed. */
+/* Reads an optional fixed64 field. Returns false only if the field is present
+ * and malformed. */
 static bool may_have_fixed(struct slice *from, unsigned field, uint64_t *value)
 {
     return !next_is(from, TAG(field, FIXED)) || get_fixed(from, value);
@@ -344,7 +351,8 @@ bool pb_quick_get_txn(struct slice from, struct arena *arena, struct txn *txn)
         txn->who = arena_copy(arena, txn->who);
     }
     txn->time_ms = (int64_t)time_ms;
-    /* The txn's texts point into this copy. */
+    /* Copy the change into the arena, because the transaction's path and data
+     * will point into it. */
     return get_change(arena_copy(arena, change), txn);
 }
 

@@ -1,6 +1,9 @@
-/* Inside proto/: encodes and decodes the usual transactions and nodes, with the
- * same bytes as protobuf-c in a tenth of its time. 0 or false: the message is
- * unusual and left to the library; nothing was written. */
+/* Fast paths, internal to proto/, that encode and decode the most common
+ * transactions and znode records. They use the same encoding as protobuf-c and
+ * take a tenth of the time.
+ *
+ * Each function returns 0 or false if it does not support the message. The
+ * encoders then write nothing, and the caller must fall back to protobuf-c. */
 #ifndef CORRAL_PROTO_PB_QUICK_H
 #define CORRAL_PROTO_PB_QUICK_H
 
@@ -11,14 +14,18 @@ struct Disk__Znode;
 struct txn;
 struct znode_record;
 
-/* For one create with the open ACL, or one set. Appends; returns the size. */
+/* Appends a single create with the open ACL, or a single setData, to out.
+ * Returns the encoded size, or 0 for any other transaction. */
 size_t pb_quick_put_txn(const struct txn *txn, struct buf *out);
-/* False: *txn is undefined. */
+/* Decodes a transaction. Returns false and leaves *txn undefined if the fast
+ * path does not apply. */
 bool pb_quick_get_txn(struct slice bytes, struct arena *arena, struct txn *txn);
-/* For nodes with the open ACL. Appends; returns the size. */
+/* Appends the record of a znode with the open ACL to out. Returns the encoded
+ * size, or 0 if the znode has another ACL. */
 size_t pb_quick_put_znode(const struct Disk__Znode *znode, struct buf *out);
-/* Decodes all fields but the path; data borrow from the bytes. False: record is
- * undefined. */
+/* Decodes all fields of a znode record except the path. The data points into
+ * bytes. Returns false and leaves *record undefined if the fast path does not
+ * apply. */
 bool pb_quick_get_znode(struct slice bytes, struct znode_record *record);
 
 #endif

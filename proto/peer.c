@@ -14,16 +14,19 @@
 
 #define LENGTH_SIZE 4U
 #define CRC_SIZE 4U
-/* A frame's length includes these bytes, PEER_FRAME_SIZE_MAX does not. */
+/* The size of the CRC and the head length. A frame's length includes these
+ * bytes, but PEER_FRAME_SIZE_MAX does not. */
 #define PREFIX_SIZE (CRC_SIZE + 4U)
-/* Sizes of payloads built on the stack; more cost an allocation. */
+/* The number of payload sizes that can be encoded without a heap allocation. */
 #define SIZES_FEW 64
 
-/* Number and sizes of payloads that a type of message may have. */
+/* The limits on the number and size of payloads for one message type. */
 struct payloads_rule {
     uint32_t count_min, count_max;
-    uint32_t unit;      /* sizes are multiples of it; 0: any */
-    uint32_t units_max; /* at most this many units */
+    /* The size of an entry, of which a payload's size must be a multiple. 0
+     * allows any size. */
+    uint32_t unit;
+    uint32_t units_max; /* the maximum number of entries in a payload */
 };
 
 static struct payloads_rule payloads_rule(uint32_t type,
@@ -52,7 +55,8 @@ static bool is_batch(uint32_t type)
     return type == PEER_PROPOSE || type == PEER_INFORM;
 }
 
-/* Checks that the sizes match the frame before anything is allocated. */
+/* Validates the payload sizes against the message type and the frame, before
+ * any payload is allocated. */
 static int payloads_check(const Peer__Head *head, const struct peer_msg *msg,
                           size_t bytes)
 {
@@ -76,7 +80,8 @@ static int payloads_check(const Peer__Head *head, const struct peer_msg *msg,
         }
         left -= size;
     }
-    /* The zxids are consecutive, so all are of one epoch. */
+    /* The zxids of a batch are consecutive and belong to one epoch, so the
+     * counter must not overflow. */
     if (is_batch(head->type) &&
         count - 1 > UINT32_MAX - zxid_counter(head->zxid)) {
         return ERR_MALFORMED;
@@ -145,8 +150,8 @@ int peer_msg_decode(struct slice frame, struct arena *arena,
     return 0;
 }
 
-/* Sending a message that the receiver would refuse is a bug, and fails a
- * CHECK. */
+/* Stores the size of each payload in sizes. Asserts that the payloads are
+ * valid, because sending a message that the receiver would reject is a bug. */
 static void payload_sizes(const struct peer_msg *msg, uint32_t *sizes)
 {
     struct payloads_rule rule = payloads_rule(msg->type, msg);
@@ -163,7 +168,8 @@ static void payload_sizes(const struct peer_msg *msg, uint32_t *sizes)
     }
 }
 
-/* Writes what precedes the head: the length, and length and CRC of the rest. */
+/* Fills in the three fields that precede the head: the frame length, the CRC
+ * and the head length. */
 static void seal(const struct peer_msg *msg, uint8_t *frame, size_t head_len)
 {
     uint8_t *summed = frame + LENGTH_SIZE + CRC_SIZE;

@@ -1,9 +1,12 @@
-/* Messages between servers, as structs and as bytes (protobuf-c, used nowhere
- * else). docs/zab.md describes their senders and meaning.
+/* The messages between servers, and their encoding with protobuf-c. docs/zab.md
+ * describes who sends each message and what it means.
  *
- * A frame on a peer link is: length of the rest, CRC32C of the rest, length of
- * the head, the head (protobuf), then the payloads' bytes. These numbers are 32
- * bits, big-endian. */
+ * A frame consists of the length of the rest of the frame, the CRC-32C of what
+ * follows the checksum, the length of the head, the head (a protobuf message),
+ * and the payloads. The lengths and the checksum are 32-bit big-endian numbers.
+ *
+ * Several messages contain an attachment, which is a number that identifies the
+ * client connection that a session is currently attached to. */
 #ifndef CORRAL_PROTO_PEER_H
 #define CORRAL_PROTO_PEER_H
 
@@ -14,33 +17,44 @@
 #include "proto/client.h"
 #include "proto/zxid.h"
 
-/* The two ends of a quorum link have different names, as two servers may have a
- * link in each direction for a moment. */
+/* The kinds of links between servers. The two ends of a quorum link are
+ * distinguished because two servers may briefly have a link in each
+ * direction. */
 enum peer_link {
-    PEER_LINK_ELECTION, /* election: every server is connected to every other */
-    PEER_LINK_LEADER,   /* quorum link to our leader, opened by us */
-    PEER_LINK_LEARNER,  /* quorum link of a learner, opened by it */
+    PEER_LINK_ELECTION, /* an election link; every pair of servers has one */
+    PEER_LINK_LEADER,   /* the quorum link that we opened to our leader */
+    PEER_LINK_LEARNER,  /* a quorum link that a learner opened to us */
 };
 #define PEER_LINKS_COUNT 3
 
-/* Limit for head and payloads together. It has room for a request or a record
- * of the largest jute.maxbuffer, 64 MiB. */
+/* The maximum combined size of a frame's head and payloads. It is large enough
+ * for a request or a log record at the highest jute.maxbuffer setting, 64
+ * MiB. */
 #define PEER_FRAME_SIZE_MAX (80U << 20)
-#define PEER_FRAME_SIZE_OLD (4U << 20) /* before PEER_VERSION_LONG */
+/* The limit for protocol versions before PEER_VERSION_LONG. */
+#define PEER_FRAME_SIZE_OLD (4U << 20)
 #define PEER_CLUSTER_ID_SIZE 16
-#define PEER_EPOCH_ENDS_MAX 4096 /* only the latest ones are sent */
+/* The maximum number of epochs in an ACK_EPOCH. Only the most recent epochs are
+ * sent. */
+#define PEER_EPOCH_ENDS_MAX 4096
 #define PEER_PAYLOADS_MAX 65536
-#define PEER_AUTH_MAX 128     /* a connection has up to 64, and its address */
-#define PEER_RECLAIM_SIZE 20  /* bytes of an entry of RECLAIM's payload */
-#define PEER_RECLAIM_MAX 4096 /* entries */
-#define PEER_STATUS_MAX 8192  /* entries */
-#define PEER_STATUS_SIZE 8    /* size of an entry of STATUS's payload */
-#define PEER_STATUS_OWNED_SIZE 16 /* size of an entry with an attachment */
+/* The maximum number of auth IDs in a REQUEST. A connection has up to 64, plus
+ * one for its address. */
+#define PEER_AUTH_MAX 128
+#define PEER_RECLAIM_SIZE 20  /* the size of an entry in a RECLAIM payload */
+#define PEER_RECLAIM_MAX 4096 /* the maximum number of RECLAIM entries */
+#define PEER_STATUS_MAX 8192  /* the maximum number of STATUS entries */
+#define PEER_STATUS_SIZE 8    /* the size of an entry in a STATUS payload */
+/* The size of a STATUS entry that includes the session's attachment. */
+#define PEER_STATUS_OWNED_SIZE 16
 
-/* The hello of a link selects its version. 2: STATUS has attachments. 3:
- * sessions may be local to a learner, followers feed observers, and records of
- * members can be read. 4: frames may be longer than PEER_FRAME_SIZE_OLD. 5:
- * the server keeps fences. */
+/* The protocol versions. The version of a link is negotiated in its hello.
+ *
+ * - Version 2 adds attachments to STATUS.
+ * - Version 3 adds sessions that are local to a learner, followers that act as
+ *   observer masters, and membership records.
+ * - Version 4 allows frames longer than PEER_FRAME_SIZE_OLD.
+ * - Version 5 adds subtree ACLs and the checkStat operation. */
 #define PEER_VERSION_MIN 1U
 #define PEER_VERSION_OWNED 2U
 #define PEER_VERSION_MEMBERS 3U
@@ -49,37 +63,37 @@ enum peer_link {
 #define PEER_VERSION_CHECK_STAT 5U
 #define PEER_VERSION_MAX 5U
 
-#define PEER_MSG_MAP(X)                                                   \
-    X(PEER_VOTE, 1, "vote")                                               \
-    X(PEER_FOLLOWER_INFO, 2, "follower-info")                             \
-    X(PEER_NEW_EPOCH, 3, "new-epoch")                                     \
-    X(PEER_ACK_EPOCH, 4, "ack-epoch")                                     \
-    X(PEER_SYNC_DIFF, 5, "sync-diff")                                     \
-    X(PEER_SYNC_TRUNC, 6, "sync-trunc")                                   \
-    X(PEER_SYNC_SNAP, 7, "sync-snap")                                     \
-    X(PEER_SNAP_CHUNK, 8, "snap-chunk")                                   \
-    X(PEER_SNAP_ACK, 9, "snap-ack")                                       \
-    X(PEER_NEW_LEADER, 10, "new-leader")                                  \
-    X(PEER_ACK_NEW_LEADER, 11, "ack-new-leader")                          \
-    X(PEER_UP_TO_DATE, 12, "up-to-date")                                  \
-    X(PEER_PROPOSE, 13, "propose")                                        \
-    X(PEER_ACK, 14, "ack")                                                \
-    X(PEER_COMMIT, 15, "commit")                                          \
-    X(PEER_INFORM, 16, "inform")                                          \
-    X(PEER_PING, 17, "ping")                                              \
-    X(PEER_PONG, 18, "pong")                                              \
-    X(PEER_RESIGN, 19, "resign")                                          \
-    /* Those below belong to replica/, on the same links and in order. */ \
-    X(PEER_REQUEST, 32, "request")                                        \
-    X(PEER_OPEN_SESSION, 33, "open-session")                              \
-    X(PEER_SYNC_REQUEST, 34, "sync-request")                              \
-    X(PEER_REFUSED, 35, "refused")                                        \
-    X(PEER_SYNC_REPLY, 36, "sync-reply")                                  \
-    X(PEER_REVALIDATE, 37, "revalidate")                                  \
-    X(PEER_REVALIDATE_REPLY, 38, "revalidate-reply")                      \
-    X(PEER_RECLAIM, 39, "reclaim")                                        \
-    X(PEER_SESSION_MOVED, 40, "session-moved")                            \
-    X(PEER_STATUS, 41, "status")                                          \
+#define PEER_MSG_MAP(X)                                              \
+    X(PEER_VOTE, 1, "vote")                                          \
+    X(PEER_FOLLOWER_INFO, 2, "follower-info")                        \
+    X(PEER_NEW_EPOCH, 3, "new-epoch")                                \
+    X(PEER_ACK_EPOCH, 4, "ack-epoch")                                \
+    X(PEER_SYNC_DIFF, 5, "sync-diff")                                \
+    X(PEER_SYNC_TRUNC, 6, "sync-trunc")                              \
+    X(PEER_SYNC_SNAP, 7, "sync-snap")                                \
+    X(PEER_SNAP_CHUNK, 8, "snap-chunk")                              \
+    X(PEER_SNAP_ACK, 9, "snap-ack")                                  \
+    X(PEER_NEW_LEADER, 10, "new-leader")                             \
+    X(PEER_ACK_NEW_LEADER, 11, "ack-new-leader")                     \
+    X(PEER_UP_TO_DATE, 12, "up-to-date")                             \
+    X(PEER_PROPOSE, 13, "propose")                                   \
+    X(PEER_ACK, 14, "ack")                                           \
+    X(PEER_COMMIT, 15, "commit")                                     \
+    X(PEER_INFORM, 16, "inform")                                     \
+    X(PEER_PING, 17, "ping")                                         \
+    X(PEER_PONG, 18, "pong")                                         \
+    X(PEER_RESIGN, 19, "resign")                                     \
+    /* The types below are for replica/ and share the same links. */ \
+    X(PEER_REQUEST, 32, "request")                                   \
+    X(PEER_OPEN_SESSION, 33, "open-session")                         \
+    X(PEER_SYNC_REQUEST, 34, "sync-request")                         \
+    X(PEER_REFUSED, 35, "refused")                                   \
+    X(PEER_SYNC_REPLY, 36, "sync-reply")                             \
+    X(PEER_REVALIDATE, 37, "revalidate")                             \
+    X(PEER_REVALIDATE_REPLY, 38, "revalidate-reply")                 \
+    X(PEER_RECLAIM, 39, "reclaim")                                   \
+    X(PEER_SESSION_MOVED, 40, "session-moved")                       \
+    X(PEER_STATUS, 41, "status")                                     \
     X(PEER_DIGEST, 42, "digest")
 
 enum peer_msg_type {
@@ -88,163 +102,210 @@ enum peer_msg_type {
 #undef X
 };
 
-/* True if the message belongs to replica/ and not to zab/. */
+/* Returns true if the message is handled by replica/ rather than by zab/. Both
+ * kinds of messages are delivered in the order in which they were sent. */
 static inline bool peer_msg_is_replicas(enum peer_msg_type type)
 {
     return type >= PEER_REQUEST;
 }
 
-/* State of a VOTE's sender. */
+/* The election state of the sender of a VOTE. */
 enum peer_state {
     PEER_LOOKING = 1,
-    PEER_FOLLOWING,   /* follows, or is about to follow, the candidate */
-    PEER_LEADING,     /* is elected; epoch is the accepted one */
-    PEER_ESTABLISHED, /* leads: a quorum has made its epoch current */
+    PEER_FOLLOWING, /* follows or is about to follow the candidate */
+    /* Has been elected. The message carries the sender's accepted epoch. */
+    PEER_LEADING,
+    /* Is leading, and a quorum has adopted its epoch as the current epoch. */
+    PEER_ESTABLISHED,
 };
 
 struct peer_msg {
     enum peer_msg_type type;
     uint32_t epoch;
     zxid_t zxid;
-    /* For replica/'s messages between a leader and a follower in version 3: the
-     * observer behind the follower that sends or receives it; or 0. */
+    /* The ID of the observer for which a follower relays this message to or
+     * from the leader, or 0. It is used only for the messages of replica/,
+     * since protocol version 3. */
     uint64_t observer;
-    /* The array is valid until the next step of its owner. The message owns
-     * each reference. */
+    /* The message owns a reference to each payload. The array itself is valid
+     * only until the next step of the component that produced it. */
     struct blob **payloads;
-    /* In PROPOSE and INFORM: zxid is that of the first payload, the others are
-     * consecutive. */
+    /* The number of payloads. In PROPOSE and INFORM, the payloads are
+     * transactions with consecutive zxids, starting at the message's zxid. */
     uint32_t payloads_count;
     union {
-        struct { /* epoch, zxid: the candidate's current and last */
-            uint64_t candidate; /* 0: the sender does not vote */
+        /* VOTE. epoch and zxid are the candidate's current epoch and last
+         * zxid. */
+        struct {
+            uint64_t candidate; /* 0 if the sender does not vote */
             uint64_t round;
             enum peer_state state;
             bool recovering; /* the sender's current epoch is 0 */
             bool no_log;     /* the sender's log is empty */
-            zxid_t members;  /* last record of members in its log; 0: none */
-            uint64_t data;   /* random id of its data; 0: not given */
+            /* The zxid of the last membership record in the log, or 0 if there
+             * is none. */
+            zxid_t members;
+            /* The random ID of the sender's data, or 0 if it is not
+             * included. */
+            uint64_t data;
         } vote;
-        struct {         /* epoch: the sender's accepted one; zxid: its last */
-            bool voting; /* the sender is a voter and not recovering */
+        /* FOLLOWER_INFO. epoch and zxid are the sender's accepted epoch and
+         * last zxid. */
+        struct {
+            bool voting; /* the sender is a voter and is not recovering */
             uint32_t epoch_current;
-            uint64_t data; /* random id of its data; 0: none */
-            /* The sender waits for a record of members that lists it, and has
-             * none. */
+            /* The random ID of the sender's data, or 0 if it has none. */
+            uint64_t data;
+            /* True if the sender has no membership record yet and is waiting
+             * for a record that adds it to the ensemble. */
             bool joining;
         } follower_info;
         struct {
             uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
-            zxid_t members; /* as in a VOTE */
+            /* The zxid of the last membership record in the leader's log, or 0
+             * if there is none. */
+            zxid_t members;
         } new_epoch;
-        struct { /* zxid: the sender's last */
-            /* The promise counts, as it is a voter's first one in this
-             * epoch. */
+        struct { /* ACK_EPOCH. zxid is the sender's last zxid. */
+            /* True if this acknowledgment counts toward the quorum, because it
+             * is a voter's first promise for this epoch. */
             bool counted;
-            /* Its history can be continued; false: it needs a SNAP. */
+            /* True if the sender's history can be extended, and false if the
+             * sender needs a snapshot. */
             bool whole;
             uint32_t epoch_current;
-            zxid_t checkpoint;        /* the log begins after this zxid */
-            const zxid_t *epoch_ends; /* last zxid of each epoch in its log,
-                                       * rising; borrowed */
+            zxid_t checkpoint; /* the sender's log begins after this zxid */
+            /* The last zxid of each epoch in the sender's log, in ascending
+             * order. The array is borrowed. */
+            const zxid_t *epoch_ends;
             uint32_t epoch_ends_count;
         } ack_epoch;
         struct {
-            uint32_t number; /* of the chunk, from 1 */
+            uint32_t number; /* the chunk's number, starting at 1 */
             bool last;
-        } snap; /* SNAP_CHUNK and SNAP_ACK */
+        } snap; /* used by SNAP_CHUNK and SNAP_ACK */
         struct {
-            uint64_t number; /* of the PING round; 0: a heartbeat */
-        } ping;              /* PING and PONG */
+            uint64_t number; /* the PING round, or 0 for a heartbeat */
+        } ping;              /* used by PING and PONG */
         struct {
             uint64_t successor;
         } resign;
-        struct { /* payloads[0]: the client's frame, without its length */
+        /* REQUEST. payloads[0] is the client's frame without its length
+         * prefix. */
+        struct {
             uint64_t session_id;
-            /* 0: only the sender knows the session; likewise in
-             * SYNC_REQUEST. */
+            /* The session's attachment, or 0 if the session is local to the
+             * sender. SYNC_REQUEST uses the same convention. */
             uint64_t attachment;
             uint64_t origin_request;
-            /* Ids of the connection, including the "ip" id of its address;
-             * borrowed. */
+            /* The auth IDs of the client's connection, including the "ip" ID
+             * for its address. The array is borrowed. */
             const struct zk_auth *auth;
             uint32_t auth_count;
         } request;
         struct {
-            uint64_t origin_request; /* becomes the session's attachment */
+            /* Identifies this request, and becomes the session's attachment. */
+            uint64_t origin_request;
             int32_t timeout_ms;
             uint8_t password[16];
-            /* Version 3: a session that only the sender knew so far; 0: a new
-             * one. */
+            /* The ID of a local session to upgrade to a global session (since
+             * version 3), or 0 to create a new session. */
             uint64_t session_id;
         } open_session;
         struct {
             uint64_t session_id, attachment, origin_request;
         } sync_request;
-        struct { /* zxid: the place of the reply is after this one */
+        /* REFUSED. The reply to the client is ordered after the message's
+         * zxid. */
+        struct {
             uint64_t origin_request;
             int32_t code;
-            uint32_t parts_count, part_failed; /* of a refused multi */
+            /* For a rejected multi, the number of operations and the index of
+             * the operation that failed. */
+            uint32_t parts_count, part_failed;
         } refused;
-        struct { /* zxid: its place */
+        /* SYNC_REPLY. The reply to the client is ordered after the message's
+         * zxid. */
+        struct {
             uint64_t origin_request;
         } sync_reply;
         struct {
-            uint64_t session_id, origin_request; /* as open_session */
+            /* As in OPEN_SESSION, origin_request becomes the session's
+             * attachment. */
+            uint64_t session_id, origin_request;
             int32_t timeout_ms;
             uint8_t password[16];
         } revalidate;
-        struct { /* zxid: its place */
+        /* REVALIDATE_REPLY. The reply to the client is ordered after the
+         * message's zxid. */
+        struct {
             uint64_t session_id, origin_request;
             int32_t timeout_ms;
-            bool ok; /* false: unknown, closing, or the wrong password */
+            /* False if the session is unknown or closing, or if the password is
+             * wrong. */
+            bool ok;
         } revalidate_reply;
         struct {
             uint64_t session_id, attachment;
-        } session_moved; /* sent to the server that the session has left */
-        /* RECLAIM, payloads[0]: (session id, attachment, time-out in ms) of
-         * each connection that continues: 8, 8 and 4 bytes, big-endian. */
-        struct { /* payloads[0]: ids of sessions with activity, 8 bytes each;
-                  * may be empty */
+        } session_moved; /* sent to the session's previous server */
+        /* RECLAIM has no body. Its payload lists the client connections that
+         * remain open, each as a session ID (8 bytes), an attachment (8 bytes)
+         * and a timeout in ms (4 bytes), all big-endian. */
+        /* STATUS. payloads[0] lists the 8-byte IDs of the recently active
+         * sessions, and may be empty. */
+        struct {
             bool disk_low;
-            bool owned; /* version 2: the connection's attachment, 8 bytes,
-                         * follows each id */
-            /* A COMMIT for which no client of the sender waits may come a
-             * moment later. Older releases never say so. */
+            /* True if each session ID is followed by its 8-byte attachment
+             * (since version 2). */
+            bool owned;
+            /* True if the leader may briefly delay a COMMIT that none of the
+             * sender's clients is waiting for. Older releases never set
+             * this. */
             bool lazy;
-            /* Hash of the identity that has sent requests since the last
-             * STATUS; 0: none, or an older release; 1: several. */
+            /* For fair queuing, a hash of the client identity that has sent
+             * requests since the last STATUS. The value is 1 if there were
+             * several identities, and 0 if there were none or the sender is an
+             * older release. */
             uint64_t identity;
         } status;
-        struct { /* at zxid */
+        /* DIGEST. Carries the digests of the tree and the sessions as of the
+         * message's zxid. */
+        struct {
             uint64_t tree, sessions;
-            bool turns; /* several identities are active in the ensemble */
+            /* True if several client identities are active in the ensemble,
+             * which enables fair queuing. */
+            bool turns;
         } digest;
     };
 };
 
-/* Limit for head and payloads of a frame on a link of this version. */
+/* Returns the maximum combined size of a frame's head and payloads in the given
+ * protocol version. */
 static inline size_t peer_frame_max(uint32_t version)
 {
     return version < PEER_VERSION_LONG ? PEER_FRAME_SIZE_OLD
                                        : PEER_FRAME_SIZE_MAX;
 }
 
-/* Size of an entry in the payload of this STATUS. */
+/* Returns the size of one entry in the payload of a STATUS message. */
 static inline size_t peer_status_size(const struct peer_msg *msg)
 {
     return msg->status.owned ? PEER_STATUS_OWNED_SIZE : PEER_STATUS_SIZE;
 }
 
-/* frame does not include its length. The message borrows from frame and arena,
- * but each payload is a new blob that the caller owns: see peer_msg_finish().
- * ERR_CORRUPT: wrong checksum; ERR_MALFORMED; ERR_TOO_BIG. */
+/* Decodes a message from a frame without its length prefix. The message points
+ * into the frame and the arena, except for the payloads, which are new blobs
+ * that the caller must release with peer_msg_finish().
+ *
+ * Returns ERR_CORRUPT if the checksum is wrong, ERR_TOO_BIG if a limit is
+ * exceeded, and ERR_MALFORMED if the frame is otherwise invalid. */
 int peer_msg_decode(struct slice frame, struct arena *arena,
                     struct peer_msg *msg);
-/* Encodes the frame without the payloads' bytes: length, CRC (which covers the
- * payloads), head. The payloads must be sent after it, in order. */
+/* Appends everything that precedes the payloads in the message's frame: the
+ * length, the CRC (which also covers the payloads) and the head. The caller
+ * must send the payloads afterward, in order. */
 void peer_msg_encode_head(const struct peer_msg *msg, struct buf *out);
-/* Releases the payloads. */
+/* Releases the message's references to its payloads. */
 void peer_msg_finish(struct peer_msg *msg);
 
 #endif

@@ -1,4 +1,5 @@
-/* Converts the bodies of messages between servers. */
+/* Converts the bodies of messages between servers to and from protobuf-c
+ * structs. */
 #include "proto/peer_body.h"
 
 #include "base/array_size.h"
@@ -44,7 +45,7 @@ static const struct zk_auth *get_auths(Peer__Auth *const *items, size_t count,
     return auth;
 }
 
-/* Checks the values of a body that was decoded. */
+/* The check_...() functions validate the field values of a decoded body. */
 
 static int check_vote(const struct peer_msg *msg)
 {
@@ -71,8 +72,8 @@ static int check_snap(const struct peer_msg *msg)
     return msg->snap.number != 0 ? 0 : ERR_MALFORMED;
 }
 
-/* The number of parts is limited as in a client's multi, since the reply has as
- * many. */
+/* Applies the same limit to the number of operations as for a client's multi,
+ * because the reply will contain one result per operation. */
 static int check_refused(const struct peer_msg *msg)
 {
     uint32_t count = msg->refused.parts_count,
@@ -84,8 +85,9 @@ static int check_refused(const struct peer_msg *msg)
     return failed == 0 || failed < count ? 0 : ERR_MALFORMED;
 }
 
-/* put_<body>() copies a body's fields from msg into room, where head finds
- * them. Packing only reads the arrays. */
+/* Generate the put_<body>() functions, which copy the fields of msg into a
+ * protobuf body and link it to head. Casting away const is safe because packing
+ * only reads the arrays. */
 #define BODY(name, type)                                                       \
     static void put_##name(struct peer_body *room, const struct peer_msg *msg, \
                            Peer__Head *head)                                   \
@@ -111,7 +113,8 @@ static int check_refused(const struct peer_msg *msg)
 #define END(name) }
 #include "proto/peer_bodies.def"
 
-/* get_<body>() copies them back into msg. */
+/* Generate the get_<body>() functions, which copy the fields of a protobuf body
+ * into msg. */
 #define BODY(name, type)                                               \
     static int get_##name(const Peer__Head *head, struct arena *arena, \
                           struct peer_msg *msg)                        \
@@ -146,12 +149,14 @@ static int check_refused(const struct peer_msg *msg)
 struct rule {
     bool known;
     Peer__Head__BodyCase body;
-    /* NULL: the message has no body */
+    /* The conversion functions, which are NULL if the message type has no
+     * body. */
     void (*put)(struct peer_body *room, const struct peer_msg *msg,
                 Peer__Head *head);
     int (*get)(const Peer__Head *head, struct arena *arena,
                struct peer_msg *msg);
-    int (*check)(const struct peer_msg *msg); /* NULL: no further checks */
+    /* Validates a decoded body. NULL if no validation is needed. */
+    int (*check)(const struct peer_msg *msg);
 };
 
 #define NO_BODY                                          \

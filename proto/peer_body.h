@@ -1,15 +1,16 @@
-/* Inside proto/: converts a message's body, which is all fields but type,
- * epoch, zxid and payloads, to protobuf-c's structs and back. */
+/* Converts the body of a message between servers to and from protobuf-c
+ * structs. The body consists of all fields other than the type, epoch, zxid and
+ * payloads. This header is internal to proto/. */
 #ifndef CORRAL_PROTO_PEER_BODY_H
 #define CORRAL_PROTO_PEER_BODY_H
 
 #include "proto/peer.h"
 #include "proto/peer.pb-c.h"
 
-/* Number of ids that fit on the stack; more cost an allocation. */
+/* The number of auth IDs that can be encoded without a heap allocation. */
 #define PEER_AUTH_FEW 8
 
-/* Memory to encode one body. */
+/* Temporary storage for encoding the body of one message. */
 struct peer_body {
     union {
         Peer__Vote vote;
@@ -34,13 +35,15 @@ struct peer_body {
     Peer__Auth *few_pointers[PEER_AUTH_FEW], **many_pointers;
 };
 
-/* Builds the body of msg's type in `body`, and sets head's pointer to it; both
- * borrow from msg. */
+/* Builds the protobuf body of msg in `body` and links it to head. Both then
+ * point into msg. The caller must call peer_body_finish() after packing
+ * head. */
 void peer_body_put(struct peer_body *body, const struct peer_msg *msg,
                    Peer__Head *head);
 void peer_body_finish(struct peer_body *body);
-/* Reads the body that head's type requires into msg's union. The body may be
- * missing. ERR_MALFORMED, ERR_TOO_BIG. */
+/* Validates the body in head and copies it into msg's union. Some message types
+ * have no body. Returns ERR_MALFORMED if the body is invalid or does not match
+ * the type, and ERR_TOO_BIG if it exceeds a limit. */
 int peer_body_get(const Peer__Head *head, struct arena *arena,
                   struct peer_msg *msg);
 

@@ -1,4 +1,4 @@
-/* Encodes and decodes the records of checkpoint and log. */
+/* Encodes and decodes checkpoint records and lists of log records. */
 #include "proto/record.h"
 
 #include "proto/record.pb-c.h"
@@ -18,7 +18,7 @@
 #define LOG_HEADER 12
 #define PASSWORD_SIZE 16
 
-/* The first byte of a key. */
+/* The first byte of a key, which identifies the type of the record. */
 enum {
     KEY_ZNODE = 'n',
     KEY_SESSION = 's',
@@ -26,8 +26,8 @@ enum {
     KEY_MEMBERS = 'c',
 };
 
-/* Appends the CRC of key and value, and writes the size into the entry's
- * header. */
+/* Completes the entry at the end of the list by appending the CRC of its key
+ * and value, and storing the value's size in its header. */
 static void seal(struct buf *list, size_t key_len, size_t value_at)
 {
     struct slice key, value;
@@ -43,7 +43,8 @@ static void seal(struct buf *list, size_t key_len, size_t value_at)
                   (uint32_t)(value.len + CRC_SIZE));
 }
 
-/* Returns the address at which the caller writes the key. */
+/* Appends an entry header and reserves space for the key. Returns the address
+ * at which the caller must write the key. */
 static uint8_t *put_header(struct buf *list, size_t key_len, uint32_t size)
 {
     uint8_t *to;
@@ -116,7 +117,8 @@ void record_put_znode(struct buf *list, const struct znode_record *record)
     }
 }
 
-/* Appends the value after the key at the end of the list. */
+/* Completes the entry whose key is at the end of the list by appending the
+ * message as its value. */
 static void put_message(struct buf *list, size_t key_len,
                         const ProtobufCMessage *message)
 {
@@ -270,8 +272,8 @@ int record_get_znode(const struct record_entry *entry, struct arena *arena,
     return 0;
 }
 
-/* The caller has no arena for sessions, so each one is unpacked in a separate
- * arena. That is fast enough for a hundred thousand sessions. */
+/* Unpacks each session into a temporary arena, because the caller does not
+ * provide one. This is fast enough for 100,000 sessions. */
 int record_get_session(const struct record_entry *entry,
                        struct session_record *record)
 {

@@ -1,9 +1,11 @@
-/* Disk records: the checkpoint's keys and values, and lists of them.
+/* Encodes and decodes the key-value records of a checkpoint, and lists of
+ * records.
  *
- * Keys are 'n' + path, 's' + session id (8 bytes, big-endian), 'm' (the
- * marker), 'c' (the last record of members, if there is one). Values are
- * protobuf (record.proto), followed by the CRC32C of key and value, four bytes
- * big-endian. */
+ * A key is 'n' followed by a path for a znode, 's' followed by an 8-byte
+ * big-endian ID for a session, 'm' for the marker record, which summarizes the
+ * checkpoint, or 'c' for the latest membership record, if there is one. A value
+ * is a protobuf message (see record.proto), followed by the 4-byte big-endian
+ * CRC-32C of the key and the message. */
 #ifndef CORRAL_PROTO_RECORD_H
 #define CORRAL_PROTO_RECORD_H
 
@@ -13,11 +15,13 @@
 #include "proto/zxid.h"
 
 struct znode_record {
-    struct slice path, data; /* data.ptr NULL: null data */
+    struct slice path, data; /* data.ptr is NULL if the data is null */
     zxid_t czxid, mzxid, pzxid;
     int64_t ctime_ms, mtime_ms;
     int32_t version, aversion;
-    uint64_t sequence; /* stored cversion: number of creates below this node */
+    /* The number of children ever created, which ZooKeeper stores as
+     * cversion. */
+    uint64_t sequence;
     uint64_t ephemeral_owner;
     const struct zk_acl *acl;
     size_t acl_count;
@@ -27,7 +31,7 @@ struct session_record {
     uint64_t id;
     int32_t timeout_ms;
     uint8_t password[16];
-    zxid_t zxid; /* zxid of its createSession */
+    zxid_t zxid; /* the zxid of the transaction that created the session */
 };
 
 struct marker_record {
@@ -36,17 +40,19 @@ struct marker_record {
     uint64_t znode_count, session_count;
 };
 
-/* The last record of members (proto/members.h) before the marker. */
+/* The latest membership record (see proto/members.h) as of the checkpoint's
+ * zxid. */
 struct kept_members {
     zxid_t zxid;
-    struct slice payload; /* the whole payload of its log record */
+    struct slice payload; /* the complete payload of the log record */
 };
 
-/* Entries of a checkpoint, or of a chunk: 32-bit key length, 32-bit value
- * length (all ones: delete the key), key, value with its CRC. */
+/* An entry of a checkpoint or of a snapshot chunk. It is encoded as a 32-bit
+ * key length, a 32-bit value length, the key, and the value including its CRC.
+ * A value length of 0xffffffff marks a deletion. */
 struct record_entry {
     struct slice key;
-    struct slice value; /* without its CRC; ptr NULL: delete */
+    struct slice value; /* excludes the CRC; ptr is NULL for a deletion */
 };
 
 void record_put_znode(struct buf *list, const struct znode_record *record);
@@ -56,17 +62,21 @@ void record_put_members(struct buf *list, const struct kept_members *record);
 void record_delete_znode(struct buf *list, struct slice path);
 void record_delete_session(struct buf *list, uint64_t id);
 
-/* Takes the next entry off *list; ignores its CRC. ERR_NOT_FOUND at the end,
- * ERR_CORRUPT if the lengths are wrong. */
+/* Consumes the next entry of *list without verifying its CRC. Returns
+ * ERR_NOT_FOUND at the end of the list, and ERR_CORRUPT if a length is
+ * invalid. */
 int record_next(struct slice *list, struct record_entry *entry);
-/* Appends an entry whose value was read from disk, and includes its CRC. */
+/* Appends an entry whose value already includes its CRC, as when it was read
+ * from disk. */
 void record_put_raw(struct buf *list, struct slice key, struct slice sealed);
-/* Checks and removes the CRC of a value. ERR_CORRUPT. */
+/* Verifies the CRC at the end of sealed, and sets *value to the bytes before
+ * it. Returns ERR_CORRUPT if the CRC does not match. */
 int record_open(struct slice key, struct slice sealed, struct slice *value);
 
-/* ERR_CORRUPT, also for a deletion. Path and data borrow from the entry or are
- * in the arena, as is the ACL. The default ACL (world:anyone, all permissions)
- * is static, and is not stored in the record. */
+/* Decodes a znode record. Returns ERR_CORRUPT if the entry is invalid or is a
+ * deletion. The path, data and ACL point into the entry or the arena. The
+ * default ACL (all permissions for world:anyone) is not stored in the record,
+ * and is returned as a static array. */
 int record_get_znode(const struct record_entry *entry, struct arena *arena,
                      struct znode_record *record);
 int record_get_session(const struct record_entry *entry,
@@ -76,8 +86,10 @@ int record_get_marker(const struct record_entry *entry,
 int record_get_members(const struct record_entry *entry, struct arena *arena,
                        struct kept_members *record);
 
-/* Log records, as STORE_READ_LOG returns them: 64-bit zxid, 32-bit length,
- * payload. ERR_NOT_FOUND at the end, ERR_CORRUPT. */
+/* Append to and read from a list of log records, in the format that
+ * STORE_READ_LOG returns: a 64-bit zxid, a 32-bit length and the payload.
+ * record_next_log() returns ERR_NOT_FOUND at the end of the list, and
+ * ERR_CORRUPT if the list is truncated. */
 void record_put_log(struct buf *list, zxid_t zxid, struct slice payload);
 int record_next_log(struct slice *list, zxid_t *zxid, struct slice *payload);
 

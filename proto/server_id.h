@@ -1,6 +1,7 @@
-/* Ids of servers. zoo.cfg and myid number them from 0 to 255. Internally, on
- * disk and between servers, 0 means none, so server 0 has the id 256; the
- * others have their number as id. People read and write numbers. */
+/* Converts between server numbers and server IDs. Users refer to servers by
+ * number, from 0 to 255, as in zoo.cfg and myid. IDs are used in memory, on
+ * disk and between servers, where 0 means no server. Server 0 therefore has the
+ * ID 256, and every other server's ID equals its number. */
 #ifndef CORRAL_PROTO_SERVER_ID_H
 #define CORRAL_PROTO_SERVER_ID_H
 
@@ -14,7 +15,8 @@ static inline uint64_t server_id_of(uint64_t number)
     return number == 0 ? SERVER_ID_MAX : number;
 }
 
-/* The number of a server; 0 if id is 0. */
+/* Returns the user-visible number of the server with this ID. Returns 0 if id
+ * is 0. */
 static inline uint64_t server_number(uint64_t id)
 {
     return id == SERVER_ID_MAX ? 0 : id;

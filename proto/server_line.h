@@ -1,6 +1,10 @@
-/* A server as zoo.cfg, `reconfig` and /zookeeper/config write it:
- * HOST:QUORUM_PORT:ELECTION_PORT[:participant|:observer]
- * [;[CLIENT_HOST:]CLIENT_PORT]. Pure; the struct owns its texts. */
+/* Parses and prints a server specification as it appears in zoo.cfg, in
+ * reconfig requests and in /zookeeper/config:
+ *
+ *     HOST:QUORUM_PORT:ELECTION_PORT[:ROLE][;[CLIENT_HOST:]CLIENT_PORT]
+ *
+ * ROLE is "participant" or "observer". A struct server_line owns its strings.
+ * These functions perform no I/O. */
 #ifndef CORRAL_PROTO_SERVER_LINE_H
 #define CORRAL_PROTO_SERVER_LINE_H
 
@@ -8,30 +12,35 @@
 #include "base/slice.h"
 
 struct server_line {
-    uint64_t id; /* as in proto/server_id.h; not in the text */
-    char *host;  /* for the quorum and election ports; IPv6 without brackets */
-    uint16_t quorum_port, election_port, client_port; /* 0: not given */
-    char *client_host;                                /* NULL: not given */
+    /* The server ID (see proto/server_id.h), which is not part of the text. */
+    uint64_t id;
+    /* The host for the quorum and election ports. An IPv6 address has no
+     * brackets. */
+    char *host;
+    /* A port is 0 if it was not specified. */
+    uint16_t quorum_port, election_port, client_port;
+    char *client_host; /* NULL if not specified */
     bool observer;
 };
 
-/* Parses the text behind "server.N=" into line, except for its id. Returns
- * NULL, or an error as static text. The caller must finish line in both
- * cases. */
+/* Parses the text after "server.N=" into line, leaving line->id unchanged.
+ * Returns NULL on success, or a static error message. The caller must call
+ * server_line_finish() in either case. */
 const char *server_line_parse(struct slice text, struct server_line *line);
 void server_line_finish(struct server_line *line);
 void server_lines_free(struct server_line *lines, size_t count);
-/* The caller finishes the copy. */
+/* Returns a deep copy, which the caller must free with server_line_finish(). */
 struct server_line server_line_copy(const struct server_line *line);
 bool server_line_equal(const struct server_line *a,
                        const struct server_line *b);
-/* Writes the usual form, without id. any replaces a client host that was not
- * given: "0.0.0.0:" or "". */
+/* Appends the specification in canonical form, without the ID. If no client
+ * host was specified, `any` is printed before the client port. It should be
+ * "0.0.0.0:" or "". */
 void server_line_print(const struct server_line *line, const char *any,
                        struct buf *out);
 
-/* True if the characters are those of a name, or of an address without
- * brackets. */
+/* Returns true if the text consists of characters that are valid in a host name
+ * or in an address without brackets. */
 bool server_line_is_host(struct slice text);
 
 #endif

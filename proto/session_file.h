@@ -1,6 +1,9 @@
-/* The file that a program's sessions are in, so that whoever finds the program
- * dead can end them (docs/locks.md has the format, for other languages). Pure:
- * the owner of the file reads, writes and locks it. */
+/* The format of the session file, which records a program's sessions so that
+ * another process can close them after the program has died. docs/locks.md
+ * describes the format for implementers in other languages.
+ *
+ * These functions perform no I/O. The caller reads, writes and locks the
+ * file. */
 #ifndef CORRAL_PROTO_SESSION_FILE_H
 #define CORRAL_PROTO_SESSION_FILE_H
 
@@ -10,55 +13,64 @@
 
 #define SESSION_PASSWORD_SIZE 16
 #define SESSION_FILE_PROCESSES 2
-#define SESSION_FILE_COMMAND_MAX 200 /* of the command's text */
+#define SESSION_FILE_COMMAND_MAX 200 /* the maximum length of the command */
 #define SESSION_FILE_BOOT_SIZE 37
-#define SESSION_FILE_END "end\n" /* the last line of a formatted one */
+#define SESSION_FILE_END "end\n" /* the last line of a complete file */
 #define SESSION_FILE_SIZE_MAX ((size_t)16 * 1024 * 1024)
 
 struct saved_session {
     uint64_t id;
     uint8_t password[SESSION_PASSWORD_SIZE];
     int32_t timeout_ms;
-    uint32_t
-        server; /* where a relay has tried it last, from 1; not in the text */
+    /* The 1-based index of the server on which the relay last tried to resume
+     * this session. It is not stored in the file. */
+    uint32_t server;
 };
 
-/* One that must have ended before the sessions may. A number is used again, its
- * start is not. */
+/* A process that must have exited before the sessions may be closed. The start
+ * time identifies the process even if its PID is reused. */
 struct saved_process {
-    int64_t pid; /* 0: none */
+    int64_t pid; /* 0 if this slot is unused */
     uint64_t started;
 };
 
-/* A zeroed one is empty. */
+/* The contents of a session file. A zero-initialized struct represents an empty
+ * file. */
 struct session_file {
-    uint64_t inode; /* of the file that it was written to; 0: not said */
-    char boot[SESSION_FILE_BOOT_SIZE]; /* that of the processes; "": not said */
+    /* The inode of the file that the contents were written to, or 0 if it is
+     * not recorded. */
+    uint64_t inode;
+    /* The kernel's boot ID when the processes started, or "" if it is not
+     * recorded. */
+    char boot[SESSION_FILE_BOOT_SIZE];
     char command[SESSION_FILE_COMMAND_MAX + 1];
     struct saved_process processes[SESSION_FILE_PROCESSES];
-    uint16_t port; /* of the relay; 0: none */
+    uint16_t port; /* the port on which the relay listens, or 0 */
     struct saved_session *sessions;
     size_t count, capacity;
-    size_t
-        bad_line; /* the first of a session that could not be read; 0: none */
+    /* The number of the first session line that could not be parsed, or 0 if
+     * there is none. */
+    size_t bad_line;
 };
 
 void session_file_finish(struct session_file *file);
-/* Adds what text has to an empty file. Lines that it does not know are skipped.
- * ERR_MALFORMED: it is a file of another kind. */
+/* Parses text into file, which must be empty. Unknown lines are skipped.
+ * Returns ERR_MALFORMED if the text is not a session file. */
 int session_file_parse(struct slice text, struct session_file *file);
 void session_file_format(const struct session_file *file, struct buf *out);
-/* One more line, for the place before SESSION_FILE_END. */
+/* Formats the line for one session, which the caller can insert before
+ * SESSION_FILE_END. */
 void session_file_format_line(const struct saved_session *session,
                               struct buf *out);
-/* Keeps what is printable of the words, with blanks between them. */
+/* Stores the command line, with its arguments separated by spaces and
+ * unprintable characters replaced by "?". */
 void session_file_set_command(struct session_file *file, char *const *words);
 struct saved_session *session_file_find(const struct session_file *file,
                                         uint64_t id);
-/* Replaces the one with the same id. */
+/* Adds a session, replacing any session with the same ID. */
 void session_file_add(struct session_file *file,
                       const struct saved_session *session);
-/* False: it was not there. */
+/* Removes a session. Returns false if the file does not contain it. */
 bool session_file_remove(struct session_file *file, uint64_t id);
 
 #endif

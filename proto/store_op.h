@@ -1,13 +1,21 @@
-/* What the pure code requests from the disk, as data. store/ executes it in the
- * server, tests/sim/disk.c in the simulator.
+/* The disk operations that the pure layers request, represented as data. store/
+ * executes them in the server, and tests/sim/disk.c executes them in the
+ * simulator.
  *
- * There are two lanes. Log lane (EPOCHS, APPEND, TRUNCATE): in order; a result
- * for seq n means that everything up to n in this lane is durable. Slow lane
- * (the rest): in order among themselves, one result each. The checkpoint's ops
- * run beside the log; the others run when no log op waits, at most 50 ms after
- * the request. TRUNCATE, SNAP_BEGIN and SNAP_END wait until both lanes are
- * empty, and block both. PURGE is requested only after the checkpoint's result,
- * which does not mean that it is durable: the log has the same until then. */
+ * Operations run in two queues, each of which preserves order. The log queue
+ * holds EPOCHS, APPEND and TRUNCATE. A result for sequence number n means that
+ * all operations up to n in that queue are durable. The background queue holds
+ * all other operations, and each of them has its own result. Checkpoint
+ * operations run concurrently with the log. The other background operations run
+ * when no log operation is waiting, and at most 50 ms after they were
+ * requested.
+ *
+ * TRUNCATE, SNAP_BEGIN and SNAP_END are barriers: they wait until both queues
+ * are empty, and block both queues while they run.
+ *
+ * PURGE is requested only after the result of a checkpoint. That result does
+ * not mean that the checkpoint is durable, so the log retains the same changes
+ * until the purge. */
 #ifndef CORRAL_PROTO_STORE_OP_H
 #define CORRAL_PROTO_STORE_OP_H
 
@@ -15,59 +23,67 @@
 #include "proto/zxid.h"
 
 enum store_op_type {
-    STORE_EPOCHS = 1, /* accepted and current epoch, cluster id */
-    STORE_APPEND,     /* one log record: zxid, payload */
-    STORE_TRUNCATE,   /* drop log records after zxid */
-    STORE_PURGE,      /* drop log records up to zxid */
-    STORE_CHECKPOINT, /* changed znodes and sessions as of zxid: payload is a
-                       * list of proto/record.h, the marker among it */
-    STORE_SNAP_BEGIN, /* receive a snapshot into the next generation */
+    /* Persist the accepted epoch, the current epoch and the cluster ID. */
+    STORE_EPOCHS = 1,
+    STORE_APPEND,   /* append one log record (zxid and payload) */
+    STORE_TRUNCATE, /* remove the log records after zxid */
+    STORE_PURGE,    /* remove the log records up to zxid */
+    /* Write the changed znodes and sessions as of zxid. The payload is a list
+     * of records (see proto/record.h) that includes the marker record. */
+    STORE_CHECKPOINT,
+    /* Start receiving a snapshot into a new generation of the store's files. */
+    STORE_SNAP_BEGIN,
     STORE_SNAP_CHUNK,
-    STORE_SNAP_END,   /* the received generation replaces the current one */
-    STORE_READ_LOG,   /* records after zxid, up to size_max bytes */
-    STORE_READ_SNAP,  /* next chunk of the checkpoint, up to size_max bytes */
-    STORE_READ_CLOSE, /* the reader has stopped: free its snapshot */
+    STORE_SNAP_END, /* replace the current generation with the new one */
+    STORE_READ_LOG, /* read up to size_max bytes of records after zxid */
+    /* Read the next chunk of the checkpoint, up to size_max bytes. */
+    STORE_READ_SNAP,
+    STORE_READ_CLOSE, /* release the snapshot of a reader that stopped */
 };
 
-/* True for ops of the log lane. */
+/* Returns true if the operation belongs to the log queue. */
 static inline bool store_op_is_log(enum store_op_type type)
 {
     return type == STORE_EPOCHS || type == STORE_APPEND ||
            type == STORE_TRUNCATE;
 }
 
-/* True if the op waits until both lanes are empty, and blocks both. */
+/* Returns true if the operation is a barrier, which waits until both queues are
+ * empty and then blocks both. */
 static inline bool store_op_is_fence(enum store_op_type type)
 {
     return type == STORE_TRUNCATE || type == STORE_SNAP_BEGIN ||
            type == STORE_SNAP_END;
 }
 
-/* Each owner numbers its own ops from 1. */
+/* The component that requested an operation. Each owner numbers its operations
+ * from 1. */
 enum store_owner { STORE_FOR_ZAB, STORE_FOR_REPLICA, STORE_FOR_FEED };
 
-/* A record of members (proto/members.h) as it stands in the log. */
+/* A membership record (see proto/members.h) as it is stored in the log. */
 struct store_members {
     zxid_t zxid;
-    struct blob *payload; /* NULL: there is no record */
+    struct blob *payload; /* NULL if there is no record */
 };
 
 struct store_op {
     enum store_op_type type;
     enum store_owner owner;
-    /* Number given by the owner, which rises; 0: no result is needed. */
+    /* An increasing sequence number that the owner assigns, or 0 if the owner
+     * needs no result. */
     uint64_t seq;
-    /* APPEND: for the batch header. SNAP_END: the whole log is committed up to
-     * here, or 0. */
+    /* For APPEND, the last committed zxid, which is stored in the batch header.
+     * For SNAP_END, the zxid up to which the entire log is committed, or 0. */
     zxid_t zxid_committed;
-    uint8_t cluster_id[16]; /* EPOCHS */
+    uint8_t cluster_id[16]; /* used only by STORE_EPOCHS */
     zxid_t zxid;
     uint32_t epoch_accepted, epoch_current;
-    struct blob *payload; /* owned reference, or NULL */
-    uint64_t reader_id;   /* the reader that this op is for */
-    uint32_t size_max;    /* bytes */
-    uint64_t tree_bytes; /* CHECKPOINT: the estimated size of the records of all
-                          * znodes and sessions; 0: unknown */
+    struct blob *payload; /* a reference that the operation owns, or NULL */
+    uint64_t reader_id;   /* for reads, identifies the reader */
+    uint32_t size_max;    /* for reads, the maximum result size in bytes */
+    /* For CHECKPOINT, the estimated size of the records of all znodes and
+     * sessions, or 0 if it is unknown. */
+    uint64_t tree_bytes;
     /* CHECKPOINT: the payload is one part of a checkpoint and does not contain
      * the marker. The remaining parts follow in later operations, and all parts
      * take effect when the last part is written. SNAP_END discards the parts of
@@ -79,39 +95,48 @@ struct store_result {
     enum store_op_type type;
     enum store_owner owner;
     uint64_t seq, reader_id;
-    bool last;            /* reads: the last part */
-    int err;              /* 0, ERR_IO, ERR_CORRUPT, ERR_NOT_FOUND */
-    struct blob *payload; /* reads only: owned by the receiver */
-    /* READ_LOG: zxid of the last record returned; READ_SNAP: of the checkpoint;
-     * PURGE: the log now begins after it. */
+    bool last; /* for reads, true if this is the last chunk */
+    int err;   /* 0, ERR_IO, ERR_CORRUPT or ERR_NOT_FOUND */
+    /* The data that was read, if any. The receiver owns the reference. */
+    struct blob *payload;
+    /* For READ_LOG, the zxid of the last record returned. For READ_SNAP, the
+     * zxid of the checkpoint. For PURGE, the zxid after which the log now
+     * begins. */
     zxid_t zxid;
-    /* SNAP_END: the snapshot's record of members; owned by the receiver. */
+    /* For SNAP_END, the snapshot's membership record. The receiver owns its
+     * payload. */
     struct store_members members;
 };
 
-/* Releases the references of a result. */
+/* Releases the blobs that a result refers to. */
 static inline void store_result_finish(const struct store_result *result)
 {
     blob_unref(result->payload);
     blob_unref(result->members.payload);
 }
 
-/* State on disk at the start: from store/, for zab_create(). */
+/* The persistent state that store/ reads at startup and that is passed to
+ * zab_create(). */
 struct durable_state {
     uint32_t epoch_accepted, epoch_current;
-    zxid_t zxid_checkpoint;       /* 0: none yet */
-    zxid_t zxid_first, zxid_last; /* of the log; 0: empty */
-    /* The highest zxid that a batch header or the checkpoint has as
+    zxid_t zxid_checkpoint;       /* 0 if there is no checkpoint yet */
+    zxid_t zxid_first, zxid_last; /* the range of the log; 0 if it is empty */
+    /* The highest zxid that a batch header or the checkpoint records as
      * committed. */
     zxid_t zxid_committed;
-    const zxid_t *epoch_ends; /* last zxid of each epoch in the log, rising */
+    /* The last zxid of each epoch in the log, in ascending order. */
+    const zxid_t *epoch_ends;
     size_t epoch_ends_count;
-    uint8_t cluster_id[16]; /* all zero: none yet */
-    bool recovering;        /* no vote until a complete copy is durable */
-    bool alone;             /* so far only a standalone server had these data */
-    uint64_t data_id;       /* random id of these data; 0: unknown */
-    /* All valid records of members, by rising zxid: the checkpoint's, if any,
-     * and those after it in the log. Borrowed. */
+    uint8_t cluster_id[16]; /* all zeros if no ID has been assigned yet */
+    /* True if the server must not vote until it has durably stored a complete
+     * copy of the data. */
+    bool recovering;
+    /* True if the data has only ever been used by a standalone server. */
+    bool alone;
+    uint64_t data_id; /* a random ID of this data, or 0 if unknown */
+    /* All valid membership records in zxid order: the record in the checkpoint,
+     * if any, followed by the later records in the log. The array is
+     * borrowed. */
     const struct store_members *members;
     size_t members_count;
 };

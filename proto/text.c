@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #define QUOTED_MAX 256
-/* Shows at most this many parts of a multi. */
+/* The maximum number of operations that are shown for a multi. */
 #define PARTS_MAX 8
 
 void text_append_escaped(struct buf *out, struct slice bytes)
@@ -62,8 +62,8 @@ static void append_size(struct buf *out, const char *key, struct slice bytes)
     }
 }
 
-/* Appends what precedes part i: a separator, or the end of the list. False: the
- * end. */
+/* Appends the separator that precedes operation i of a multi and returns true.
+ * If no more operations are to be shown, closes the list and returns false. */
 static bool next_part(struct buf *out, size_t i, size_t count)
 {
     if (i == count) {

@@ -1,19 +1,22 @@
-/* Formats a txn as one line, and text from clients for logs.
+/* Formats transactions and client-supplied strings for logs and tools.
  *
- * Node data appear as a length, session passwords not at all. Text from clients
- * is quoted, escaped and cut. Appends to out, without a newline. */
+ * A transaction is formatted as one line that shows only the length of znode
+ * data and omits session passwords. Client-supplied strings are quoted, escaped
+ * and truncated. Each function appends to out and adds no newline. */
 #ifndef CORRAL_PROTO_TEXT_H
 #define CORRAL_PROTO_TEXT_H
 
 #include "base/buf.h"
 #include "proto/txn.h"
 
-/* Quotes the bytes, with \" \\ \n \r \t, and \xNN for other bytes that are not
- * printable ASCII; only the first 256 bytes, then "..."; null without quotes if
- * absent. */
+/* Appends the bytes in double quotes. Uses the escapes \" \\ \n \r \t, and \xNN
+ * for other bytes that are not printable ASCII. Input longer than 256 bytes is
+ * truncated and followed by "...". An absent slice is written as null, without
+ * quotes. */
 void text_append_quoted(struct buf *out, struct slice bytes);
 
-/* The same for text between tabs: not truncated, and without quotes. */
+/* Appends the bytes with the same escapes as text_append_quoted(), but without
+ * quotes or truncation. Use this for tab-separated output. */
 void text_append_escaped(struct buf *out, struct slice bytes);
 
 void txn_text(const struct txn *txn, struct buf *out);

@@ -9,8 +9,8 @@
 #include "proto/pb.h"
 #include "proto/pb_quick.h"
 
-/* A txn, or one part of a multi, as protobuf-c's structs. Only a long ACL needs
- * the heap. */
+/* The protobuf-c representation of a transaction or of one operation of a
+ * multi. Only a long ACL requires a heap allocation. */
 struct wire {
     Disk__Change change;
     struct pb_acls acls;
@@ -30,8 +30,8 @@ static int get_path(const Disk__Change *change, struct slice *path)
 
 static bool owner_is_valid(uint64_t owner)
 {
-    /* Between the mark and the TTL there is a feature number, of which only 0
-     * is known. */
+    /* A TTL owner consists of the byte 0xff, a 16-bit feature number and the
+     * TTL. Only feature 0 is defined, and the TTL must not be 0. */
     return owner >> 56 != 0xff ||
            ((owner & UINT64_C(0x00ffff0000000000)) == 0 &&
             (owner & (uint64_t)ZK_TTL_MS_MAX) != 0);
@@ -69,7 +69,8 @@ static int session_get(const Disk__Change *change, struct txn *txn)
     return 0;
 }
 
-/* True if op can be the result of request_op. */
+/* Returns true if a request of type request_op can produce a transaction of
+ * type op. nested is true within a multi. */
 static bool ops_are_valid(int32_t op, int32_t request_op, bool nested)
 {
     switch (op) {
@@ -92,7 +93,7 @@ static bool ops_are_valid(int32_t op, int32_t request_op, bool nested)
         case ZK_OP_CLOSE_SESSION:
         case ZK_OP_MOVE_SESSION:
             return request_op == op && !nested;
-        default: /* an invalid number from the disk */
+        default: /* The opcode was read from disk and may be invalid. */
             return false;
     }
 }
@@ -103,12 +104,12 @@ struct slice txn_path(const struct txn *txn)
                     txn->op == ZK_OP_SET_DATA || txn->op == ZK_OP_SET_ACL ||
                     txn->op == ZK_OP_CHECK;
 
-    /* All members with a path begin with it. */
+    /* Every union member that has a path stores it as its first field. */
     return has_path ? txn->check.path : SLICE_LITERAL("");
 }
 
-/* nested: the change is a part of a multi. The caller has zeroed txn, except
- * for the header. */
+/* Decodes one change into txn. nested is true if the change is part of a multi.
+ * The caller must have zeroed txn, apart from the header fields. */
 static int change_get(const Disk__Change *change, bool nested,
                       struct arena *arena, struct txn *txn)
 {
@@ -297,8 +298,10 @@ static void wire_finish(struct wire *wire)
     }
 }
 
-/* Encodes parts one by one: concatenated messages are one message with joined
- * lists. So ten thousand parts need no more memory than one. */
+/* Encodes one operation of a multi as a separate message. Protobuf merges
+ * concatenated messages by joining their lists, so the operations can be
+ * encoded one at a time, and 10,000 operations need no more temporary memory
+ * than one. */
 static size_t encode_part(const struct txn *part, struct buf *out)
 {
     Disk__TxnPart message = DISK__TXN_PART__INIT;
@@ -315,7 +318,8 @@ static size_t encode_part(const struct txn *part, struct buf *out)
     return size;
 }
 
-/* If out is NULL, only the size is computed. */
+/* Appends the encoded transaction to out and returns its size. If out is NULL,
+ * only computes the size. */
 static size_t encode(const struct txn *txn, struct buf *out)
 {
     Disk__Txn message = DISK__TXN__INIT;

@@ -1,8 +1,11 @@
-/* A transaction: the leader's decision, in a form that any replica can replay.
+/* A transaction is a change that the leader has validated, in a form that every
+ * server can apply.
  *
- * Replaying a txn twice gives the same tree. The zxid is in the log record that
- * carries the txn. Encoded with protobuf-c (record.proto). A decoded txn is in
- * the arena, with its slices and arrays, and does not need the bytes. */
+ * Transactions are idempotent: replaying one twice produces the same tree. The
+ * zxid is not part of the transaction but of the log record that carries it.
+ * Transactions are encoded with protobuf-c (see record.proto). A decoded
+ * transaction is allocated entirely in the arena and does not refer to the
+ * encoded bytes. */
 #ifndef CORRAL_PROTO_TXN_H
 #define CORRAL_PROTO_TXN_H
 
@@ -10,45 +13,57 @@
 #include "base/buf.h"
 #include "proto/client.h"
 
-/* A window consists of the zxids that are equal without this many low bits. */
+/* A transaction may omit its author (txn.who) if an earlier transaction of the
+ * session recorded it in the same window. A window consists of the zxids that
+ * differ only in this many low bits. */
 #define TXN_WHO_WINDOW_BITS 14
 #define TXN_WHO_SIZE_MAX 256
 
-/* Ops of a txn: CREATE (every kind of node, by ephemeral_owner), DELETE,
- * SET_DATA, SET_ACL, CHECK (in a multi, for its place in the reply), MULTI,
- * CREATE_SESSION, CLOSE_SESSION, MOVE_SESSION (the session now uses its
- * origin's connection; not in ZooKeeper). */
+/* A transaction. op is one of the following:
+ *
+ * - CREATE, for every type of znode. ephemeral_owner determines the type.
+ * - DELETE, SET_DATA, SET_ACL or MULTI.
+ * - CHECK, which occurs only in a multi and reserves a result in the reply.
+ * - CREATE_SESSION or CLOSE_SESSION.
+ * - MOVE_SESSION, a Corral extension, which attaches the session to the
+ *   connection that the transaction originated from. */
 struct txn {
     uint64_t session_id;
-    /* The server and the request that wait for this txn. (session, xid) would
-     * not be unique, as clients may reuse xids after a reconnect. */
+    /* Identify the server and the request that are waiting for this
+     * transaction. The session ID and xid would not be unique, because clients
+     * may reuse xids after reconnecting. */
     uint64_t origin_id, origin_request;
-    int32_t cxid;    /* xid of the client, for logs only */
-    int64_t time_ms; /* wall clock of the leader when it was prepared */
-    /* The client that asked: its address, and if it has names, a blank and
-     * "scheme:name,scheme:name". ptr NULL: not told. A change of nodes is then
-     * by the session's last who in the same window, if there is one; the end of
-     * a session is by nobody. Releases up to 0.2.0 skip it and write none. */
+    int32_t cxid;    /* the client's xid, used only for logging */
+    int64_t time_ms; /* the leader's wall-clock time at preparation */
+    /* The author of the transaction: the client's address, followed by a space
+     * and "scheme:name,scheme:name" if the client has authenticated.
+     *
+     * ptr is NULL if the author is not recorded. A change to znodes is then
+     * attributed to the session's most recent author in the same window (see
+     * TXN_WHO_WINDOW_BITS), if any, and a session close has no author. Releases
+     * up to 0.2.0 neither read nor write this field. */
     struct slice who;
     enum zk_op op;
-    /* Op of the client: CREATE, CREATE2, CREATE_CONTAINER and CREATE_TTL are
-     * all txn CREATE, but have different replies. */
+    /* The operation that the client requested. CREATE, CREATE2,
+     * CREATE_CONTAINER and CREATE_TTL all produce a CREATE transaction, but
+     * their replies differ. */
     enum zk_op request_op;
     union {
         struct {
-            struct slice path; /* final, with its sequence number */
-            struct slice data; /* ptr NULL: null data */
-            /* 0, a session id, or a marker: TTL and container as in
-             * zk_owner_...(). */
+            struct slice path; /* includes the sequence number, if any */
+            struct slice data; /* ptr is NULL if the data is null */
+            /* 0 for a persistent znode, the session ID for an ephemeral znode,
+             * or a special value for a container or TTL znode. See
+             * zk_owner_kind(). */
             uint64_t ephemeral_owner;
-            /* The parent's stored counter after this create. */
+            /* The parent's count of created children, including this create. */
             uint64_t parent_sequence;
             const struct zk_acl *acl;
             size_t acl_count;
         } create;
         struct {
             struct slice path;
-        } remove; /* DELETE */
+        } remove; /* used by ZK_OP_DELETE */
         struct {
             struct slice path;
             struct slice data;
@@ -68,16 +83,19 @@ struct txn {
             uint8_t password[16];
         } create_session;
         struct {
-            const struct txn *ops; /* only op, request_op and the union */
+            /* Only op, request_op and the union are set in each element. */
+            const struct txn *ops;
             size_t count;
         } multi;
     };
 };
 
-/* The path of the txn; empty for a multi and for others without a path. */
+/* Returns the path that the transaction refers to, or an empty slice for a
+ * multi or a session transaction. */
 struct slice txn_path(const struct txn *txn);
 
-/* ephemeralOwner's encodings, as in ZooKeeper's EphemeralType. */
+/* ephemeralOwner encodes container and TTL znodes in the same way as
+ * ZooKeeper's EphemeralType. */
 #define ZK_OWNER_CONTAINER (UINT64_C(1) << 63)
 #define ZK_TTL_MS_MAX INT64_C(0xffffffffff)
 
@@ -89,15 +107,19 @@ enum zk_node_kind {
 };
 
 enum zk_node_kind zk_owner_kind(uint64_t ephemeral_owner);
-/* ttl_ms: 1..ZK_TTL_MS_MAX. */
+/* Returns the ephemeralOwner for a TTL znode. ttl_ms must be between 1 and
+ * ZK_TTL_MS_MAX. */
 uint64_t zk_owner_from_ttl(int64_t ttl_ms);
-int64_t zk_owner_ttl_ms(uint64_t ephemeral_owner); /* of a ZK_NODE_TTL */
+/* Returns the TTL that is encoded in the ephemeralOwner of a TTL znode. */
+int64_t zk_owner_ttl_ms(uint64_t ephemeral_owner);
 
-/* ERR_MALFORMED: not a txn, an invalid op or request_op, or a missing field.
- * *txn is undefined then. */
+/* Decodes a transaction into the arena. Returns ERR_MALFORMED and leaves *txn
+ * undefined if the bytes are not a transaction, if op or request_op is invalid,
+ * or if a field is missing. */
 int txn_decode(struct slice bytes, struct arena *arena, struct txn *txn);
-/* Appends. A txn that txn_decode() would refuse fails a CHECK. The default ACL
- * is not stored. */
+/* Appends the encoded transaction to out, omitting the ACL if it is the default
+ * ACL. A transaction that txn_decode() would reject causes an assertion
+ * failure. */
 void txn_encode(const struct txn *txn, struct buf *out);
 size_t txn_encoded_size(const struct txn *txn);
 

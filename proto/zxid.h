@@ -1,4 +1,5 @@
-/* zxid: epoch in the high 32 bits, counter in the low 32. */
+/* A zxid is a transaction ID. Its high 32 bits are the leader's epoch, and its
+ * low 32 bits are a counter within that epoch. */
 #ifndef CORRAL_PROTO_ZXID_H
 #define CORRAL_PROTO_ZXID_H
 
