@@ -1,24 +1,27 @@
-/* Leader: barriers (docs/zab.md#barriers). A barrier has a place between two
- * proposals. It is done when everything before it is delivered here and a
- * quorum has confirmed our leadership since it was taken: by ACKs of later
- * proposals, or by a PING round. */
+/* Implements barriers on the leader, which work like Raft's ReadIndex
+ * (docs/zab.md#barriers). A barrier is positioned between two proposals. It
+ * completes when all earlier proposals have been delivered locally and a quorum
+ * has confirmed our leadership since the barrier was requested. The
+ * confirmation comes from ACKs of later proposals or from a PING round. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
-/* What confirmed our leadership for a barrier. */
+/* The way in which leadership was confirmed for a barrier. */
 enum proof { PROOF_NONE, PROOF_ALONE, PROOF_ACK, PROOF_PONG };
 
-/* A barrier's place is a zxid in flight or the last one before them, and each
- * place has at most two rounds: the current one and the next. */
+/* Returns the capacity of the barrier queue. A barrier is positioned at an
+ * in-flight zxid or at the zxid just before them. Each position needs at most
+ * two entries, one for the current PING round and one for the next. */
 static size_t barriers_max(const struct zab *zab)
 {
     return 2 * ((size_t)zab->config.proposals_inflight_max + 1);
 }
 
-/* With a slow disk, rounds are answered while nothing is delivered, and
- * barriers pile up. Barriers of the same place are merged if the later one's
- * round is over, or if ACKs of later proposals will confirm it. One barrier for
- * each zxid in flight remains, and two that wait for rounds. */
+/* Shrinks the barrier queue, which fills up when a slow disk prevents delivery
+ * while PING rounds keep completing. Merges two barriers at the same zxid if
+ * the later barrier's round has completed or if ACKs of later proposals will
+ * confirm it. This leaves one barrier per in-flight zxid, plus two that are
+ * waiting for rounds. */
 static void merge_barriers(struct zab *zab)
 {
     size_t count = zab->barriers.count;
@@ -44,8 +47,8 @@ static void merge_barriers(struct zab *zab)
 void leader_on_barrier(struct zab *zab, uint64_t number, size_t learner,
                        struct zab_effects *effects)
 {
-    /* A round in progress began before the barrier and proves nothing for it.
-     */
+    /* Wait for the next PING round. A round that is already in progress started
+     * before this barrier and cannot confirm it. */
     struct zab_barrier barrier = {
         .number = number,
         .place = zab->logged,
@@ -62,7 +65,8 @@ void leader_on_barrier(struct zab *zab, uint64_t number, size_t learner,
     }
     if (last != NULL && last->place == barrier.place &&
         last->round == barrier.round) {
-        /* One BARRIER_DONE covers all numbers up to its own. */
+        /* Extend the last entry, because one ZAB_BARRIER_DONE covers all lower
+         * barrier numbers. */
         last->number = number;
         last->learners |= barrier.learners;
     } else {
@@ -75,7 +79,8 @@ void leader_on_barrier(struct zab *zab, uint64_t number, size_t learner,
     leader_advance(zab, effects);
 }
 
-/* Has a quorum confirmed our leadership since the barrier was taken? */
+/* Returns how a quorum has confirmed our leadership since the barrier was
+ * requested, or PROOF_NONE if it has not. */
 static enum proof proof_of(const struct zab *zab,
                            const struct zab_barrier *barrier)
 {
@@ -127,7 +132,8 @@ void leader_end_barriers(struct zab *zab, zxid_t place,
         ring_pop(&zab->barriers);
     }
     if (number != 0) {
-        /* What replica/ sends next is of use behind the COMMIT only. */
+        /* Send delayed COMMITs first, because a learner cannot use the reply
+         * that replica/ is about to send until it has them. */
         sync_release(zab, learners, effects);
         zab_emit(effects, ZAB_BARRIER_DONE)->barrier = number;
     }
@@ -152,7 +158,8 @@ void barrier_ping(struct zab *zab, uint64_t peers, uint32_t epoch,
     msg->ping.number = number;
 }
 
-/* Does a learner that copies our data need another round before NEW_LEADER? */
+/* Returns true if a recovering learner needs a new PING round before it can be
+ * sent NEW_LEADER. */
 static bool copy_awaits_round(const struct zab *zab)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
@@ -168,6 +175,7 @@ static bool copy_awaits_round(const struct zab *zab)
     return false;
 }
 
+/* Returns true if a quorum has answered the latest PING round. */
 static bool round_is_over(const struct zab *zab)
 {
     uint64_t answered = zab_bit(zab->self);
@@ -181,8 +189,8 @@ static bool round_is_over(const struct zab *zab)
     return quorum_holds(&zab->quorum, answered);
 }
 
-/* Runs one PING round at a time, and none when ACKs of later proposals will
- * confirm the barrier. */
+/* Runs at most one PING round at a time. No round is started for a barrier that
+ * the ACKs of later proposals will confirm. */
 void barrier_run_rounds(struct zab *zab, struct zab_effects *effects)
 {
     const struct zab_barrier *last = NULL;
@@ -194,12 +202,14 @@ void barrier_run_rounds(struct zab *zab, struct zab_effects *effects)
     if (zab->rounds.done < zab->rounds.sent && round_is_over(zab)) {
         zab->rounds.done = zab->rounds.sent;
         for (size_t i = 0; i < zab->peers_count; i++) {
-            /* A recovering learner may wait for this round. */
+            /* A recovering learner may have been waiting for this round to get
+             * NEW_LEADER. */
             sync_pump(zab, i, effects);
         }
     }
-    /* If learners that confirmed a round disconnect before the commit, start a
-     * new round. */
+    /* Start a new round if a recovering learner needs one or the last barrier
+     * is unconfirmed. A barrier also becomes unconfirmed again if the learners
+     * that answered its round disconnect before the commit. */
     if (zab->rounds.done == zab->rounds.sent &&
         (copy_awaits_round(zab) ||
          (last != NULL && last->place == zab->logged &&

@@ -1,6 +1,7 @@
-/* Loads the tree from our own checkpoint, then delivers the log behind it: at a
- * start, after a received snapshot, and when records to deliver are no longer
- * in memory. */
+/* Loads the data tree from the local checkpoint and delivers the log records
+ * that follow it. This happens at startup and after a snapshot has been
+ * received. The log is also read whenever proposals that must be delivered are
+ * no longer cached. */
 #include "base/check.h"
 #include "base/err.h"
 #include "proto/record.h"
@@ -14,7 +15,8 @@ static void read_tree(struct zab *zab, struct zab_effects *effects)
     op->size_max = CHUNK_SIZE_MAX;
 }
 
-/* Requests two chunks: the disk reads the second while the first is loaded. */
+/* Starts loading the data tree. Requests two chunks so that the store can read
+ * the second while the first is being loaded. */
 static void load_tree(struct zab *zab, struct zab_effects *effects)
 {
     zab->tree = ZAB_TREE_LOADING;
@@ -28,7 +30,8 @@ static void load_tree(struct zab *zab, struct zab_effects *effects)
 void boot_begin(struct zab *zab, struct zab_effects *effects)
 {
     zab_set_phase(zab, ZAB_PHASE_TREE);
-    if (zab->tree == ZAB_TREE_WHOLE) { /* zab_create_migrated() */
+    /* A state machine from zab_create_migrated() already has its tree. */
+    if (zab->tree == ZAB_TREE_WHOLE) {
         zab_set_phase(zab, ZAB_PHASE_REPLAY);
         election_begin(zab, effects);
         return;
@@ -51,6 +54,8 @@ static void tree_whole(struct zab *zab, struct zab_effects *effects)
     zab_emit(effects, ZAB_TREE_END)->deliver.zxid = zab->log.checkpoint;
 }
 
+/* Delivers committed transactions and resumes whichever phase was waiting for a
+ * read. */
 static void advance_phase(struct zab *zab, struct zab_effects *effects)
 {
     zab_deliver_committed(zab, effects);
@@ -70,12 +75,14 @@ static void advance_phase(struct zab *zab, struct zab_effects *effects)
 
 static void end_tree(struct zab *zab, struct zab_effects *effects)
 {
-    /* The request ahead may have started another pass over the checkpoint. */
+    /* Close the reader, because the prefetch may have started a second pass
+     * over the checkpoint. */
     zab_store(zab, STORE_READ_CLOSE, effects)->reader_id = zab->config.self_id;
     zab->disk.read_seq = 0;
     tree_whole(zab, effects);
     if (zab->phase == ZAB_PHASE_ELECTION) {
-        election_begin(zab, effects); /* the election waited for the tree */
+        /* The election was postponed until the tree was loaded. */
+        election_begin(zab, effects);
         return;
     }
     if (zab->phase == ZAB_PHASE_TREE) {
@@ -100,7 +107,9 @@ static void on_tree_chunk(struct zab *zab, const struct store_result *read,
         effect->deliver.payload = blob_ref(read->payload);
     }
     if (zab_is_leader(zab)) {
-        zab->leader.began = zab->ticks; /* a quorum may wait for our tree */
+        /* Restart the leader's timeout, because it cannot become established
+         * until the tree is loaded. */
+        zab->leader.began = zab->ticks;
     }
     if (!none && !read->last) {
         read_tree(zab, effects);
@@ -127,8 +136,9 @@ void boot_read_log(struct zab *zab, zxid_t after, struct zab_effects *effects)
     zab->disk.read_until = zab_deliverable(zab);
 }
 
-/* NULL, or what is damaged. Records that are not committed yet are skipped, and
- * read again when they are. */
+/* Delivers the committed records in the result of a log read. Uncommitted
+ * records are skipped, and are read again once they are committed. Returns NULL
+ * on success, or a description of the corruption found. */
 static const char *deliver_records(struct zab *zab,
                                    const struct store_result *read,
                                    struct zab_effects *effects)
@@ -144,8 +154,8 @@ static const char *deliver_records(struct zab *zab,
         if (before == 0 && zxid > zab->delivered) {
             before = zab->delivered;
         }
-        /* Records up to `delivered` came from memory since this read was
-         * requested. */
+        /* Check for gaps only after `delivered`. Earlier records were delivered
+         * from the cache while this read was pending. */
         if (zxid > zab->delivered && !history_follows(before, zxid)) {
             return "the log has a gap";
         }
@@ -174,7 +184,7 @@ static void on_log_chunk(struct zab *zab, const struct store_result *read,
         return;
     }
     zab->disk.read_seq = 0;
-    /* Read the next chunk while this one is delivered. */
+    /* Prefetch the next chunk while this one is being delivered. */
     if (!read->last && read->zxid > zab->delivered &&
         read->zxid < zab_deliverable(zab)) {
         boot_read_log(zab, read->zxid, effects);
@@ -198,7 +208,8 @@ static void on_log_chunk(struct zab *zab, const struct store_result *read,
 void boot_on_read(struct zab *zab, const struct store_result *read,
                   struct zab_effects *effects)
 {
-    /* The answer to a chunk that was requested ahead, beyond the last one. */
+    /* Ignore stale results, such as a prefetch beyond the checkpoint's last
+     * chunk. */
     if (zab->disk.read_seq == 0 || read->seq != zab->disk.read_seq) {
         return;
     }

@@ -1,7 +1,10 @@
-/* Leader: has it lost its quorum, or the leadership to another one? */
+/* Decides whether the leader must step down because it has lost contact with a
+ * quorum, has been superseded by another leader, or has an unresponsive
+ * disk. */
 #include "zab/zab_internal.h"
 
-/* Is our own disk all that the next phase waits for? */
+/* Returns true if only the leader's own disk write could still be missing from
+ * the quorum that the next phase requires. */
 static bool waits_for_disk(const struct zab *zab)
 {
     uint64_t acks = zab->phase == ZAB_PHASE_DISCOVERY ? zab->discovery.promises
@@ -10,9 +13,10 @@ static bool waits_for_disk(const struct zab *zab)
     return quorum_holds(&zab->quorum, acks | zab_bit(zab->self));
 }
 
-/* Is a quorum connected that can help to commit? Not counted: learners that
- * only sent FOLLOWER_INFO because they promised a later epoch, and recovering
- * ones, which have no vote until a quorum of others confirms us. */
+/* Returns true if the leader has recently heard from a quorum that can help it
+ * commit. Learners that have promised a later epoch, and so never got past
+ * FOLLOWER_INFO, do not count. Recovering learners do not count either, because
+ * they have no vote until a quorum of other servers confirms our leadership. */
 static bool has_quorum_contact(const struct zab *zab)
 {
     bool leads = zab_is_established(zab);
@@ -35,7 +39,7 @@ static bool has_quorum_contact(const struct zab *zab)
     return quorum_holds(&zab->quorum, active);
 }
 
-/* Do the VOTEs say that a quorum follows a later epoch? */
+/* Returns true if the peers' VOTEs show that a quorum follows a later epoch. */
 static bool is_outvoted(const struct zab *zab)
 {
     uint64_t elsewhere = 0;
@@ -57,9 +61,9 @@ static bool is_outvoted(const struct zab *zab)
     return quorum_holds(&zab->quorum, elsewhere);
 }
 
-/* While we collect promises, has another server become leader in an epoch that
- * we cannot exceed? An old leader, perhaps frozen, has an epoch that we had
- * accepted before. */
+/* Returns true if another leader has become established, in an epoch at least
+ * as high as ours, while we were collecting promises. An old and possibly
+ * frozen leader does not qualify, because we had already accepted its epoch. */
 static bool is_overtaken(const struct zab *zab)
 {
     uint64_t ours = (uint64_t)zab->requested.accepted + !zab->discovery.chosen;
@@ -81,7 +85,9 @@ const char *contact_lost(struct zab *zab)
     bool leads = zab_is_established(zab);
 
     if (zab->leader.resigned_to != 0) {
-        return NULL; /* finish_resign() ends it */
+        /* The leader is already resigning, and finish_resign() will make it
+         * step down. */
+        return NULL;
     }
     if (zab->role == ZAB_LEADING ? is_outvoted(zab) : is_overtaken(zab)) {
         ZAB_MARK(zab, OUTVOTED);
@@ -92,15 +98,16 @@ const char *contact_lost(struct zab *zab)
         ZAB_MARK(zab, CHECK_QUORUM);
         return "no messages from a quorum";
     }
-    /* A leader with a stuck disk keeps its followers and commits nothing
-     * (ZOOKEEPER-2247). */
+    /* Step down, because a leader with a stuck disk would keep its followers
+     * but never commit anything (ZOOKEEPER-2247). */
     if (zab_disk_stuck(zab)) {
         return "our disk does not respond";
     }
     if (leads || waits_for_disk(zab)) {
         return NULL;
     }
-    /* During an epoch change in place, clients wait for us. */
+    /* Use the shorter timeout during an in-place epoch change, because clients
+     * are waiting. */
     if (since > (zab->role == ZAB_LEADING ? zab->config.ticks_leader_timeout
                                           : zab->config.ticks_init_max)) {
         return "no quorum makes the epoch current";

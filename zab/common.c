@@ -1,5 +1,6 @@
-/* What all phases share: effects, append, truncate, deliver, change of role,
- * drop of a link. */
+/* Operations shared by all protocol phases: appending, truncating and
+ * delivering proposals, changing the role, closing links and reporting fatal
+ * errors. */
 #include "base/check.h"
 #include "base/mem.h"
 #include "zab/zab_internal.h"
@@ -39,7 +40,7 @@ void zab_set_role(struct zab *zab, enum zab_role role, const char *why,
     zab_emit(effects, ZAB_ROLE)->why = why;
 }
 
-/* A serving learner takes the role that the last record of members gives it. */
+/* Updates the role of a serving learner to match the last membership record. */
 static void show_role(struct zab *zab, struct zab_effects *effects)
 {
     enum zab_role role = members_role(zab);
@@ -77,7 +78,8 @@ void zab_drop_peer(struct zab *zab, enum peer_link link, size_t peer,
     }
 }
 
-/* From here on this record decides what a quorum is. Guests make room for its
+/* Makes a newly logged membership record determine the quorum. If the member
+ * table is full, first disconnects non-members to free slots for the record's
  * members. */
 static void take_members(struct zab *zab, zxid_t zxid, struct blob *payload,
                          struct zab_effects *effects)
@@ -101,7 +103,7 @@ void zab_record_epoch_end(struct zab *zab, zxid_t zxid)
     size_t count = zab->log.epoch_ends_count;
 
     if (zxid == 0) {
-        return; /* the empty history has no epoch */
+        return; /* An empty history has no epoch. */
     }
     if (count > 0 &&
         zxid_epoch(zab->log.epoch_ends[count - 1]) == zxid_epoch(zxid)) {
@@ -115,8 +117,8 @@ void zab_record_epoch_end(struct zab *zab, zxid_t zxid)
     zab->log.epoch_ends_count++;
 }
 
-/* The number of ops needs no limit of its own: the byte windows of leader and
- * learner bound it. */
+/* Tracks a log operation until it is durable. The queue needs no limit of its
+ * own, because the send windows between leader and learner bound its length. */
 static void push_log_op(struct zab *zab, const struct zab_log_op *op)
 {
     if (zab->disk.log_ops.count == 0) {
@@ -126,12 +128,13 @@ static void push_log_op(struct zab *zab, const struct zab_log_op *op)
     zab->disk.log_seq = op->seq;
 }
 
-/* A leader keeps what is not delivered, which its window bounds. A learner may
- * receive more than fits into memory before a commit; it reads that from its
- * own log again. */
+/* Evicts old proposals from the cache. A leader keeps all undelivered
+ * proposals, whose number is bounded by the in-flight limit. A learner may
+ * receive more uncommitted proposals than fit in memory, so it evicts any that
+ * are durable and later reads them back from its log. */
 static void trim_history(struct zab *zab)
 {
-    /* an ensemble of one has no learner that lags */
+    /* A single server has no lagging learners to keep proposals for. */
     size_t max = zab->peers_count == 1 ? 0 : zab->config.history_bytes_max;
 
     history_trim(&zab->history,
@@ -165,8 +168,8 @@ void zab_truncate(struct zab *zab, zxid_t after, struct zab_effects *effects)
     CHECK(after >= zab->committed);
     CHECK(zab_history_has(zab, after));
     op->zxid = after;
-    /* Appends still in the disk's queue are cut as well: once done, they count
-     * as stored only up to `after`. */
+    /* Pending appends are truncated too, so their completion must not advance
+     * `stored` beyond `after`. */
     for (size_t i = 0; i < zab->disk.log_ops.count; i++) {
         struct zab_log_op *earlier = ring_at(&zab->disk.log_ops, i);
 
@@ -192,8 +195,9 @@ void zab_truncate(struct zab *zab, zxid_t after, struct zab_effects *effects)
         zab->log.base = after;
     }
     if (zab->tree == ZAB_TREE_WHOLE) {
-        zab->disk.read_seq =
-            0; /* its answer may hold records that are cut off */
+        /* Ignore any pending log read, because its result may contain truncated
+         * records. */
+        zab->disk.read_seq = 0;
     }
 }
 
@@ -230,8 +234,8 @@ void zab_deliver(struct zab *zab, zxid_t zxid, struct blob *payload,
     CHECK(zxid <= zab_deliverable(zab));
     CHECK(history_follows(zab->delivered, zxid));
     if (barrier != NULL && barrier->place <= zab->delivered) {
-        /* replica/ sends at BARRIER_DONE: the COMMIT before it must be out
-         * first. */
+        /* Announce earlier commits first, because they must reach the learners
+         * before the replies that replica/ sends on ZAB_BARRIER_DONE. */
         leader_announce_committed(zab, zab->delivered, effects);
         leader_end_barriers(zab, zab->delivered, effects);
     }
@@ -266,12 +270,14 @@ void zab_deliver_committed(struct zab *zab, struct zab_effects *effects)
         if (index != SIZE_MAX) {
             deliver_from(zab, index, effects);
         } else if (zab->disk.read_seq == 0) {
-            /* memory no longer has this record */
+            /* The next proposal is no longer cached, so read it from the
+             * log. */
             boot_read_log(zab, zab->delivered, effects);
         }
     }
     if (zab->role == ZAB_LEADING) {
-        /* COMMIT must not pass a barrier that is not done. */
+        /* While barriers are pending, announce only delivered transactions, so
+         * that no COMMIT overtakes a barrier. */
         leader_announce_committed(
             zab, zab->barriers.count > 0 ? zab->delivered : zab->committed,
             effects);
@@ -296,8 +302,9 @@ void zab_return_to_election(struct zab *zab, const char *why,
 void zab_copy_history(struct zab *zab, const struct zab *from, zxid_t last)
 {
     zab->log.checkpoint = from->log.checkpoint;
-    /* After a start, a log that begins with an epoch has its first record as
-     * its base. That may not be delivered yet. */
+    /* Limit the base to `last`. After a restart, a log that begins with the
+     * first record of an epoch uses that record as its base, and the record may
+     * not be delivered yet. */
     zab->log.base = from->log.base < last ? from->log.base : last;
     zab->log.copy_zxid = from->log.copy_zxid;
     zab->log.copy_records = from->log.copy_records;

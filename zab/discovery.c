@@ -1,13 +1,16 @@
-/* Leader: gets a new epoch promised by a quorum, at the start of a leadership,
- * in place (docs/zab.md#epoch-in-place) or with another tree. */
+/* Implements the leader's discovery phase, in which a quorum promises a new
+ * epoch. Discovery runs after an election, during an in-place epoch change
+ * (docs/zab.md#epoch-in-place), and after a restored backup has replaced the
+ * data tree. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
 static const uint8_t no_cluster[PEER_CLUSTER_ID_SIZE];
 
-/* Synced learners keep their links; learners that are still syncing are dropped
- * and reconnect. A learner that has only sent FOLLOWER_INFO gets the new epoch
- * like the others. */
+/* Prepares the learners for an in-place epoch change. Synchronized learners
+ * keep their links, while learners that are still synchronizing are
+ * disconnected and must reconnect. A learner that has only sent FOLLOWER_INFO
+ * stays connected and is sent the new epoch too. */
 static void keep_synced(struct zab *zab, struct zab_effects *effects)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
@@ -18,7 +21,8 @@ static void keep_synced(struct zab *zab, struct zab_effects *effects)
             learner->sync.in_place = true;
             learner->sync.fresh = false;
             learner->sync.epoch_accepted = zab->epoch;
-            /* Its stream continues when the epoch is current. */
+            /* Ignore any pending log read. Sending resumes once the new epoch
+             * is current. */
             learner->sync.read_seq = 0;
         } else if (learner->sync.stage > LEARNER_ASKED) {
             zab_drop_peer(zab, PEER_LINK_LEARNER, i,
@@ -27,8 +31,8 @@ static void keep_synced(struct zab *zab, struct zab_effects *effects)
     }
 }
 
-/* Learners that connected before we were elected have not been sent a PING yet.
- */
+/* Restarts the timeouts of all learners. Learners that connected before we were
+ * elected have not been sent a PING yet, so their silence means nothing. */
 static void reset_silence(struct zab *zab)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
@@ -72,17 +76,20 @@ static void send_new_epoch(struct zab *zab, uint64_t peers,
            sizeof(msg->new_epoch.cluster_id));
 }
 
-/* A server that lost its vote may have promised an epoch while it had one. It
- * cannot follow us unless our epoch is higher. */
+/* Once the membership has changed, the promises of non-voters matter too (rule
+ * LaterPromises). A former voter may have promised an epoch while it had a
+ * vote, and cannot follow us unless our epoch is higher. */
 bool discovery_accepts(const struct zab *zab, const struct zab_peer *learner)
 {
     return learner->voter || members_zxid(zab) != 0;
 }
 
-/* Chooses an epoch above every promise of a voting quorum. In the first
- * election a voter may have lost its promise with its disk, so such voters
- * count only when all voters have sent FOLLOWER_INFO, and the epoch is above
- * all of theirs. */
+/* Chooses a new epoch and sends NEW_EPOCH once a quorum of voters has sent
+ * FOLLOWER_INFO. The epoch is higher than any that those voters have promised.
+ *
+ * A voter without data may have lost a promise together with its disk. In the
+ * first election, such voters therefore count only when all voters have sent
+ * FOLLOWER_INFO, so that the epoch exceeds all of their promises. */
 static void choose_epoch(struct zab *zab, struct zab_effects *effects)
 {
     bool all = all_voters_asked(zab);
@@ -125,8 +132,10 @@ static void choose_epoch(struct zab *zab, struct zab_effects *effects)
     for (size_t i = 0; i < zab->peers_count; i++) {
         zab->peers[i].sync.voting = (voting & zab_bit(i)) != 0;
     }
-    /* The only voter of a new ensemble makes its epoch current at once: later,
-     * a promise without a current epoch means that it copied from a leader. */
+    /* The only voter of a new ensemble makes its epoch current immediately.
+     * After a restart, an accepted epoch without a current epoch then always
+     * means that the server was synchronizing from another leader (rule
+     * Founders). */
     zab_store_epochs(zab, zab->epoch,
                      members_one_votes(zab) && zab->logged == 0
                          ? zab->epoch
@@ -153,8 +162,9 @@ void discovery_begin(struct zab *zab, struct zab_effects *effects)
         keep_synced(zab, effects);
     } else {
         reset_silence(zab);
-        /* Commits that our disk does not have yet are committed again with the
-         * rest of our log, when a quorum makes our epoch current. */
+        /* A leader's commit point must not be ahead of its own disk. The
+         * remaining records are committed again with the rest of the log when a
+         * quorum makes our epoch current. */
         zab->committed = zab_deliverable(zab);
         zab->leader.announced = zab->committed;
     }
@@ -180,7 +190,8 @@ static bool is_chosen(const struct zab *zab)
            (zab->phase != ZAB_PHASE_DISCOVERY || zab->discovery.chosen);
 }
 
-/* A voter has promised this epoch or a later one to another leader. */
+/* Restarts discovery with an epoch higher than `above`, because a voter has
+ * already promised our epoch or a later one to another leader. */
 static void restart(struct zab *zab, uint32_t above,
                     struct zab_effects *effects)
 {
@@ -197,8 +208,9 @@ static void restart(struct zab *zab, uint32_t above,
     choose_epoch(zab, effects);
 }
 
-/* Each learner counts once, so that one that reconnects all the time does not
- * extend the time-out. */
+/* Restarts the discovery timeout when a learner makes progress. The bitmask
+ * *once limits this to one time per learner, so that a learner that keeps
+ * reconnecting cannot extend the timeout forever. */
 static void note_progress(struct zab *zab, uint64_t *once, size_t peer)
 {
     if ((*once & zab_bit(peer)) == 0) {
@@ -207,7 +219,8 @@ static void note_progress(struct zab *zab, uint64_t *once, size_t peer)
     }
 }
 
-/* We, and the voting learners that were sent our epoch. */
+/* Returns a bitmask of this server and the voting learners that have been sent
+ * NEW_EPOCH. */
 static uint64_t following(const struct zab *zab)
 {
     uint64_t mask = zab_bit(zab->self);
@@ -248,8 +261,8 @@ static void answer_follower_info(struct zab *zab, size_t peer,
         return;
     }
     if (discovery_accepts(zab, learner) && accepted > zab->epoch) {
-        /* This voter cannot follow our epoch. If we need its vote, look for a
-         * leader again; otherwise it waits for the next epoch. */
+        /* This voter cannot follow our epoch. Start a new election if we need
+         * its vote. Otherwise, it waits until we move to a higher epoch. */
         if (zab->epoch_floor < accepted) {
             zab->epoch_floor = accepted;
         }
@@ -261,12 +274,15 @@ static void answer_follower_info(struct zab *zab, size_t peer,
         } else {
             leader_advance(zab, effects);
         }
-    } else { /* also while draining, which may need its vote */
+    } else {
+        /* Accept the learner even while draining, because its vote may be
+         * needed to commit the outstanding proposals. */
         send_new_epoch(zab, zab_bit(peer), effects);
     }
 }
 
-/* A FOLLOWER_INFO that arrives before we are elected is kept. */
+/* Records a learner's FOLLOWER_INFO. If this server has not been elected yet,
+ * the reply is deferred until discovery begins. */
 void discovery_on_follower_info(struct zab *zab, size_t peer,
                                 const struct peer_msg *msg,
                                 struct zab_effects *effects)
@@ -284,11 +300,13 @@ void discovery_on_follower_info(struct zab *zab, size_t peer,
         return;
     }
     members_set_data_id(zab, peer, msg->follower_info.data, effects);
-    learner = &zab->peers[peer]; /* the table may have moved */
+    /* The member table may have been reallocated. */
+    learner = &zab->peers[peer];
     learner->sync.stage = LEARNER_ASKED;
     learner->sync.fresh = msg->follower_info.epoch_current == 0;
     learner->sync.joining = msg->follower_info.joining;
-    /* By a record of members it may have a vote that it does not know of. */
+    /* A membership record that the learner has not received yet may make it a
+     * voter, so do not rely on its own voting flag alone. */
     learner->sync.voting =
         learner->voter && (msg->follower_info.voting ||
                            (members_zxid(zab) != 0 && !learner->sync.fresh));
@@ -301,7 +319,9 @@ void discovery_on_follower_info(struct zab *zab, size_t peer,
     answer_follower_info(zab, peer, effects);
 }
 
-/* A quorum with us in it has promised, and no member has a longer history. */
+/* Returns true if a quorum that includes this server has promised the new
+ * epoch. None of those servers has a longer history, or we would have stepped
+ * down. */
 static bool is_promised(const struct zab *zab)
 {
     return zab->phase == ZAB_PHASE_DISCOVERY && zab->discovery.chosen &&
@@ -309,10 +329,12 @@ static bool is_promised(const struct zab *zab)
            quorum_holds(&zab->quorum, zab->discovery.promises);
 }
 
-/* A learner may have lost its promise with its disk, copied another leader's
- * data and helped it to commit while we were stopped, its old promise still
- * unread in our socket. So all that promised get a PING. A learner that answers
- * on the same link still had its promise when all others had given theirs. */
+/* Starts a PING round to confirm that the promises are still valid.
+ *
+ * A promise can be stale. While this process was paused with the promise unread
+ * in a socket, the learner may have lost its disk, synchronized with another
+ * leader and helped that leader commit. A PONG on the same link proves that the
+ * learner still held its promise after all other promises were made. */
 static void confirm(struct zab *zab, struct zab_effects *effects)
 {
     zab->rounds.sent++;
@@ -339,7 +361,8 @@ static bool is_confirmed(const struct zab *zab)
     return quorum_holds(&zab->quorum, answered);
 }
 
-/* From here on our history is the epoch's initial history. */
+/* Enters the synchronization phase. The leader's log at this point becomes the
+ * initial history of the new epoch. */
 static void end_discovery(struct zab *zab, struct zab_effects *effects)
 {
     zab->rounds.done = zab->rounds.sent;
@@ -369,7 +392,8 @@ void discovery_advance(struct zab *zab, struct zab_effects *effects)
     }
 }
 
-/* Does the ACK_EPOCH answer a NEW_EPOCH that we have replaced since? */
+/* Returns true if the ACK_EPOCH answers a NEW_EPOCH that has since been
+ * superseded. */
 static bool is_outdated(const struct zab_peer *learner,
                         const struct peer_msg *msg)
 {
@@ -380,7 +404,8 @@ static bool is_outdated(const struct zab_peer *learner,
            msg->epoch < learner->sync.epoch;
 }
 
-/* NULL, or the protocol error. */
+/* Validates an ACK_EPOCH. Returns NULL if it is valid, or a description of the
+ * protocol violation. */
 static const char *broken_ack_epoch(const struct zab *zab, size_t peer,
                                     const struct peer_msg *msg)
 {
@@ -410,6 +435,8 @@ static const char *broken_ack_epoch(const struct zab *zab, size_t peer,
     return NULL;
 }
 
+/* Returns true if the sender of an ACK_EPOCH has a more recent history than
+ * ours. */
 static bool is_ahead(const struct zab *zab, const struct peer_msg *msg)
 {
     if (msg->ack_epoch.epoch_current != zab->requested.current) {
@@ -449,8 +476,9 @@ void discovery_on_ack_epoch(struct zab *zab, size_t peer,
     discovery_advance(zab, effects);
 }
 
-/* Starts another round for learners that promised during the last one: that
- * round may be stuck because one of its learners is silent. */
+/* Starts a new PING round if more learners have promised since the last round
+ * began. The last round may never complete if one of its learners is
+ * unresponsive. */
 void discovery_on_tick(struct zab *zab, struct zab_effects *effects)
 {
     if (is_promised(zab) &&
@@ -459,7 +487,6 @@ void discovery_on_tick(struct zab *zab, struct zab_effects *effects)
     }
 }
 
-/* Our disk has our promise, or our current epoch. */
 void discovery_on_epochs(struct zab *zab, const struct zab_log_op *op,
                          struct zab_effects *effects)
 {
@@ -474,16 +501,18 @@ void discovery_on_epochs(struct zab *zab, const struct zab_log_op *op,
     }
 }
 
-/* ---- Another tree in the place of ours: a restored backup, which replica/ has
- * staged on our disk.
+/* ---- Replacing the data tree with a restored backup that replica/ has staged
+ * on disk.
  *
- * In the protocol it is one proposal, with the next zxid, but sent as a
- * checkpoint instead of a record. While we drain, our disk makes the staged
- * tree its checkpoint. Then our history is the longest, and no learner can get
- * its end from a log. So we make our learners connect again, by RESIGN, and
- * lead a new epoch, whose initial history they get by SNAP. A quorum that has
- * it commits it. If we fail before that, the others may elect a leader without
- * it, and the old tree stays: then we get that one by SNAP. */
+ * The restore acts as a single proposal with the next zxid, but is replicated
+ * as a snapshot instead of a log record. After draining, the leader installs
+ * the staged tree as its checkpoint. Its history is then the longest, and no
+ * learner can catch up from a log. The leader sends RESIGN to make the learners
+ * reconnect, and starts a new epoch in which they all synchronize by SNAP. The
+ * restore is committed once a quorum has the snapshot.
+ *
+ * If the leader fails before that, the other servers may elect a leader that
+ * has the old tree. This server then gets the old tree back by SNAP. */
 
 void replace_on_request(struct zab *zab, struct zab_effects *effects)
 {
@@ -492,7 +521,8 @@ void replace_on_request(struct zab *zab, struct zab_effects *effects)
     leader_advance(zab, effects);
 }
 
-/* All proposals are delivered, so nobody has a record of the next zxid. */
+/* The restored tree can take the next zxid, because all proposals have been
+ * delivered and no server has a record with that zxid. */
 void replace_drained(struct zab *zab, struct zab_effects *effects)
 {
     struct store_op *op;
@@ -508,6 +538,8 @@ void replace_drained(struct zab *zab, struct zab_effects *effects)
     zab->snap.begin_seq = op->seq;
 }
 
+/* Makes the learners reconnect by sending RESIGN with this server as the
+ * successor. */
 static void invite(struct zab *zab, struct zab_effects *effects)
 {
     uint64_t peers = 0;
@@ -537,8 +569,8 @@ void replace_installed(struct zab *zab, struct zab_effects *effects)
     invite(zab, effects);
 }
 
-/* Learners close their link after RESIGN, and open another one. If we closed it
- * first, a reset could discard RESIGN. */
+/* Lets the learners close their links after RESIGN and reconnect. If the leader
+ * closed a link first, a TCP reset could discard the RESIGN. */
 void replace_advance(struct zab *zab, struct zab_effects *effects)
 {
     bool waited = zab->ticks - zab->leader.resigned_at >= RESIGN_TICKS;

@@ -1,20 +1,27 @@
-/* Leader election. Each server sends its VOTE to all others whenever it
- * changes, and decides by the latest VOTE of each.
+/* Implements leader election. Each server sends its VOTE to all peers whenever
+ * the vote changes, and decides based on the latest VOTE from each peer.
  *
- * An election need not be safe, as discovery's promises are; it only has to
- * end. So a server that failed as our leader is avoided for a random time, and
- * a round without a result ends. Otherwise servers that do not all see one
- * another could vote past each other for ever (ZOOKEEPER-569). */
+ * The election only has to terminate, because safety is provided by the
+ * promises of the discovery phase. To ensure termination, a server that failed
+ * as leader is avoided for a random backoff period, and undecided rounds time
+ * out. Otherwise, servers with only partial connectivity could keep voting for
+ * different candidates forever (ZOOKEEPER-569). */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
-#define ROUND_TICKS 50U            /* a round without a result ends */
-#define ROUND_MAX (UINT64_MAX - 1) /* only a faulty peer sends a higher one */
-#define SHUN_TICKS 25U             /* for the candidate of such a round */
-#define FAILED_TICKS 2U            /* for a failed leader, doubled each time */
+/* Minimum time after which an undecided round is abandoned. */
+#define ROUND_TICKS 50U
+/* Highest valid round number. Only a faulty peer sends a higher one. */
+#define ROUND_MAX (UINT64_MAX - 1)
+/* Minimum time for which the candidate of an undecided round is avoided. */
+#define SHUN_TICKS 25U
+/* Initial time for which a failed leader is avoided. It doubles with each
+ * consecutive failure. */
+#define FAILED_TICKS 2U
 #define FAILURES_MAX 5U
 
-/* Has there ever been a record of members, in our log or in another one? */
+/* Returns true if this server or any peer that has sent a VOTE has a membership
+ * record. */
 static bool has_records(const struct zab *zab)
 {
     bool records = members_zxid(zab) != 0;
@@ -25,16 +32,18 @@ static bool has_records(const struct zab *zab)
     return records;
 }
 
-/* Is this the first election of an ensemble, in which nothing can be lost? A
- * server that had data and lost them does not take part. */
+/* Returns true if this is the first election of a new ensemble, in which no
+ * data can be lost. Returns false on a server that had data and lost it. */
 static bool is_first(const struct zab *zab)
 {
-    /* Members that a record names belong to an ensemble that exists. So does a
-     * server whose peer reports a record: its own files may be older. */
+    /* A membership record proves that the ensemble already exists. A record
+     * reported by a peer counts too, because the local files may be out of date
+     * (rule Founders). */
     bool founders = !has_records(zab) && !zab->config.members_of_record;
 
     if (members_one_votes(zab) && founders) {
-        /* With a promise and no current epoch, it copied from a leader. */
+        /* An accepted epoch without a current epoch means that this server was
+         * synchronizing from another leader, so the ensemble is not new. */
         return zab->epochs.accepted == 0 || zab->config.bootstrap;
     }
     if (zab->logged != 0) {
@@ -59,7 +68,8 @@ static bool is_first(const struct zab *zab)
 
 bool zab_may_vote(const struct zab *zab)
 {
-    /* Others may count us by a record that we lack. */
+    /* Once membership records exist, even a non-voter votes, because a record
+     * that it lacks may make it a voter (rule WhoIsAsked). */
     if ((!zab->peers[zab->self].voter && !has_records(zab)) ||
         zab->snap.state == SNAP_ENDING) {
         return false;
@@ -75,8 +85,8 @@ static void set_end(struct zab *zab)
 
 static void new_round(struct zab *zab)
 {
-    /* After the last round number all servers stay in it, and votes still
-     * match. */
+    /* Stop at the maximum round number. All servers then stay in that round, so
+     * their votes still match. */
     if (zab->election.round < ROUND_MAX) {
         zab->election.round++;
     }
@@ -91,14 +101,17 @@ bool zab_may_elect(const struct zab *zab)
     return zab->tree == ZAB_TREE_WHOLE && zab->snap.state != SNAP_ENDING;
 }
 
-/* Do a quorum's VOTEs, its own included, say that they follow this leader? */
+/* Returns true if the VOTEs show that a quorum, including the leader itself,
+ * follows the given leader. */
 static bool is_followed(const struct zab *zab, size_t leader)
 {
     uint64_t followers = zab_bit(leader);
 
     if (members_differ(zab, leader) &&
         zab->election.vote.candidate == zab->peers[leader].id) {
-        return true; /* by its record, our vote was enough */
+        /* The leader uses a different membership record, under which our vote
+         * was enough to elect it. */
+        return true;
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_peer *peer = &zab->peers[i];
@@ -111,8 +124,9 @@ static bool is_followed(const struct zab *zab, size_t leader)
     return quorum_holds(&zab->quorum, followers);
 }
 
-/* An established leader of the latest epoch comes first, then one that a quorum
- * follows. best: SIZE_MAX: none yet. */
+/* Returns true if `leader` is a better server to join than `best`, which is
+ * SIZE_MAX if none has been found yet. Prefers the established leader with the
+ * highest epoch, and then a newly elected leader that a quorum follows. */
 static bool is_better_leader(const struct zab *zab, size_t leader, size_t best)
 {
     const struct zab_peer *peer = &zab->peers[leader];
@@ -131,7 +145,8 @@ static bool is_shunned(const struct zab *zab, size_t peer)
     return zab->ticks < zab->peers[peer].shunned_until;
 }
 
-/* A server that leads already is joined without a round. */
+/* Returns the member index of an existing leader that we can join without an
+ * election round, or SIZE_MAX if there is none. */
 static size_t find_leader(const struct zab *zab)
 {
     size_t best = SIZE_MAX;
@@ -151,8 +166,9 @@ static size_t find_leader(const struct zab *zab)
     return best;
 }
 
-/* A random voter, except those that are known not to follow a leader: they
- * would refuse us. */
+/* Picks a random voter to use as observer master and returns its member index,
+ * or SIZE_MAX if there is none. Skips voters that are known not to be following
+ * a leader, because they would refuse the connection. */
 static size_t find_feeder(struct zab *zab)
 {
     size_t best = SIZE_MAX;
@@ -160,7 +176,9 @@ static size_t find_feeder(struct zab *zab)
 
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_peer *peer = &zab->peers[i];
-        bool alone = zab_is_quorum(zab, zab_bit(i)); /* it has no followers */
+        /* A voter that is a quorum by itself has no followers and accepts
+         * observers directly. */
+        bool alone = zab_is_quorum(zab, zab_bit(i));
 
         if (peer->voter && !is_shunned(zab, i) &&
             (!peer->known || peer->vote.state == PEER_FOLLOWING || alone) &&
@@ -171,9 +189,10 @@ static size_t find_feeder(struct zab *zab)
     return best;
 }
 
-/* Moves to the latest round of any voter that takes part. A server that is no
- * voter by its own record votes only because others need it, and so it also
- * moves back to their earlier round. */
+/* Advances to the highest round of any voter that is taking part in the
+ * election. A server that is not a voter according to its own membership record
+ * votes only because others need it, so it also moves back to their round if
+ * that is lower. */
 static void join_latest_round(struct zab *zab)
 {
     bool asked = !zab->peers[zab->self].voter &&
@@ -196,8 +215,8 @@ static void join_latest_round(struct zab *zab)
     }
 }
 
-/* Is it another server that is connected to us, and votes for itself or leads?
- */
+/* Returns true if the candidate is another connected server that votes for
+ * itself or is leading, and that we are not currently avoiding. */
 static bool is_candidate(const struct zab *zab, uint64_t candidate)
 {
     size_t index = zab_member_index(zab, candidate);
@@ -211,6 +230,8 @@ static bool is_candidate(const struct zab *zab, uint64_t candidate)
            !is_shunned(zab, index);
 }
 
+/* Returns true if vote a beats vote b, comparing epoch, zxid and server ID in
+ * that order. */
 static bool is_better(const struct zab_vote *a, const struct zab_vote *b)
 {
     if (a->candidate == 0 || b->candidate == 0) {
@@ -225,8 +246,9 @@ static bool is_better(const struct zab_vote *a, const struct zab_vote *b)
     return a->candidate > b->candidate;
 }
 
-/* Votes for the best candidate of this round, or for ourselves. Our vote stays
- * while its candidate is valid, even if the peers that named it disconnect. */
+/* Updates our vote to the best candidate of this round, which may be this
+ * server. We keep voting for a candidate as long as it is valid, even if the
+ * peers that proposed it disconnect. */
 static void choose(struct zab *zab)
 {
     struct zab_vote best = {0};
@@ -257,14 +279,15 @@ static void choose(struct zab *zab)
         zab->election.since = zab->ticks;
         zab->election.has_quorum = false;
         if (zab->election.vote.candidate == 0) {
-            set_end(zab); /* the round's time begins with our first vote */
+            set_end(zab); /* The round's timeout starts with our first vote. */
         }
     }
     zab->election.vote = best;
 }
 
-/* Not waited for: a server that votes for nobody, and a leader that has just
- * failed us. It may be frozen, and its last VOTE will not change. */
+/* Returns true if the election need not wait for this peer to agree. This
+ * applies to a peer that votes for nobody, and to a leader that has just
+ * failed, which may be frozen and never update its VOTE. */
 static bool is_not_awaited(const struct zab *zab, size_t peer)
 {
     const struct zab_peer *other = &zab->peers[peer];
@@ -274,8 +297,9 @@ static bool is_not_awaited(const struct zab *zab, size_t peer)
             (other->vote.state >= PEER_LEADING && is_shunned(zab, peer)));
 }
 
-/* Recovering servers elect one of them only unanimously: a voter that disagrees
- * may be about to lead servers that have lost their disks since. */
+/* Returns true if the decision must be unanimous, which is the case when a
+ * recovering server votes for a recovering candidate. A voter that disagrees
+ * may be about to lead servers that have since lost their disks. */
 static bool is_first_vote(const struct zab *zab)
 {
     uint64_t id = zab->election.vote.candidate;
@@ -288,6 +312,7 @@ static bool is_first_vote(const struct zab *zab)
            (candidate != SIZE_MAX && zab->peers[candidate].vote.recovering);
 }
 
+/* Starts leading or following, depending on which server was elected. */
 static void elected(struct zab *zab, uint64_t id, struct zab_effects *effects)
 {
     if (id == zab->config.self_id) {
@@ -295,7 +320,8 @@ static void elected(struct zab *zab, uint64_t id, struct zab_effects *effects)
         discovery_begin(zab, effects);
         return;
     }
-    /* Learners that chose us should look for the new leader at once. */
+    /* Disconnect the learners that chose us, so that they look for the new
+     * leader immediately. */
     for (size_t i = 0; i < zab->peers_count; i++) {
         zab_drop_peer(zab, PEER_LINK_LEARNER, i, "we follow another leader",
                       effects);
@@ -303,6 +329,8 @@ static void elected(struct zab *zab, uint64_t id, struct zab_effects *effects)
     learner_begin(zab, id, effects);
 }
 
+/* Ends the election if a quorum agrees with our vote, and either all connected
+ * voters agree or ELECTION_WAIT_TICKS have passed. */
 static void decide(struct zab *zab, struct zab_effects *effects)
 {
     uint64_t votes = zab_bit(zab->self);
@@ -347,7 +375,8 @@ static void decide(struct zab *zab, struct zab_effects *effects)
     elected(zab, zab->election.vote.candidate, effects);
 }
 
-/* Acts on the latest VOTEs: joins a leader, or votes. */
+/* Processes the latest VOTEs. Joins an existing leader if there is one, and
+ * otherwise updates our vote and checks whether it has won. */
 static void evaluate(struct zab *zab, struct zab_effects *effects)
 {
     size_t leader;
@@ -369,7 +398,8 @@ static void evaluate(struct zab *zab, struct zab_effects *effects)
 
 void election_begin(struct zab *zab, struct zab_effects *effects)
 {
-    /* No vote before the tree has everything that is known to be committed. */
+    /* The server must not vote before it has delivered everything known to be
+     * committed. */
     CHECK(zab->phase != ZAB_PHASE_REPLAY ||
           zab->delivered == zab_deliverable(zab));
     if (zab->phase != ZAB_PHASE_ELECTION) {
@@ -387,11 +417,14 @@ void election_begin(struct zab *zab, struct zab_effects *effects)
     evaluate(zab, effects);
 }
 
+/* Avoids a server as leader for a random time between `ticks` and twice
+ * that. */
 static void shun(struct zab *zab, uint64_t id, uint64_t ticks)
 {
     size_t peer = zab_member_index(zab, id);
 
-    if (peer != SIZE_MAX) { /* a guest may have left */
+    /* A non-member loses its slot when it disconnects. */
+    if (peer != SIZE_MAX) {
         zab->peers[peer].shunned_until =
             zab->ticks + ticks + prng_below(&zab->prng, ticks + 1);
     }
@@ -406,15 +439,17 @@ void election_failed(struct zab *zab)
         return;
     }
     leader = &zab->peers[peer];
-    /* Peers still report a frozen leader as theirs, and it accepts connections:
-     * give them time to elect another. */
+    /* Avoid a leader that timed out for long enough that the peers can elect
+     * another one. A frozen leader still accepts connections, and the peers
+     * still report it as their leader. */
     if (zab_is_learner(zab) &&
         zab->ticks - zab->link.received_tick > zab->link.timeout) {
         shun(zab, zab->leader_id, zab->config.ticks_leader_timeout);
         return;
     }
     if (zab->role != ZAB_LOOKING) {
-        leader->failures = 0; /* it had led us, so this is its first failure */
+        /* The leader had been working, so restart the backoff. */
+        leader->failures = 0;
     } else if (leader->failures < FAILURES_MAX) {
         leader->failures++;
     }
@@ -438,8 +473,9 @@ void election_on_link(struct zab *zab, size_t peer, bool up,
 {
     zab->peers[peer].known = false;
     zab->peers[peer].has_vote = !up;
-    members_set_vote_data_id(zab, peer, 0,
-                             effects); /* another machine may come */
+    /* Clear the data ID, because the next connection may come from a different
+     * machine. */
+    members_set_vote_data_id(zab, peer, 0, effects);
     if (zab->phase == ZAB_PHASE_ELECTION) {
         evaluate(zab, effects);
     }
@@ -467,7 +503,7 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
                                    .recovering = msg->vote.recovering,
                                    .no_log = msg->vote.no_log,
                                    .members = msg->vote.members};
-    /* A vote for an unknown server or an observer is a vote for nobody
+    /* Treat a vote for an unknown server or an observer as a vote for nobody
      * (ZOOKEEPER-764). */
     if (candidate != SIZE_MAX &&
         (zab->peers[candidate].electable || members_differ(zab, peer))) {
@@ -478,8 +514,8 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
     }
 }
 
-/* The VOTE that we should have sent. It has a zxid during an election only: a
- * leader's zxid changes all the time. */
+/* Returns the VOTE that describes our present state. It includes a zxid only
+ * during an election, because a leader's zxid changes with every write. */
 static struct zab_vote current_vote(const struct zab *zab)
 {
     struct zab_vote vote = {0};

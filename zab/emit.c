@@ -1,4 +1,5 @@
-/* Appends effects: messages, store ops. */
+/* Helpers that append effects, such as outgoing messages and store operations,
+ * to the output of a step. */
 #include "base/check.h"
 #include "base/mem.h"
 #include "zab/zab_internal.h"

@@ -1,5 +1,6 @@
-/* Learner: appends proposals, acknowledges them when our disk has them, and
- * delivers what COMMIT covers. The same code receives the history during
+/* Implements the learner's side of the broadcast phase: logs proposals,
+ * acknowledges them once they are durable, and delivers them once they are
+ * committed. The same code receives missing transactions during
  * synchronization. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
@@ -18,15 +19,16 @@ const char *follower_on_commit(struct zab *zab, zxid_t zxid,
         return "unexpected COMMIT";
     }
     if (!zab->link.up_to_date) {
-        /* Deliver nothing of this epoch before UP_TO_DATE. */
+        /* Only remember the commit, because nothing from this epoch may be
+         * delivered before UP_TO_DATE. */
         ZAB_MARK(zab, SYNC_COMMIT_BEFORE_UP_TO_DATE);
         if (zab->link.serve_from < zxid) {
             zab->link.serve_from = zxid;
         }
         return NULL;
     }
-    /* A leader sends every proposal before its COMMIT; any other could not be
-     * delivered. */
+    /* A leader always sends a proposal before its COMMIT. A zxid that is not in
+     * our history could never be delivered. */
     if (zxid > zab->committed && !zab_history_has(zab, zxid)) {
         return "COMMIT of records that it has not sent";
     }
@@ -42,7 +44,10 @@ const char *follower_on_commit(struct zab *zab, zxid_t zxid,
     return NULL;
 }
 
-/* Refuses a gap, from every source of proposals (ZOOKEEPER-4925). */
+/* Appends a proposal to the log, or buffers it while a snapshot is being
+ * installed. Every received proposal passes through here, so a gap in the zxids
+ * is always rejected (ZOOKEEPER-4925). Returns NULL on success, or a
+ * description of the protocol violation. */
 static const char *take(struct zab *zab, zxid_t zxid, struct blob *payload,
                         struct zab_effects *effects)
 {
@@ -98,14 +103,15 @@ const char *follower_on_propose(struct zab *zab, const struct peer_msg *msg,
     return NULL;
 }
 
-/* Until our epoch is current, an ACK only moves the leader's send window. */
+/* ACKs are also sent during synchronization. Until the epoch is current, they
+ * only advance the leader's send window. */
 void follower_ack(struct zab *zab, struct zab_effects *effects)
 {
     zxid_t zxid = zab->stored;
     struct peer_msg *msg;
 
-    /* Until a snapshot is installed, `stored` belongs to the replaced history.
-     */
+    /* Do not acknowledge during a snapshot transfer, because `stored` still
+     * refers to the history that is being replaced. */
     if (!is_receiving(zab) || zab->snap.state != SNAP_NONE ||
         zxid <= zab->link.acked) {
         return;

@@ -1,10 +1,12 @@
-/* Checks struct zab after every step, in every build. */
+/* Checks the invariants of struct zab after every step. The checks are enabled
+ * in all builds. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
 #define ROLE(role) (1U << (ZAB_##role))
-/* The role is what clients see, the phase what we do. While the epoch changes
- * in place, the phase moves and the role stays. */
+/* The roles that are valid in each phase. The role is what clients see, and the
+ * phase is the internal protocol state. An in-place epoch change goes through
+ * several phases without changing the role. */
 static const unsigned allowed_roles[ZAB_PHASES_COUNT] = {
     [ZAB_PHASE_NEW] = ROLE(LOOKING),
     [ZAB_PHASE_TREE] = ROLE(LOOKING),
@@ -52,7 +54,8 @@ static void check_role(const struct zab *zab)
     } else if (zab->role == ZAB_OBSERVING) {
         CHECK(!voter);
     } else if (zab->role == ZAB_LEADING) {
-        /* Without a vote we only finish the change that took it. */
+        /* A leader that has lost its vote may only complete the membership
+         * change that removed the vote (rule Leaver). */
         CHECK(voter || zab->records.count > 1 ||
               zab->phase != ZAB_PHASE_LEADING);
     }
@@ -88,7 +91,7 @@ static void check_leader(const struct zab *zab)
     CHECK((zab->leader.held & ~zab->leader.lazy) == 0);
     CHECK(zab->leader.held == 0 || zab_is_established(zab));
     if (zab->role == ZAB_LEADING) {
-        /* Making our epoch current committed all older epochs. */
+        /* Making the epoch current committed all records of earlier epochs. */
         CHECK(zab->leader.initial <= zab->committed);
         CHECK(zxid_epoch(zab->logged) <= zab->epochs.current);
     }
@@ -125,7 +128,9 @@ void zab_check_invariants(const struct zab *zab)
     CHECK(zab->requested.current <= zab->requested.accepted);
     CHECK(zab->epochs.accepted <= zab->requested.accepted);
     if (zab->phase == ZAB_PHASE_DAMAGED) {
-        return; /* the step was interrupted */
+        /* A fatal error interrupted the step, so the state may be
+         * inconsistent. */
+        return;
     }
     check_history(zab);
     check_role(zab);

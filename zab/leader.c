@@ -1,14 +1,15 @@
-/* Leader: proposes, counts ACKs, commits, sends heartbeats, and steps down
- * without a quorum.
+/* Implements the leader's side of the broadcast phase: sends proposals, counts
+ * ACKs, commits, sends heartbeats, and steps down when it loses its quorum.
  *
- * Our own promise, current epoch and ACKs count only when our disk has them, as
- * any follower's do. */
+ * The leader treats itself like any follower: its own promise, current epoch
+ * and ACKs count only once they are durable on its disk. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
-/* Records of older epochs are committed when a quorum makes this epoch current,
- * never by counting ACKs (Zab, phase 3). We deliver nothing that our own disk
- * lacks. */
+/* Advances the commit point to the highest zxid that a quorum has acknowledged
+ * and that is durable on the leader's own disk. Records of earlier epochs are
+ * never committed by counting ACKs. They are committed when a quorum makes this
+ * epoch current (phase 3 of the Zab paper). */
 static void commit(struct zab *zab)
 {
     zxid_t zxid;
@@ -27,8 +28,9 @@ static void commit(struct zab *zab)
     }
 }
 
-/* A voter that accepted a higher epoch waits to join; raise ours, at most once
- * per 50 ticks. */
+/* Returns true if the epoch should be raised because a voter that has accepted
+ * a higher epoch is waiting to join. Limits such changes to one per
+ * EPOCH_IN_PLACE_TICKS. */
 static bool voter_needs_epoch(const struct zab *zab)
 {
     if (zab->in_place_at != 0 &&
@@ -47,24 +49,25 @@ static bool voter_needs_epoch(const struct zab *zab)
     return false;
 }
 
-/* Must this leader hand over? It does so when it was asked to resign, or when a
- * committed record has taken its vote. Until that record is committed, it leads
- * without counting itself. */
+/* Returns true if this leader must transfer leadership, because it was asked to
+ * resign or because a committed membership record has removed its vote. Until
+ * that record is committed, it keeps leading without counting its own vote. */
 static bool is_leaving(const struct zab *zab)
 {
     return zab->resigning || zab->successor != 0 ||
            (!zab->peers[zab->self].voter && zab->records.count == 1);
 }
 
-/* Stops proposals. When all are delivered, the epoch changes in place, or we
- * resign. */
+/* Stops accepting proposals. Once the outstanding ones are delivered,
+ * leader_advance() changes the epoch in place or resigns. */
 static void drain(struct zab *zab)
 {
     zab->leader.resigned_at = zab->ticks;
     zab_set_phase(zab, ZAB_PHASE_DRAINING);
 }
 
-/* The requested successor may get the last records a moment later than a
+/* Returns true if the leadership transfer should wait for the requested
+ * successor, which may acknowledge the last proposals slightly later than the
  * quorum. */
 static bool awaits_successor(const struct zab *zab)
 {
@@ -76,8 +79,9 @@ static bool awaits_successor(const struct zab *zab)
            zab->ticks - zab->leader.resigned_at < SUCCESSOR_TICKS;
 }
 
-/* Learners close the link after RESIGN. If we closed first, a reset could
- * discard RESIGN. */
+/* Steps down once all learners that were sent RESIGN have disconnected, or
+ * after RESIGN_TICKS. If the leader closed the links first, a TCP reset could
+ * discard the RESIGN. */
 static void finish_resign(struct zab *zab, struct zab_effects *effects)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
@@ -95,8 +99,9 @@ static void finish_resign(struct zab *zab, struct zab_effects *effects)
     zab_return_to_election(zab, "resigned", effects);
 }
 
-/* The requested successor, else the synced voter with the longest history; 0:
- * none. */
+/* Returns the ID of the next leader: the requested successor if it is eligible,
+ * or else the synchronized voter with the longest history. Returns 0 if there
+ * is none. */
 static uint64_t choose_successor(const struct zab *zab)
 {
     const struct zab_peer *best = NULL;
@@ -109,7 +114,9 @@ static uint64_t choose_successor(const struct zab *zab)
             continue;
         }
         if (learner->id == zab->successor) {
-            return learner->id; /* RESIGN comes behind all records */
+            /* The successor may lag, because it receives RESIGN only after all
+             * proposals. */
+            return learner->id;
         }
         if (best == NULL || learner->sync.acked > best->sync.acked) {
             best = learner;
@@ -155,7 +162,8 @@ void leader_advance(struct zab *zab, struct zab_effects *effects)
         barrier_run_rounds(zab, effects);
     }
     if (zab->phase == ZAB_PHASE_DRAINING && zab->delivered == zab->logged) {
-        /* The last COMMIT of this epoch comes before what follows. */
+        /* Send the delayed COMMITs of this epoch before any RESIGN or NEW_EPOCH
+         * (rule EndOfEpoch). */
         sync_release(zab, UINT64_MAX, effects);
         if (zab->leader.replacing) {
             replace_drained(zab, effects);
@@ -169,15 +177,17 @@ void leader_advance(struct zab *zab, struct zab_effects *effects)
     }
 }
 
-/* With a quorum, ourselves included, that has made our epoch current, our whole
- * log is the epoch's initial history, and committed. */
+/* Establishing the epoch commits the leader's entire log, which is the epoch's
+ * initial history. */
 void leader_establish(struct zab *zab, struct zab_effects *effects)
 {
     uint64_t acked = 0;
 
+    /* If a restored tree is still loading, boot.c calls this function again
+     * afterwards. */
     if ((zab->leader.epoch_acks & zab_bit(zab->self)) == 0 ||
         !quorum_holds(&zab->quorum, zab->leader.epoch_acks) ||
-        zab->tree != ZAB_TREE_WHOLE) { /* it was replaced: boot.c goes on */
+        zab->tree != ZAB_TREE_WHOLE) {
         return;
     }
     zab_set_phase(zab, ZAB_PHASE_LEADING);
@@ -193,7 +203,8 @@ void leader_establish(struct zab *zab, struct zab_effects *effects)
 
         if (learner->sync.stage == LEARNER_ACKED) {
             acked |= zab_bit(i);
-            /* A recovering learner has a whole copy by now. */
+            /* A learner that was recovering now has a complete copy, so it
+             * regains its vote. */
             learner->sync.voting = learner->voter;
             if (learner->sync.voting) {
                 zab->leader.acked[i] = learner->sync.acked;
@@ -204,7 +215,8 @@ void leader_establish(struct zab *zab, struct zab_effects *effects)
                  effects);
     sync_up_to_date(zab, acked, effects);
     for (size_t i = 0; i < zab->peers_count; i++) {
-        /* A recovering learner may have waited for this. */
+        /* A recovering learner is sent NEW_LEADER only by an established
+         * leader, so it may have been waiting. */
         sync_pump(zab, i, effects);
     }
     leader_advance(zab, effects);
@@ -215,8 +227,9 @@ bool leader_counts(const struct zab_peer *learner)
     return learner->sync.voting && learner->sync.stage >= LEARNER_ACKED;
 }
 
-/* Learners that have a vote by this record get PROPOSE from now on, and what
- * they have acknowledged counts. Learners that have lost theirs get INFORM. */
+/* Proposes a membership record, which takes effect immediately. Learners that
+ * become voters are sent PROPOSE from now on, and their earlier ACKs count.
+ * Learners that become observers are sent INFORM. */
 static void propose_members(struct zab *zab, struct blob *proposal,
                             struct zab_effects *effects)
 {
@@ -226,7 +239,8 @@ static void propose_members(struct zab *zab, struct blob *proposal,
         zxid_epoch(members_zxid(zab)) < zab->epoch) {
         ZAB_MARK(zab, MEMBERS_RESUMED);
     }
-    /* A learner may become a voter or an observer. */
+    /* Send delayed COMMITs first, because a learner may change between voter
+     * and observer. */
     sync_release(zab, UINT64_MAX, effects);
     zab_append(zab, zab_next_zxid(zab), blob_ref(proposal), effects);
     history_await(&zab->history, UINT64_MAX);
@@ -258,8 +272,9 @@ static void count_proposal(struct zab_counts *counts, size_t bytes)
     }
 }
 
-/* Sends to learners that have everything before it; sync_pump() serves the
- * others. */
+/* Sends a proposal to the voters that have been sent all earlier proposals and
+ * have space in their send window. The other learners get it later from
+ * sync_pump(). */
 static void broadcast(struct zab *zab, zxid_t before, struct blob *proposal,
                       struct zab_effects *effects)
 {
@@ -319,8 +334,9 @@ void leader_on_propose(struct zab *zab, struct blob *proposal, size_t waits,
     }
 }
 
-/* NULL, or the protocol error. After an epoch change in place, ACKs of the
- * epoch before may still arrive. */
+/* Validates an ACK. Returns NULL if it is valid, or a description of the
+ * protocol violation. ACKs from the previous epoch are valid during an in-place
+ * epoch change. */
 static const char *broken_ack(const struct zab_peer *learner,
                               const struct peer_msg *msg)
 {
@@ -382,8 +398,9 @@ void leader_on_pong(struct zab *zab, size_t peer, const struct peer_msg *msg,
     }
 }
 
-/* NULL, or why the learner is dropped. Time in which it waits for us does not
- * count. */
+/* Returns the reason why a learner has timed out, or NULL if it has not. The
+ * synchronization timeout does not apply while the learner is waiting for the
+ * leader. */
 static const char *silence_of(const struct zab *zab,
                               const struct zab_peer *learner)
 {
@@ -419,8 +436,8 @@ static void drop_silent(struct zab *zab, struct zab_effects *effects)
     }
 }
 
-/* Sends PING to learners that we have sent nothing, or received nothing from,
- * for the heartbeat's time. */
+/* Sends a PING to each learner that we have not sent anything to, or not heard
+ * from, for one heartbeat interval. */
 static void heartbeats(struct zab *zab, struct zab_effects *effects)
 {
     uint32_t wait = zab->config.ticks_heartbeat;
@@ -493,9 +510,14 @@ void leader_on_link_down(struct zab *zab, struct zab_effects *effects)
     }
 }
 
-/* Chooses lazy learners where nobody waits for a record in (before, announced].
- * One that lacks earlier ones for another reason gets all as soon as it can. A
- * record from before its link may name it by another slot, or by its feeder. */
+/* Returns the bitmask of learners whose COMMIT for the range (before,
+ * announced] can be delayed. Such a learner allows delays and has no client
+ * waiting for a proposal in the range.
+ *
+ * A learner that is missing earlier commits for another reason is not delayed.
+ * Neither are proposals that predate the learner's link, because they may
+ * identify the waiting learner by a different slot or by its observer
+ * master. */
 static uint64_t choose_held(const struct zab *zab, zxid_t before)
 {
     uint64_t held = zab->leader.held;
@@ -517,7 +539,8 @@ static uint64_t choose_held(const struct zab *zab, zxid_t before)
            ~history_awaited(&zab->history, before, zab->leader.announced);
 }
 
-/* A learner whose stream is behind gets the COMMIT with its records. */
+/* A lagging learner is not notified here. It is sent the COMMIT later, together
+ * with the proposals that it is missing. */
 void leader_announce_committed(struct zab *zab, zxid_t zxid,
                                struct zab_effects *effects)
 {
@@ -528,7 +551,7 @@ void leader_announce_committed(struct zab *zab, zxid_t zxid,
     }
     zab->leader.announced = zxid;
     if (zab->peers_count == 1) {
-        return; /* there are no learners */
+        return; /* There are no learners to notify. */
     }
     zab->leader.held = choose_held(zab, before);
     if (zab->leader.held != 0) {
@@ -551,10 +574,14 @@ void leader_on_lazy(struct zab *zab, size_t peer, bool lazy,
     }
 }
 
-/* Removes a JOINT that we proposed and did not commit. Only we decide what our
- * epoch commits, and FINAL follows a committed JOINT: so no other server relies
- * on this one, or on our copy of it. If it stayed, an election might need the
- * votes of two machines with the same id, and never end. */
+/* Truncates the log to remove a JOINT membership record that this leader
+ * proposed but did not commit (rule TakenBack). If the record stayed, an
+ * election might require the votes of two machines with the same server ID and
+ * never finish.
+ *
+ * This is safe because only this leader decides what its epoch commits, and
+ * FINAL is proposed only after JOINT is committed. No other server can
+ * therefore rely on the record or on our copy of it. */
 static void withdraw_change(struct zab *zab, struct zab_effects *effects)
 {
     zxid_t joint = members_zxid(zab), last = zab->logged;

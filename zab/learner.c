@@ -1,9 +1,10 @@
-/* Learner: connects to its leader, promises the leader's epoch, makes it
- * current when it has the leader's history, and serves when all that was
- * committed is delivered. sync_learner.c and follower.c receive the history.
+/* Implements a learner's connection to its leader. The learner promises the
+ * leader's epoch, makes that epoch current once it has the leader's history,
+ * and serves clients once it has delivered all committed transactions. The
+ * history itself is received by sync_learner.c and follower.c.
  *
- * ACK_EPOCH and ACK_NEW_LEADER are sent only when our disk has stored what they
- * promise. */
+ * ACK_EPOCH and ACK_NEW_LEADER are sent only after the state that they promise
+ * is durable. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
@@ -33,8 +34,8 @@ void learner_begin(struct zab *zab, uint64_t leader_id,
     zab->link.from_feeder = zab_is_fed(zab);
     zab->link.received_tick = zab->ticks;
     zab->link.progressed = zab->ticks;
-    /* Random, so that not all learners give up their leader in the same tick.
-     */
+    /* Add jitter so that the learners do not all abandon their leader in the
+     * same tick. */
     zab->link.timeout =
         zab->config.ticks_leader_timeout + (uint32_t)prng_below(&zab->prng, 3);
     effect = zab_emit(effects, ZAB_CONNECT);
@@ -62,8 +63,8 @@ static void ask(struct zab *zab, struct zab_effects *effects)
     struct peer_msg *msg = zab_send(zab, PEER_LINK_LEADER, leader_bit(zab),
                                     PEER_FOLLOWER_INFO, effects);
 
-    /* Includes a promise that is not durable yet, so that the leader chooses an
-     * epoch above it. */
+    /* Report the accepted epoch even if it is not durable yet, so that the
+     * leader chooses a higher one. */
     msg->epoch = zab->requested.accepted;
     msg->zxid = zab->logged;
     msg->follower_info.voting = zab_may_vote(zab);
@@ -126,7 +127,7 @@ static const char *on_up_to_date(struct zab *zab, const struct peer_msg *msg,
     if (zab->phase == ZAB_PHASE_SYNCING) {
         zab_set_phase(zab, ZAB_PHASE_FOLLOWING);
         zab->link.up_to_date = true;
-        /* serve_from holds commits that came before UP_TO_DATE. */
+        /* serve_from includes any COMMIT that arrived before UP_TO_DATE. */
         if (zab->link.serve_from < msg->zxid) {
             zab->link.serve_from = msg->zxid;
         }
@@ -135,6 +136,8 @@ static const char *on_up_to_date(struct zab *zab, const struct peer_msg *msg,
     return follower_on_commit(zab, msg->zxid, effects);
 }
 
+/* Dispatches a synchronization or broadcast message. Returns NULL on success,
+ * or a description of the protocol violation. */
 static const char *on_history(struct zab *zab, const struct peer_msg *msg,
                               struct zab_effects *effects)
 {
@@ -159,8 +162,9 @@ static const char *on_history(struct zab *zab, const struct peer_msg *msg,
     }
 }
 
-/* A second promise of an epoch may go to another leader, and both would count
- * us. */
+/* Returns true if this is our first promise of the epoch. A repeated promise
+ * must not count, because it might go to a different leader, and two leaders
+ * would then count our vote. */
 static bool may_count(const struct zab *zab, uint32_t epoch)
 {
     return epoch > zab->requested.accepted;
@@ -184,18 +188,21 @@ void learner_ack_epoch(struct zab *zab, struct zab_effects *effects)
     msg->epoch = zab->link.epoch;
     msg->zxid = zab->logged;
     msg->ack_epoch.counted = zab->link.ack_counted;
-    /* A recovering server's history is of use only when it is empty. */
+    /* A recovering server's history cannot be trusted, so it needs a snapshot
+     * unless the history is empty. */
     msg->ack_epoch.whole = !zab_recovering(zab) || zab->logged == 0;
     msg->ack_epoch.epoch_current = current_epoch(zab);
     msg->ack_epoch.checkpoint = zab->log.checkpoint;
-    if (zab->log.epoch_ends_count > 0) { /* nothing: no array */
+    /* The array may be NULL if the history is empty. */
+    if (zab->log.epoch_ends_count > 0) {
         msg->ack_epoch.epoch_ends = zab->log.epoch_ends + skip;
         msg->ack_epoch.epoch_ends_count =
             (uint32_t)(zab->log.epoch_ends_count - skip);
     }
 }
 
-/* Stores a promise only if it counts, and a new cluster id. */
+/* Answers NEW_EPOCH. First persists the epoch if the promise counts towards the
+ * quorum. `store` forces a write in order to persist a new cluster ID. */
 static void promise(struct zab *zab, bool store, struct zab_effects *effects)
 {
     uint32_t accepted = zab->requested.accepted;
@@ -210,7 +217,8 @@ static void promise(struct zab *zab, bool store, struct zab_effects *effects)
     learner_ack_epoch(zab, effects);
 }
 
-/* Returns whether the id is a new one. */
+/* Adopts the cluster ID from a NEW_EPOCH message. Returns true if the ID
+ * changed. */
 static bool take_cluster_id(struct zab *zab, const struct peer_msg *msg)
 {
     size_t size = sizeof(zab->cluster_id);
@@ -225,23 +233,25 @@ static bool take_cluster_id(struct zab *zab, const struct peer_msg *msg)
 static const char *on_new_epoch(struct zab *zab, const struct peer_msg *msg,
                                 struct zab_effects *effects)
 {
-    /* A leader with a record of members may count us by it, although we are no
-     * voter in our own last one. */
+    /* The leader's membership record may make us a voter even if our own last
+     * record does not (rule WhoIsAsked). */
     bool asked = msg->new_epoch.members != 0 && !zab_recovering(zab) &&
                  zab->snap.state == SNAP_NONE;
     bool voting = zab_may_vote(zab) || asked, new_id;
-    /* A recovering server keeps its promise, too. */
+    /* Earlier promises remain binding even while the server is recovering. */
     uint32_t floor = zab->requested.accepted;
 
-    /* A leader that changes its epoch drops learners that are still syncing. */
+    /* NEW_EPOCH cannot arrive during synchronization, because a leader
+     * disconnects synchronizing learners before it changes the epoch. */
     if (zab->phase == ZAB_PHASE_SYNCING || msg->epoch <= zab->link.epoch) {
         return "unexpected NEW_EPOCH";
     }
     if (msg->epoch < floor) {
         return "its epoch is below the one we promised";
     }
-    /* A first leader that failed before it led may have left its cluster id on
-     * some servers. With empty logs they can still join another cluster. */
+    /* Accept a different cluster ID if we have no data. The ensemble's first
+     * leader may have stored its cluster ID on some servers and then failed
+     * before it was established. */
     if (!zab_recovering(zab) && zab->logged != 0 &&
         memcmp(msg->new_epoch.cluster_id, zab->cluster_id,
                sizeof(zab->cluster_id)) != 0) {
@@ -271,8 +281,9 @@ static void on_ping(struct zab *zab, const struct peer_msg *msg,
     pong->ping.number = msg->ping.number;
 }
 
-/* A voter other than ourselves. It may be the leader that resigns, when it has
- * another tree for us. */
+/* Returns true if the server is a voter other than this one. The resigning
+ * leader itself qualifies, because it names itself as the successor after
+ * restoring a backup. */
 static bool can_follow(const struct zab *zab, uint64_t id)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
@@ -290,8 +301,8 @@ static void on_resign(struct zab *zab, uint64_t successor,
     bool ours = successor == zab->config.self_id && zab_may_vote(zab) &&
                 zab->peers[zab->self].electable;
 
-    /* While a snapshot is being installed, wait for our disk first, as an
-     * election does. */
+    /* Fall back to an election if the successor is unusable or a snapshot is
+     * still being installed. The election waits for the installation. */
     if (!zab_may_elect(zab) || (!ours && !can_follow(zab, successor))) {
         zab_return_to_election(zab, why, effects);
         return;
@@ -308,7 +319,8 @@ static void on_resign(struct zab *zab, uint64_t successor,
     }
 }
 
-/* NULL, or why the link is to be dropped. */
+/* Dispatches a message from the leader. Returns NULL on success, or the reason
+ * why the link must be closed. */
 static const char *on_message(struct zab *zab, const struct peer_msg *msg,
                               struct zab_effects *effects)
 {
@@ -316,7 +328,7 @@ static const char *on_message(struct zab *zab, const struct peer_msg *msg,
         case PEER_NEW_EPOCH:
             return on_new_epoch(zab, msg, effects);
         case PEER_PING:
-            /* Answered before the leader has an epoch, too. */
+            /* Reply even if the leader has not chosen an epoch yet. */
             on_ping(zab, msg, effects);
             return NULL;
         case PEER_RESIGN:
@@ -328,7 +340,7 @@ static const char *on_message(struct zab *zab, const struct peer_msg *msg,
     if (zab->link.epoch == 0 || msg->epoch != zab->link.epoch) {
         return "message of another epoch";
     }
-    /* The leader cannot choose what to send before it has our ACK_EPOCH. */
+    /* The leader cannot start synchronizing before it has our ACK_EPOCH. */
     if (zab->link.ack_epoch_due) {
         return "message before our ACK_EPOCH";
     }
@@ -371,8 +383,8 @@ void learner_on_stored(struct zab *zab, const struct zab_log_op *op,
     }
     learner_ack_epoch(zab, effects);
     if (zab->link.ack_leader_due && op->epoch_current == zab->link.epoch) {
-        /* The log lane is FIFO: everything before NEW_LEADER is durable, too
-         * (ZOOKEEPER-4646). */
+        /* Log operations complete in order, so everything received before
+         * NEW_LEADER is durable too (ZOOKEEPER-4646). */
         acknowledge(zab, zab->stored, effects);
     }
 }
@@ -392,9 +404,9 @@ void learner_on_tick(struct zab *zab, struct zab_effects *effects)
     }
 }
 
-/* Our log is right, but the tree made of it differs from the leader's. We are
- * recovering from here on, so that no quorum counts data that a copy will
- * replace. */
+/* Handles a data tree that differs from the leader's even though the log is
+ * correct. Marks the server as recovering, so that no quorum relies on data
+ * that a snapshot is about to replace. */
 void learner_on_diverged(struct zab *zab, struct zab_effects *effects)
 {
     if (!zab_is_learner(zab) || zab_recovering(zab)) {

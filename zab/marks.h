@@ -1,6 +1,7 @@
-/* Places in the protocol that the simulation must reach: tests/sim fails if a
- * mark is never counted. The counters are in struct zab, as there are no global
- * variables. */
+/* Coverage marks. Each mark counts how often an important or rare code path of
+ * the protocol was executed, and the simulator (tests/sim) fails if a mark is
+ * never reached. The counters are stored in struct zab because this library has
+ * no global variables. */
 #ifndef CORRAL_ZAB_MARKS_H
 #define CORRAL_ZAB_MARKS_H
 

@@ -1,16 +1,18 @@
-/* The table of members, and whose votes count: both follow from the records of
- * members in our own log (docs/zab.md#members). */
+/* Maintains the member table and the quorum rules. Both are derived from the
+ * membership records in the local log (docs/zab.md#members). */
 #include "base/check.h"
 #include "base/mem.h"
 #include "zab/zab_internal.h"
 
-/* The members that a record names, the old ones first; without addresses. */
+/* The decoded members of one record, without their addresses. The first
+ * old_count items are the old member list, and the rest are the new list. */
 struct lists {
     struct member *items;
     size_t old_count, count;
 };
 
-/* What the records say of each slot. */
+/* The combined result of all active membership records. The bitmasks are
+ * indexed by member index. */
 struct tally {
     uint64_t named, electable;
     struct quorum quorum;
@@ -25,8 +27,9 @@ bool members_parse(struct zab *zab, struct blob *payload)
             members_count(&members) <= MEMBERS_RECORD_MAX);
 }
 
-/* Takes payload. All records are counted again whenever one of them comes or
- * goes, and a log may have many: each is decoded once. */
+/* Appends a membership record and takes ownership of the payload reference. The
+ * record is decoded once here, because every change re-evaluates all records
+ * and a log may contain many. */
 static void push(struct zab *zab, zxid_t zxid, struct blob *payload)
 {
     struct members members;
@@ -77,14 +80,16 @@ bool members_one_votes(const struct zab *zab)
     return (voters & (voters - 1)) == 0;
 }
 
-/* Is it the machine that the record names, and not another one with the same
- * id? */
+/* Returns true if a server with this data ID is the machine that the membership
+ * record refers to, and not another machine with the same server ID. An unknown
+ * data ID (0) always matches. */
 static bool is_meant(const struct member *member, uint64_t data)
 {
     return member->data == 0 || data == 0 || member->data == data;
 }
 
-/* Numbers groups by their first member. */
+/* Returns a small number that identifies a member's group, namely the list
+ * index of the group's first member. */
 static uint32_t group_of(const struct member_list *list, size_t index)
 {
     uint32_t first = 0;
@@ -95,7 +100,8 @@ static uint32_t group_of(const struct member_list *list, size_t index)
     return first;
 }
 
-/* The server's slot, or a free one. SIZE_MAX: there is none. */
+/* Returns the member index of a server. If the server has no slot, allocates
+ * one and adds it to *changed. Returns SIZE_MAX if the table is full. */
 static size_t take_slot(struct zab *zab, uint64_t id, uint64_t *changed)
 {
     size_t index = zab_member_index(zab, id);
@@ -120,7 +126,8 @@ static size_t take_slot(struct zab *zab, uint64_t id, uint64_t *changed)
     return index;
 }
 
-/* votes: NULL, or where the list's votes go. */
+/* Assigns slots to the members of a list and adds them to *tally. Also adds
+ * their voting weights to *votes, unless votes is NULL. */
 static void tally_members(struct zab *zab, const struct member_list *list,
                           struct quorum_votes *votes, struct tally *tally,
                           uint64_t *changed)
@@ -131,7 +138,8 @@ static void tally_members(struct zab *zab, const struct member_list *list,
         const struct zab_peer *peer;
 
         if (slot == SIZE_MAX) {
-            CHECK(votes == NULL); /* the last record's have their slots */
+            /* The members of the last record always get slots. */
+            CHECK(votes == NULL);
             continue;
         }
         peer = &zab->peers[slot];
@@ -156,8 +164,9 @@ static void emit_members(uint64_t changed, struct zab_effects *effects)
     }
 }
 
-/* Rebuilds the table and the quorum. The last record comes first: its members
- * must get slots, those of earlier records need not. */
+/* Rebuilds the member table and the quorum rules from the active records.
+ * Processes the last record first, because its members must get slots, whereas
+ * slots are optional for members of earlier records. */
 static void count(struct zab *zab, struct zab_effects *effects)
 {
     struct tally tally = {.named = 0};
@@ -177,8 +186,9 @@ static void count(struct zab *zab, struct zab_effects *effects)
     }
     voters = quorum_voters(&tally.quorum);
     zab->quorum = tally.quorum;
-    /* A leader counts votes by its own list. Ours may name few of the members:
-     * two new machines would be a quorum of it, or this one alone. */
+    /* A joining server must not be elected (rule Joining). Its configuration
+     * may list only a few of the members, so it could form a quorum alone or
+     * with another new server. */
     if (members_joining(zab) && !zab->config.standalone) {
         tally.electable &= ~zab_bit(zab->self);
     }
@@ -248,6 +258,8 @@ void members_finish(struct zab *zab)
     mem_free(zab->records.lists);
 }
 
+/* Returns true if a membership change assigns a new data ID to an existing
+ * voter. */
 static bool names_new_data(const struct lists *lists)
 {
     const struct member_list now = {lists->items + lists->old_count,
@@ -265,7 +277,7 @@ static bool names_new_data(const struct lists *lists)
     return false;
 }
 
-/* Counts what the last record does. */
+/* Updates the coverage marks for the last membership record. */
 static void mark(struct zab *zab)
 {
     const struct lists *last = &zab->records.lists[zab->records.count - 1];
@@ -281,7 +293,9 @@ static void mark(struct zab *zab)
     if (!zab->quorum.now.plain) {
         ZAB_MARK(zab, MEMBERS_BY_WEIGHT);
     }
-    if (zab->records.count > 3) { /* one that holds, and more than a change */
+    /* One base record plus a JOINT and a FINAL make three, so more than one
+     * change is pending. */
+    if (zab->records.count > 3) {
         ZAB_MARK(zab, MEMBERS_PILED);
     }
 }
@@ -393,7 +407,9 @@ void members_release(struct zab *zab, struct zab_effects *effects)
 enum zab_role members_role(const struct zab *zab)
 {
     if (zab_is_fed(zab)) {
-        return ZAB_OBSERVING; /* no record has to name it */
+        /* An observer that uses an observer master need not be listed in any
+         * record. */
+        return ZAB_OBSERVING;
     }
     if (!zab->peers[zab->self].named || members_joining(zab)) {
         return ZAB_LOOKING;
@@ -401,8 +417,9 @@ enum zab_role members_role(const struct zab *zab)
     return zab->peers[zab->self].voter ? ZAB_FOLLOWING : ZAB_OBSERVING;
 }
 
-/* Our followers may have records that we took back. As long as no later epoch
- * is current, that does not make their histories longer than ours. */
+/* Our former followers may still have proposals that we withdrew. Until a later
+ * epoch is current, those proposals must not make their histories appear longer
+ * than ours (rule TakenBack). */
 zxid_t members_end_of_history(const struct zab *zab)
 {
     return zab->withdrawn > zab->logged &&
@@ -411,10 +428,11 @@ zxid_t members_end_of_history(const struct zab *zab)
                : zab->logged;
 }
 
-/* Does the peer count by another list of members than we do? Then it may need
- * our vote, or be elected, whatever our own record says of it or of us: a
- * server that lags would otherwise refuse the new members, and no quorum would
- * elect a leader. Promises keep that safe. */
+/* A peer that uses a different member list may need our vote, or may be
+ * elected, regardless of what our own record says (rule WhoIsAsked). Otherwise,
+ * a lagging server would reject the new members, and an available quorum could
+ * fail to elect a leader. The promises of the discovery phase keep this
+ * safe. */
 bool members_differ(const struct zab *zab, size_t peer)
 {
     return zab->peers[peer].known &&
@@ -428,8 +446,8 @@ bool members_accept_vote(const struct zab *zab, size_t peer)
            (zab->peers[peer].voter || members_differ(zab, peer));
 }
 
-/* The other voter counts again when it has everything that we committed without
- * it. */
+/* The other voter becomes required again once it has received everything that
+ * was committed in its absence. */
 void members_ask_oracle(struct zab *zab)
 {
     const struct quorum_votes *now = &zab->quorum.now;
@@ -453,7 +471,7 @@ void members_ask_oracle(struct zab *zab)
     zab->quorum.one_of_two = !here;
 }
 
-/* ---- Getters. */
+/* ---- Accessors for the member table. */
 
 size_t zab_slots_count(const struct zab *zab)
 {

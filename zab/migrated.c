@@ -1,5 +1,6 @@
-/* The same data in another ensemble, without a start: the server has moved in,
- * and its tree is in memory. */
+/* Moves a server into a different ensemble without a restart. This is used at
+ * the end of a migration from ZooKeeper, and keeps the data tree that is
+ * already in memory. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 

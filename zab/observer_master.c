@@ -1,11 +1,13 @@
-/* A follower feeds observers (docs/zab.md#observers-behind-followers). To them
- * it is a leader whose quorum is the follower itself: a second struct zab,
- * always LEADING, whose proposals are what the first one has delivered. It
- * writes nothing to the disk, but reads the log and the checkpoint there. */
+/* Implements the observer master, through which a follower replicates to
+ * observers (docs/zab.md#observers-behind-followers). The observer master is a
+ * second struct zab that is always LEADING and forms a quorum by itself. Its
+ * proposals are the transactions that the follower has delivered. It reads the
+ * follower's log and checkpoint, but never writes to disk. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
-/* The follower is its only member; observers come as guests. */
+/* Creates the state machine with the follower as its only member. Observers
+ * connect to it as non-members. */
 static struct zab *create(const struct zab *zab, zxid_t delivered)
 {
     struct zab_config config = zab->config;

@@ -1,4 +1,4 @@
-/* The latest proposals of our history, in a ring. */
+/* Implements the cache of recent proposals as a growable ring buffer. */
 #include "zab/proposal_cache.h"
 
 #include "base/check.h"
@@ -45,7 +45,8 @@ void history_finish(struct history *history)
 bool history_follows(zxid_t before, zxid_t zxid)
 {
     if (zxid_epoch(before) == zxid_epoch(zxid)) {
-        /* The counter never overflows: the epoch changes before. */
+        /* The counter cannot overflow, because the leader changes the epoch
+         * first. */
         return zxid == before + 1;
     }
     return zxid_epoch(zxid) > zxid_epoch(before) && zxid_counter(zxid) == 1;
@@ -119,12 +120,14 @@ void history_trim(struct history *history, zxid_t delivered, size_t bytes_max)
     }
 }
 
-/* Index of the first proposal above zxid; count: none. */
+/* Returns the index of the first proposal with a higher zxid, or the number of
+ * cached proposals if there is none. */
 static size_t first_behind(const struct history *history, zxid_t zxid)
 {
     size_t low = 0, high = history->count;
 
-    /* Within an epoch, zxids are consecutive. */
+    /* Try to compute the index directly, since zxids are consecutive within an
+     * epoch. */
     if (high > 0 && zxid >= slot(history, 0)->zxid) {
         uint64_t distance = zxid - slot(history, 0)->zxid;
 
@@ -162,7 +165,8 @@ const struct proposal *history_at(const struct history *history, size_t index)
     return slot(history, index);
 }
 
-/* Bytes of all payloads ever appended before index, which may be count. */
+/* Returns the total size of all payloads ever appended before the given index,
+ * which may be one past the last proposal. */
 static uint64_t bytes_to(const struct history *history, size_t index)
 {
     return index == history->count ? history->bytes

@@ -1,6 +1,7 @@
-/* The latest proposals of our history in zxid order, each with a reference to
- * its payload. Delivered ones stay while there is room, so that learners that
- * lag a little are served from memory. */
+/* An in-memory cache of the most recent proposals in zxid order, similar to
+ * ZooKeeper's committedLog. Each entry holds a reference to its payload.
+ * Delivered proposals remain cached up to a size limit, so that the leader can
+ * serve slightly lagging learners without reading the log. */
 #ifndef CORRAL_ZAB_PROPOSAL_CACHE_H
 #define CORRAL_ZAB_PROPOSAL_CACHE_H
 
@@ -12,46 +13,58 @@
 struct proposal {
     zxid_t zxid;
     struct blob *payload;
-    uint64_t bytes_before; /* of all payloads ever appended before this one */
-    uint64_t awaited;      /* learners with a client that waits for it */
+    /* Total size of all payloads that were ever appended before this one. */
+    uint64_t bytes_before;
+    /* Bitmask of the learners that have a client waiting for this proposal. */
+    uint64_t awaited;
 };
 
 struct history {
-    struct proposal *items; /* a ring; its size is a power of two */
+    struct proposal *items; /* Ring buffer whose capacity is a power of two. */
     size_t capacity, first, count;
-    uint64_t bytes; /* of all payloads ever appended */
-    zxid_t before;  /* zxid before the first item */
-    zxid_t last;    /* zxid of the last item; without items, of what the next
-                     * one follows */
+    uint64_t bytes; /* Total size of all payloads ever appended. */
+    zxid_t before;  /* The zxid that precedes the oldest cached proposal. */
+    /* The zxid of the newest proposal. If the cache is empty, the zxid that the
+     * next proposal must follow. */
+    zxid_t last;
 };
 
 void history_init(struct history *history, zxid_t last);
-void history_finish(struct history *history); /* drops what it holds */
-/* Drops everything; the next proposal follows last. */
+/* Releases all cached payloads and frees the ring buffer. */
+void history_finish(struct history *history);
+/* Empties the cache. The next proposal appended must directly follow `last`. */
 void history_reset(struct history *history, zxid_t last);
 
-/* After (e, n) comes (e, n + 1), or (e', 1) with e' > e: no gaps. */
+/* Returns true if zxid directly follows `before`. Written as (epoch, counter),
+ * the successor of (e, n) is either (e, n + 1) or the first zxid of a later
+ * epoch, (e', 1). */
 bool history_follows(zxid_t before, zxid_t zxid);
 
-/* zxid must follow the last one (CHECK). Takes payload. */
+/* Appends a proposal and takes ownership of the payload reference. Aborts
+ * unless zxid directly follows the newest proposal. */
 void history_append(struct history *history, zxid_t zxid, struct blob *payload);
-/* These learners have clients that wait for the last proposal. */
+/* Records which learners (a bitmask) have a client waiting for the newest
+ * proposal. */
 void history_await(struct history *history, uint64_t learners);
-/* Learners with clients that wait for a proposal in (from, to]; all learners
- * when from is not in memory. */
+/* Returns the bitmask of learners that have a client waiting for a proposal in
+ * the range (from, to]. Returns all bits set if the start of the range is not
+ * cached. */
 uint64_t history_awaited(const struct history *history, zxid_t from, zxid_t to);
-/* Drops everything after this zxid. */
+/* Removes all proposals with a zxid greater than `after`. */
 void history_truncate(struct history *history, zxid_t after);
-/* Drops the oldest delivered proposals while more than bytes_max are held. */
+/* Evicts the oldest proposals until at most bytes_max payload bytes are cached.
+ * Never evicts a proposal newer than `delivered`. */
 void history_trim(struct history *history, zxid_t delivered, size_t bytes_max);
 
-/* Index of the proposal that follows zxid; SIZE_MAX: it is not in memory, or
- * does not exist. Logarithmic. */
+/* Returns the index of the proposal that directly follows zxid, or SIZE_MAX if
+ * that proposal is not cached or does not exist. Takes logarithmic time. */
 size_t history_after(const struct history *history, zxid_t zxid);
-/* index < count; valid until the next change. */
+/* Returns the proposal at the given index, which must be less than the number
+ * of cached proposals. The pointer is valid until the cache is modified. */
 const struct proposal *history_at(const struct history *history, size_t index);
-/* Bytes of payloads in (from, to], both in memory or at its edge; SIZE_MAX when
- * from is not in memory. */
+/* Returns the total payload size of the proposals in the range (from, to]. Each
+ * bound must be a cached zxid or the zxid just before the cache. Returns
+ * SIZE_MAX if the start of the range is not cached. */
 size_t history_bytes(const struct history *history, zxid_t from, zxid_t to);
 
 #endif

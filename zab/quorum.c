@@ -1,5 +1,4 @@
-/* Quorums by weight: which members suffice, and what a quorum has acknowledged.
- */
+/* Implements weighted and hierarchical quorums. See quorum.h for the rules. */
 #include "zab/quorum.h"
 
 #include "base/check.h"
@@ -35,7 +34,9 @@ uint64_t quorum_voters(const struct quorum *quorum)
            (quorum->old.voters & ~quorum->old.absent);
 }
 
-/* As ZooKeeper counts: a group without weight is none. */
+/* Returns true if the members hold a majority of the weight in a majority of
+ * the groups. As in ZooKeeper, groups with a total weight of zero are
+ * ignored. */
 static bool groups_hold(const struct quorum_votes *votes, uint64_t members)
 {
     uint64_t total[MEMBERS_MAX] = {0}, have[MEMBERS_MAX] = {0};
@@ -75,7 +76,8 @@ bool quorum_holds(const struct quorum *quorum, uint64_t members)
             votes_hold(&quorum->old, members, false));
 }
 
-/* Tries each voter's zxid against all others: there are few voters. */
+/* Uses a quadratic search, which is fast enough because there are few
+ * voters. */
 zxid_t quorum_acked(const struct quorum *quorum, const zxid_t *acked)
 {
     uint64_t voters = quorum_voters(quorum);

@@ -1,10 +1,10 @@
-/* Which sets of members are a quorum: those with more than half of the weight,
- * in each of the lists that count. With groups (group.N), those with more than
- * half of the weight in more than half of the groups.
+/* Decides whether a set of servers forms a quorum. A quorum holds more than
+ * half of the voting weight. With hierarchical quorums (group.N), it holds more
+ * than half of the weight in more than half of the groups.
  *
- * A quorum of one list and a quorum of the next have a member in common only if
- * the lists change little. So a change goes through both (docs/zab.md#members).
- */
+ * Quorums of two different member lists do not necessarily overlap. During a
+ * membership change, a set must therefore be a quorum of both the old and the
+ * new list (joint consensus, see docs/zab.md#members). */
 #ifndef CORRAL_ZAB_QUORUM_H
 #define CORRAL_ZAB_QUORUM_H
 
@@ -15,34 +15,46 @@
 #include "proto/members.h"
 #include "proto/zxid.h"
 
-/* The votes of one list. Masks are by member index. */
+/* The voting weights and groups of one member list. Bitmasks and arrays are
+ * indexed by member index. */
 struct quorum_votes {
-    uint64_t voters; /* members with a weight; 0: this list does not count */
-    uint64_t absent; /* those whose data are not the ones that the list names */
+    /* Members with a nonzero weight. If no bit is set, the list is not in
+     * use. */
+    uint64_t voters;
+    /* Voters whose votes are ignored because their data ID differs from the one
+     * in the member list. */
+    uint64_t absent;
     uint32_t weights[MEMBERS_MAX];
-    uint8_t groups[MEMBERS_MAX]; /* numbered from 0 */
+    uint8_t groups[MEMBERS_MAX]; /* Group of each member, numbered from 0. */
     size_t groups_count;
-    bool plain; /* one group, all weights are 1 */
+    bool plain; /* True if there is only one group and every weight is 1. */
 };
 
 struct quorum {
     struct quorum_votes now;
-    struct quorum_votes old; /* only while both are needed */
-    bool one_of_two; /* the oracle says that one of two voters is enough */
+    /* The previous member list. Used only during a membership change. */
+    struct quorum_votes old;
+    /* True if the quorum oracle allows one of two voters to act as a quorum. */
+    bool one_of_two;
 };
 
-/* Adds a member, whose index is below MEMBERS_MAX; weight 0: an observer. */
+/* Adds a member to the list. The index must be less than MEMBERS_MAX. A member
+ * with weight 0 is an observer and is ignored. */
 void quorum_add(struct quorum_votes *votes, size_t index, uint32_t weight,
                 uint32_t group);
-/* The member does not have the data that the list names. */
+/* Ignores the vote of a member whose data ID differs from the one in the member
+ * list. Its weight still counts towards the total. */
 void quorum_distrust(struct quorum_votes *votes, size_t index);
 
-/* Voters of either list, but for those that are distrusted in it. */
+/* Returns the bitmask of the voters in the old or new member list, except for
+ * voters excluded by quorum_distrust(). */
 uint64_t quorum_voters(const struct quorum *quorum);
-/* Are these (one bit per member index) a quorum? */
+/* Returns true if the given members (one bit per member index) form a
+ * quorum. */
 bool quorum_holds(const struct quorum *quorum, uint64_t members);
-/* The largest zxid that a quorum has acknowledged; 0: none. acked is indexed by
- * member; observers are ignored. */
+/* Returns the highest zxid that a quorum has acknowledged, or 0 if there is
+ * none. The acked array is indexed by member index, and the entries of
+ * observers are ignored. */
 zxid_t quorum_acked(const struct quorum *quorum, const zxid_t *acked);
 
 #endif

@@ -1,4 +1,5 @@
-/* The table of phases, and getters. */
+/* Defines the allowed phase transitions and the functions that query the state
+ * of struct zab. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
@@ -56,7 +57,8 @@ bool zab_window_full(const struct zab *zab)
 
 bool zab_can_propose(const struct zab *zab)
 {
-    /* prep must see a tree with everything that was in the log before. */
+    /* Requests must be validated against a tree that includes all transactions
+     * from earlier epochs. */
     bool caught_up = zab->delivered >= zab->leader.initial;
 
     return zab->phase == ZAB_PHASE_LEADING && caught_up &&
@@ -136,8 +138,8 @@ uint64_t zab_synced_learners(const struct zab *zab)
     uint64_t synced = 0;
 
     for (size_t i = 0; i < zab->peers_count && zab->role == ZAB_LEADING; i++) {
-        /* While the epoch changes in place, synced learners keep exchanging
-         * replica/'s messages with us. */
+        /* Learners that were synchronized keep exchanging the messages of
+         * replica/ with the leader during an in-place epoch change. */
         if ((zab->peers[i].sync.stage == LEARNER_SYNCED ||
              zab->peers[i].sync.in_place) &&
             zab->peers[i].up[PEER_LINK_LEARNER]) {
@@ -147,7 +149,8 @@ uint64_t zab_synced_learners(const struct zab *zab)
     return synced;
 }
 
-/* While members change, the ACKs that are here already may be a quorum. */
+/* During a membership change, results must not be delayed, because the ACKs
+ * already received may form a quorum. */
 bool zab_appends_may_wait(const struct zab *zab)
 {
     if (zab->phase != ZAB_PHASE_LEADING || zab->records.count > 1 ||
@@ -196,12 +199,13 @@ zxid_t zab_purge_max(const struct zab *zab)
 
         if (peer->sync.stage == LEARNER_SYNCED &&
             zab->ticks - peer->sync.progressed > zab->config.ticks_init_max) {
-            /* Its disk may never recover, and our log must not grow for ever.
-             */
+            /* Stop retaining the log for a stalled learner. Its disk may never
+             * recover, and the log must not grow without bound. */
             continue;
         }
         if (peer->sync.stage == LEARNER_SNAP) {
-            /* No checkpoint is chosen before its first chunk is read. */
+            /* The snapshot's zxid is unknown until its first chunk has been
+             * read. */
             needed = peer->snap.sent > 0 ? peer->snap.zxid : UINT64_MAX;
         } else if (peer->sync.stage > LEARNER_SNAP ||
                    (peer->sync.promised && !peer->snap.needed)) {
@@ -227,7 +231,7 @@ void zab_set_phase(struct zab *zab, enum zab_phase next)
 
 bool zab_disk_stuck(const struct zab *zab)
 {
-    /* an ensemble of one has no better leader */
+    /* A single server has no other leader to step down for. */
     return zab->peers_count > 1 && zab->disk.log_ops.count > 0 &&
            zab->ticks - zab->disk.moved > zab->config.ticks_sync_max;
 }

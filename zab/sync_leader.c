@@ -1,20 +1,21 @@
-/* Leader: brings each learner's history in line with ours, and serves learners
- * that are behind the broadcast.
+/* Implements the leader's side of synchronization, and lets lagging learners
+ * catch up with the broadcast.
  *
- * A learner that lacks earlier records, or whose send window is full, is left
- * out of the broadcast. Each of its ACKs makes sync_pump() send more, from
- * memory or from the log. */
+ * The broadcast skips a learner that is missing earlier proposals or whose send
+ * window is full. Each ACK from such a learner makes sync_pump() send more
+ * proposals, from the cache or from the log. */
 #include "base/check.h"
 #include "base/err.h"
 #include "proto/record.h"
 #include "zab/zab_internal.h"
 
-/* Limit of one message and of one read of the log; the window has room for two.
- */
+/* Maximum size of one message and of one log read. The send window holds two
+ * such batches. */
 #define PIECE_BYTES (SYNC_WINDOW_BYTES / 2)
 #define PIECE_RECORDS 1024U
 
-/* A PROPOSE or INFORM in the making: one epoch, no gaps. */
+/* A batch of consecutive proposals from one epoch, to be sent as a single
+ * PROPOSE or INFORM. */
 struct piece {
     struct blob **payloads;
     uint32_t count;
@@ -22,10 +23,11 @@ struct piece {
     zxid_t last;
 };
 
-/* A learner that lost its disk may have acknowledged writes that a newer leader
- * committed; an observer, too, if that leader's record of members gives it a
- * vote. Send NEW_LEADER only after a PING round, begun after it connected,
- * proves that a quorum still follows us. */
+/* A voter that lost its disk may have acknowledged writes that a newer leader
+ * committed. So may an observer, if that leader's membership record makes it a
+ * voter (rule BlankWaits). Such a learner must not be sent NEW_LEADER until a
+ * PING round that started after it connected proves that a quorum still follows
+ * us. */
 bool sync_awaits_round(const struct zab *zab, const struct zab_peer *learner)
 {
     return !learner->sync.voting &&
@@ -33,8 +35,10 @@ bool sync_awaits_round(const struct zab *zab, const struct zab_peer *learner)
             (learner->sync.fresh && zab->config.members_change));
 }
 
-/* An observer gets committed records only, and must not serve without all of
- * our initial history: a session that it knows may have moved in there. */
+/* Returns true if the learner may be sent NEW_LEADER now. Observers receive
+ * only committed proposals, so an observer must wait until the epoch's initial
+ * history is committed. It must not serve without that history, in which one of
+ * its sessions may have moved to another server. */
 static bool may_send_new_leader(const struct zab *zab,
                                 const struct zab_peer *learner)
 {
@@ -46,7 +50,8 @@ static bool may_send_new_leader(const struct zab *zab,
     return learner->voter || zab->leader.announced >= zab->leader.initial;
 }
 
-/* Observers get what COMMIT or INFORM has announced, and nothing between
+/* Returns the highest zxid that may be sent to the learner. Observers are sent
+ * only proposals that have been announced as committed, and none between
  * NEW_LEADER and UP_TO_DATE. */
 static zxid_t stream_end(const struct zab *zab, const struct zab_peer *learner)
 {
@@ -68,13 +73,15 @@ bool sync_window_open(const struct zab *zab, size_t peer, size_t bytes)
     size_t under_way;
 
     if (learner->sync.acked >= learner->sync.sent) {
-        return true; /* one message of any size may always be sent */
+        return true; /* Always allow one message, whatever its size. */
     }
     under_way =
         history_bytes(&zab->history, learner->sync.acked, learner->sync.sent);
     return under_way <= limit && bytes <= limit - under_way;
 }
 
+/* Returns true if the proposal can join the batch. `bytes` is the size that the
+ * batch would then have. */
 static bool piece_takes(const struct piece *piece, zxid_t zxid, size_t bytes)
 {
     return piece->count == 0 ||
@@ -82,7 +89,7 @@ static bool piece_takes(const struct piece *piece, zxid_t zxid, size_t bytes)
             bytes <= PIECE_BYTES);
 }
 
-/* Takes payload. */
+/* Adds a proposal to the batch and takes ownership of the payload reference. */
 static void piece_put(struct zab *zab, struct piece *piece, zxid_t zxid,
                       struct blob *payload)
 {
@@ -135,8 +142,9 @@ static void read_log(struct zab *zab, size_t peer, struct zab_effects *effects)
     learner->sync.read_seq = op->seq;
 }
 
-/* Sends one message to learners that have the same records; the window is the
- * first learner's. False: the window is full, or the log must be read. */
+/* Sends one batch of cached proposals to learners that are all at the same
+ * zxid, using the first learner's send window. Returns false if the window is
+ * full or the proposals must first be read from the log. */
 static bool send_piece(struct zab *zab, uint64_t peers, zxid_t end,
                        struct zab_effects *effects)
 {
@@ -177,11 +185,13 @@ static void send_new_leader(struct zab *zab, size_t peer,
     learner->sync.stage = LEARNER_NEW_LEADER;
     learner->sync.progressed = zab->ticks;
     learner->sync.older = zab->logged;
-    /* UP_TO_DATE will carry what is committed by now. */
+    /* No separate COMMIT is needed for these proposals, because UP_TO_DATE will
+     * cover them. */
     learner->sync.committed_sent = zab->leader.announced;
 }
 
-/* Sends the COMMIT that this learner missed while its stream was behind. */
+/* Sends a lagging learner the COMMIT that it missed, up to the last proposal
+ * sent to it. */
 static void send_commit(struct zab *zab, size_t peer,
                         struct zab_effects *effects)
 {
@@ -229,8 +239,9 @@ void sync_pump(struct zab *zab, size_t peer, struct zab_effects *effects)
     }
 }
 
-/* Chooses those of these learners that get a COMMIT: they have all records that
- * are announced. An observer has them if it was a voter until now. */
+/* Returns the subset of `peers` that should be sent a COMMIT, and records the
+ * COMMIT as sent. These learners have already been sent all committed
+ * proposals. They can include an observer that was a voter until now. */
 static uint64_t choose_for_commit(struct zab *zab, uint64_t peers)
 {
     zxid_t zxid = zab->leader.announced;
@@ -248,8 +259,9 @@ static uint64_t choose_for_commit(struct zab *zab, uint64_t peers)
     return found;
 }
 
-/* Chooses observers that can share an INFORM: they lack the same records, and
- * as few as possible. */
+/* Returns a subset of `peers` that can share one INFORM. It consists of the
+ * observers that are the least far behind and are missing the same
+ * proposals. */
 static uint64_t choose_for_inform(const struct zab *zab, uint64_t peers)
 {
     zxid_t zxid = zab->leader.announced, from = 0;
@@ -311,6 +323,8 @@ void sync_release(struct zab *zab, uint64_t peers, struct zab_effects *effects)
     }
 }
 
+/* Updates the coverage marks for whether a DIFF is empty, cached or read from
+ * the log. */
 static void mark_source(struct zab *zab, const struct zab_peer *learner)
 {
     if (learner->sync.sent >= stream_end(zab, learner)) {
@@ -359,10 +373,10 @@ void sync_start(struct zab *zab, size_t peer, struct zab_effects *effects)
     sync_pump(zab, peer, effects);
 }
 
-/* Returns the last zxid that both histories share: in the latest epoch that
- * both have, the smaller of the two ends. Without such an epoch it is the
- * learner's checkpoint. An epoch that began before our log ends, for this
- * purpose, where the log begins. */
+/* Returns the last zxid that the leader's and the learner's histories have in
+ * common. This is the smaller of their last zxids in the latest epoch that both
+ * contain, or the learner's checkpoint if they share no epoch. An epoch that
+ * has been purged from our log is treated as ending at the log's base. */
 static zxid_t common_point(const struct zab *zab, const struct peer_msg *msg)
 {
     for (uint32_t i = msg->ack_epoch.epoch_ends_count; i > 0; i--) {
@@ -379,7 +393,8 @@ static zxid_t common_point(const struct zab *zab, const struct peer_msg *msg)
     return msg->ack_epoch.checkpoint;
 }
 
-/* Do we have this zxid and everything after it? */
+/* Returns true if our history contains the zxid and every later proposal is
+ * still available. */
 static bool has_rest(const struct zab *zab, zxid_t common)
 {
     if (common < zab->log.base) {
@@ -388,9 +403,10 @@ static bool has_rest(const struct zab *zab, zxid_t common)
     return zab_history_has(zab, common);
 }
 
-/* If few znodes change all the time, the log is long and the checkpoint small.
- * Only the last epoch's number of transactions is known, so it stands for all
- * that is missing. */
+/* Returns true if a snapshot is cheaper to send than the missing transactions.
+ * This happens when a few znodes change often, so that the log is long and the
+ * checkpoint is small. The estimate counts only the missing transactions of the
+ * checkpoint's epoch, because the counts of earlier epochs are unknown. */
 static bool snap_is_shorter(const struct zab *zab, zxid_t common)
 {
     uint64_t missing = zxid_counter(zab->log.copy_zxid);
@@ -405,7 +421,8 @@ static bool snap_is_shorter(const struct zab *zab, zxid_t common)
            missing >= zab->log.copy_records * zab->config.snap_record_cost;
 }
 
-/* After an epoch change in place, a synced learner's stream continues. */
+/* After an in-place epoch change, a learner that was already synchronized
+ * simply continues from the last proposal sent to it. */
 void sync_begin(struct zab *zab, size_t peer, const struct peer_msg *ack_epoch,
                 struct zab_effects *effects)
 {
@@ -422,27 +439,30 @@ void sync_begin(struct zab *zab, size_t peer, const struct peer_msg *ack_epoch,
             ZAB_MARK(zab, SNAP_SHORTER);
             learner->snap.needed = true;
         }
-        /* The checkpoint to send is not chosen yet: keep the log behind our
-         * own. */
+        /* The snapshot to send has not been chosen yet, so retain the log from
+         * our own checkpoint onwards. */
         learner->sync.sent =
             learner->snap.needed ? zab->log.checkpoint : common;
         learner->sync.acked = learner->sync.sent;
         learner->sync.piece = learner->sync.sent;
     }
-    /* Before a quorum has promised our epoch, we must not truncate a log. */
+    /* Wait for discovery to finish, because no learner's log may be truncated
+     * before a quorum has promised our epoch. */
     if (zab->phase != ZAB_PHASE_DISCOVERY) {
         sync_start(zab, peer, effects);
     }
 }
 
-/* Does zxid follow in our history? The purged part counts, too. */
+/* Returns true if zxid directly follows `before` in our history, including the
+ * part that has been purged from the log. */
 static bool is_next(const struct zab *zab, zxid_t before, zxid_t zxid)
 {
     return zxid == zab_history_next(zab, before);
 }
 
-/* NULL, or what is damaged in our log. Records that an observer may not have
- * yet are skipped, and read again later. */
+/* Sends a learner the records read from the log. Records that an observer may
+ * not receive yet are skipped, and are read again later. Returns NULL on
+ * success, or a description of the corruption found in the log. */
 static const char *send_records(struct zab *zab, size_t peer,
                                 struct slice records,
                                 struct zab_effects *effects)
@@ -469,13 +489,15 @@ static const char *send_records(struct zab *zab, size_t peer,
                    ? NULL
                    : "the log has a record that does not parse";
     }
-    /* An empty result means that the next record was purged. */
+    /* If nothing could be sent, the next record has been purged, which is not
+     * corruption. */
     return zxid > end || before == sent ? NULL : "the log has a gap";
 }
 
-/* The learner needs records that are purged, so it gets a checkpoint when it
- * reconnects. The log begins at or after the next record, which is all we know.
- * Other learners stay: they may have more than our checkpoint. */
+/* Disconnects a learner that needs purged records, so that it gets a snapshot
+ * when it reconnects. Advances the log's base only to the missing record,
+ * because the actual start of the log is unknown. Other learners stay
+ * connected, since they may be ahead of our checkpoint. */
 static void fell_behind(struct zab *zab, size_t peer,
                         struct zab_effects *effects)
 {
@@ -574,7 +596,8 @@ void sync_up_to_date(struct zab *zab, uint64_t peers,
     }
 }
 
-/* NULL, or what is wrong with the ACK_NEW_LEADER. */
+/* Validates an ACK_NEW_LEADER. Returns NULL if it is valid, or a description of
+ * the protocol violation. */
 static const char *broken_ack(const struct zab *zab, size_t peer,
                               const struct peer_msg *msg)
 {
@@ -617,7 +640,8 @@ void sync_on_ack_new_leader(struct zab *zab, size_t peer,
         leader_establish(zab, effects);
         return;
     }
-    /* A recovering learner of an established leader has a whole copy by now. */
+    /* A learner that was recovering now has a complete copy, so it regains its
+     * vote. */
     learner->sync.voting = learner->voter;
     zab->leader.acked[peer] = learner->sync.voting ? msg->zxid : 0;
     sync_up_to_date(zab, zab_bit(peer), effects);
@@ -645,9 +669,12 @@ void sync_forget(struct zab *zab, size_t peer, struct zab_effects *effects)
     zab->leader.lazy &= ~zab_bit(peer);
     zab->leader.held &= ~zab_bit(peer);
     if (zab->phase == ZAB_PHASE_DISCOVERY) {
-        /* It may reconnect without its disk, and so without its promise. */
+        /* Discard the learner's promise, because it may reconnect with an empty
+         * disk. */
         zab->discovery.promises &= ~zab_bit(peer);
         zab->discovery.confirming &= ~zab_bit(peer);
     }
-    members_set_data_id(zab, peer, 0, effects); /* another machine may come */
+    /* Clear the data ID, because the next connection may come from a different
+     * machine. */
+    members_set_data_id(zab, peer, 0, effects);
 }

@@ -1,18 +1,22 @@
-/* Learner: makes its history equal to the leader's by DIFF, TRUNC or SNAP.
+/* Implements the learner's side of synchronization by DIFF, TRUNC or SNAP.
  *
- * A snapshot goes into the disk's next generation and changes nothing until
- * SNAP_END is done. While SNAP_END is under way, the disk may hold either
- * history. So records that follow are held back, and if the link breaks we wait
- * for the result before we vote. */
+ * A snapshot is written to a new generation of the store and has no effect
+ * until STORE_SNAP_END completes. While that operation is pending, the disk may
+ * hold either the old or the new history. The learner therefore buffers the
+ * proposals that follow the snapshot, and if the link fails, it waits for the
+ * result before voting. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
 static void begin(struct zab *zab, zxid_t common)
 {
     zab_set_phase(zab, ZAB_PHASE_SYNCING);
-    /* the leader knows that we have the common part */
+    /* The leader already knows that we have the common prefix, so it needs no
+     * ACK. */
     zab->link.acked = common;
-    zab->withdrawn = 0; /* this leader may have it in its history */
+    /* This leader's history is now authoritative, and may include the proposals
+     * that we withdrew. */
+    zab->withdrawn = 0;
 }
 
 static const char *on_diff(struct zab *zab, zxid_t zxid)
@@ -27,7 +31,8 @@ static const char *on_diff(struct zab *zab, zxid_t zxid)
 static const char *on_trunc(struct zab *zab, zxid_t zxid,
                             struct zab_effects *effects)
 {
-    /* Every leader's history has all that is committed. */
+    /* Never truncate committed records, because every valid leader has all of
+     * them. */
     if (zxid >= zab->logged || zxid < zab->committed ||
         !zab_history_has(zab, zxid)) {
         return "the sync's start zxid is not in our log";
@@ -42,8 +47,9 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
 {
     struct store_op *op;
 
-    /* Our own checkpoint, with nothing behind it, may be a tree that a leader
-     * put in the place of another and that was never committed. */
+    /* Reject a snapshot that would roll back committed data. The exception is a
+     * checkpoint with no log records after it, which may be a restored backup
+     * that was never committed. */
     if (!zab_recovering(zab) && zxid < zab->committed &&
         zab->logged != zab->log.checkpoint) {
         return "its snapshot is older than our tree";
@@ -59,7 +65,9 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
     zab->snap.begin_seq = op->seq;
     zab->snap.received = 0;
     zab->snap.durable = 0;
-    if (zab->logged == 0) { /* no tree of ours would be lost */
+    /* There is no existing tree to preserve, so build the new one as the chunks
+     * arrive. */
+    if (zab->logged == 0) {
         boot_receive(zab, effects);
     }
     return NULL;
@@ -118,7 +126,7 @@ const char *sync_learner_on_message(struct zab *zab, const struct peer_msg *msg,
     return broken;
 }
 
-/* Drops the part of a tree that was received. */
+/* Discards the data tree if it was partially built from snapshot chunks. */
 static void forget_tree(struct zab *zab, struct zab_effects *effects)
 {
     if (zab->tree == ZAB_TREE_LOADING) {
@@ -137,7 +145,8 @@ void sync_learner_forget(struct zab *zab, struct zab_effects *effects)
     zab->snap.new_leader = false;
 }
 
-/* The snapshot's end, or its failure, settled our history. */
+/* Resumes the election or epoch negotiation that was waiting for STORE_SNAP_END
+ * to succeed or fail. */
 static void resume_phase(struct zab *zab, struct zab_effects *effects)
 {
     if (zab->phase == ZAB_PHASE_ELECTION) {
@@ -147,8 +156,8 @@ static void resume_phase(struct zab *zab, struct zab_effects *effects)
     }
 }
 
-/* A disk error would have ended the process. The snapshot's contents are wrong,
- * and the old generation is unchanged. */
+/* Handles a snapshot that the store rejected as invalid. The existing data is
+ * unchanged. I/O errors never get here, because they terminate the process. */
 static void on_failure(struct zab *zab, struct zab_effects *effects)
 {
     zab->snap.state = SNAP_NONE;
@@ -156,14 +165,15 @@ static void on_failure(struct zab *zab, struct zab_effects *effects)
     if (zab->phase == ZAB_PHASE_SYNCING) {
         zab_return_to_election(zab, "the snapshot is incomplete", effects);
     } else if (zab->phase == ZAB_PHASE_DRAINING) {
-        zab->leader.replacing = false; /* we lead on, with the old tree */
+        /* The restore failed, so keep leading with the old tree. */
+        zab->leader.replacing = false;
         leader_advance(zab, effects);
     } else {
         resume_phase(zab, effects);
     }
 }
 
-/* The snapshot replaces our history. */
+/* Resets the log state to the snapshot that has just been installed. */
 static void install(struct zab *zab)
 {
     zxid_t zxid = zab->snap.zxid;
@@ -177,7 +187,8 @@ static void install(struct zab *zab)
     zab->delivered = zxid;
     zab->log.epoch_ends_count = 0;
     history_reset(&zab->history, zxid);
-    /* Appends still in the disk's queue belonged to the replaced log. */
+    /* Pending appends belong to the replaced log, so they must not advance
+     * `stored` beyond the snapshot. */
     for (size_t i = 0; i < zab->disk.log_ops.count; i++) {
         struct zab_log_op *op = ring_at(&zab->disk.log_ops, i);
 
@@ -187,6 +198,8 @@ static void install(struct zab *zab)
     }
 }
 
+/* Processes the proposals and any NEW_LEADER that arrived while the snapshot
+ * was being installed. */
 static void after_install(struct zab *zab, struct zab_effects *effects)
 {
     bool new_leader = zab->snap.new_leader;
@@ -210,7 +223,7 @@ void sync_learner_on_result(struct zab *zab, const struct store_result *result,
     struct peer_msg *msg;
 
     if (zab->snap.state == SNAP_NONE || result->seq < zab->snap.begin_seq) {
-        return; /* of a snapshot that we gave up */
+        return; /* The result belongs to an abandoned snapshot. */
     }
     zab->link.progressed = zab->ticks;
     if (result->err != 0) {
@@ -228,7 +241,9 @@ void sync_learner_on_result(struct zab *zab, const struct store_result *result,
         }
     } else if (result->type == STORE_SNAP_END) {
         install(zab);
-        if (zab->phase == ZAB_PHASE_DRAINING) { /* the members stay */
+        /* The leader has installed a restored backup, which does not change the
+         * membership. */
+        if (zab->phase == ZAB_PHASE_DRAINING) {
             replace_installed(zab, effects);
             boot_reload(zab, effects);
             replace_advance(zab, effects);

@@ -1,4 +1,5 @@
-/* Leader: sends a learner our checkpoint, chunk by chunk. */
+/* Sends the leader's checkpoint to a learner in chunks (SNAP
+ * synchronization). */
 #include "base/check.h"
 #include "base/err.h"
 #include "zab/zab_internal.h"
@@ -6,7 +7,8 @@
 void snap_read(struct zab *zab, size_t peer, struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
-    /* Long records one by one: several would fill the memory. */
+    /* After a very large record, allow only one unacknowledged chunk, because
+     * several such chunks could exhaust memory. */
     uint32_t ahead = learner->snap.has_long ? 1 : SNAP_CHUNKS_AHEAD;
     struct store_op *op;
 
@@ -71,7 +73,8 @@ void snap_on_read(struct zab *zab, size_t peer, const struct store_result *read,
                   struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
-    /* Without a checkpoint the tree is empty, and the log has everything. */
+    /* If no checkpoint exists yet, send an empty snapshot. The log then
+     * contains the entire history. */
     bool none = read->err == ERR_NOT_FOUND && learner->snap.sent == 0;
     zxid_t zxid = none ? 0 : read->zxid;
     struct peer_msg *msg;

@@ -1,5 +1,5 @@
-/* What four-letter words and metrics show of zab: learners, counts, why there
- * is no role. */
+/* Reports the protocol state for four-letter commands and metrics: the status
+ * of learners, the statistics, and the reason why a server is not serving. */
 #include <inttypes.h>
 
 #include "base/check.h"
@@ -7,7 +7,8 @@
 #include "proto/server_id.h"
 #include "zab/zab_internal.h"
 
-/* By its VOTE; it has no quorum link to us. */
+/* Returns true if the peer is an observer connected to one of our followers.
+ * This is inferred from its VOTE, because it has no quorum link to us. */
 static bool is_fed_by_others(const struct zab *zab, const struct zab_peer *peer)
 {
     size_t feeder = zab_member_index(zab, peer->vote.candidate);
@@ -42,7 +43,8 @@ bool zab_learner(const struct zab *zab, size_t index,
         .fed = is_fed_by_others(zab, peer),
         .stage = stages[peer->sync.stage],
         .data = peer->data,
-        /* Else we would have stepped down. */
+        /* After this timeout a quorum is evidently working without the old
+         * machine, or we would have stepped down. */
         .may_replace =
             zab->ticks - peer->voted_tick > zab->config.ticks_leader_timeout,
         .sent = peer->sync.sent,
@@ -62,8 +64,10 @@ const struct zab_counts *zab_counts(const struct zab *zab)
 
 enum about { NO_LINK, NO_VOTE, EMPTIED, HAS_VOTE, HAS_DATA };
 
-/* Other voters with this property, by their latest VOTEs. A server with data
- * may be a voter by a record that we lack. */
+/* Returns the bitmask of the other voters that have the given property,
+ * according to their links and latest VOTEs. HAS_DATA also matches non-voters
+ * that have a membership record, because a record that we lack may make them
+ * voters. */
 static uint64_t voters_that(const struct zab *zab, enum about about)
 {
     uint64_t found = 0;
@@ -101,13 +105,16 @@ static uint64_t voters_that(const struct zab *zab, enum about about)
 
 bool zab_misses_voters(const struct zab *zab)
 {
-    /* Without its data a voter does not know those that were added. */
+    /* A voter that has lost its data does not know about voters that were added
+     * later. */
     bool may_be_more = zab->peers[zab->self].voter && zab_recovering(zab);
 
     return zab->role == ZAB_LOOKING && zab->leader_id == 0 &&
            (voters_that(zab, NO_LINK) != 0 || may_be_more);
 }
 
+/* Appends the label `what` and the numbers of the given servers to the line.
+ * Appends nothing if the set is empty. */
 static void put_ids(const struct zab *zab, const char *what, uint64_t members,
                     struct line *line)
 {
@@ -122,9 +129,10 @@ static void put_ids(const struct zab *zab, const char *what, uint64_t members,
     }
 }
 
-/* Voters without data, if the others are no quorum even when all of them are
- * up; else 0. In an ensemble that has not begun yet nothing is lost, and a
- * server that is to be added does not know the voters. */
+/* Returns the bitmask of the voters that have lost their data if all remaining
+ * voters together cannot form a quorum, and 0 otherwise. Also returns 0 in a
+ * new ensemble, which has no data to lose, and on a server waiting to be added,
+ * which does not know the voters. */
 static uint64_t lost_for_good(const struct zab *zab)
 {
     bool votes = zab_may_vote(zab);
@@ -141,7 +149,8 @@ static uint64_t lost_for_good(const struct zab *zab)
     return had_data && !quorum_holds(&zab->quorum, ~lost) ? lost : 0;
 }
 
-/* Why this server, which has a copy, is not elected itself. */
+/* Explains why a joining server is waiting even though it has a copy of the
+ * data. */
 static void explain_joining(const struct zab *zab, struct line *line)
 {
     uint64_t no_link = voters_that(zab, NO_LINK);
@@ -155,7 +164,8 @@ static void explain_joining(const struct zab *zab, struct line *line)
     put_ids(zab, "; no link to: ", no_link, line);
 }
 
-/* Why this voter has no vote. */
+/* Explains why this server cannot vote even though it is configured as a
+ * voter. */
 static void explain_no_vote(const struct zab *zab, struct line *line)
 {
     uint64_t no_link = voters_that(zab, NO_LINK);

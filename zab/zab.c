@@ -1,4 +1,5 @@
-/* Steps the state machine: create, and dispatch of inputs. */
+/* Creates the state machine and dispatches its inputs to the protocol
+ * phases. */
 #include "zab/zab.h"
 
 #include "base/check.h"
@@ -16,16 +17,17 @@ static void take_log(struct zab *zab, const struct durable_state *durable)
 
     zab->log.checkpoint = checkpoint;
     if (first == 0 || durable->zxid_last < checkpoint) {
-        /* The log behind the checkpoint is empty. */
+        /* The log has no records after the checkpoint. */
         zab->log.base = checkpoint;
         zab->logged = checkpoint;
         zab_record_epoch_end(zab, checkpoint);
     } else {
-        /* The log does not say where the epoch before its first record ended.
-         */
+        /* If the log starts with the first record of an epoch, the preceding
+         * zxid is unknown, so that record serves as the base. */
         zab->log.base = zxid_counter(first) > 1 ? first - 1 : first;
         if (first == zxid_make(zxid_epoch(first), 1) && checkpoint == 0) {
-            zab->log.base = 0; /* this is the first record of all */
+            /* The log starts with the very first transaction. */
+            zab->log.base = 0;
         }
         zab->logged = durable->zxid_last;
         for (size_t i = 0; i < durable->epoch_ends_count; i++) {
@@ -37,8 +39,9 @@ static void take_log(struct zab *zab, const struct durable_state *durable)
     if (committed < checkpoint) {
         committed = checkpoint;
     }
-    /* The batch header may name records that were torn off behind it. We never
-     * acknowledged those. */
+    /* The commit point in a batch header may refer to records that were lost in
+     * a torn write. Those records were never acknowledged, so limit it to the
+     * end of the log. */
     zab->committed = committed < zab->logged ? committed : zab->logged;
 }
 
@@ -47,7 +50,8 @@ static void take_durable(struct zab *zab, const struct durable_state *durable)
     bool voter = zab->peers[zab->self].voter;
 
     zab->epochs.accepted = durable->epoch_accepted;
-    /* An incomplete history gives no vote. */
+    /* Use epoch 0 if the history is incomplete, so that the server cannot
+     * vote. */
     zab->epochs.current = durable->recovering ? 0 : durable->epoch_current;
     if (zab->epochs.accepted < durable->epoch_current) {
         zab->epochs.accepted = durable->epoch_current;
@@ -60,8 +64,8 @@ static void take_durable(struct zab *zab, const struct durable_state *durable)
     take_log(zab, durable);
     if (voter && zab->epochs.current != 0 &&
         zxid_epoch(zab->logged) > zab->epochs.accepted) {
-        /* Do not set this log aside: the epochs that it promised are unknown.
-         */
+        /* Refuse to start instead of quarantining the log, because it is
+         * unknown which epochs this server has promised. */
         zab->refusal = "the log is of a later epoch than the state files";
     } else if (durable->recovering && voter && members_one_votes(zab)) {
         zab->refusal = "the data are incomplete and nobody has a copy";
@@ -136,7 +140,7 @@ static void on_down(struct zab *zab, enum peer_link link, size_t peer,
 
     CHECK(peer != zab->self);
     if (peer == SIZE_MAX) {
-        return; /* of a guest that has left */
+        return; /* The peer was a non-member whose slot has been freed. */
     }
     was_up = zab->peers[peer].up[link];
     zab->peers[peer].up[link] = false;
@@ -145,7 +149,7 @@ static void on_down(struct zab *zab, enum peer_link link, size_t peer,
             election_on_link(zab, peer, false, effects);
             break;
         case PEER_LINK_LEADER:
-            /* PEER_DOWN also says that a connect has failed. */
+            /* PEER_DOWN also reports a failed connection attempt. */
             if (zab_is_learner(zab) && zab->peers[peer].id == zab->leader_id &&
                 (was_up || zab->phase == ZAB_PHASE_CONNECTING)) {
                 learner_on_link(zab, false, effects);
@@ -160,8 +164,8 @@ static void on_down(struct zab *zab, enum peer_link link, size_t peer,
     }
 }
 
-/* PEER_UP for a link that is up means a new connection: what the old one had
- * agreed is void. */
+/* Handles a new connection. If the link was already up, first discards all
+ * state of the previous connection. */
 static void on_up(struct zab *zab, enum peer_link link, size_t peer,
                   struct zab_effects *effects)
 {
@@ -169,7 +173,7 @@ static void on_up(struct zab *zab, enum peer_link link, size_t peer,
 
     CHECK(peer != zab->self);
     if (peer == SIZE_MAX) {
-        return; /* all slots are taken */
+        return; /* The member table is full. */
     }
     was_up = zab->peers[peer].up[link];
     if (was_up) {
@@ -181,7 +185,8 @@ static void on_up(struct zab *zab, enum peer_link link, size_t peer,
             election_on_link(zab, peer, true, effects);
             break;
         case PEER_LINK_LEADER:
-            /* Otherwise the link belongs to a connect that we have given up. */
+            /* Ignore a connection from an attempt that we have since
+             * abandoned. */
             if (!was_up && zab->phase == ZAB_PHASE_CONNECTING &&
                 zab->peers[peer].id == zab->leader_id) {
                 zab->peers[peer].up[link] = true;
@@ -195,7 +200,8 @@ static void on_up(struct zab *zab, enum peer_link link, size_t peer,
     }
 }
 
-/* NULL, or why its link is to be dropped. */
+/* Dispatches a message from a learner. Returns NULL on success, or the reason
+ * why the link must be closed. */
 static const char *on_learner_message(struct zab *zab, size_t peer,
                                       const struct peer_msg *msg,
                                       struct zab_effects *effects)
@@ -211,7 +217,9 @@ static const char *on_learner_message(struct zab *zab, size_t peer,
         return "message for a leader, but we do not lead";
     }
     if (zab->phase == ZAB_PHASE_REPLACING) {
-        return NULL; /* of the link that it will close */
+        /* Ignore the message, because the learner is about to close this link
+         * and reconnect. */
+        return NULL;
     }
     switch (msg->type) {
         case PEER_ACK_EPOCH:
@@ -243,7 +251,7 @@ static void on_message(struct zab *zab, const struct zab_input *input,
 
     CHECK(!peer_msg_is_replicas(msg->type));
     if (peer == SIZE_MAX || !zab->peers[peer].up[input->link]) {
-        return; /* from a closed link */
+        return; /* Ignore messages from a closed link. */
     }
     switch (input->link) {
         case PEER_LINK_ELECTION:
@@ -282,8 +290,9 @@ static void op_stored(struct zab *zab, const struct zab_log_op *op,
     } else if (zab_is_leader(zab) && op->type == STORE_EPOCHS) {
         discovery_on_epochs(zab, op, effects);
     }
-    /* Making an epoch current acknowledges the whole log before it. Until then
-     * our stored records do not count in our epoch. */
+    /* Count the leader's own durable records as acknowledged, but only after it
+     * has made the epoch current. That step acknowledges the entire earlier
+     * log. */
     if (zab_is_leader(zab) &&
         (zab->leader.epoch_acks & zab_bit(zab->self)) != 0 &&
         zab->leader.acked[zab->self] < zab->stored) {
@@ -318,8 +327,8 @@ static void on_stored(struct zab *zab, uint64_t seq,
     }
 }
 
-/* A read for ourselves or for a learner. Late answers for a closed reader are
- * ignored. */
+/* Dispatches the result of a read submitted for this server or for a learner.
+ * Ignores late results for a reader that has been closed. */
 static void on_read(struct zab *zab, const struct store_result *read,
                     struct zab_effects *effects)
 {
@@ -352,7 +361,7 @@ static void on_result(struct zab *zab, const struct store_result *result,
         case STORE_PURGE:
         case STORE_CHECKPOINT:
         case STORE_READ_CLOSE:
-            break; /* no phase waits for these */
+            break; /* No phase waits for the results of these operations. */
     }
 }
 
@@ -475,7 +484,8 @@ void zab_step(struct zab *zab, const struct zab_input *input,
         return;
     }
     arena_reset(zab->arena);
-    /* Not at the end of a step: its effects name the slots. */
+    /* Free unused slots now instead of at the end of the previous step, whose
+     * effects still referred to them. */
     if (zab->guests != 0) {
         members_release(zab, effects);
     }

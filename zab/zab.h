@@ -1,13 +1,17 @@
-/* ZAB, ZooKeeper's atomic broadcast, as a pure state machine (docs/zab.md).
+/* ZAB, ZooKeeper's atomic broadcast protocol, implemented as a pure state
+ * machine. docs/zab.md describes the protocol.
  *
- * zab_step() takes an input and appends effects. It uses no clock, thread, file
- * or socket, and its only random source is the seed: the same config, durable
- * state and inputs give the same effects, bit for bit.
+ * zab_step() processes one input and appends effects, which the caller
+ * executes. The state machine uses no clock, thread, file or socket, and its
+ * only source of randomness is the seed. The same configuration, durable state
+ * and inputs therefore always produce identical effects.
  *
- * The caller may delay effects, but keeps two orders: store ops of one lane are
- * done in seq order, and messages to one peer arrive in order or the link is
- * reported down. No effect waits for another: a message that depends on the
- * disk is an effect of the step that gets the disk's result. */
+ * The caller may delay effects, but must preserve two orderings. Store
+ * operations in the same queue (proto/store_op.h) must complete in sequence
+ * number order. Messages to a peer must arrive in order, or else the link must
+ * be reported as down. Effects never depend on each other: a message that
+ * requires a disk write is emitted only by the step that receives the result of
+ * that write. */
 #ifndef CORRAL_ZAB_ZAB_H
 #define CORRAL_ZAB_ZAB_H
 
@@ -18,46 +22,65 @@
 #include "proto/zxid.h"
 #include "zab/marks.h"
 
-/* A server's role towards its clients; all but LOOKING serve. A leader is
- * LEADING when a quorum has made its epoch current; a learner is FOLLOWING or
- * OBSERVING when it has delivered everything up to UP_TO_DATE's zxid. */
+/* The server's role as seen by clients. Every role except LOOKING serves
+ * requests. A leader becomes LEADING once a quorum has made its epoch current.
+ * A learner becomes FOLLOWING or OBSERVING once it has delivered everything up
+ * to the zxid in UP_TO_DATE. */
 enum zab_role { ZAB_LOOKING, ZAB_FOLLOWING, ZAB_LEADING, ZAB_OBSERVING };
 
 struct zab_config {
     uint64_t self_id;
-    /* The members of the ensemble while our log has no record of members.
-     * Copied; sorted by id, self among them. */
+    /* The members of the ensemble, used as long as the log contains no
+     * membership record. The array must be sorted by ID and include this
+     * server. zab_create() copies it. */
     const struct member *members;
     size_t members_count;
-    /* They were copied from a record: the ensemble exists, and this server
-     * never begins a new one. */
+    /* True if the configured members were copied from a membership record. The
+     * ensemble then already exists, so this server never starts a new one. */
     bool members_of_record;
-    /* joinEnsemble: they are only contacts. Without a record of members this
-     * server belongs to no ensemble. */
+    /* The joinEnsemble setting. If true, the configured members are only
+     * servers to contact, and this server belongs to no ensemble until it has a
+     * membership record. */
     bool joins;
-    bool standalone; /* no link to other servers: the data are its own */
-    uint32_t ticks_init_max; /* ZooKeeper's initLimit, in zab's 20 ms ticks */
-    uint32_t ticks_sync_max; /* ZooKeeper's syncLimit, likewise; at most half
-                              * of the shortest session time-out */
-    uint32_t ticks_heartbeat, ticks_leader_timeout; /* docs/zab.md#heartbeats */
-    bool bootstrap;                                 /* vote with an empty disk:
-                                                     * docs/zab.md#election */
-    uint8_t entropy[16]; /* becomes the cluster id when there is none */
-    uint32_t proposals_inflight_max; /* proposed and not yet delivered */
-    uint32_t history_bytes_max; /* payloads kept in memory, delivered ones for
-                                 * DIFF included; 0: 4 MiB */
-    uint32_t counter_max; /* the epoch changes in place at this counter; 0: 2^32
-                           * - 2^20 */
-    /* A learner that lacks this many transactions (0: never), and
-     * snap_record_cost times as many as the checkpoint has records, gets the
-     * checkpoint even if the log would do. */
+    /* True if the server has no links to other servers, so that its data is not
+     * a copy from an ensemble. */
+    bool standalone;
+    uint32_t ticks_init_max; /* ZooKeeper's initLimit, in ticks of 20 ms. */
+    /* ZooKeeper's syncLimit, in ticks of 20 ms. At most half of the minimum
+     * session timeout. */
+    uint32_t ticks_sync_max;
+    /* The heartbeat interval, and the silence after which a leader is
+     * considered lost, in ticks. See docs/zab.md#heartbeats. */
+    uint32_t ticks_heartbeat, ticks_leader_timeout;
+    /* Allows this server to vote even though it has no data. See
+     * docs/zab.md#election. */
+    bool bootstrap;
+    /* Random bytes that become the cluster ID if the ensemble has none yet. */
+    uint8_t entropy[16];
+    /* Maximum number of transactions that are proposed but not yet
+     * delivered. */
+    uint32_t proposals_inflight_max;
+    /* Size limit of the proposal cache, including the delivered proposals that
+     * are kept for DIFF synchronization. 0 selects the default of 4 MiB. */
+    uint32_t history_bytes_max;
+    /* When the zxid counter reaches this value, the leader starts a new epoch
+     * without an election. 0 selects the default of 2^32 - 2^20. */
+    uint32_t counter_max;
+    /* Thresholds for sending a snapshot even though a DIFF is possible. A
+     * learner gets a snapshot if it is missing at least snap_missing_min
+     * transactions, and also at least snap_record_cost transactions per record
+     * in the checkpoint. Setting snap_missing_min to 0 disables this. */
     uint32_t snap_missing_min, snap_record_cost;
     uint64_t seed;
-    /* We are an observer that followers feed: any of them is our leader. */
+    /* True if this server is an observer that connects to an observer master.
+     * It may then use any follower in place of the leader. */
     bool fed;
-    bool observers_fed; /* so we are if a record makes us an observer */
-    /* Members may change while we run. False keeps the messages as they were
-     * before that was possible, for comparison. */
+    /* True if this server should connect to an observer master whenever a
+     * membership record makes it an observer. */
+    bool observers_fed;
+    /* True if the membership may change at runtime. If false, the server sends
+     * the same messages as before reconfiguration was implemented, which allows
+     * comparisons with that behavior. */
     bool members_change;
 };
 
@@ -66,27 +89,49 @@ enum zab_input_type {
     ZAB_IN_MESSAGE,
     ZAB_IN_PEER_UP,
     ZAB_IN_PEER_DOWN,
-    ZAB_IN_PROPOSE, /* only while zab_can_propose(). peer_id: the learner whose
-                     * client waits for it; 0: none */
-    ZAB_IN_STORED,  /* every log-lane op of zab up to seq is durable */
-    ZAB_IN_RESULT,  /* a slow-lane op is done: a read, SNAP_BEGIN/CHUNK/END */
-    ZAB_IN_BARRIER, /* leader only: answered by BARRIER_DONE. peer_id: the
-                     * learner that then gets a message; 0: none */
-    ZAB_IN_LAZY,    /* leader only: may this learner get COMMITs later? */
-    ZAB_IN_COMMITS, /* leader only: send the COMMITs that are held back */
-    ZAB_IN_PURGED,  /* the log now begins after this zxid */
-    ZAB_IN_CHECKPOINT, /* a checkpoint with this number of records is on disk */
-    ZAB_IN_RESIGN,     /* stop proposing, and hand over leadership: to peer_id,
-                        * or (0) to anybody and for good */
-    ZAB_IN_REPLACE,    /* only while zab_can_propose(): the disk has a staged
-                        * tree as of zab_next_zxid(), which is to replace ours
-                        */
-    ZAB_IN_RAISE,      /* leader only: goes on in an epoch above this one, if it
-                        * can be now */
-    ZAB_IN_ORACLE,     /* of two voters, may one go on without the other? */
-    ZAB_IN_DIVERGED,   /* our tree differs from the leader's: copy it */
-    ZAB_IN_BROKEN,     /* replica/ got a message that breaks the protocol: drop
-                        * the link */
+    /* Proposes a transaction. Allowed only while zab_can_propose() returns
+     * true. peer_id is the learner whose client is waiting for the result, or
+     * 0. */
+    ZAB_IN_PROPOSE,
+    /* Reports that all log operations up to stored_seq are durable. */
+    ZAB_IN_STORED,
+    /* Reports the result of a background store operation: a read, SNAP_BEGIN,
+     * SNAP_CHUNK or SNAP_END. */
+    ZAB_IN_RESULT,
+    /* Leader only. Requests a barrier (like Raft's ReadIndex), which completes
+     * with ZAB_BARRIER_DONE. peer_id is the learner that will then be sent a
+     * reply, or 0. */
+    ZAB_IN_BARRIER,
+    /* Leader only. Sets whether COMMITs to the learner peer_id may be
+     * delayed. */
+    ZAB_IN_LAZY,
+    ZAB_IN_COMMITS, /* Leader only. Sends all delayed COMMITs now. */
+    /* Reports that the log has been purged up to and including the given
+     * zxid. */
+    ZAB_IN_PURGED,
+    /* Reports the zxid and record count of a checkpoint that was written to
+     * disk. */
+    ZAB_IN_CHECKPOINT,
+    /* Makes the leader stop proposing and transfer leadership to peer_id. If
+     * peer_id is 0, any voter may take over, and this server never leads
+     * again. */
+    ZAB_IN_RESIGN,
+    /* Replaces the data tree with one that has been staged on disk with the
+     * zxid zab_next_zxid(). Allowed only while zab_can_propose() returns
+     * true. */
+    ZAB_IN_REPLACE,
+    /* Leader only. Moves to an epoch higher than the given one without an
+     * election. Ignored if that is not currently possible. */
+    ZAB_IN_RAISE,
+    /* Reports whether the quorum oracle allows one of two voters to continue
+     * without the other. */
+    ZAB_IN_ORACLE,
+    /* Reports that the local data tree differs from the leader's, so that the
+     * server must resynchronize from a snapshot. */
+    ZAB_IN_DIVERGED,
+    /* Reports that replica/ received a message that violates the protocol. The
+     * link is then closed. */
+    ZAB_IN_BROKEN,
 };
 
 struct zab_input {
@@ -94,72 +139,98 @@ struct zab_input {
     enum peer_link link;
     uint64_t peer_id;
     union {
-        const struct peer_msg *message; /* borrowed for the step */
-        struct blob *proposal;          /* borrowed; ref taken if kept */
+        /* Borrowed for the duration of the step. */
+        const struct peer_msg *message;
+        /* Borrowed. The state machine takes its own reference if it keeps the
+         * blob. */
+        struct blob *proposal;
         uint64_t stored_seq;
         zxid_t purged;
         struct {
             zxid_t zxid;
             uint64_t records;
         } checkpoint;
-        const struct store_result *result; /* borrowed; its payload too */
-        uint64_t barrier;                  /* a rising number */
-        uint32_t epoch;                    /* RAISE */
-        bool oracle;                       /* its answer */
+        /* The result and its payload are borrowed. */
+        const struct store_result *result;
+        /* Barrier number, which must increase with each request. */
+        uint64_t barrier;
+        uint32_t epoch; /* ZAB_IN_RAISE: the epoch to exceed. */
+        bool oracle;    /* ZAB_IN_ORACLE: the oracle's answer. */
         bool lazy;
-        const char *why;     /* BROKEN: static text */
-        uint32_t ticks_late; /* TICK: time we overslept, not counted as a peer's
-                              * silence */
+        const char *why; /* ZAB_IN_BROKEN: the reason, as a static string. */
+        /* ZAB_IN_TICK: the number of ticks by which this tick is late. The
+         * delay does not count towards peer timeouts. */
+        uint32_t ticks_late;
     };
 };
 
 enum zab_effect_type {
-    ZAB_SEND,         /* message to a set of peers */
-    ZAB_STORE,        /* op for the disk */
-    ZAB_DELIVER,      /* committed: apply it */
-    ZAB_BARRIER_DONE, /* all before it is delivered, and we still lead */
-    ZAB_TREE_BEGIN,   /* drop the tree: another one follows */
-    ZAB_TREE_CHUNK,   /* some of its records, in deliver.payload */
-    ZAB_TREE_END,     /* the tree is whole, as of deliver.zxid */
-    ZAB_ROLE,         /* role, epoch or leader changed: call the getters */
-    ZAB_CONNECT,      /* connect PEER_LINK_LEADER to this server, and close the
-                       * old link first; peers 0: only close */
-    ZAB_DROP_PEER,    /* close this link; "why" is for the log */
-    ZAB_MEMBERS,      /* the table of members changed: see below */
-    ZAB_FATAL,        /* this server cannot go on; "why" is for the log */
+    ZAB_SEND,    /* Send a message to a set of peers. */
+    ZAB_STORE,   /* Submit an operation to the store. */
+    ZAB_DELIVER, /* Apply a committed transaction. */
+    /* A barrier has completed: all earlier transactions are delivered, and a
+     * quorum has confirmed that this server is still the leader. */
+    ZAB_BARRIER_DONE,
+    /* Discard the data tree, because a new one is about to be loaded. */
+    ZAB_TREE_BEGIN,
+    /* Load the records in deliver.payload into the new data tree. */
+    ZAB_TREE_CHUNK,
+    /* The new data tree is complete and reflects the state at deliver.zxid. */
+    ZAB_TREE_END,
+    /* The role, epoch or leader has changed. Call zab_role(), zab_epoch() and
+     * zab_leader_id() for the new values. */
+    ZAB_ROLE,
+    /* Close the existing PEER_LINK_LEADER link, and then connect to the server
+     * in `peers`. If `peers` is 0, only close the link. */
+    ZAB_CONNECT,
+    ZAB_DROP_PEER, /* Close the link to a peer and log `why` as the reason. */
+    /* The member table has changed. `peers` identifies the changed slots. */
+    ZAB_MEMBERS,
+    /* The server cannot continue. Log `why` as the reason and exit. */
+    ZAB_FATAL,
 };
 
 struct zab_effect {
     enum zab_effect_type type;
     enum peer_link link;
-    uint64_t peers;  /* one bit per member index */
-    const char *why; /* FATAL, DROP_PEER, ROLE: static text */
+    uint64_t peers; /* Bitmask of the affected peers, by member index. */
+    /* The reason for ZAB_FATAL, ZAB_DROP_PEER or ZAB_ROLE, as a static
+     * string. */
+    const char *why;
     union {
-        struct peer_msg message; /* its arrays: until the next step */
+        /* Arrays referenced by the message are valid until the next step. */
+        struct peer_msg message;
         struct store_op store;
-        uint64_t barrier; /* done up to this number */
-        bool damage;      /* FATAL: the data on disk are damaged */
+        uint64_t barrier; /* All barriers up to this number have completed. */
+        bool damage;      /* ZAB_FATAL: true if the data on disk is corrupt. */
         struct {
             zxid_t zxid;
-            struct blob *payload; /* owned: the receiver drops the reference */
+            /* The receiver of the effect must release this reference. */
+            struct blob *payload;
         } deliver;
     };
 };
 
-/* Links. PEER_UP: a new connection, even if the link was up before; messages on
- * it arrive in order, or PEER_DOWN follows. PEER_DOWN: the connection is
- * closed, or a ZAB_CONNECT has failed. A link that zab closes by an effect is
- * down at once: no PEER_DOWN follows, and inputs from it are ignored. */
+/* Link events: PEER_UP always announces a new connection, even if the link was
+ * already up. Messages on that connection arrive in order until PEER_DOWN.
+ * PEER_DOWN means that the connection was closed or that a ZAB_CONNECT failed.
+ * When the state machine closes a link through an effect, the link is down
+ * immediately: no PEER_DOWN follows, and further input from the link is
+ * ignored. */
 
-/* The table of members. An index is a slot: it belongs to one server for as
- * long as a record that may count names it, or a link to it is up. ZAB_MEMBERS
- * comes before the first effect that uses a new slot; peers has the slots that
- * changed. A server that no record names gets a slot by its PEER_UP (a guest:
- * it joins, or has records that we lack). If all slots are taken, that PEER_UP
- * has no effect, and zab_member_index() does not find it: close the link. */
+/* The member table: each server occupies one slot, identified by its member
+ * index. A server keeps its slot while an active membership record lists it or
+ * a link to it is up. ZAB_MEMBERS reports the changed slots in `peers`, and
+ * precedes the first effect that uses a new slot.
+ *
+ * A non-member, which no record lists, is assigned a slot on PEER_UP. Such a
+ * server is either joining or has membership records that this server lacks. If
+ * the table is full, PEER_UP is ignored and zab_member_index() does not find
+ * the server. The caller must then close the link. */
 
-/* Effects of one step, in order. The receiver owns the references inside. A
- * zeroed struct is a valid empty one; free items with mem_free(). */
+/* The ordered list of effects produced by a step. The receiver owns the blob
+ * references in the effects. A zeroed struct is a valid empty list. The caller
+ * must free `items` with mem_free(). */
 struct zab_effects {
     struct zab_effect *items;
     size_t count;
@@ -168,132 +239,181 @@ struct zab_effects {
 
 struct zab;
 
-/* Copies config and durable. The first TICK starts to load the tree from our
- * disk (ZAB_TREE_BEGIN, STORE_READ_SNAP), then the log up to the last zxid
- * known to be committed; an election follows. An ensemble of one elects itself,
- * makes its epoch durable, takes its whole log as committed, delivers it and
- * leads. */
+/* Creates a state machine from copies of config and durable. The caller must
+ * free it with zab_destroy().
+ *
+ * The first tick starts loading the data tree from disk (ZAB_TREE_BEGIN,
+ * STORE_READ_SNAP). The log is then replayed up to the last zxid known to be
+ * committed, and an election begins. A single-server ensemble elects itself,
+ * persists its epoch, treats its entire log as committed, delivers it, and
+ * starts leading. */
 struct zab *zab_create(const struct zab_config *config,
                        const struct durable_state *durable);
-/* Continues with the data of `before`, which stays unchanged, as a member of
- * another ensemble. Everything logged must be delivered, and on the disk before
- * the first step. The tree in memory is kept. Store ops are numbered from 1. */
+/* Creates a state machine that continues with the data of `before` as a member
+ * of a different ensemble, keeping the data tree that is in memory. `before` is
+ * not modified. All of its logged transactions must have been delivered, and
+ * must be durable before the first step. Sequence numbers of store operations
+ * restart at 1. */
 struct zab *zab_create_migrated(const struct zab_config *config,
                                 const struct zab *before,
                                 const uint8_t cluster_id[PEER_CLUSTER_ID_SIZE]);
-void zab_destroy(struct zab *zab); /* NULL is fine */
+void zab_destroy(struct zab *zab); /* Frees the state machine. Accepts NULL. */
+/* Processes one input and appends the resulting effects to the list. */
 void zab_step(struct zab *zab, const struct zab_input *input,
-              struct zab_effects *effects); /* appends */
+              struct zab_effects *effects);
 
 enum zab_role zab_role(const struct zab *zab);
-uint64_t zab_leader_id(const struct zab *zab); /* 0: none known */
-uint32_t zab_epoch(const struct zab *zab);     /* current epoch */
+/* Returns the leader's server ID, or 0 if no leader is known. */
+uint64_t zab_leader_id(const struct zab *zab);
+uint32_t zab_epoch(const struct zab *zab); /* Returns the current epoch. */
 uint32_t zab_epoch_accepted(const struct zab *zab);
-/* Leading, with everything from before this leadership delivered, so that prep
- * sees the latest tree; and the proposal window is not full. */
+/* Returns true if this server is leading and can accept a proposal. The
+ * in-flight limit must not be reached, and all transactions from earlier
+ * leaders must have been delivered, so that requests are validated against the
+ * latest data tree. */
 bool zab_can_propose(const struct zab *zab);
+/* Returns true if the number of undelivered proposals has reached
+ * proposals_inflight_max. */
 bool zab_window_full(const struct zab *zab);
-zxid_t zab_next_zxid(const struct zab *zab); /* of the next ZAB_IN_PROPOSE */
+/* Returns the zxid that the next ZAB_IN_PROPOSE will be assigned. */
+zxid_t zab_next_zxid(const struct zab *zab);
 zxid_t zab_committed(const struct zab *zab);
-/* Leader: does a COMMIT or INFORM wait for the next message to its learner?
- * After a while it must go by itself: ZAB_IN_COMMITS. */
+/* Returns true if the leader is delaying a COMMIT or INFORM in order to send it
+ * with the learner's next message. The caller must limit the delay by sending
+ * ZAB_IN_COMMITS after a short time. */
 bool zab_holds_commits(const struct zab *zab);
+/* Returns the last zxid appended to the log, which may not be durable yet. */
 zxid_t zab_logged(const struct zab *zab);
-/* False: this server belongs to no cluster yet, as its log is empty. */
+/* Copies the cluster ID to `id`. Returns false if this server does not belong
+ * to a cluster yet because its log is empty or it is recovering. */
 bool zab_cluster_id(const struct zab *zab, uint8_t id[PEER_CLUSTER_ID_SIZE]);
-/* Is the tree loaded, with all that was known to be committed at the start? */
+/* Returns true if the data tree is loaded and includes every transaction that
+ * was known to be committed at startup. */
 bool zab_has_tree(const struct zab *zab);
-/* Is all of it known to be committed? A tree that came as a whole may not be,
- * if a leader put it in the place of another, until something follows it. */
+/* Returns true if the entire data tree is known to be committed. A tree
+ * installed from a snapshot may be a restored backup that was never committed,
+ * so the result is false until a transaction follows the snapshot. */
 bool zab_tree_is_sure(const struct zab *zab);
-/* The phase, for people. A server without a role has one, too. */
+/* Returns the name of the protocol phase for display. Unlike the role, the
+ * phase is also informative while the server is LOOKING. */
 const char *zab_phase_name(const struct zab *zab);
-/* Why this server has no role yet, for people; "": it has a role. */
+/* Writes a human-readable explanation of why this server is still LOOKING.
+ * Writes an empty string if the server has another role. */
 void zab_waiting(const struct zab *zab, char *text, size_t size);
-/* Does this server know no leader, and have no link to some voter, or no data
- * that say who the voters are? */
+/* Returns true if this server knows no leader and might not be in contact with
+ * all voters, either because a link is down or because it has no data that
+ * lists the voters. */
 bool zab_misses_voters(const struct zab *zab);
-/* May replica/ exchange messages with this peer? On the leader: the learner is
- * synced. On a learner: the peer is our leader, and we serve. */
+/* Returns true if replica/ may exchange messages with the peer. On the leader,
+ * the peer must be a synchronized learner. On a learner, the peer must be the
+ * leader, and the learner must be serving clients. */
 bool zab_peer_synced(const struct zab *zab, uint64_t peer_id);
-uint64_t zab_synced_learners(const struct zab *zab); /* bits by member index */
-/* True: results of appends change nothing yet, as a leader commits only when
- * other servers have them, too. They may be passed on with the next input. */
+/* Returns the synchronized learners as a bitmask by member index. */
+uint64_t zab_synced_learners(const struct zab *zab);
+/* Returns true if the caller may delay reporting completed appends until the
+ * next input. This is the case on a leader that cannot commit them anyway until
+ * other servers acknowledge them. */
 bool zab_appends_may_wait(const struct zab *zab);
-/* True: on this learner the result of an append does nothing but send its
- * leader this ACK, with the zxid of the append. */
+/* Returns true if this server is a learner on which a completed append has no
+ * effect other than an ACK to the leader. Fills in *ack with that message,
+ * except for the zxid, which the caller must set to the zxid of the append. */
 bool zab_only_acks_appends(const struct zab *zab, struct peer_msg *ack);
-bool zab_is_quorum(const struct zab *zab,
-                   uint64_t members); /* members: bits by index */
+/* Returns true if `members`, a bitmask by member index, forms a quorum. */
+bool zab_is_quorum(const struct zab *zab, uint64_t members);
 
-/* The table of members. */
-size_t zab_slots_count(const struct zab *zab); /* above every index in use */
-size_t zab_member_index(const struct zab *zab, uint64_t id); /* or SIZE_MAX */
-uint64_t zab_member_id(const struct zab *zab, size_t index); /* 0: free */
+/* Returns the size of the member table, which exceeds every index in use. */
+size_t zab_slots_count(const struct zab *zab);
+/* Returns the member index of a server ID, or SIZE_MAX if it has no slot. */
+size_t zab_member_index(const struct zab *zab, uint64_t id);
+/* Returns the server ID at a member index, or 0 if the slot is free. */
+uint64_t zab_member_id(const struct zab *zab, size_t index);
 bool zab_member_votes(const struct zab *zab, size_t index);
-/* Does a record that may count name it? Links to it are wanted; guests connect
- * by themselves. */
+/* Returns true if an active membership record lists the server at this index.
+ * The caller should maintain links to listed servers, whereas non-members
+ * connect on their own initiative. */
 bool zab_member_named(const struct zab *zab, size_t index);
 
-/* The last record of members in our log, committed or not: by it we count.
- * payload NULL: none, and the config's members hold. Borrowed until the next
- * step. */
+/* Returns the last membership record in the log. This record determines the
+ * quorum even if it is not committed yet. Its payload is borrowed until the
+ * next step. The payload is NULL if there is no record, in which case the
+ * configured members apply. */
 struct store_members zab_members(const struct zab *zab);
-/* Leader: may a JOINT be proposed? Not while a change is under way. */
+/* Returns true if the leader may start a membership change by proposing a JOINT
+ * record. Only one change can be in progress at a time. */
 bool zab_can_change_members(const struct zab *zab);
-/* Leader: JOINT is delivered, and FINAL must be proposed. Also true of a new
- * leader that finds JOINT last in its log. */
+/* Returns true if the leader must complete a membership change by proposing the
+ * FINAL record, because the JOINT record has been delivered. This also applies
+ * to a new leader whose last membership record is a JOINT. */
 bool zab_must_end_change(const struct zab *zab);
-/* Leader: would these members be able to commit, with the learners that are up
- * to date? */
+/* Returns true if the leader and its synchronized learners would form a quorum
+ * of the given member list. */
 bool zab_can_commit_with(const struct zab *zab, const struct member_list *list);
-/* Learners that are syncing, or lag and still acknowledge, need the log after
- * this zxid. */
+/* Returns the highest zxid up to which the log may be purged. Later records are
+ * still needed by learners that are synchronizing, or that are lagging but
+ * still making progress. */
 zxid_t zab_purge_max(const struct zab *zab);
 
-/* Creates a follower's feed, which is the leader of its observers. delivered:
- * the last zxid that replica/ has applied; seq: the last store op of an earlier
- * feed. The feed gets TICK, PURGED, CHECKPOINT, and what concerns the
- * observers' links, which are PEER_LINK_LEARNER; its effects are ZAB_SEND and
- * ZAB_DROP_PEER to them, and reads. */
+/* Creates an observer master, which is a second state machine that acts as the
+ * leader for the observers connected to this follower. `delivered` is the last
+ * zxid that replica/ has applied. `seq` is the sequence number of the last
+ * store operation of the previous observer master.
+ *
+ * The observer master accepts ZAB_IN_TICK, ZAB_IN_PURGED, ZAB_IN_CHECKPOINT and
+ * the inputs for the observers' links, which have the type PEER_LINK_LEARNER.
+ * Its effects are ZAB_SEND, ZAB_DROP_PEER and store reads. */
 struct zab *zab_feed_create(const struct zab *zab, zxid_t delivered,
                             uint64_t seq);
-/* The next transaction, once it is delivered here. False: it is of another
- * epoch, and the feed must end. */
+/* Forwards a transaction that the follower has just delivered to its observers.
+ * Returns false if the transaction belongs to a different epoch, in which case
+ * the caller must stop the observer master. */
 bool zab_feed(struct zab *feed, zxid_t zxid, struct blob *payload,
               struct zab_effects *effects);
-/* Drops all links; then destroy it. */
+/* Closes all links to observers. The caller must then call zab_destroy(). */
 void zab_feed_end(struct zab *feed, const char *why,
                   struct zab_effects *effects);
+/* Returns the sequence number of the observer master's last store operation. */
 uint64_t zab_feed_seq(const struct zab *feed);
-/* Counters of marks.h. */
+/* Returns the coverage counters, indexed by enum zab_mark (see marks.h). */
 const uint64_t *zab_marks(const struct zab *zab);
 
-/* A learner as its leader sees it, for people and metrics. */
+/* The leader's view of a learner, for status output and metrics. */
 struct zab_learner {
     uint64_t id;
     bool voter;
-    bool up;           /* its quorum link to us */
-    bool synced;       /* UP_TO_DATE was sent */
-    bool joining;      /* it needs a record of members to serve */
-    bool fed;          /* an observer that follows one of our followers */
-    const char *stage; /* static text: its synchronization's state */
-    uint64_t data;     /* random id of its data; 0: not known */
-    bool may_replace;  /* data that have its vote: a quorum goes on without */
+    bool up; /* True if the learner's quorum link to the leader is connected. */
+    bool synced; /* True if the learner has been sent UP_TO_DATE. */
+    /* True if the learner cannot serve clients until a membership record lists
+     * it. */
+    bool joining;
+    /* True if the learner is an observer that is connected to a follower. */
+    bool fed;
+    /* Name of the learner's synchronization stage, as a static string. */
+    const char *stage;
+    /* The random ID of the learner's data, or 0 if it is unknown. */
+    uint64_t data;
+    /* True if this server ID's vote may be reassigned to a new data ID, because
+     * a quorum has operated without the previous holder for a leader
+     * timeout. */
+    bool may_replace;
     zxid_t sent, acked;
-    uint64_t ticks_silent; /* since its last message */
+    uint64_t ticks_silent; /* Ticks since the learner's last message. */
 };
-/* index: of a member. False: the member is ourselves, or we do not lead. */
+/* Fills in *learner with the status of the server at the given member index.
+ * Returns false if the slot is free or is this server's own, or if this server
+ * is not the leader. */
 bool zab_learner(const struct zab *zab, size_t index,
                  struct zab_learner *learner);
 
-/* Counters since the process started. */
+/* Statistics accumulated since the process started. */
 struct zab_counts {
-    uint64_t looks;                                /* elections begun */
-    uint64_t proposals, commits;                   /* leader: transactions */
-    uint64_t received_proposals, received_commits; /* learner: likewise */
-    uint64_t diffs, truncs, snaps; /* leader: synchronizations begun */
-    /* Leader: bytes of a transaction; 0: none yet. */
+    uint64_t looks; /* Number of elections started. */
+    /* Transactions proposed and committed as leader. */
+    uint64_t proposals, commits;
+    /* Proposed and committed transactions received as a learner. */
+    uint64_t received_proposals, received_commits;
+    /* Synchronizations of each kind started as leader. */
+    uint64_t diffs, truncs, snaps;
+    /* Transaction sizes in bytes, or 0 if this server has not proposed any. */
     size_t proposal_size_last, proposal_size_min, proposal_size_max;
 };
 const struct zab_counts *zab_counts(const struct zab *zab);
