@@ -1,5 +1,6 @@
-/* On a leader: sorts sessions by deadline into buckets, and lists expired
- * ones. */
+/* Tracks session deadlines on the leader. Like ZooKeeper's ExpiryQueue, it
+ * groups sessions into buckets by deadline so that expired sessions can be
+ * found quickly. */
 #include "session/session_internal.h"
 
 #include "base/check.h"
@@ -46,8 +47,8 @@ void session_set_closing(struct session *session, bool closing)
     if (session->bucket == NULL) {
         return;
     }
-    /* A closing session keeps its bucket and deadline, but session_expired()
-     * must not see it. */
+    /* A closing session keeps its bucket and deadline, but leaves the bucket's
+     * list so that session_expired() does not return it. */
     if (closing) {
         list_remove(&session->peers);
     } else {
@@ -65,7 +66,8 @@ static struct expiry_bucket *of_time(struct list *link)
     return LIST_ENTRY(link, struct expiry_bucket, by_time);
 }
 
-/* New buckets are usually late ones, so search from the end. */
+/* Inserts a bucket into the list ordered by deadline. Searches from the end,
+ * because a new bucket usually has the latest deadline. */
 static void insert_sorted(struct expiry *expiry, struct expiry_bucket *bucket)
 {
     struct list *at = expiry->by_time.prev;
@@ -76,6 +78,7 @@ static void insert_sorted(struct expiry *expiry, struct expiry_bucket *bucket)
     list_push_front(at, &bucket->by_time);
 }
 
+/* Returns the bucket for a deadline, creating it if necessary. */
 static struct expiry_bucket *bucket_at(struct expiry *expiry, int64_t at_ms)
 {
     struct map_link *link = map_find_number(&expiry->buckets, (uint64_t)at_ms);
@@ -105,7 +108,8 @@ void session_touch(struct session_table *table, struct session *session,
 
     CHECK(session->lease_ms >= 0);
     if (over < 0) {
-        over += expiry->bucket_ms; /* the clock may start below the shift */
+        /* The deadline is negative if shift_ms exceeds the clock value. */
+        over += expiry->bucket_ms;
     }
     at_ms = over == 0 ? wanted : wanted + expiry->bucket_ms - over;
     if (session->bucket != NULL && session->bucket->at_ms == at_ms) {

@@ -1,4 +1,4 @@
-/* Creates session ids. */
+/* Generates session IDs. */
 #include "session/session.h"
 
 #include "base/check.h"
@@ -6,9 +6,9 @@
 
 #define LOCAL (UINT64_C(1) << 55)
 
-/* The zxid alone makes an id unique; the server's number helps people who read
- * logs. It is 0 for server 255, as that byte at the top of an owner marks a TTL
- * node. */
+/* The zxid alone makes the ID unique. The server number is included only to
+ * help people who read logs. Server 255 uses 0 instead, because an ephemeral
+ * owner whose top byte is 0xff denotes a TTL znode. */
 uint64_t session_id_make(uint64_t server_id, zxid_t zxid)
 {
     CHECK(server_id <= SERVER_ID_MAX);
@@ -21,7 +21,8 @@ uint64_t session_id_make_local(uint64_t server_id, uint64_t number)
     return session_id_make(server_id, 0) | LOCAL | (number & (LOCAL - 1));
 }
 
-/* Earlier releases created such ids without an epoch. */
+/* Also accepts IDs whose epoch bits are zero, which is how earlier releases
+ * marked local sessions. */
 bool session_id_is_local(uint64_t id)
 {
     return (id & LOCAL) != 0 || (id >> 32 & 0xffffff) == 0;

@@ -1,11 +1,11 @@
-/* Queues the requests and answers of one connection, in order. */
+/* Implements the per-connection queue that keeps replies in request order. */
 #include "session/reply_queue.h"
 
 #include "base/check.h"
 #include "base/mem.h"
 
-/* Most sessions have few outstanding requests: up to this many need no
- * allocation. */
+/* Number of items that fit without a separate allocation. Most sessions have
+ * few outstanding requests. */
 #define INLINE_ITEMS ((size_t)2)
 
 struct item {
@@ -14,13 +14,14 @@ struct item {
     enum reply_queue_type type;
 };
 
-/* A ring buffer. Positions count from the connection's start; position p is
- * items[p % capacity]. */
+/* A ring buffer. Positions increase over the lifetime of the connection, and
+ * position p is stored in items[p % capacity]. */
 struct reply_queue {
     struct item *items;
-    size_t capacity; /* a power of two */
+    size_t capacity; /* Always a power of two. */
     uint64_t first, end;
-    /* Answers arrive in the order of the requests, so search from here. */
+    /* Position at which to start searching for the next reply's request, since
+     * replies usually arrive in request order. */
     uint64_t answer_from;
     size_t frames, bytes;
     size_t *total;

@@ -1,7 +1,10 @@
-/* The queue of replies of one connection. A write waits for its delivery; a
- * read runs when it is at the head; a refusal or local error is ready at once,
- * but also waits until it is at the head. Pings and auth packets do not use the
- * queue. One thread; owned by the connection. */
+/* A per-connection queue that ensures that replies are sent in request order. A
+ * write stays in the queue until its transaction is delivered. A read is
+ * executed when it reaches the head of the queue. An error reply is ready
+ * immediately, but is not sent until it reaches the head. Pings and auth
+ * packets bypass the queue.
+ *
+ * The queue is owned by its connection and is not thread-safe. */
 #ifndef CORRAL_SESSION_REPLY_QUEUE_H
 #define CORRAL_SESSION_REPLY_QUEUE_H
 
@@ -9,46 +12,54 @@
 #include "base/slice.h"
 
 enum reply_queue_type {
-    /* A write or sync: origin_request identifies its reply. */
+    /* A write or sync that is waiting for its reply, identified by
+     * origin_request. */
     REPLY_QUEUE_WAITING,
-    REPLY_QUEUE_FRAME, /* a read to run at the head: a request frame */
-    REPLY_QUEUE_REPLY, /* a complete reply packet */
+    /* The frame of a read request, to be executed when it reaches the head. */
+    REPLY_QUEUE_FRAME,
+    REPLY_QUEUE_REPLY, /* A complete reply packet that is ready to send. */
 };
 
 struct reply_queue;
 
-/* The queue adds its size in bytes to total and subtracts it again; total must
- * outlive the queue. */
+/* Creates an empty queue. The queue keeps its size in bytes included in the
+ * shared counter *total, which must outlive the queue. */
 struct reply_queue *reply_queue_create(size_t *total);
-/* Frees its contents; queue may be NULL. */
+/* Frees the queue and its contents. Accepts NULL. */
 void reply_queue_destroy(struct reply_queue *queue);
-/* True: a read may run at once. */
+/* Returns true if the queue is empty, in which case a read can run
+ * immediately. */
 bool reply_queue_empty(const struct reply_queue *queue);
 size_t reply_queue_count(const struct reply_queue *queue);
-size_t
-reply_queue_frames(const struct reply_queue *queue); /* number of reads */
-/* Bytes of frames and replies. */
+/* Returns the number of queued read requests. */
+size_t reply_queue_frames(const struct reply_queue *queue);
+/* Returns the total size of the queued request frames and replies. */
 size_t reply_queue_bytes(const struct reply_queue *queue);
 
+/* Appends a placeholder for the reply to a write or sync. */
 void reply_queue_push_waiting(struct reply_queue *queue,
                               uint64_t origin_request);
-void reply_queue_push_frame(struct reply_queue *queue,
-                            struct blob *frame); /* takes frame */
-void reply_queue_push_reply(struct reply_queue *queue,
-                            struct blob *packet); /* takes packet */
+/* Appends a read request and takes ownership of the frame reference. */
+void reply_queue_push_frame(struct reply_queue *queue, struct blob *frame);
+/* Appends a finished reply and takes ownership of the packet reference. */
+void reply_queue_push_reply(struct reply_queue *queue, struct blob *packet);
 
-/* The head's type and content, borrowed until reply_queue_pop(); false: empty.
- */
+/* The item at the head of the queue. `bytes` is borrowed until
+ * reply_queue_pop(). */
 struct reply_queue_head {
     enum reply_queue_type type;
     uint64_t origin_request;
     struct blob *bytes;
 };
+/* Fills in *head with the first item. Returns false if the queue is empty. */
 bool reply_queue_head(const struct reply_queue *queue,
                       struct reply_queue_head *head);
-void reply_queue_pop(struct reply_queue *queue); /* drops the head */
-/* Replaces a waiting write by its reply. Takes packet. False: there is no such
- * write (packet is dropped). Usually O(1), as it looks at the head first. */
+/* Removes and releases the first item. */
+void reply_queue_pop(struct reply_queue *queue);
+/* Replaces the placeholder of a write or sync with its reply. Returns false if
+ * there is no such placeholder. Takes ownership of the packet reference in
+ * either case. Usually runs in constant time, because it checks the head
+ * first. */
 bool reply_queue_answer(struct reply_queue *queue, uint64_t origin_request,
                         struct blob *packet);
 

@@ -1,9 +1,10 @@
-/* Sessions: identity, owner, expiry. Pure: time is the caller's now_ms. One
- * thread.
+/* The session table, which tracks the identity, owner and expiration of each
+ * session. It never reads a clock, so callers pass the time as now_ms. It is
+ * not thread-safe.
  *
- * The table holds what is replicated (id, time-out, password, the zxid of
- * createSession) and what is local (the attached connection and, on a leader,
- * the owner and the deadline). */
+ * A session's ID, timeout, password and creation zxid are replicated. Its
+ * attached connection is local to each server, and its owner and deadline exist
+ * only on the leader. */
 #ifndef CORRAL_SESSION_SESSION_H
 #define CORRAL_SESSION_SESSION_H
 
@@ -16,35 +17,42 @@
 struct session_table;
 struct session;
 
-/* bucket_ms: deadlines are rounded up to a multiple of it (tickTime). */
+/* Creates an empty table. Session deadlines are rounded up to a multiple of
+ * bucket_ms, which corresponds to tickTime. */
 struct session_table *session_table_create(uint64_t hash_seed,
                                            int32_t bucket_ms);
-void session_table_destroy(struct session_table *table); /* table may be NULL */
+/* Frees the table and all its sessions. Accepts NULL. */
+void session_table_destroy(struct session_table *table);
 size_t session_count(const struct session_table *table);
-/* Digest of the replicated fields. */
+/* Returns a hash of the replicated fields of all sessions, for comparing
+ * replicas. */
 uint64_t session_digest(const struct session_table *table);
 
-/* Ids are never reused: the server's number is the top byte, then come the low
- * 24 bits of the epoch and the counter of createSession's zxid. */
+/* Builds a session ID that is never reused. The top byte is the server number,
+ * followed by the low 24 bits of the epoch and the counter of the createSession
+ * zxid. */
 uint64_t session_id_make(uint64_t server_id, zxid_t zxid);
-/* An id for a session that only one server knows. Below the server's number are
- * 55 bits, which the caller must never repeat. Epochs do not get that far. */
+/* Builds the ID of a local session, which only one server knows. The low 55
+ * bits come from `number`, which the caller must never repeat. Bit 55 marks the
+ * ID as local, since no epoch grows large enough to set that bit. */
 uint64_t session_id_make_local(uint64_t server_id, uint64_t number);
 bool session_id_is_local(uint64_t id);
 
-/* zxid is that of its createSession. The session counts as changed, and has no
- * deadline. */
+/* Adds the session that the createSession transaction at zxid created. The
+ * session is marked dirty for the next checkpoint, and has no deadline yet. */
 struct session *session_add(struct session_table *table, uint64_t id,
                             int32_t timeout_ms, const uint8_t password[16],
                             zxid_t zxid);
 struct session *session_find(const struct session_table *table, uint64_t id);
 void session_remove(struct session_table *table, struct session *session);
-/* In order of creation or load; after = NULL for the first. */
+/* Iterates over the sessions in the order in which they were added. Pass NULL
+ * to get the first session. Returns NULL at the end. */
 struct session *session_next(const struct session_table *table,
                              const struct session *after);
 
-/* The zxid to store for a createSession. It is 0 for a session that ZooKeeper
- * created, as ZooKeeper's snapshots do not contain it. */
+/* Returns the creation zxid to store for a new session. This is 0 for a session
+ * that Apache ZooKeeper created (origin_id 0), because ZooKeeper's snapshots do
+ * not record that zxid. */
 static inline zxid_t session_begin_zxid(uint64_t origin_id, zxid_t zxid)
 {
     return origin_id == 0 ? 0 : zxid;
@@ -52,63 +60,76 @@ static inline zxid_t session_begin_zxid(uint64_t origin_id, zxid_t zxid)
 
 uint64_t session_id(const struct session *session);
 int32_t session_timeout_ms(const struct session *session);
-/* A resumed session negotiates its time-out again, as in ZooKeeper. The new one
- * holds from the next touch until the next resume or a restart of the server.
- * The replicated time-out stays that of createSession. */
+/* Sets the timeout that a client negotiated when it resumed the session, as
+ * ZooKeeper allows. The timeout applies from the next session_touch() until the
+ * session is resumed again or the server restarts. The replicated timeout does
+ * not change. */
 void session_renegotiate(struct session *session, int32_t timeout_ms);
 zxid_t session_zxid(const struct session *session);
-/* Compares in constant time. */
+/* Returns true if the password is correct. Compares in constant time. */
 bool session_password_equal(const struct session *session,
                             struct slice password);
 void session_password_copy(const struct session *session, uint8_t to[16]);
 
-/* On a leader: a close is proposed, so the session can no longer be resumed. */
+/* Marks a session whose closeSession the leader has proposed. A closing session
+ * cannot be resumed. */
 void session_set_closing(struct session *session, bool closing);
 bool session_closing(const struct session *session);
 
-/* Sets the connection of this server that the session uses; 0: none. */
+/* Sets the local connection that the session uses. 0 means no connection. */
 void session_attach(struct session *session, uint64_t conn_id);
 uint64_t session_conn(const struct session *session);
 
-/* On a leader: sets the server and connection that own the session. 0, 0:
- * unknown, and the first to send a request becomes the owner. Not
- * replicated. */
+/* Records, on the leader only, the server and connection that own the session.
+ * If both are 0, the owner is unknown, and the first connection to send a
+ * request becomes the owner. */
 void session_set_owner(struct session *session, uint64_t server_id,
                        uint64_t attachment);
-uint64_t session_owner(const struct session *session); /* server id */
+/* Returns the ID of the server that owns the session. */
+uint64_t session_owner(const struct session *session);
+/* Returns the value that identifies the owning connection on its server. */
 uint64_t session_attachment(const struct session *session);
 
-/* On a leader: true if the session's change at this zxid has to say who asked
- * (proto/txn.h), which then counts as said. A connection only gains ids, so
- * their number shows a change; a new owner begins anew. */
+/* Returns true if the session's transaction at this zxid must include its
+ * author (the `who` field in proto/txn.h), and records that it does. The author
+ * is included once per window of zxids, and again after the owner or the
+ * identities change. Comparing ids_count is sufficient, because a connection
+ * never loses identities. Leader only. */
 bool session_who_due(struct session *session, zxid_t zxid, size_t ids_count);
+/* Makes the session's next transaction include its author. */
 void session_who_forget(struct session *session);
 void session_who_forget_all(struct session_table *table);
 
-/* Expiry, on a leader. A session without a deadline never expires, so a new
- * leader calls session_touch_all(). A touch moves the deadline to now +
- * time-out, rounded up to the next bucket. */
+/* Sets the session's deadline to now_ms plus its timeout, rounded up to the
+ * next bucket. Deadlines are tracked only on the leader. A session without a
+ * deadline never expires, so a new leader must call session_touch_all(). */
 void session_touch(struct session_table *table, struct session *session,
                    int64_t now_ms);
-void session_prefetch(const struct session *session); /* for session_touch() */
+/* Prefetches a session into the CPU cache ahead of session_touch(). */
+void session_prefetch(const struct session *session);
 void session_touch_all(struct session_table *table, int64_t now_ms);
 void session_forget_deadlines(struct session_table *table);
-/* Adds the time during which this process was suspended to every deadline. */
+/* Postpones every deadline by late_ms, the time for which this process was
+ * suspended. */
 void session_extend_all(struct session_table *table, int64_t late_ms);
-int64_t session_deadline_ms(const struct session *session); /* 0: none */
-/* Returns at most max ids of expired sessions, earliest first, allocated in the
- * arena. They are returned again until they are removed, touched or closing. */
+/* Returns the session's deadline, or 0 if it has none. */
+int64_t session_deadline_ms(const struct session *session);
+/* Finds up to max expired sessions, earliest first, and returns their number.
+ * Sets *ids to an array allocated in the arena. A session is reported again by
+ * each call until it is removed, touched or marked as closing. */
 size_t session_expired(struct session_table *table, int64_t now_ms, size_t max,
                        struct arena *arena, uint64_t **ids);
 
-/* For checkpoints, as in znode/tree.h: writes at most max records; false: there
- * are more. */
+/* Appends up to max checkpoint records for added and removed sessions to
+ * `list`, and marks those sessions as clean. Returns false if more changes
+ * remain. znode/tree.h has the equivalent for znodes. */
 bool session_dirty_take(struct session_table *table, size_t max,
                         struct buf *list);
 size_t session_dirty_count(const struct session_table *table);
-/* Loading: removes all sessions, then adds records that count as unchanged.
- * ERR_CORRUPT: an id occurs twice. */
+/* Removes all sessions in preparation for loading a checkpoint. */
 void session_load_begin(struct session_table *table);
+/* Adds a session from a checkpoint without marking it dirty. Returns
+ * ERR_CORRUPT if the record is invalid or its ID already exists. */
 int session_load(struct session_table *table,
                  const struct session_record *record);
 

@@ -1,4 +1,5 @@
-/* struct session and its table, for session/ only. */
+/* The definitions of struct session and the session table, for use within
+ * session/ only. */
 #ifndef CORRAL_SESSION_INTERNAL_H
 #define CORRAL_SESSION_INTERNAL_H
 
@@ -8,37 +9,49 @@
 struct expiry_bucket;
 
 struct session {
-    struct map_link link; /* its key is the id */
-    struct list peers;    /* in the same bucket; an empty list while closing */
+    struct map_link link; /* Entry in the session table, keyed by session ID. */
+    /* Entry in the expiry bucket's list. Unlinked while the session is
+     * closing. */
+    struct list peers;
     struct list dirty;
-    struct expiry_bucket *bucket; /* NULL: no deadline */
+    /* The expiry bucket, or NULL if the session has no deadline. */
+    struct expiry_bucket *bucket;
     zxid_t zxid;
     uint64_t conn_id;
-    uint64_t attachment; /* connection of its owner */
-    uint64_t who_said;   /* window, and 1 + the number of ids; 0: not yet */
-    int32_t timeout_ms;  /* replicated */
-    int32_t lease_ms;    /* time-out that the attached client has negotiated */
+    /* Identifies the owning connection on the owning server. */
+    uint64_t attachment;
+    /* The zxid window in which the author was last recorded, combined with the
+     * number of identities plus 1. 0 if no author has been recorded. */
+    uint64_t who_said;
+    int32_t timeout_ms; /* The replicated timeout from createSession. */
+    /* The timeout that the attached client negotiated, which is used for
+     * expiry. */
+    int32_t lease_ms;
     bool closing;
-    uint16_t owner; /* server id; 0: unknown */
+    uint16_t owner; /* ID of the owning server, or 0 if it is unknown. */
     uint8_t password[16];
 };
 
-/* The sessions that expire at the same time. There are few buckets (the longest
- * time-out divided by bucket_ms), so they are in a sorted list, and a map finds
- * the one for a session. All times exclude shift_ms: after this server was
- * stopped, adding to that one number moves every deadline. */
+/* A set of sessions that expire at the same time. The number of buckets is at
+ * most the longest timeout divided by bucket_ms, so a sorted list is sufficient
+ * to order them. A map finds the bucket for a given deadline.
+ *
+ * The actual deadline is at_ms plus expiry->shift_ms. After the process was
+ * suspended, increasing shift_ms postpones all deadlines at once. */
 struct expiry_bucket {
-    struct map_link link; /* its key is at_ms */
+    struct map_link link; /* Entry in the bucket map, keyed by at_ms. */
     const struct expiry *expiry;
     struct list by_time;
-    struct list sessions;  /* without those that are closing */
-    size_t sessions_count; /* with closing ones; 0 frees the bucket */
+    /* The bucket's sessions, excluding those that are closing. */
+    struct list sessions;
+    /* Number of sessions, including closing ones. The bucket is freed at 0. */
+    size_t sessions_count;
     int64_t at_ms;
 };
 
 struct expiry {
     struct map buckets;
-    struct list by_time; /* earliest first */
+    struct list by_time; /* All buckets, ordered by ascending deadline. */
     int64_t bucket_ms, shift_ms;
 };
 
@@ -48,14 +61,16 @@ struct session_table {
     uint64_t digest;
     struct list dirty;
     size_t dirty_count;
-    /* Ids that are on disk but not in the table; the first ones are taken. */
+    /* IDs of removed sessions that must still be deleted from the checkpoint.
+     * The first removed_taken entries have already been collected. */
     uint64_t *removed;
     size_t removed_count, removed_capacity, removed_taken;
 };
 
 void expiry_init(struct expiry *expiry, uint64_t hash_seed, int32_t bucket_ms);
-/* All sessions must have lost their deadline. */
+/* Frees the expiry state. No session may still have a deadline. */
 void expiry_finish(struct expiry *expiry);
+/* Clears a session's deadline, and frees its bucket if that becomes empty. */
 void expiry_forget(struct expiry *expiry, struct session *session);
 
 #endif

@@ -1,4 +1,5 @@
-/* The table of sessions, and the list of changes for the next checkpoint. */
+/* Implements the session table and tracks which sessions have changed since the
+ * last checkpoint. */
 #include "session/session_internal.h"
 
 #include "base/bytes.h"
@@ -66,8 +67,9 @@ uint64_t session_id(const struct session *session)
     return session->link.key.number;
 }
 
-/* The table's digest is the sum over its sessions: each change updates it, and
- * order does not matter. Replicas compare it, so it has no seed. */
+/* Returns the hash of a session's replicated fields. The table's digest is the
+ * sum of these hashes, so it can be updated incrementally and in any order. The
+ * hash is unseeded because replicas compare their digests. */
 static uint64_t digest_of(const struct session *session)
 {
     uint8_t bytes[36];
@@ -125,7 +127,8 @@ void session_remove(struct session_table *table, struct session *session)
                                   table->removed_count + 1, sizeof(uint64_t));
         table->removed[table->removed_count++] = session_id(session);
     } else {
-        /* It is not on disk, and ids are never reused: no delete is needed. */
+        /* The session was never checkpointed and IDs are never reused, so no
+         * deletion record is needed. */
         list_remove(&session->dirty);
         table->dirty_count--;
     }
@@ -200,7 +203,8 @@ void session_set_owner(struct session *session, uint64_t server_id,
 
 bool session_who_due(struct session *session, zxid_t zxid, size_t ids_count)
 {
-    /* A window has 50 bits, and a connection at most a few hundred ids. */
+    /* Pack both values into one word. The window takes the upper 50 bits, and a
+     * connection has at most a few hundred identities. */
     uint64_t said =
         zxid >> TXN_WHO_WINDOW_BITS << TXN_WHO_WINDOW_BITS | (ids_count + 1);
     bool due = session->who_said != said;
@@ -259,7 +263,8 @@ bool session_dirty_take(struct session_table *table, size_t max,
         }
         record_delete_session(list, table->removed[table->removed_taken]);
     }
-    /* The memory of a burst of closes is not kept. */
+    /* Free the array, which may have grown large during a burst of session
+     * closes. */
     mem_free(table->removed);
     table->removed = NULL;
     table->removed_count = table->removed_capacity = table->removed_taken = 0;
@@ -284,6 +289,6 @@ int session_load(struct session_table *table,
         session_find(table, record->id) != NULL) {
         return ERR_CORRUPT;
     }
-    (void)add(table, record); /* stays in the table */
+    (void)add(table, record); /* The table owns the new session. */
     return 0;
 }
