@@ -1,21 +1,23 @@
-/* A bump allocator. */
+/* Implements the arena allocator as a list of chunks that grow in size. */
 #include "base/arena.h"
 
 #include "base/check.h"
 #include "base/mem.h"
 
-/* Bytes that a reset keeps besides the first chunk. */
+/* Maximum bytes that arena_reset() retains in addition to the first chunk. */
 #define KEPT_MAX ((size_t)256 * 1024)
-/* With its header this stays below malloc's limit for mmap: server/main.c. */
+/* Chunks stop growing at this size, so that a chunk and its header stay below
+ * the mmap threshold that server/main.c sets for malloc(). */
 #define CHUNK_MAX ((size_t)512 * 1024)
 #define HEADER ((sizeof(struct chunk) + 15) & ~(size_t)15)
 
 struct chunk {
     struct chunk *next;
-    size_t size; /* of the usable part */
+    size_t size; /* Usable size, excluding the header. */
 };
 
-/* Memory that was taken; in the arena itself. */
+/* A heap allocation that arena_take() transferred to the arena. The list node
+ * itself is allocated in the arena. */
 struct taken {
     struct taken *next;
     void *memory;
@@ -24,8 +26,9 @@ struct taken {
 struct arena {
     struct chunk *first;
     struct chunk *current;
-    size_t used;        /* in current */
-    size_t used_before; /* in the chunks before current, and taken */
+    size_t used; /* Bytes used in the current chunk. */
+    /* Bytes used in earlier chunks, plus bytes transferred by arena_take(). */
+    size_t used_before;
     size_t next_size;
     struct taken *taken;
 };
@@ -100,8 +103,8 @@ void arena_reset(struct arena *arena)
     arena->next_size = arena->first->size;
 }
 
-/* Makes current a chunk with room for size bytes: a kept one that fits, or a
- * new one after current. */
+/* Advances to a chunk that can hold `size` bytes. Reuses the next retained
+ * chunk if it is large enough, and otherwise inserts a new one. */
 static void next_chunk(struct arena *arena, size_t size)
 {
     struct chunk *next = arena->current->next;

@@ -1,6 +1,6 @@
-/* A bump allocator, for many small objects that are freed together (one frame,
- * one step). Allocation never fails: without memory the process ends. Chunks
- * never move. */
+/* An arena (bump allocator) for many small objects that are freed together,
+ * such as those of one request or one step. Objects never move. Allocation
+ * never fails, because the process aborts if it runs out of memory. */
 #ifndef CORRAL_BASE_ARENA_H
 #define CORRAL_BASE_ARENA_H
 
@@ -11,17 +11,22 @@
 
 struct arena;
 
-struct arena *arena_create(size_t first_chunk_size); /* bytes, at least 1 */
-void arena_destroy(struct arena *arena);             /* NULL is fine */
-/* Frees all objects. Keeps the first chunk and up to 256 kB more, so that one
- * big frame does not keep its memory. */
+/* Creates an arena whose first chunk has the given nonzero size in bytes. */
+struct arena *arena_create(size_t first_chunk_size);
+/* Frees the arena and all its objects. Accepts NULL. */
+void arena_destroy(struct arena *arena);
+/* Frees all objects. Retains the first chunk and up to 256 kB of further chunks
+ * for reuse, so that one large request does not pin its memory. */
 void arena_reset(struct arena *arena);
-/* align is a power of two, at most 16. size 0 gives a valid pointer. */
+/* Allocates uninitialized memory. The alignment must be a power of two no
+ * greater than 16. Returns a valid pointer even if size is 0. */
 void *arena_alloc(struct arena *arena, size_t size, size_t align);
 struct slice arena_copy(struct arena *arena, struct slice bytes);
-/* Frees memory of mem_alloc() together with the objects. Taken. */
+/* Takes ownership of memory from mem_alloc(), which is then freed together with
+ * the arena's objects. */
 void arena_take(struct arena *arena, void *memory, size_t size);
-/* Bytes allocated or taken since the last reset. */
+/* Returns the number of bytes allocated or added by arena_take() since the last
+ * reset. */
 size_t arena_used(const struct arena *arena);
 
 #define ARENA_NEW(arena, type, count) \

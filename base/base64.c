@@ -1,4 +1,4 @@
-/* Bytes as base64 text, and back. */
+/* Implements base64 encoding and decoding. */
 #include "base/base64.h"
 
 static const char digits_of_base64[] =

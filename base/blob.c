@@ -1,4 +1,4 @@
-/* Immutable bytes with a reference count. */
+/* Implements reference-counted immutable byte strings. */
 #include "base/blob.h"
 
 #include "base/check.h"

@@ -1,9 +1,11 @@
-/* Immutable bytes with a reference count: the only type with shared ownership.
+/* Reference-counted immutable byte strings. This is the only type with shared
+ * ownership. It lets one proposal be in the proposal cache, a log batch and
+ * every peer's send queue without being copied.
  *
- * A proposal is in the history, the append batch and every peer's send queue at
- * once, without a copy. Thread: only the loop thread changes counts. The disk
- * thread may read a blob that it was given, and returns the reference when
- * done; a blob that it creates passes to the loop thread. */
+ * Reference counts are not atomic, and only the event loop thread may change
+ * them. The disk thread may read a blob that it was given, and hands the
+ * reference back when it is done. A blob that the disk thread creates is passed
+ * to the event loop thread. */
 #ifndef CORRAL_BASE_BLOB_H
 #define CORRAL_BASE_BLOB_H
 
@@ -11,12 +13,18 @@
 
 struct blob;
 
-struct blob *blob_copy(struct slice bytes); /* gives; count = 1 */
-/* Returns a blob of len bytes, count = 1, to be filled through *bytes before
- * anyone else gets it. */
+/* Returns a new blob with a copy of the bytes. The caller owns the only
+ * reference. */
+struct blob *blob_copy(struct slice bytes);
+/* Returns a new blob of len uninitialized bytes. The caller owns the only
+ * reference, and must fill in the contents through *bytes before sharing the
+ * blob. */
 struct blob *blob_create(size_t len, uint8_t **bytes);
-struct blob *blob_ref(struct blob *blob);         /* returns blob */
-void blob_unref(struct blob *blob);               /* NULL is fine */
-struct slice blob_bytes(const struct blob *blob); /* lives as long as blob */
+/* Adds a reference and returns the blob. */
+struct blob *blob_ref(struct blob *blob);
+/* Releases a reference, and frees the blob if it was the last. Accepts NULL. */
+void blob_unref(struct blob *blob);
+/* Returns the contents, which are valid as long as the blob exists. */
+struct slice blob_bytes(const struct blob *blob);
 
 #endif

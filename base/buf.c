@@ -1,4 +1,4 @@
-/* A growing byte buffer. */
+/* Implements a growable byte buffer and helpers that allocate strings. */
 #include "base/buf.h"
 
 #include <stdarg.h>

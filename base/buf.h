@@ -1,5 +1,5 @@
-/* A growing byte buffer to write into. Owns its memory. A zeroed struct is a
- * valid empty one. */
+/* A growable byte buffer that owns its memory. A zeroed struct is a valid empty
+ * buffer. */
 #ifndef CORRAL_BASE_BUF_H
 #define CORRAL_BASE_BUF_H
 
@@ -12,21 +12,30 @@ struct buf {
 };
 
 void buf_init(struct buf *buf);
-void buf_finish(struct buf *buf); /* frees; buf is empty again */
-void buf_wipe(struct buf *buf);   /* the same, for what held a secret */
-void buf_clear(struct buf *buf);  /* len = 0, memory kept */
-uint8_t *buf_extend(struct buf *buf, size_t n); /* n more bytes, to fill in */
+/* Frees the buffer's memory and leaves the buffer empty. */
+void buf_finish(struct buf *buf);
+/* Like buf_finish(), but first zeroes the contents. Use this for secrets. */
+void buf_wipe(struct buf *buf);
+void buf_clear(struct buf *buf); /* Empties the buffer but keeps its memory. */
+/* Appends n uninitialized bytes and returns a pointer to them. */
+uint8_t *buf_extend(struct buf *buf, size_t n);
 void buf_append(struct buf *buf, struct slice bytes);
-void buf_append_text(struct buf *buf, const char *text); /* without the NUL */
-/* printf into the buffer, without the NUL. */
+/* Appends a string without its terminating NUL. */
+void buf_append_text(struct buf *buf, const char *text);
+/* Appends formatted text without a terminating NUL. */
 void buf_printf(struct buf *buf, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-struct slice buf_bytes(const struct buf *buf); /* until the next change */
-/* The same as text, with a NUL behind the bytes. */
+/* Returns the contents, which are valid until the buffer is modified. */
+struct slice buf_bytes(const struct buf *buf);
+/* Returns the contents as a NUL-terminated string, which is valid until the
+ * buffer is modified. The NUL is not counted in len. */
 char *buf_text(struct buf *buf);
-/* Gives a text, whose memory is mem.h's. */
+/* Returns a newly allocated formatted string. The caller must free it with
+ * mem_free(). */
 char *text_printf(const char *format, ...)
     __attribute__((format(printf, 1, 2)));
+/* Returns a NUL-terminated copy of the bytes. The caller must free it with
+ * mem_free(). */
 char *text_copy(struct slice bytes);
 
 #endif

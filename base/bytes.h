@@ -1,4 +1,5 @@
-/* Big-endian loads and stores at any address. */
+/* Loads and stores big-endian integers at addresses that need not be
+ * aligned. */
 #ifndef CORRAL_BASE_BYTES_H
 #define CORRAL_BASE_BYTES_H
 
@@ -21,7 +22,8 @@ static inline uint32_t bytes_load32(const uint8_t *p)
     return __builtin_bswap32(v);
 }
 
-static inline uint64_t bytes_load64_le(const uint8_t *p) /* little-endian */
+/* Loads a little-endian 64-bit integer. */
+static inline uint64_t bytes_load64_le(const uint8_t *p)
 {
     uint64_t v;
 

@@ -30,7 +30,7 @@ _Noreturn void check_failed(const char *expr, const char *file, int line,
     if (writer != NULL) {
         writer(text, len);
     } else {
-        /* There is no other place to report to. */
+        /* Ignore errors, because there is nowhere else to report them. */
         (void)!write(STDERR_FILENO, text, len);
     }
     abort();

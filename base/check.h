@@ -1,17 +1,19 @@
-/* Assertions that stay on in release builds: a failed one is a bug of ours, and
- * stopping is cheaper than serving wrong data. Never for input or data from
- * disk. */
+/* Assertions that remain enabled in release builds. A failed CHECK indicates a
+ * bug in Corral, and aborting is safer than serving wrong data. Never use CHECK
+ * to validate external input or data read from disk. */
 #ifndef CORRAL_BASE_CHECK_H
 #define CORRAL_BASE_CHECK_H
 
 #include <stddef.h>
 
-/* Writes the condition, its place and a backtrace to stderr, and aborts. */
+/* Writes the failed condition, its source location and a backtrace to stderr,
+ * and then aborts. */
 _Noreturn void check_failed(const char *expr, const char *file, int line,
                             const char *func);
 
-/* Sets a function that writes this text instead of stderr, which may block;
- * NULL: stderr. Call it before threads start. */
+/* Redirects the report of a failed CHECK to a function, because writing to
+ * stderr may block. NULL restores stderr. Call this before starting any
+ * thread. */
 void check_set_writer(void (*write)(const char *text, size_t len));
 
 #define CHECK(expr)                                            \

@@ -1,4 +1,4 @@
-/* Reads the machine's clocks. */
+/* Implements the clock functions on top of clock_gettime(). */
 #include "base/clock.h"
 
 #include "base/check.h"

@@ -1,5 +1,5 @@
-/* Clocks, for server/, client-lib/ and tools/ only: the pure folders get time
- * as an argument. */
+/* Access to the system clocks, for server/, client-lib/ and tools/ only. The
+ * deterministic libraries receive the time as an argument instead. */
 #ifndef CORRAL_BASE_CLOCK_H
 #define CORRAL_BASE_CLOCK_H
 
@@ -7,14 +7,16 @@
 #include <time.h>
 
 int64_t clock_monotonic_ms(void);
-/* Like the monotonic clock, but it also runs while the machine is suspended:
- * for time-outs that others count meanwhile. */
+/* Returns a monotonic time that keeps advancing while the machine is suspended.
+ * Use it for timeouts that another machine also measures. */
 int64_t clock_boot_ms(void);
 int64_t clock_monotonic_us(void);
-int64_t clock_wall_ms(void);       /* since 1970 */
-int64_t clock_thread_cpu_us(void); /* CPU time of the calling thread */
-/* When ms have passed, for a wait on CLOCK_MONOTONIC; less than 0 counts as
- * 0. */
+/* Returns the milliseconds since the Unix epoch. */
+int64_t clock_wall_ms(void);
+/* Returns the CPU time used by the calling thread. */
+int64_t clock_thread_cpu_us(void);
+/* Returns the CLOCK_MONOTONIC deadline that is ms milliseconds from now, for
+ * use in a timed wait. A negative value is treated as 0. */
 struct timespec clock_after(int64_t ms);
 
 #endif

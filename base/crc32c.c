@@ -1,11 +1,12 @@
-/* CRC-32C, by the CPU's instruction or a table. */
+/* Computes CRC-32C with the SSE 4.2 instruction, or with a lookup table if the
+ * CPU lacks it. */
 #include "base/crc32c.h"
 
 #include "base/bytes.h"
 
-/* Reflected polynomial 0x1edc6f41. A table of 16 entries, for four bits at a
- * time, is small. CPUs of the last fifteen years have the instruction instead.
- */
+/* The polynomial 0x1edc6f41 in reflected form. The fallback uses a small table
+ * that processes four bits at a time. Its speed matters little, because CPUs of
+ * the last fifteen years have the CRC instruction. */
 #define POLY UINT32_C(0x82f63b78)
 
 static uint32_t portable(uint32_t crc, const uint8_t *p, size_t len)
@@ -25,14 +26,18 @@ static uint32_t portable(uint32_t crc, const uint8_t *p, size_t len)
 }
 
 #ifdef __x86_64__
-/* The instruction takes three cycles, but a new one can begin in each. So long
- * runs of bytes are three lanes, each with a CRC of its own, and 8 bytes that
- * bring them together: a lane's CRC, times x^n modulo the polynomial, is what
- * it would be n bits later. 33 of these bits come with the multiplication and
- * the instruction behind it. */
+/* The CRC instruction has a latency of three cycles but can start once per
+ * cycle. Long inputs are therefore processed in blocks of three interleaved
+ * streams, each with its own CRC, followed by 8 bytes in which the CRCs are
+ * combined.
+ *
+ * Multiplying a CRC by x^n modulo the polynomial advances it by n bits. The
+ * carry-less multiplication and the following CRC instruction contribute 33 of
+ * those bits themselves. */
 #define LANE ((size_t)1024)
 #define RUN (3 * LANE + 8)
-/* x^(8 * (LANE + 8) - 33), and the same with 2 * LANE; reflected. */
+/* The factors that advance a CRC past one or two streams, in reflected form:
+ * x^(8 * (LANE + 8) - 33) and x^(8 * (2 * LANE + 8) - 33). */
 #define BEHIND_ONE UINT32_C(0xfe314258)
 #define BEHIND_TWO UINT32_C(0xf7506984)
 

@@ -1,4 +1,4 @@
-/* The text of each error code. */
+/* Maps error codes to their descriptions. */
 #include "base/err.h"
 
 const char *err_text(int err)

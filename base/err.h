@@ -1,8 +1,10 @@
-/* Operating errors, which a correct program must expect and handle.
+/* Error codes for runtime failures that a correct program must expect and
+ * handle.
  *
- * Functions that can fail return int: 0, or a negative ERR_*. What ZooKeeper
- * answers to a client (no node, bad version, ...) is data, and no error of
- * ours: see enum zk_code in proto/client_op.h. */
+ * A function that can fail returns 0 on success or a negative ERR_* code.
+ * ZooKeeper's result codes for clients, such as "no node" or "bad version", are
+ * not errors in this sense. They are defined by enum zk_code in
+ * proto/client_op.h. */
 #ifndef CORRAL_BASE_ERR_H
 #define CORRAL_BASE_ERR_H
 
@@ -23,7 +25,8 @@ enum err {
 #undef X
 };
 
-/* Static text for a code; "unknown error" for any other number. */
+/* Returns a static description of an error code, or "unknown error" if the code
+ * is not defined. */
 const char *err_text(int err);
 
 #endif

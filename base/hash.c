@@ -1,9 +1,9 @@
-/* Hashes bytes. */
+/* Implements the hash function for byte strings. */
 #include "base/hash.h"
 
 #include "base/bytes.h"
 
-/* Folded 64x64 multiplications over 16 bytes at a time. */
+/* Processes 16 bytes at a time, mixing them with a 64x64-bit multiplication. */
 uint64_t hash_bytes(uint64_t seed, struct slice bytes)
 {
     const uint64_t k1 = UINT64_C(0x9e3779b97f4a7c15);
@@ -23,7 +23,8 @@ uint64_t hash_bytes(uint64_t seed, struct slice bytes)
         a = bytes_load64_le(p);
         b = bytes_load64_le(p + (left - 8));
     } else if (left > 0 && bytes.len >= 8) {
-        /* A copy of a few bytes would take as long as all the rest. */
+        /* Load the tail with an overlapping read, because a variable-length
+         * memcpy() would take as long as the rest of the function. */
         a = bytes_load64_le(p + left - 8) >> (64 - 8 * left);
     } else if (left > 0) {
         memcpy(&a, p, left);

@@ -1,5 +1,5 @@
-/* 64-bit hashes: quick, seeded, not cryptographic. They may never change, as
- * digests on disk are made of them. */
+/* Fast, seeded, non-cryptographic 64-bit hash functions. Their results must
+ * never change, because digests stored on disk are computed with them. */
 #ifndef CORRAL_BASE_HASH_H
 #define CORRAL_BASE_HASH_H
 
@@ -7,8 +7,9 @@
 
 #include "base/slice.h"
 
-/* Folds the product of two numbers. */
 __extension__ typedef unsigned __int128 hash_u128;
+/* Multiplies two numbers and returns the XOR of the two halves of the 128-bit
+ * product. */
 static inline uint64_t hash_mix(uint64_t a, uint64_t b)
 {
     hash_u128 product = (hash_u128)a * b;

@@ -1,4 +1,5 @@
-/* A hash table that grows and shrinks by single buckets. */
+/* Implements linear hashing, in which the table grows and shrinks one bucket at
+ * a time. */
 #include "base/hash_table.h"
 
 #include <stdbool.h>
@@ -9,16 +10,19 @@
 
 #define BUCKETS_MIN ((size_t)16)
 #define SEGMENT_SIZE ((size_t)1 << HASH_SEGMENT_SHIFT)
-/* Load factor 3/4: above it a bucket is added. Buckets are removed below half
- * of it, so that alternate adds and removes move nothing. */
+/* The table grows when its load factor reaches 3/4. It shrinks only below half
+ * of that, so that alternating insertions and removals do not move any
+ * elements. */
 #define FULL(buckets) ((buckets) - (buckets) / 4)
-/* Buckets dropped for each element removed, so that memory shrinks as quickly
- * as the number of elements. */
+/* Maximum number of buckets dropped per removed element. This lets memory usage
+ * fall as quickly as the number of elements. */
 #define DROPPED_PER_REMOVE 4
-/* A split prefetches the bucket that is due this many splits later. */
+/* Each bucket split prefetches the bucket that will be split this many splits
+ * later. */
 #define PREFETCH_AHEAD 4
 
-/* Allocates buckets up to this number; new ones are empty. */
+/* Ensures that at least buckets_count buckets are allocated. New buckets are
+ * empty. */
 static void make_room(struct hash_table *table, size_t buckets_count)
 {
     size_t before = table->room;
@@ -32,7 +36,7 @@ static void make_room(struct hash_table *table, size_t buckets_count)
     if (before == 0) {
         table->segments[0] = NULL;
     }
-    if (table->room > before) { /* only the first segment grows */
+    if (table->room > before) { /* Only the first segment is ever resized. */
         table->segments[0] = mem_realloc(
             table->segments[0], table->room * sizeof(struct hash_bucket));
         memset(table->segments[0] + before, 0,
@@ -42,8 +46,8 @@ static void make_room(struct hash_table *table, size_t buckets_count)
         table->segments[table->room / SEGMENT_SIZE] =
             MEM_ARRAY(struct hash_bucket, SEGMENT_SIZE);
     }
-    /* Huge pages are requested after all allocations, as one page may span two
-     * segments. */
+    /* Request huge pages only after all allocations, because one huge page may
+     * span two segments. */
     for (size_t i = before / SEGMENT_SIZE; i < table->room / SEGMENT_SIZE;
          i++) {
         mem_use_huge_pages(table->segments[i],
@@ -74,6 +78,7 @@ static void put(struct hash_bucket *bucket, struct hash_link *link)
     bucket->bits |= hash_table_bit(link->hash);
 }
 
+/* Adds one bucket, and moves into it the elements that now belong there. */
 static void add_bucket(struct hash_table *table)
 {
     size_t number = table->buckets_count;
@@ -147,7 +152,7 @@ void hash_table_reserve(struct hash_table *table, size_t count)
     }
 }
 
-/* Merges the last bucket into the one that it was split from. */
+/* Merges the last bucket back into the bucket from which it was split. */
 static void drop_bucket(struct hash_table *table)
 {
     size_t number = table->buckets_count - 1;
@@ -178,8 +183,8 @@ void hash_table_remove(struct hash_table *table, struct hash_link *link)
     struct hash_link *chain = bucket->first;
     bool found = false;
 
-    /* Recompute the bits, as other elements may share those of the removed
-     * one. */
+    /* Rebuild the bucket's filter bits, because other elements may share the
+     * bit of the removed element. */
     *bucket = (struct hash_bucket){0};
     while (chain != NULL) {
         struct hash_link *next = chain->chain;
@@ -201,8 +206,8 @@ void hash_table_remove(struct hash_table *table, struct hash_link *link)
     }
 }
 
-/* Frees segments on the way, because freeing all of a big table's at once would
- * take long. */
+/* Frees each segment as soon as it is empty, because freeing all segments of a
+ * large table at once would take too long. */
 size_t hash_table_drain(struct hash_table *table, size_t *at,
                         struct hash_link **links, size_t max)
 {

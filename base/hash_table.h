@@ -1,10 +1,11 @@
-/* The hash table of map.h, the tree and the watches. Its links are in the
- * elements and a third of the size of map.h's, but have no order and no key:
- * the owner compares keys.
+/* The intrusive hash table that underlies map.h, the data tree and the watch
+ * tables. Its links are a third of the size of those in map.h, because they
+ * store neither a key nor the insertion order. The caller compares the keys.
  *
- * It grows and shrinks by single buckets ("linear hashing"): a new bucket takes
- * its elements from the one whose number is the same without the highest bit.
- * So no call takes long, and memory follows the number of elements. */
+ * The table uses linear hashing, so it grows and shrinks one bucket at a time.
+ * A new bucket takes its elements from the bucket whose index differs only in
+ * the highest bit. No operation has to rehash the whole table, and memory usage
+ * is proportional to the number of elements. */
 #ifndef CORRAL_BASE_HASH_TABLE_H
 #define CORRAL_BASE_HASH_TABLE_H
 
@@ -12,44 +13,51 @@
 #include <stdint.h>
 
 struct hash_link {
-    struct hash_link *chain; /* next in the same bucket */
+    struct hash_link *chain; /* Next element in the same bucket. */
     uint32_t hash;
-    /* Length of the key: stored for the owner, as the space is free. */
+    /* Key length, for the caller's use. It occupies what would otherwise be
+     * padding. */
     uint32_t len;
 };
 
-/* Most look-ups are for missing keys (a path to be created). The bits answer
- * them without touching an element, which would be a cache miss. */
+/* A bucket with a small Bloom filter. Most lookups are for keys that do not
+ * exist, such as a path about to be created. The filter answers those without
+ * the cache miss of reading an element. */
 struct hash_bucket {
     struct hash_link *first;
-    /* One of 64 bits is set for each element, by the high bits of its hash. */
+    /* Each element sets one of these bits, selected by the high bits of its
+     * hash. */
     uint64_t bits;
 };
 
-/* Buckets are in segments of 1 MB; the first one grows up to that. */
+/* Buckets are stored in segments of 1 MB. The first segment starts smaller and
+ * grows to that size. */
 #define HASH_SEGMENT_SHIFT 16
 
 struct hash_table {
     struct hash_bucket **segments;
     size_t buckets_count;
-    size_t mask; /* the least 2^n - 1 that is not below a bucket's number */
+    /* The smallest value 2^n - 1 that is at least the highest bucket index. */
+    size_t mask;
     size_t count;
-    size_t room; /* buckets that are allocated */
+    size_t room; /* Number of allocated buckets. */
     size_t segments_capacity;
 };
 
 void hash_table_init(struct hash_table *table);
-/* Does not free the elements. */
+/* Frees the table's buckets, but not its elements. */
 void hash_table_finish(struct hash_table *table);
 void hash_table_add(struct hash_table *table, struct hash_link *link,
                     uint32_t hash);
-/* Allocates room for count elements, and moves all existing ones at once. */
+/* Grows the table to hold `count` elements, rehashing all existing elements at
+ * once. */
 void hash_table_reserve(struct hash_table *table, size_t count);
 void hash_table_remove(struct hash_table *table, struct hash_link *link);
-/* Returns up to max elements for the caller to free. at is 0 in the first call,
- * and then stays as the last call left it. After the first call only
- * hash_table_finish() may follow. Returns 0 at the end, when at is
- * hash_table_end(). */
+/* Destroys the table incrementally. Stores up to max elements in `links` for
+ * the caller to free, and returns their number. *at is a cursor that must be 0
+ * for the first call. Returns 0 when no elements remain, and *at then equals
+ * hash_table_end(). Once draining has begun, the table may only be drained
+ * further or passed to hash_table_finish(). */
 size_t hash_table_drain(struct hash_table *table, size_t *at,
                         struct hash_link **links, size_t max);
 size_t hash_table_end(const struct hash_table *table);
@@ -75,13 +83,15 @@ hash_table_bucket(const struct hash_table *table, uint32_t hash)
     return hash_table_at(table, hash_table_number(table, hash));
 }
 
-/* The bit that an element sets in its bucket. */
+/* Returns the bit that an element with this hash sets in its bucket's
+ * filter. */
 static inline uint64_t hash_table_bit(uint32_t hash)
 {
     return UINT64_C(1) << (hash >> 26);
 }
 
-/* The first element that may have this hash; the others follow in its chain. */
+/* Returns the first element of the chain that may contain this hash, or NULL if
+ * no element has the hash. */
 static inline struct hash_link *hash_table_first(const struct hash_table *table,
                                                  uint32_t hash)
 {

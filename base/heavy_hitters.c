@@ -1,4 +1,5 @@
-/* The keys that cause most of a stream. */
+/* Implements the Space-Saving algorithm, which finds the most frequent keys in
+ * a stream. */
 #include "base/heavy_hitters.h"
 
 #include <stdlib.h>
@@ -45,7 +46,9 @@ void heavy_hitters_add(struct heavy_hitters *hitters, struct slice key,
         if (hitters->count < HEAVY_HITTERS_MAX) {
             item = &hitters->items[hitters->count++];
         } else {
-            /* The key may have been dropped before, with at most this. */
+            /* Replace the lightest item and inherit its weight, which is an
+             * upper bound for the weight that this key had if it was evicted
+             * earlier. */
             item = find_lightest(hitters);
             weight = item->weight;
         }

@@ -1,4 +1,4 @@
-/* Counts values by their size in powers of two. */
+/* Implements histograms with power-of-two buckets. */
 #include "base/histogram.h"
 
 uint64_t histogram_count(const struct histogram *histogram)

@@ -1,6 +1,7 @@
-/* How often values of which size came: bucket i counts those up to 2^i that
- * are over 2^(i-1), the last one all others. Noting a value costs a handful of
- * instructions. A zeroed struct is empty. */
+/* A histogram with power-of-two buckets. Bucket i counts the values in the
+ * range (2^(i-1), 2^i], and the last bucket also counts all larger values.
+ * Recording a value takes only a few instructions. A zeroed struct is a valid
+ * empty histogram. */
 #ifndef CORRAL_BASE_HISTOGRAM_H
 #define CORRAL_BASE_HISTOGRAM_H
 
@@ -27,11 +28,12 @@ static inline void histogram_add(struct histogram *histogram, uint64_t value)
 }
 
 uint64_t histogram_count(const struct histogram *histogram);
-/* What came since the older copy was made of the same histogram. */
+/* Returns a histogram of the values recorded since `older` was copied from the
+ * same histogram. */
 struct histogram histogram_since(const struct histogram *histogram,
                                  const struct histogram *older);
-/* The value that a share of all (0 to 1) do not exceed, as if the values of a
- * bucket were spread evenly; 0 without any. */
+/* Estimates the given quantile (0 to 1), assuming that the values within each
+ * bucket are evenly distributed. Returns 0 if the histogram is empty. */
 double histogram_quantile(const struct histogram *histogram, double share);
 
 #endif

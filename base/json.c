@@ -1,4 +1,4 @@
-/* Writes JSON into a buffer. */
+/* Implements the streaming JSON writer. */
 #include "base/json.h"
 
 #include <stdio.h>
@@ -15,7 +15,8 @@ static void begin_line(struct json *json)
     }
 }
 
-/* What stands before a key, or a value in a list. */
+/* Writes the comma and whitespace that precede an object key or array
+ * element. */
 static void separate(struct json *json, bool keyed)
 {
     if (json->comma) {
@@ -33,7 +34,8 @@ static void begin(struct json *json, const char *key)
 {
     separate(json, key != NULL);
     if (key != NULL) {
-        /* Without printf, because lists have thousands of them. */
+        /* Avoid printf for speed, because a long list contains thousands of
+         * keys. */
         buf_append_text(json->out, "\"");
         buf_append_text(json->out, key);
         buf_append_text(json->out, json->spaced ? "\" : " : "\":");
@@ -66,11 +68,11 @@ static void escape(const struct json *json, uint32_t character)
     }
 }
 
-/* text in quotes. */
+/* Writes text as a quoted and escaped JSON string. */
 static void quote(const struct json *json, struct slice text)
 {
     struct buf *out = json->out;
-    size_t plain = 0; /* where bytes begin that go out as they are */
+    size_t plain = 0; /* Start of the pending bytes that need no escaping. */
 
     buf_append_text(out, "\"");
     for (size_t i = 0; i < text.len;) {
@@ -144,7 +146,8 @@ void json_int(struct json *json, const char *key, int64_t value)
     char *end = text + sizeof(text), *at = end;
     uint64_t left = value < 0 ? -(uint64_t)value : (uint64_t)value;
 
-    /* Without printf, because lists have millions of them. */
+    /* Avoid printf for speed, because a long list contains millions of
+     * numbers. */
     do {
         *--at = (char)('0' + left % 10);
         left /= 10;
@@ -162,7 +165,8 @@ void json_double(struct json *json, const char *key, double value)
     if (__builtin_isfinite(value)) {
         char text[32];
 
-        /* Fifteen digits are enough for most: 0.1, not 0.10000000000000001. */
+        /* Try 15 digits first, which is enough for most values and prints 0.1
+         * instead of 0.10000000000000001. */
         (void)snprintf(text, sizeof(text), "%.15g", value);
         if (strtod(text, NULL) != value) {
             (void)snprintf(text, sizeof(text), "%.17g", value);

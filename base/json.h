@@ -1,6 +1,8 @@
-/* Writes JSON into a buffer, from the first byte to the last: for answers that
- * are long, or have 64-bit numbers. It puts the commas; the caller closes what
- * it opened. Keys are plain ASCII of ours, NULL inside a list. */
+/* A streaming JSON writer that appends to a buffer. It is intended for
+ * responses that are long or contain 64-bit integers. The writer inserts the
+ * commas, and the caller must close each object and array that it opens. Keys
+ * are not escaped, so they must be trusted ASCII strings. Pass NULL as the key
+ * inside an array. */
 #ifndef CORRAL_BASE_JSON_H
 #define CORRAL_BASE_JSON_H
 
@@ -8,17 +10,24 @@
 
 struct json {
     struct buf *out;
-    bool comma;   /* something stands before the next value */
-    bool spaced;  /* a line for each field, as ZooKeeper's AdminServer writes */
-    bool letters; /* \n and \" in texts, not \u000a and \u0022 */
-    unsigned objects; /* open ones, when spaced */
+    bool comma; /* True if a comma is needed before the next value. */
+    /* Write each field on its own line, as ZooKeeper's AdminServer does. */
+    bool spaced;
+    /* Use short escapes such as \n and \" instead of \u000a and \u0022. */
+    bool letters;
+    /* Number of open objects, which determines the indentation. */
+    unsigned objects;
 };
 
-void json_open(struct json *json, const char *key, char bracket); /* { or [ */
-/* Under a key of others. */
+/* Opens an object or array. `bracket` is '{' or '['. */
+void json_open(struct json *json, const char *key, char bracket);
+/* Like json_open(), but escapes the key, which may come from untrusted
+ * input. */
 void json_open_under(struct json *json, struct slice key, char bracket);
-void json_close(struct json *json, char bracket); /* } or ] */
-/* Bytes that are not UTF-8 become U+FFFD; text.ptr NULL: null. */
+/* Closes an object or array. `bracket` is '}' or ']'. */
+void json_close(struct json *json, char bracket);
+/* Writes a string value, or null if text.ptr is NULL. Invalid UTF-8 bytes are
+ * replaced with U+FFFD. */
 void json_slice(struct json *json, const char *key, struct slice text);
 void json_text(struct json *json, const char *key, const char *text);
 void json_int(struct json *json, const char *key, int64_t value);

@@ -1,4 +1,4 @@
-/* Formats one line of text, piece by piece. */
+/* Implements incremental formatting into a fixed-size buffer. */
 #include "base/line.h"
 
 #include <stdarg.h>

@@ -1,14 +1,15 @@
-/* Formats one line of text piece by piece into the caller's memory. Like
- * snprintf(), it also counts what does not fit. */
+/* Builds a line of text incrementally in a buffer that the caller provides. As
+ * with snprintf(), output that does not fit is discarded but still counted. */
 #ifndef CORRAL_BASE_LINE_H
 #define CORRAL_BASE_LINE_H
 
 #include <stddef.h>
 
 struct line {
-    char *text; /* size bytes, with the NUL */
+    /* The output buffer of `size` bytes, including space for the NUL. */
+    char *text;
     size_t size;
-    size_t len; /* without the limit of size */
+    size_t len; /* Length of the untruncated text, which may exceed `size`. */
 };
 
 void line_put(struct line *line, const char *format, ...)

@@ -1,5 +1,6 @@
-/* An intrusive doubly linked list: the link is in the element. A list head, and
- * an element in no list, point to themselves. */
+/* An intrusive circular doubly linked list, whose links are embedded in the
+ * elements. The head of an empty list points to itself, and so does an element
+ * that is not in a list. */
 #ifndef CORRAL_BASE_LIST_H
 #define CORRAL_BASE_LIST_H
 
@@ -45,8 +46,9 @@ static inline void list_remove(struct list *elem)
 #define LIST_ENTRY(link, type, member) \
     ((type *)(void *)((char *)(link)-offsetof(type, member)))
 
-/* The body may remove the current element, but no other. at and after are
- * names, not expressions. */
+/* Iterates over a list. The loop body may remove the current element, but no
+ * other. `at` and `after` are the names of the variables to declare for the
+ * current and the next link. */
 /* NOLINTBEGIN(bugprone-macro-parentheses) */
 #define LIST_EACH(head, at, after)                                        \
     for (struct list *at = (head)->next, *after = at->next; at != (head); \

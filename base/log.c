@@ -1,4 +1,4 @@
-/* Writes log lines, and suppresses repeated ones. */
+/* Formats log lines and rate-limits repeated events. */
 #include "base/log.h"
 
 #include <inttypes.h>
@@ -12,16 +12,22 @@
 
 #define KINDS 128
 
-/* "peer_refused reason=\"no hello\"", cut if it is longer. */
+/* Size of a rate limiter key, which is an event name and its reason, such as:
+ * peer_refused reason="no hello". Longer keys are shortened. */
 enum { NAME_SIZE = 120 };
 
-/* Counts the lines of one event and reason. */
+/* The rate limiter for one combination of event and reason. */
 struct kind {
-    char name[NAME_SIZE]; /* "": unused */
+    /* The event and reason, or an empty string if the entry is unused. */
+    char name[NAME_SIZE];
     enum log_level level;
-    int64_t paid_ms;  /* moves ahead by the price of each line written */
-    int64_t price_ms; /* doubles while lines are suppressed */
-    int64_t held_ms;  /* time of the last line suppressed */
+    /* Time at which the full burst allowance is available again. Each line
+     * written advances it by price_ms. */
+    int64_t paid_ms;
+    /* Interval between lines once the burst is used up. It doubles while lines
+     * are being suppressed. */
+    int64_t price_ms;
+    int64_t held_ms; /* Time at which a line was last suppressed. */
     uint64_t held;
 };
 
@@ -30,7 +36,8 @@ static bool limited;
 static log_sink_fn *sink_fn;
 static void *sink_arg;
 static void (*flush_fn)(void *arg);
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* protects kinds */
+/* Protects the array of rate limiters. */
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct kind kinds[KINDS];
 
 void log_set_level(enum log_level level)
@@ -62,11 +69,12 @@ void log_set_flush(void (*flush)(void *arg))
 
 static void write_line(struct log_line *line)
 {
-    line->text[line->len++] = '\n'; /* put() keeps room for it */
+    /* put() always leaves space for the newline. */
+    line->text[line->len++] = '\n';
     if (sink_fn != NULL) {
         sink_fn(sink_arg, slice_make(line->text, line->len));
     } else if (write(STDERR_FILENO, line->text, line->len) < 0) {
-        /* There is no other place to report to. */
+        /* Ignore errors, because there is nowhere else to report them. */
         return;
     }
 }
@@ -109,7 +117,8 @@ void log_begin(struct log_line *line, enum log_level level, const char *event)
     }
 }
 
-/* Keeps the last five bytes for "..." and the newline. */
+/* Appends text to a log line, truncating it if necessary. The last five bytes
+ * of the buffer are reserved for "..." and the newline. */
 static void put(struct log_line *line, const char *text, size_t len)
 {
     size_t room = sizeof(line->text) - 5;
@@ -196,7 +205,8 @@ void log_int(struct log_line *line, const char *key, int64_t value)
     }
 }
 
-/* Of a value as put_quoted() writes it, or a plain one. */
+/* Returns the length of the field value at the start of the string, including
+ * the quotes if put_quoted() wrote it. */
 static size_t length_of(const char *value)
 {
     size_t len = 1;
@@ -210,12 +220,14 @@ static size_t length_of(const char *value)
     return value[len] == '"' ? len + 1 : len;
 }
 
+/* Extracts the rate limiter key, which is the event and reason, from a
+ * formatted line. */
 static void name_of(struct log_line *line, char name[NAME_SIZE])
 {
     const char *event, *reason;
     size_t len, reason_len = 0;
 
-    line->text[line->len] = '\0'; /* put() keeps room for it */
+    line->text[line->len] = '\0'; /* put() always leaves space for the NUL. */
     event = strstr(line->text, " event=") + 7;
     reason = strstr(event, " reason=");
     len = strcspn(event, " ");
@@ -223,14 +235,17 @@ static void name_of(struct log_line *line, char name[NAME_SIZE])
         reason_len = 8 + length_of(reason + 8);
     }
     if (len + reason_len >= NAME_SIZE) {
-        reason_len = 0; /* cut, it would leave its quotes open */
+        /* Omit the reason, because truncating it would leave an unclosed
+         * quote. */
+        reason_len = 0;
     }
     (void)snprintf(name, NAME_SIZE, "%.*s%.*s", (int)len, event,
                    (int)reason_len, reason != NULL ? reason : "");
 }
 
-/* Call with the mutex. Reuses an entry that has nothing to report; NULL: there
- * is none, and the line is written. */
+/* Returns the rate limiter for a key, reusing an idle entry if the key is new.
+ * Returns NULL if all entries are busy, in which case the line is not limited.
+ * The caller must hold the mutex. */
 static struct kind *find_kind(const char *name, int64_t now_ms)
 {
     struct kind *unused = NULL;
@@ -250,7 +265,9 @@ static struct kind *find_kind(const char *name, int64_t now_ms)
     return unused;
 }
 
-/* False: the line is suppressed, and counted. */
+/* Applies the rate limit to a line. Returns false if the line is suppressed.
+ * Otherwise sets *left_out to the number of similar lines suppressed before
+ * it. */
 static bool may_pass(struct log_line *line, uint64_t *left_out)
 {
     int64_t now_ms = clock_monotonic_ms();
@@ -259,7 +276,7 @@ static bool may_pass(struct log_line *line, uint64_t *left_out)
     bool may = true;
 
     name_of(line, name);
-    (void)pthread_mutex_lock(&mutex); /* it cannot fail */
+    (void)pthread_mutex_lock(&mutex); /* Locking a default mutex cannot fail. */
     kind = find_kind(name, now_ms);
     if (kind != NULL) {
         kind->level = line->level;
@@ -331,9 +348,10 @@ void log_event(enum log_level level, const char *event, const char *format, ...)
     log_end(&line);
 }
 
-/* ---- suppressed lines ---- */
+/* ---- Reporting suppressed lines ---- */
 
-/* Reports events that have rested for the pause between their lines. */
+/* Logs the number of suppressed lines for each event that has been quiet for
+ * its current interval, or for every event if `all` is true. */
 static void sweep(bool all)
 {
     int64_t now_ms = clock_monotonic_ms();
@@ -341,7 +359,8 @@ static void sweep(bool all)
     for (size_t i = 0; i < KINDS; i++) {
         struct kind kind;
 
-        (void)pthread_mutex_lock(&mutex); /* it cannot fail */
+        /* Locking a default mutex cannot fail. */
+        (void)pthread_mutex_lock(&mutex);
         kind = kinds[i];
         if (kind.held > 0 && (all || now_ms - kind.held_ms >= kind.price_ms)) {
             kinds[i].held = 0;

@@ -1,18 +1,21 @@
-/* One event, one line, key=value, to stderr or to a sink.
+/* Structured logging. Each event is written as one line to stderr or to a
+ * custom sink:
  *
- * The line is `ts=... level=info event=NAME key=value ...`. Values with a
- * space, quote, control character or non-ASCII byte are quoted and escaped, so
- * that no input can forge a line. error = somebody must act; requests are
- * debug. Never log a session password or credentials.
+ *     ts=... level=info event=NAME key=value ...
  *
- * In a server no event can fill the log. LOG_FREE_LINES lines of an event, and
- * of each of its reasons (reason=...), are written at once, then one each
- * LOG_LINE_MS, and while it goes on the pause grows to LOG_LINE_MS_MAX. Others
- * are suppressed, and the next line of the same event has their number:
- * suppressed=N. Debug lines are always written.
+ * Values that contain a space, quote, control character or non-ASCII byte are
+ * quoted and escaped, so that input cannot forge a log line. Use LOG_ERROR only
+ * when an operator must act, and LOG_DEBUG for individual requests. Never log
+ * session passwords or credentials.
  *
- * Thread: any; a line is written in one call. Settings are made before threads
- * start. */
+ * The server rate-limits each combination of event and reason (the reason=
+ * field). After a burst of LOG_FREE_LINES lines, it writes one line per
+ * LOG_LINE_MS, and this interval grows to LOG_LINE_MS_MAX while the event keeps
+ * occurring. The next line written reports the number of omitted lines as
+ * suppressed=N. Debug lines are never suppressed.
+ *
+ * Any thread may log, and each line is written with a single call. Settings
+ * must be changed before threads are started. */
 #ifndef CORRAL_BASE_LOG_H
 #define CORRAL_BASE_LOG_H
 
@@ -24,27 +27,29 @@ enum { LOG_FREE_LINES = 40, LOG_LINE_MS = 1000, LOG_LINE_MS_MAX = 32000 };
 
 enum log_level { LOG_ERROR, LOG_WARN, LOG_INFO, LOG_DEBUG };
 
-typedef void log_sink_fn(void *arg, struct slice line); /* with its newline */
+/* A function that receives each log line, including its trailing newline. */
+typedef void log_sink_fn(void *arg, struct slice line);
 
 void log_set_level(enum log_level level);
 bool log_enabled(enum log_level level);
-/* Begins to suppress repeated lines. A start calls it late, so that it warns of
- * every setting. */
+/* Enables rate limiting. The server calls this late during startup, so that no
+ * configuration warning is suppressed. */
 void log_limit_lines(void);
-/* NULL restores the default (stderr). */
+/* Sends log lines to the given function. NULL restores the default, stderr. */
 void log_set_sink(log_sink_fn *sink, void *arg);
-/* For a sink that keeps lines for a while: sets the function that writes them.
- * Removed with the sink. */
+/* Sets the function that flushes a sink that buffers lines. log_set_sink()
+ * clears it. */
 void log_set_flush(void (*flush)(void *arg));
 
-/* Writes all lines, and the numbers of suppressed ones: before the process ends
- * or writes to stderr itself. */
+/* Reports all suppressed line counts and flushes the sink. Call this before the
+ * process exits or writes to stderr directly. */
 void log_flush(void);
-/* To be called regularly: logs the number of suppressed lines of each event
- * that has stopped. */
+/* Reports the suppressed line counts of events that have stopped occurring.
+ * Call this periodically. */
 void log_sweep(void);
 
-/* A line under construction, of fixed size; a longer one ends in "...". */
+/* A log line under construction. A line that exceeds the buffer is truncated
+ * and ends in "...". */
 struct log_line {
     char text[1024];
     size_t len;
@@ -55,13 +60,15 @@ void log_begin(struct log_line *line, enum log_level level, const char *event);
 void log_text(struct log_line *line, const char *key, const char *value);
 void log_slice(struct log_line *line, const char *key, struct slice value);
 void log_int(struct log_line *line, const char *key, int64_t value);
-void log_end(struct log_line *line); /* writes it */
+/* Writes the finished line, subject to the log level and rate limit. */
+void log_end(struct log_line *line);
 
-/* A line with one text. */
+/* Logs an event with a single string field. */
 void log_one(enum log_level level, const char *event, const char *key,
              const char *value);
-/* The short form: level, event, and a printf format for the rest ("key=%d
- * key=%s"). Its values must not come from outside. */
+/* Logs an event whose fields are given as a printf format, such as "key=%d
+ * key=%s". The values are not escaped, so they must not come from untrusted
+ * input. */
 void log_event(enum log_level level, const char *event, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 

@@ -1,4 +1,4 @@
-/* An intrusive hash map. */
+/* Implements the insertion-ordered hash map on top of hash_table.h. */
 #include "base/map.h"
 
 #include "base/check.h"
@@ -19,7 +19,8 @@ void map_finish(struct map *map)
 
 static struct map_link *of_link(struct hash_link *link)
 {
-    return (struct map_link *)(void *)link; /* its first member */
+    /* The hash link is the first member of struct map_link. */
+    return (struct map_link *)(void *)link;
 }
 
 struct map_link *map_find_number(const struct map *map, uint64_t key)

@@ -1,11 +1,10 @@
-/* An intrusive hash map with keys of u64 or bytes, walked in insertion order.
+/* An intrusive hash map whose keys are 64-bit integers or byte strings. The
+ * links are embedded in the elements, and the map owns only its buckets. Byte
+ * string keys are not copied, so each element must keep its key's memory valid.
+ * The map resizes incrementally, so that no operation takes long.
  *
- * The link is in the element. A key of bytes is a slice into memory that the
- * element must keep. The map owns only its table of buckets, which
- * grows and shrinks with each change, so that no call takes long.
- *
- * Keys that peers choose are hashed with a seed from the kernel. The order of a
- * walk depends on insertions only, never on hashes. */
+ * If peers can choose the keys, use a random seed from the kernel. Iteration
+ * follows the insertion order and never depends on hash values. */
 #ifndef CORRAL_BASE_MAP_H
 #define CORRAL_BASE_MAP_H
 
@@ -15,7 +14,8 @@
 
 struct map_link {
     struct hash_link hashed;
-    struct list order; /* in insertion order */
+    /* Entry in the list of all elements in insertion order. */
+    struct list order;
     union {
         uint64_t number;
         struct slice bytes;
@@ -29,28 +29,31 @@ struct map {
 };
 
 void map_init(struct map *map, uint64_t seed);
-/* Frees the buckets, but no elements: the caller removes or drops them before.
- */
+/* Frees the buckets. The caller is responsible for freeing the elements. */
 void map_finish(struct map *map);
 static inline size_t map_count(const struct map *map)
 {
     return map->table.count;
 }
 
-/* A map has one kind of key. Adding a key twice is a CHECK. */
+/* Adds an element. Aborts if the key already exists. All keys in a map must be
+ * of the same type, either numbers or byte strings. */
 void map_add_number(struct map *map, struct map_link *link, uint64_t key);
 void map_add_bytes(struct map *map, struct map_link *link, struct slice key);
 struct map_link *map_find_number(const struct map *map, uint64_t key);
 struct map_link *map_find_bytes(const struct map *map, struct slice key);
-void map_remove(struct map *map, struct map_link *link); /* must be in it */
+/* Removes an element, which must be in the map. */
+void map_remove(struct map *map, struct map_link *link);
 
-/* Fetches the key's bucket into the cache, for a look-up that comes soon. */
+/* Prefetches the key's bucket into the CPU cache ahead of a lookup. */
 void map_prefetch_number(const struct map *map, uint64_t key);
-/* After that: what the look-up will probably find, without reading it; NULL:
- * nothing. */
+/* Returns the element that a lookup of the key will probably find, without
+ * reading the element, or NULL if the key is absent. Call this after
+ * map_prefetch_number() in order to prefetch the element too. */
 struct map_link *map_guess_number(const struct map *map, uint64_t key);
 
-/* First and next in insertion order; NULL at the end. */
+/* Iterate over the elements in insertion order. Both functions return NULL at
+ * the end. */
 struct map_link *map_first(const struct map *map);
 struct map_link *map_next(const struct map *map, const struct map_link *link);
 

@@ -1,4 +1,5 @@
-/* malloc that never fails. */
+/* Wraps malloc() so that the process aborts when memory runs out, and provides
+ * paging hints. */
 #include "base/mem.h"
 
 #include <stdint.h>
@@ -10,10 +11,10 @@
 
 #define PAGE ((uintptr_t)4096)
 #define HUGE_PAGE ((uintptr_t)1 << 21)
-#ifndef MADV_COLLAPSE /* Linux 6.1; glibc 2.36 does not know it */
+#ifndef MADV_COLLAPSE /* Added in Linux 6.1, but missing from glibc 2.36. */
 #define MADV_COLLAPSE 25
 #endif
-#ifndef MADV_POPULATE_WRITE /* Linux 5.14 */
+#ifndef MADV_POPULATE_WRITE /* Added in Linux 5.14. */
 #define MADV_POPULATE_WRITE 23
 #endif
 
@@ -46,14 +47,16 @@ void mem_free(void *ptr)
     free(ptr);
 }
 
-/* A window of this size that is not mapped as a whole stays as it is. */
+/* Advises each 2 MB range separately. The kernel leaves a range unchanged if it
+ * is not completely mapped. */
 void mem_use_huge_pages(void *block, size_t size)
 {
     uintptr_t end = (uintptr_t)block + size;
 
     for (uintptr_t at = (uintptr_t)block & ~(HUGE_PAGE - 1); at < end;
          at += HUGE_PAGE) {
-        (void)madvise((void *)at, HUGE_PAGE, MADV_COLLAPSE); /* only quicker */
+        /* Ignore errors, because this is only an optimization. */
+        (void)madvise((void *)at, HUGE_PAGE, MADV_COLLAPSE);
     }
 }
 
@@ -62,6 +65,6 @@ void mem_populate(void *block, size_t size)
     uintptr_t begin = (uintptr_t)block & ~(PAGE - 1);
     uintptr_t end = ((uintptr_t)block + size) & ~(PAGE - 1);
 
-    (void)madvise((void *)begin, end - begin,
-                  MADV_POPULATE_WRITE); /* as above */
+    /* Ignore errors, because this is only an optimization. */
+    (void)madvise((void *)begin, end - begin, MADV_POPULATE_WRITE);
 }

@@ -1,29 +1,35 @@
-/* malloc that never fails: without memory the process ends. Sizes that a peer
- * chooses are limited before they get here. */
+/* Memory allocation that never returns NULL, because the process aborts if it
+ * runs out of memory. Callers must validate sizes that come from a peer before
+ * allocating. Free the results with mem_free(). */
 #ifndef CORRAL_BASE_MEM_H
 #define CORRAL_BASE_MEM_H
 
 #include <stddef.h>
 
-void *mem_alloc(size_t size);              /* gives; contents undefined */
-void *mem_zalloc(size_t size);             /* gives; all zero */
-void *mem_realloc(void *ptr, size_t size); /* gives; ptr may be NULL */
-void mem_free(void *ptr);                  /* NULL is fine */
-/* For a large block whose places are used at random: asks for huge pages, which
- * spare most of the misses of the TLB. */
+/* Allocates uninitialized memory. The caller must free it. */
+void *mem_alloc(size_t size);
+/* Allocates zeroed memory. The caller must free it. */
+void *mem_zalloc(size_t size);
+/* Resizes an allocation, which may be NULL. The caller must free the result. */
+void *mem_realloc(void *ptr, size_t size);
+void mem_free(void *ptr); /* Frees an allocation. Accepts NULL. */
+/* Asks the kernel to back a large block with huge pages, which avoids most TLB
+ * misses when the block is accessed randomly. */
 void mem_use_huge_pages(void *block, size_t size);
-/* For a large block that will soon be full: takes its pages from the system at
- * once. What is there stays. */
+/* Faults in all pages of a large block at once, for a block that will soon be
+ * filled. The contents are preserved. */
 void mem_populate(void *block, size_t size);
-char *mem_copy_text(const char *text); /* gives; NULL of NULL */
+/* Returns a copy of a string, or NULL if text is NULL. The caller must free
+ * it. */
+char *mem_copy_text(const char *text);
 
 #define MEM_NEW(type) ((type *)mem_zalloc(sizeof(type)))
-/* Returns count zeroed items; a product that overflows is a CHECK. */
+/* Allocates a zeroed array. Aborts if the total size overflows. */
 #define MEM_ARRAY(type, count) ((type *)mem_zalloc_array((count), sizeof(type)))
 
 void *mem_zalloc_array(size_t count, size_t size);
-/* Makes room for at least `wanted` items in a growing array by doubling
- * *capacity. Returns the array, which may have moved. */
+/* Grows a dynamic array to hold at least `wanted` items of `size` bytes by
+ * doubling *capacity. Returns the array, which may have moved. */
 void *mem_grow(void *items, size_t *capacity, size_t wanted, size_t size);
 
 #endif

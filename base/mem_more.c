@@ -1,4 +1,6 @@
-/* Copies and growing arrays, over any mem_alloc() and mem_realloc(). */
+/* Implements string copies and dynamic arrays on top of the basic allocation
+ * functions, so that they work with any implementation of mem_alloc() and
+ * mem_realloc(). */
 #include <stdint.h>
 #include <string.h>
 

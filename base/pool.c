@@ -1,4 +1,5 @@
-/* Small blocks of memory in regions by size. */
+/* Implements the pool allocator, which carves small blocks out of regions that
+ * each serve one size class. */
 #include "base/pool.h"
 
 #include <stdbool.h>
@@ -19,16 +20,19 @@
 #endif
 
 #define STEP ((size_t)8)
-#define CLASSES 192 /* larger blocks come from malloc() */
-/* So that malloc() takes it from the system alone: server/main.c. The rest of
- * its last page is not used: a region begins in one window of this size, and
- * ends there or in the next. */
+/* Number of size classes. Larger blocks are allocated with malloc(). */
+#define CLASSES 192
+/* A region is large enough that malloc() maps it separately (see the threshold
+ * in server/main.c). The remainder of its last page is unused. A region starts
+ * in one aligned address window of this size, and ends in the same window or
+ * the next. */
 #define REGION_SIZE ((size_t)1 << REGION_SHIFT)
 #define REGION_SHIFT 20
-/* From this number of regions of one size on, a new one gets all its pages at
- * once, which is quicker than one by one: it will probably be filled, too. */
+/* Once a size class has this many regions, new regions will probably be filled
+ * too, so their pages are faulted in all at once, which is faster. */
 #define POPULATED_FROM 16
-/* An empty region that has used no more is kept for the next block. */
+/* An empty region is kept for reuse if at most this many of its bytes were ever
+ * used. */
 #define KEPT_MAX ((size_t)64 * 1024)
 
 struct free_block {
@@ -36,18 +40,23 @@ struct free_block {
 };
 
 struct region {
-    struct map_link link; /* key: the window in which it begins */
-    struct list open;     /* in its class's list, while it has room */
+    /* Entry in the region map, keyed by the start address divided by
+     * REGION_SIZE. */
+    struct map_link link;
+    /* Entry in the size class's list of regions that have free space. */
+    struct list open;
     struct free_block *free;
-    size_t fresh; /* offset behind all blocks used so far */
+    size_t fresh; /* Offset of the first byte that has never been allocated. */
     size_t blocks;
-    size_t which; /* class */
+    size_t which; /* Index of the region's size class. */
 };
 
 struct pool {
     struct map regions;
-    struct list open[CLASSES]; /* regions with room, by (size - 1) / STEP */
-    size_t counts[CLASSES];    /* of all regions */
+    /* The regions with free space in each size class, indexed by (size - 1) /
+     * STEP. */
+    struct list open[CLASSES];
+    size_t counts[CLASSES]; /* Total number of regions in each size class. */
 };
 
 struct pool *pool_create(void)
@@ -157,7 +166,8 @@ void pool_free(struct pool *pool, void *block, size_t size)
         return;
     }
     region = region_of(pool, block);
-    /* Last in its list: the others fill up, while this one may become empty. */
+    /* Put a previously full region at the end of the list, so that the other
+     * regions fill up first and this one has a chance to become empty. */
     if (!has_room(region, (which + 1) * STEP)) {
         list_push_back(&pool->open[which], &region->open);
     }

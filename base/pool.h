@@ -1,8 +1,8 @@
-/* Memory for millions of small objects of one owner. Blocks of one size share
- * regions of 1 MB, and a region goes back to the system with its last block:
- * malloc() keeps what is free below anything that is still in use. It is also
- * quicker, and adds nothing to a block. Built for a sanitizer, each block comes
- * from malloc(). */
+/* A slab allocator for millions of small objects with a single owner. Blocks of
+ * the same size share 1 MB regions, and a region is returned to the operating
+ * system when its last block is freed. In contrast, malloc() cannot return free
+ * memory that lies below a live allocation. The pool is also faster and has no
+ * per-block overhead. In sanitizer builds, every block comes from malloc(). */
 #ifndef CORRAL_BASE_POOL_H
 #define CORRAL_BASE_POOL_H
 
@@ -11,11 +11,12 @@
 struct pool;
 
 struct pool *pool_create(void);
-void pool_destroy(struct pool *pool); /* all blocks are freed; NULL is fine */
+/* Frees the pool. All blocks must already have been freed. Accepts NULL. */
+void pool_destroy(struct pool *pool);
 
-/* Aligned to 8 bytes; contents undefined. */
+/* Allocates an uninitialized block that is aligned to 8 bytes. */
 void *pool_alloc(struct pool *pool, size_t size);
-/* size: as it was asked for. */
+/* Frees a block. `size` must be the size that was passed to pool_alloc(). */
 void pool_free(struct pool *pool, void *block, size_t size);
 
 #endif

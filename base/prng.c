@@ -1,4 +1,4 @@
-/* The xoshiro256** generator. */
+/* Implements the xoshiro256** pseudorandom number generator. */
 #include "base/prng.h"
 
 #include "base/check.h"
@@ -8,7 +8,7 @@ static uint64_t rotate_left(uint64_t v, int bits)
     return (v << bits) | (v >> (64 - bits));
 }
 
-/* splitmix64 spreads the seed, as xoshiro's authors advise. */
+/* Expands the seed with splitmix64, as the authors of xoshiro recommend. */
 void prng_init(struct prng *prng, uint64_t seed)
 {
     for (int i = 0; i < 4; i++) {

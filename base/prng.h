@@ -1,5 +1,5 @@
-/* Seeded pseudo-random numbers (xoshiro256**): the same seed gives the same
- * numbers everywhere. Not for secrets. */
+/* A seeded pseudorandom number generator (xoshiro256**) that produces the same
+ * sequence on every platform. It is not cryptographically secure. */
 #ifndef CORRAL_BASE_PRNG_H
 #define CORRAL_BASE_PRNG_H
 
@@ -11,7 +11,8 @@ struct prng {
 
 void prng_init(struct prng *prng, uint64_t seed);
 uint64_t prng_next(struct prng *prng);
-/* Uniform in [0, bound); bound > 0. */
+/* Returns a uniformly distributed number in [0, bound). The bound must be
+ * positive. */
 uint64_t prng_below(struct prng *prng, uint64_t bound);
 
 #endif

@@ -1,4 +1,4 @@
-/* A first-in first-out queue of structs. */
+/* Implements a FIFO queue as a growable ring buffer. */
 #include "base/ring.h"
 
 #include <string.h>

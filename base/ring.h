@@ -1,5 +1,5 @@
-/* A first-in first-out queue of structs in an array that grows as needed. Its
- * owner limits its length. */
+/* A FIFO queue of fixed-size items, stored in a ring buffer that grows as
+ * needed. The queue is unbounded, so the caller must limit its length. */
 #ifndef CORRAL_BASE_RING_H
 #define CORRAL_BASE_RING_H
 
@@ -9,16 +9,20 @@
 
 struct ring {
     unsigned char *items;
-    size_t item_size, capacity, first, count; /* capacity: 0 or 2^n */
+    /* The capacity is 0 or a power of two. */
+    size_t item_size, capacity, first, count;
 };
 
 void ring_init(struct ring *ring, size_t item_size);
 void ring_finish(struct ring *ring);
-/* Adds an item at the end, to be filled in at once. */
+/* Appends an item and returns a pointer to it. The caller must initialize the
+ * item immediately. */
 void *ring_push(struct ring *ring);
-void ring_clear(struct ring *ring); /* drops all */
+/* Removes all items but keeps the memory. */
+void ring_clear(struct ring *ring);
 
-/* 0 = the oldest; index < count. Valid until the next push. */
+/* Returns the item at the given index, where 0 is the oldest. The index must be
+ * less than count. The pointer is valid until the next ring_push(). */
 static inline void *ring_at(const struct ring *ring, size_t index)
 {
     CHECK(index < ring->count);
@@ -26,13 +30,13 @@ static inline void *ring_at(const struct ring *ring, size_t index)
            ((ring->first + index) & (ring->capacity - 1)) * ring->item_size;
 }
 
-/* The oldest; NULL when empty. */
+/* Returns the oldest item, or NULL if the queue is empty. */
 static inline void *ring_first(const struct ring *ring)
 {
     return ring->count == 0 ? NULL : ring_at(ring, 0);
 }
 
-/* Drops the oldest. */
+/* Removes the oldest item. */
 static inline void ring_pop(struct ring *ring)
 {
     CHECK(ring->count > 0);

@@ -1,5 +1,6 @@
-/* Borrowed, read-only bytes. ptr NULL = absent (jute length -1), which is not
- * the same as empty. */
+/* A slice is a read-only view of bytes that it does not own. A slice whose ptr
+ * is NULL is absent, which corresponds to length -1 in jute and is distinct
+ * from an empty slice. */
 #ifndef CORRAL_BASE_SLICE_H
 #define CORRAL_BASE_SLICE_H
 
@@ -23,7 +24,8 @@ struct slice {
     size_t len;
 };
 
-/* A string literal or char array, without its final NUL. */
+/* Makes a slice from a string literal or char array, excluding the terminating
+ * NUL. */
 #define SLICE_LITERAL(text) \
     ((struct slice){(const uint8_t *)(text), sizeof(text) - 1})
 
@@ -42,7 +44,8 @@ static inline bool slice_is_absent(struct slice s)
     return s.ptr == NULL;
 }
 
-/* Compares bytes only: absent and empty are equal. */
+/* Returns true if both slices contain the same bytes. An absent slice equals an
+ * empty one. */
 static inline bool slice_equal(struct slice a, struct slice b)
 {
     return a.len == b.len && (a.len == 0 || memcmp(a.ptr, b.ptr, a.len) == 0);
@@ -53,7 +56,8 @@ static inline bool slice_equal_text(struct slice s, const char *text)
     return slice_equal(s, slice_from_text(text));
 }
 
-/* As memcmp(); a prefix comes before the longer one. */
+/* Compares two slices like memcmp(). A slice sorts before any longer slice that
+ * starts with it. */
 static inline int slice_compare(struct slice a, struct slice b)
 {
     size_t shorter = min_size(a.len, b.len);
@@ -88,14 +92,16 @@ static inline bool slice_ends_with(struct slice s, struct slice suffix)
             memcmp(s.ptr + (s.len - suffix.len), suffix.ptr, suffix.len) == 0);
 }
 
-/* The part after the first n bytes; n <= s.len. */
+/* Returns the slice without its first n bytes. n must not exceed s.len. */
 static inline struct slice slice_after(struct slice s, size_t n)
 {
-    /* Adding to NULL, even 0, is undefined. */
+    /* Avoid arithmetic on a NULL pointer, which is undefined even when adding
+     * 0. */
     return (struct slice){n == 0 ? s.ptr : s.ptr + n, s.len - n};
 }
 
-/* Without the blanks and control characters around it, as Java trims. */
+/* Returns the slice without leading and trailing spaces and control characters,
+ * like Java's String.trim(). */
 static inline struct slice slice_trim(struct slice s)
 {
     while (s.len > 0 && s.ptr[0] <= ' ') {

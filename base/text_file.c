@@ -1,4 +1,5 @@
-/* Reads small texts that people write. */
+/* Reads and decodes small text files, such as configuration and password
+ * files. */
 #include "base/text_file.h"
 
 #include <errno.h>
@@ -14,16 +15,17 @@
 
 #define LINE_FILE_MAX ((size_t)64 * 1024)
 
-/* ---- codings ---- */
+/* ---- Character encodings ---- */
 
-/* One unit of UTF-16. */
+/* Reads one UTF-16 code unit, which is big-endian if `big` is true. */
 static uint32_t unit(const uint8_t *at, bool big)
 {
     return big ? (uint32_t)(at[0] << 8 | at[1])
                : (uint32_t)(at[1] << 8 | at[0]);
 }
 
-/* What is wrong; NULL: nothing. */
+/* Converts UTF-16 to UTF-8 and appends it to `text`. Returns NULL on success,
+ * or a description of the error. */
 static const char *decode_utf16(struct slice bytes, bool big, struct buf *text)
 {
     uint8_t *to = buf_extend(text, bytes.len / 2 * 3 + 1);
@@ -58,8 +60,8 @@ static struct slice without_mark(struct slice bytes)
                : bytes;
 }
 
-/* Makes room at once, for a zero byte behind it, too: a buffer that grows
- * leaves copies behind. */
+/* Reserves all space at once, including a byte for a terminating NUL, because
+ * growing the buffer could leave copies of a secret in freed memory. */
 int text_decode(struct slice bytes, struct buf *text, const char **why)
 {
     bool big = slice_starts_with(bytes, SLICE_LITERAL("\xfe\xff"));
@@ -69,7 +71,8 @@ int text_decode(struct slice bytes, struct buf *text, const char **why)
     if (big || slice_starts_with(bytes, SLICE_LITERAL("\xff\xfe"))) {
         *why = decode_utf16(slice_after(bytes, 2), big, text);
     } else if (bytes.len > 1 && (bytes.ptr[0] == 0) != (bytes.ptr[1] == 0)) {
-        /* Without a mark the first letter decides. */
+        /* There is no byte order mark, so infer UTF-16 and its byte order from
+         * the zero byte in the first character. */
         *why = decode_utf16(bytes, bytes.ptr[0] == 0, text);
     } else {
         bytes = without_mark(bytes);
@@ -85,7 +88,7 @@ int text_decode(struct slice bytes, struct buf *text, const char **why)
     return *why == NULL ? 0 : ERR_MALFORMED;
 }
 
-/* ---- lines ---- */
+/* ---- Lines and word lists ---- */
 
 static bool is_end(uint8_t c)
 {
@@ -144,7 +147,7 @@ bool text_has_token(const char *list, const char *word)
     return has_word(list, word, strncasecmp);
 }
 
-/* ---- files and variables ---- */
+/* ---- Files and environment variables ---- */
 
 int text_file_bytes(const char *path, size_t size_max, struct buf *bytes)
 {
@@ -163,7 +166,7 @@ int text_file_bytes(const char *path, size_t size_max, struct buf *bytes)
     }
     error = errno;
     bytes->len -= size_max + 1 - len;
-    (void)close(fd); /* read only */
+    (void)close(fd); /* Ignore errors, because the file was only read. */
     errno = error;
     return got < 0 ? ERR_IO : 0;
 }

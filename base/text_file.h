@@ -1,39 +1,44 @@
-/* Small texts that people write, as their editors and shells leave them: UTF-8
- * with or without a byte order mark, or UTF-16; lines that end in \n, \r\n or
- * \r, the last one perhaps in nothing. */
+/* Reads small text files in the formats that common editors and shells produce.
+ * A file may be UTF-8, with or without a byte order mark, or UTF-16. Lines may
+ * end in \n, \r\n or \r, and the last line may have no terminator. */
 #ifndef CORRAL_BASE_TEXT_FILE_H
 #define CORRAL_BASE_TEXT_FILE_H
 
 #include "base/buf.h"
 
-/* Appends a file's bytes as they are, at most size_max + 1. No other copy of
- * them is left in memory. ERR_IO: see errno. */
+/* Appends up to size_max + 1 raw bytes of a file to `bytes`, leaving no other
+ * copy in memory. On failure, returns ERR_IO and sets errno. */
 int text_file_bytes(const char *path, size_t size_max, struct buf *bytes);
-/* Appends the text that bytes are, in UTF-8 and without a mark. The ends of
- * lines stay, and so do bytes that are no UTF-8. ERR_MALFORMED: *why, which is
- * static, names the fault, and what is before it was appended. */
+/* Converts file contents to UTF-8 without a byte order mark, and appends the
+ * result to `text`. Line endings and invalid UTF-8 bytes are preserved. On
+ * failure, returns ERR_MALFORMED, sets *why to a static description, and
+ * appends only the text before the error. */
 int text_decode(struct slice bytes, struct buf *text, const char **why);
-/* Both. ERR_IO, ERR_TOO_BIG, ERR_MALFORMED: *why says it. */
+/* Reads a file and decodes it with text_decode(). On failure, returns ERR_IO,
+ * ERR_TOO_BIG or ERR_MALFORMED, and sets *why to a description. */
 int text_file_read(const char *path, size_t size_max, struct buf *text,
                    const char **why);
 
-/* Takes the next line, without its end. False: the text ends. */
+/* Removes the first line from *text and stores it in *line without its
+ * terminator. Returns false if *text is empty. */
 bool text_take_line(struct slice *text, struct slice *line);
-/* Without the ends of lines behind it. Blanks stay: they may belong to a
- * password. */
+/* Returns the text without trailing line terminators. Spaces are kept, because
+ * they may be part of a password. */
 struct slice text_without_end(struct slice text);
 
-/* Is word one of a list's, with blanks or commas between? list NULL: no. */
+/* Returns true if `word` occurs in a list separated by commas, spaces or tabs.
+ * Returns false if the list is NULL. */
 bool text_has_word(const char *list, const char *word);
-/* The same in capital or small letters. */
+/* Like text_has_word(), but ignores case. */
 bool text_has_token(const char *list, const char *word);
 
-/* Reads the first line of a file, such as a password, and puts a zero byte in
- * the place of its end. Errors are those of text_file_read(), and
- * ERR_NOT_FOUND: the file is empty. */
+/* Reads the first line of a file, such as a password file, and replaces the
+ * line terminator with a NUL. Returns ERR_NOT_FOUND if the file is empty, or an
+ * error from text_file_read(). */
 int text_file_line(const char *path, struct buf *line, const char **why);
-/* Gives a variable's value without the mark and the ends of lines that come
- * with it from a file. NULL: there is none. */
+/* Returns a copy of an environment variable's value, or NULL if it is not set.
+ * Strips any byte order mark and trailing line terminators, which are present
+ * if the value was copied from a file. The caller must free the result. */
 char *text_of_variable(const char *name);
 
 #endif

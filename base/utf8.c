@@ -1,4 +1,4 @@
-/* Characters of UTF-8 text. */
+/* Implements UTF-8 encoding, decoding and validation. */
 #include "base/utf8.h"
 
 size_t utf8_decode(struct slice bytes, uint32_t *character)

@@ -1,18 +1,19 @@
-/* Characters of UTF-8 text. */
+/* UTF-8 encoding, decoding and validation. */
 #ifndef CORRAL_BASE_UTF8_H
 #define CORRAL_BASE_UTF8_H
 
 #include "base/slice.h"
 
-/* A byte that is in no such text: it can stand between two. */
+/* A byte that never occurs in valid UTF-8, and can therefore separate two
+ * strings. */
 #define UTF8_NEVER "\xff"
 
-/* The length of the character that bytes, which are not empty, begin with, and
- * the character; 0: there is none. */
+/* Decodes the first character of a nonempty slice into *character. Returns its
+ * length in bytes, or 0 if the encoding is invalid. */
 size_t utf8_decode(struct slice bytes, uint32_t *character);
-/* Writes a character, and gives its length. */
+/* Encodes a character into `to` and returns its length in bytes. */
 size_t utf8_encode(uint32_t character, uint8_t to[4]);
-/* Is all of it UTF-8, without a NUL? */
+/* Returns true if the bytes are valid UTF-8 and contain no NUL. */
 bool utf8_is_text(struct slice bytes);
 
 #endif
