@@ -1,7 +1,9 @@
-/* Reads ACLs. */
+/* Decodes ACLs from Apache ZooKeeper's jute records. */
 #include "proto/apache/acl.h"
 
-enum { ACL_SIZE_MIN = 12 }; /* permissions and the lengths of two strings */
+/* Minimum encoded size of an ACL entry: the permissions and two string
+ * lengths. */
+enum { ACL_SIZE_MIN = 12 };
 
 const struct zk_acl apache_open_acl[1] = {
     {ZK_PERM_ALL,

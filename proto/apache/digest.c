@@ -1,4 +1,5 @@
-/* Computes a node's digest: a CRC-32 of path, data and stat. */
+/* Computes ZooKeeper's digest of a znode, which is a CRC-32 of its path, data
+ * and stat. */
 #include "proto/apache/digest.h"
 
 #include <zlib.h>
@@ -30,7 +31,8 @@ uint64_t apache_digest_of(const struct znode_record *node)
     jute_write_int(&writer, (int32_t)node->sequence);
     jute_write_int(&writer, node->aversion);
     jute_write_long(&writer, (int64_t)node->ephemeral_owner);
-    if (node->path.len > 1) { /* the root's path is "" here */
+    /* ZooKeeper hashes the root's path as an empty string. */
+    if (node->path.len > 1) {
         crc = add(crc, node->path);
     }
     crc = add(crc, node->data);

@@ -1,4 +1,4 @@
-/* Formats errors. */
+/* Formats the error messages of the ZooKeeper file parsers. */
 #include "proto/apache/error.h"
 
 #include <stdarg.h>

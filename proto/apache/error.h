@@ -1,15 +1,19 @@
-/* Why bytes are not what Apache's ZooKeeper writes, for people. */
+/* Human-readable errors for input that is not in Apache ZooKeeper's format. */
 #ifndef CORRAL_PROTO_APACHE_ERROR_H
 #define CORRAL_PROTO_APACHE_ERROR_H
 
 #include <stdint.h>
 
 struct apache_error {
-    uint64_t offset; /* where the damaged record begins, in all bytes fed */
-    char text[160];  /* without what came from the bytes, but for numbers */
+    /* Offset of the corrupt record from the start of the input. */
+    uint64_t offset;
+    /* The error message. It may quote numbers from the input, but never
+     * strings. */
+    char text[160];
 };
 
-/* Returns ERR_MALFORMED. */
+/* Fills in *error with the offset and a formatted message. Always returns
+ * ERR_MALFORMED. */
 int apache_fail(struct apache_error *error, uint64_t offset, const char *format,
                 ...) __attribute__((format(printf, 3, 4)));
 

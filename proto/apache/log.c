@@ -1,4 +1,5 @@
-/* Reads log files. */
+/* Implements the streaming parser for Apache ZooKeeper's transaction log
+ * files. */
 #include "proto/apache/log.h"
 
 #include <inttypes.h>
@@ -15,15 +16,18 @@
 enum {
     VERSION = 2,
     HEADER_SIZE = 16,
-    HEAD_SIZE = 12,   /* of a record: long checksum, int length */
-    TXN_SIZE_MIN = 32 /* a TxnHeader */
+    HEAD_SIZE = 12, /* Record header: a 64-bit checksum and a 32-bit length. */
+    TXN_SIZE_MIN = 32 /* The size of a TxnHeader. */
 };
 
 enum phase {
     PHASE_HEADER,
     PHASE_RECORDS,
-    PHASE_PADDING, /* no whole record is here: only zeros may follow */
-    PHASE_BROKEN,  /* something else does: a torn tail, or damage */
+    /* No valid record starts here, so only zero padding should follow. */
+    PHASE_PADDING,
+    /* Nonzero bytes follow the last valid record: a torn write or
+     * corruption. */
+    PHASE_BROKEN,
     PHASE_END,
 };
 
@@ -31,8 +35,8 @@ struct apache_log {
     enum phase phase;
     struct buf input;
     size_t at;
-    uint64_t offset; /* of input's first byte in the file */
-    uint64_t end;    /* of the last whole record */
+    uint64_t offset; /* File offset of the first byte in `input`. */
+    uint64_t end;    /* File offset of the end of the last valid record. */
     bool ended;
     bool torn;
 };
@@ -80,7 +84,8 @@ static struct slice left_of(const struct apache_log *log)
     return slice_after(buf_bytes(&log->input), log->at);
 }
 
-/* A file that was made and not yet written is empty. */
+/* Parses the file header. An empty file is valid, because ZooKeeper may have
+ * created the file without writing to it yet. */
 static int read_header(struct apache_log *log, struct apache_error *error)
 {
     struct slice bytes = left_of(log);
@@ -108,7 +113,8 @@ static int read_header(struct apache_log *log, struct apache_error *error)
     return 0;
 }
 
-/* Does a whole record with its checksum begin here? */
+/* Returns true if the bytes start with a complete record whose checksum is
+ * correct. */
 static bool is_record(struct slice bytes)
 {
     struct jute_reader reader;
@@ -153,7 +159,8 @@ static int read_record(struct apache_log *log, struct apache_log_record *record)
     return 0;
 }
 
-/* Zeros need not be kept. */
+/* Skips the zero padding after the last record, so that it need not be
+ * buffered. */
 static int read_padding(struct apache_log *log)
 {
     struct slice bytes = left_of(log);
@@ -162,7 +169,8 @@ static int read_padding(struct apache_log *log)
     while (zeros < bytes.len && bytes.ptr[zeros] == 0) {
         zeros++;
     }
-    /* A record may begin with some. */
+    /* Keep the last few zeros, because they may be the start of a record
+     * header. */
     log->at += zeros > HEAD_SIZE ? zeros - HEAD_SIZE : 0;
     if (zeros < bytes.len) {
         log->phase = PHASE_BROKEN;
@@ -174,7 +182,8 @@ static int read_padding(struct apache_log *log)
     return ERR_NOT_FOUND;
 }
 
-/* Looks for a whole record in all that follows. */
+/* Decides whether invalid data is a torn write or corruption, once all input is
+ * available. It is corruption if a valid record occurs anywhere after it. */
 static int judge_broken(struct apache_log *log, struct apache_error *error)
 {
     struct slice bytes = left_of(log);

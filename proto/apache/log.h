@@ -1,10 +1,9 @@
-/* Log files of Apache's ZooKeeper: a header, checksummed transactions, then
- * zeros up to the end. Takes the bytes in pieces, like the snapshot's reader.
- * Pure.
+/* A streaming parser for Apache ZooKeeper's transaction log files. A file
+ * consists of a header, checksummed transactions and zero padding. The parser
+ * performs no I/O and accepts its input in chunks of any size.
  *
- * What was being written when the machine failed is a torn tail: no record of
- * later transactions follows it. Everything else that does not fit is damage.
- */
+ * Invalid data that no valid record follows is treated as a torn write, left by
+ * a crash. Any other invalid data is reported as corruption. */
 #ifndef CORRAL_PROTO_APACHE_LOG_H
 #define CORRAL_PROTO_APACHE_LOG_H
 
@@ -15,26 +14,33 @@
 struct apache_log;
 
 enum apache_log_end {
-    APACHE_LOG_WHOLE, /* zeros, or the end of the file, follow the last record
-                       */
+    /* Only zero padding, if anything, follows the last record. */
+    APACHE_LOG_WHOLE,
     APACHE_LOG_TORN,
 };
 
 struct apache_log_record {
-    uint64_t offset;    /* in the file, for errors */
-    struct slice bytes; /* for apache_txn_decode(); until the next call */
+    uint64_t offset; /* File offset of the record, for error messages. */
+    /* The encoded transaction for apache_txn_decode(). Valid until the next
+     * call to the parser. */
+    struct slice bytes;
 };
 
 struct apache_log *apache_log_create(void);
-void apache_log_destroy(struct apache_log *log); /* NULL is fine */
-/* As apache_snapshot_feed(). */
+/* Frees the parser. Accepts NULL. */
+void apache_log_destroy(struct apache_log *log);
+/* Copies more input into the parser. Afterwards, call apache_log_next() until
+ * it returns ERR_NOT_FOUND. */
 void apache_log_feed(struct apache_log *log, struct slice bytes);
+/* Tells the parser that the end of the file has been reached. */
 void apache_log_feed_end(struct apache_log *log);
-/* ERR_NOT_FOUND: feed more, or after feed_end() the end of the log.
- * ERR_MALFORMED: damage. */
+/* Parses the next record. Returns ERR_NOT_FOUND if more input is needed or,
+ * after apache_log_feed_end(), at the end of the log. Returns ERR_MALFORMED if
+ * the log is corrupt. */
 int apache_log_next(struct apache_log *log, struct apache_log_record *record,
                     struct apache_error *error);
-/* After the end: was there a torn tail, and where does it begin? */
+/* Reports whether a completely parsed log ended in a torn write. Sets *offset
+ * to the end of the last valid record. */
 enum apache_log_end apache_log_ended(const struct apache_log *log,
                                      uint64_t *offset);
 

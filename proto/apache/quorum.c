@@ -1,17 +1,19 @@
-/* Packets between ZooKeeper's servers: reads and writes them. */
+/* Encodes and decodes the packets that Apache ZooKeeper servers exchange. */
 #include "proto/apache/quorum.h"
 
 #include "base/bytes.h"
 #include "base/err.h"
 #include "proto/jute.h"
 
-#define HEAD_SIZE 12U            /* type and zxid */
-#define IDS_MAX 1024             /* of a packet */
-#define PROTOCOL_VERSION 0x10000 /* since 3.4 */
+#define HEAD_SIZE 12U /* Packet header: the type and the zxid. */
+#define IDS_MAX 1024  /* Maximum number of auth IDs in one packet. */
+/* The learner protocol version since ZooKeeper 3.4. */
+#define PROTOCOL_VERSION 0x10000
 #define AUTH_MAGIC UINT64_C(0x5f2435013501edcc)
 #define TOKEN_MAX ((size_t)64 * 1024)
 
-/* What a reader has of a packet that may not have come whole. */
+/* A read cursor over a packet that may not have been received completely. The
+ * first error is kept in `err`. */
 struct partial {
     struct slice left;
     int err;
@@ -132,5 +134,7 @@ void quorum_learner_info(uint64_t server_id, struct buf *out)
 
     jute_write_long(&writer, (int64_t)server_id);
     jute_write_int(&writer, PROTOCOL_VERSION);
-    jute_write_long(&writer, 0); /* a later configuration would be refused */
+    /* Send configuration version 0, because the leader rejects a learner with a
+     * newer configuration than its own. */
+    jute_write_long(&writer, 0);
 }

@@ -1,7 +1,7 @@
-/* Packets between ZooKeeper's servers, as a learner exchanges them with its
- * leader. They follow one another without a length: type, zxid, data, and a
- * list of ids that only requests of clients have. A snapshot's bytes come
- * between two packets (snapshot.h). */
+/* The quorum packets that an Apache ZooKeeper learner exchanges with its
+ * leader. Packets have no length prefix. Each consists of a type, a zxid, data,
+ * and a list of auth IDs that is used only for client requests. A snapshot is
+ * sent as raw bytes between two packets (see snapshot.h). */
 #ifndef CORRAL_PROTO_APACHE_QUORUM_H
 #define CORRAL_PROTO_APACHE_QUORUM_H
 
@@ -9,7 +9,7 @@
 #include "base/slice.h"
 #include "proto/zxid.h"
 
-/* Those that an observer gets or sends. */
+/* The packet types that an observer sends or receives. */
 enum quorum_type {
     QUORUM_PROPOSAL = 2,
     QUORUM_ACK = 3,
@@ -31,21 +31,23 @@ enum quorum_type {
 };
 
 struct quorum_packet {
-    int32_t type; /* enum quorum_type, or another */
+    int32_t type; /* An enum quorum_type value, or an unknown type. */
     zxid_t zxid;
-    struct slice data; /* borrowed; ptr NULL: none */
+    /* Points into the input. ptr is NULL if the packet has no data. */
+    struct slice data;
 };
 
-/* Takes the first packet off *bytes. ERR_NOT_FOUND: it is not whole yet, and
- * *bytes is unchanged; ERR_MALFORMED; ERR_TOO_BIG: data of more than
- * data_max. */
+/* Decodes the first packet in *bytes and advances *bytes past it. On failure,
+ * leaves *bytes unchanged and returns ERR_NOT_FOUND if the packet is
+ * incomplete, ERR_TOO_BIG if its data exceeds data_max, or ERR_MALFORMED if it
+ * is invalid. */
 int quorum_packet_decode(struct slice *bytes, size_t data_max,
                          struct quorum_packet *packet);
-/* Appends. */
+/* Appends the encoded packet to `out`. */
 void quorum_packet_encode(const struct quorum_packet *packet, struct buf *out);
 
-/* SASL comes before the first packet: a status and a token in each direction,
- * in turn. */
+/* The status in a SASL message. Before the first packet, the learner and the
+ * leader alternately send messages that consist of a status and a token. */
 enum quorum_auth {
     QUORUM_AUTH_FAILED = -1,
     QUORUM_AUTH_GOES_ON = 0,
@@ -53,11 +55,12 @@ enum quorum_auth {
 };
 void quorum_auth_encode(enum quorum_auth status, struct slice token,
                         struct buf *out);
-/* As quorum_packet_decode(). */
+/* Decodes a SASL message and advances *bytes past it. Returns the same errors
+ * as quorum_packet_decode(). */
 int quorum_auth_decode(struct slice *bytes, int32_t *status,
                        struct slice *token);
 
-/* Appends the data of OBSERVER_INFO, as of a server that knows no
+/* Appends the data of an OBSERVER_INFO packet for a server that has no dynamic
  * configuration. */
 void quorum_learner_info(uint64_t server_id, struct buf *out);
 

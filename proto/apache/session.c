@@ -1,4 +1,5 @@
-/* Session passwords: java.util.Random, seeded with the id and a constant. */
+/* Derives session passwords as ZooKeeper does, using java.util.Random seeded
+ * with the session ID and a constant. */
 #include "proto/apache/session.h"
 
 #define SECRET UINT64_C(0xb3415c00)
@@ -15,7 +16,8 @@ void apache_session_password(uint64_t session_id, uint8_t password[16])
 
         state = (state * MULTIPLIER + INCREMENT) & MASK;
         drawn = (uint32_t)(state >> 16);
-        for (int j = 0; j < 4; j++) { /* nextBytes(): the lowest byte first */
+        /* Java's nextBytes() emits the least significant byte first. */
+        for (int j = 0; j < 4; j++) {
             password[i + j] = (uint8_t)(drawn >> (8 * j));
         }
     }

@@ -1,4 +1,4 @@
-/* Reads snapshots. */
+/* Implements the streaming parser for Apache ZooKeeper's snapshots. */
 #include "proto/apache/snapshot.h"
 
 #include <zlib.h>
@@ -15,8 +15,8 @@
 
 #define MAGIC 0x5a4b534e /* "ZKSN" */
 #define SIGNATURE SLICE_LITERAL("BenWasHere")
-/* Longer strings and data are damage: ZooKeeper's own limit is 1 MB, and nobody
- * raises it so far. */
+/* Longer strings and data are treated as corruption. ZooKeeper's default limit
+ * is 1 MB, and no deployment raises it this far. */
 #define LENGTH_MAX ((int64_t)1 << 28)
 #define ACL_SIZE_MAX ((size_t)1 << 24)
 
@@ -25,8 +25,8 @@ enum {
     HEADER_SIZE = 16,
     SESSION_SIZE = 12,
     STAT_SIZE = 60,
-    SEAL_SIZE = 13,    /* a checksum and the string "/" */
-    TRAILER_MAX = 512, /* all behind the last node */
+    SEAL_SIZE = 13,    /* A seal consists of a checksum and the string "/". */
+    TRAILER_MAX = 512, /* Maximum size of everything after the last znode. */
     ACL_CHUNK = 4096,
 };
 
@@ -43,7 +43,7 @@ enum phase {
 };
 
 struct acl_entry {
-    struct map_link link; /* its key is the id */
+    struct map_link link; /* Entry in the ACL map, keyed by ACL ID. */
     const struct zk_acl *acl;
     size_t count;
 };
@@ -52,14 +52,15 @@ struct apache_snapshot {
     enum apache_snapshot_form form;
     enum phase phase;
     struct buf input;
-    size_t at;       /* bytes of input that are taken */
-    uint64_t offset; /* of input's first byte in all that was fed */
-    uLong adler;     /* of all that is taken */
+    size_t at; /* Number of bytes of `input` that have been consumed. */
+    /* Offset of the first byte in `input` from the start of the snapshot. */
+    uint64_t offset;
+    uLong adler; /* Adler-32 checksum of all consumed bytes. */
     bool ended;
-    int32_t left; /* sessions or ACLs still to come */
+    int32_t left; /* Number of sessions or ACLs that remain to be read. */
     struct arena *acl_arena;
     struct map acls;
-    struct buf path; /* of the last node */
+    struct buf path; /* Currently unused. */
 };
 
 const struct zk_acl apache_missing_acl[1] = {
@@ -95,8 +96,8 @@ void apache_snapshot_feed(struct apache_snapshot *s, struct slice bytes)
 {
     size_t left = s->input.len - s->at;
 
-    /* Moves what is left only when more was taken: each byte moves few times.
-     */
+    /* Compact the buffer only when more than half of it is consumed, so that
+     * each byte is moved only a few times. */
     if (s->at > left) {
         memmove(s->input.data, s->input.data + s->at, left);
         s->input.len = left;
@@ -116,7 +117,8 @@ struct slice apache_snapshot_left(const struct apache_snapshot *s)
     return slice_after(buf_bytes(&s->input), s->at);
 }
 
-/* ERR_MALFORMED where nothing more can come, else ERR_NOT_FOUND. */
+/* Reports incomplete input. Returns ERR_NOT_FOUND if more input may arrive, or
+ * ERR_MALFORMED if the input has ended. */
 static int wants_more(const struct apache_snapshot *s,
                       struct apache_error *error)
 {
@@ -133,6 +135,8 @@ static int damaged(const struct apache_snapshot *s, const char *what,
     return apache_fail(error, s->offset + s->at, "%s", what);
 }
 
+/* Consumes len bytes of input, adds them to the checksum of a snapshot file,
+ * and returns a reader for them. */
 static struct jute_reader take(struct apache_snapshot *s, size_t len)
 {
     struct jute_reader reader;
@@ -205,8 +209,9 @@ static int read_session(struct apache_snapshot *s, struct apache_item *item,
     return 0;
 }
 
-/* Adds the length of a string at *at to *at. ERR_NOT_FOUND: it is not whole
- * yet. */
+/* Advances the offset *at past the length-prefixed string at that offset,
+ * without consuming input. Returns ERR_NOT_FOUND if the string is
+ * incomplete. */
 static int skip_bytes(const struct apache_snapshot *s, size_t *at,
                       struct apache_error *error)
 {
@@ -228,8 +233,8 @@ static int skip_bytes(const struct apache_snapshot *s, size_t *at,
     return *at > bytes.len ? wants_more(s, error) : 0;
 }
 
-/* The size of the ACL's entry at the beginning of the input: long id, the
- * vector. */
+/* Computes the size of the next ACL table entry, which consists of a 64-bit ID
+ * and a vector of ACL entries. */
 static int measure_acl(const struct apache_snapshot *s, size_t *size,
                        struct apache_error *error)
 {
@@ -246,7 +251,7 @@ static int measure_acl(const struct apache_snapshot *s, size_t *size,
     for (int32_t i = 0; i < count; i++) {
         int err;
 
-        *size += 4; /* permissions */
+        *size += 4; /* Skip the permissions. */
         err = skip_bytes(s, size, error);
         err = err != 0 ? err : skip_bytes(s, size, error);
         if (err != 0) {
@@ -305,7 +310,8 @@ static void set_acl(const struct apache_snapshot *s, int64_t id,
     }
 }
 
-/* A TTL node of a later ZooKeeper could have more than a TTL. */
+/* Returns false if the ephemeral owner has an extended type (top byte 0xff)
+ * other than a valid TTL. A later ZooKeeper version could define such types. */
 static bool is_known_owner(uint64_t owner)
 {
     return owner >> 56 != 0xff ||
@@ -325,7 +331,8 @@ static void get_stat(struct jute_reader *reader, struct znode_record *node)
     node->pzxid = (zxid_t)jute_read_long(reader);
 }
 
-/* The root's path is "", and "/" ends the list. */
+/* Parses the next znode. The root is stored with an empty path, and the path
+ * "/" marks the end of the list. */
 static int read_node(struct apache_snapshot *s, struct apache_item *item,
                      struct apache_error *error)
 {
@@ -369,8 +376,9 @@ static int read_node(struct apache_snapshot *s, struct apache_item *item,
     return 0;
 }
 
-/* Is there a seal behind the next len bytes? Takes both if so. The checksum is
- * that of all bytes before it. */
+/* Checks whether the next len bytes are followed by a valid seal, whose
+ * checksum covers all preceding input. If so, consumes those bytes and the
+ * seal, and returns true. */
 static bool take_sealed(struct apache_snapshot *s, size_t len)
 {
     struct slice bytes = apache_snapshot_left(s);
@@ -390,8 +398,9 @@ static bool take_sealed(struct apache_snapshot *s, size_t len)
     return true;
 }
 
-/* Behind the nodes: a seal; from 3.6 on a digest and a seal; from 3.9 on the
- * zxid and a seal. Each of the last two can be switched off. */
+/* Parses the trailer after the znodes, which starts with a seal (a checksum and
+ * "/"). ZooKeeper 3.6 adds a digest and another seal, and 3.9 adds the zxid and
+ * a third seal. Both additions are optional. */
 static int read_trailer(struct apache_snapshot *s, struct apache_item *item,
                         struct apache_error *error)
 {

@@ -1,4 +1,4 @@
-/* Writes snapshots. */
+/* Writes snapshot files in Apache ZooKeeper's format. */
 #include <zlib.h>
 
 #include "base/check.h"
@@ -11,7 +11,7 @@
 enum { ARENA_CHUNK = 4096 };
 
 struct acl_entry {
-    struct map_link link; /* its key is the encoded list */
+    struct map_link link; /* Entry in the ACL map, keyed by the encoded ACL. */
     int64_t id;
 };
 
@@ -43,7 +43,8 @@ void apache_writer_destroy(struct apache_writer *writer)
     mem_free(writer);
 }
 
-/* ZooKeeper knows this list by a number of its own. */
+/* Returns true for the ACL that grants everything to world:anyone, for which
+ * ZooKeeper reserves the ID -1. */
 static bool is_open(const struct zk_acl *acl, size_t count)
 {
     return count == 1 && acl->perms == ZK_PERM_ALL &&
@@ -88,7 +89,7 @@ void apache_writer_acl(struct apache_writer *writer, const struct zk_acl *acl,
     if (map_find_bytes(&writer->acls, key) == NULL) {
         entry = ARENA_NEW(writer->arena, struct acl_entry, 1);
         *entry = (struct acl_entry){.id = (int64_t)map_count(&writer->acls)};
-        entry->id++; /* ZooKeeper's begin with 1 */
+        entry->id++; /* ZooKeeper's ACL IDs start at 1. */
         map_add_bytes(&writer->acls, &entry->link,
                       arena_copy(writer->arena, key));
     }
@@ -99,7 +100,7 @@ static void put_long(struct buf *out, int64_t value)
     bytes_store64(buf_extend(out, 8), (uint64_t)value);
 }
 
-/* Adds what was appended since `from` to the checksum. */
+/* Adds the bytes of `out` from offset `from` onwards to the checksum. */
 static void add_sum(struct apache_writer *writer, const struct buf *out,
                     size_t from)
 {
@@ -113,8 +114,8 @@ void apache_writer_begin(struct apache_writer *writer,
     size_t from = out->len;
 
     buf_append(out, SLICE_LITERAL("ZKSN"));
-    put_int(out, 2);   /* version */
-    put_long(out, -1); /* no database id, as ZooKeeper writes it */
+    put_int(out, 2);   /* File format version. */
+    put_long(out, -1); /* Database ID, for which ZooKeeper writes -1. */
     put_int(out, (int32_t)sessions_count);
     for (size_t i = 0; i < sessions_count; i++) {
         put_long(out, (int64_t)sessions[i].id);

@@ -1,4 +1,4 @@
-/* Decodes transactions. */
+/* Decodes Apache ZooKeeper's transactions into Corral's struct txn. */
 #include "proto/apache/txn.h"
 
 #include "base/err.h"
@@ -8,8 +8,9 @@
 #include "proto/path.h"
 
 enum {
-    DIGEST_SIZE = 12,  /* int version, long digest */
-    PART_SIZE_MIN = 8, /* of a multi: type and the length of its bytes */
+    DIGEST_SIZE = 12, /* A 32-bit version and a 64-bit digest. */
+    /* Minimum size of an operation in a multi: its type and length. */
+    PART_SIZE_MIN = 8,
     PATH_SIZE_MIN = 4,
 };
 
@@ -99,7 +100,7 @@ static void change_nothing(struct txn *txn)
     txn->multi.count = 0;
 }
 
-/* What a multi may have as a part, too. */
+/* Decodes an operation that can appear either on its own or within a multi. */
 static int decode_op(struct decoding *d, uint64_t session_id, struct txn *txn)
 {
     switch (d->type) {
@@ -115,7 +116,8 @@ static int decode_op(struct decoding *d, uint64_t session_id, struct txn *txn)
             txn->remove.path = jute_read_bytes(&d->reader);
             return check_path(d, txn->remove.path);
         case ZK_OP_SET_DATA:
-        case ZK_OP_RECONFIG: /* sets /zookeeper/config */
+        /* A reconfig is logged as a setData on /zookeeper/config. */
+        case ZK_OP_RECONFIG:
             return decode_set_data(d, txn);
         case ZK_OP_SET_ACL:
             return decode_set_acl(d, txn);
@@ -123,20 +125,21 @@ static int decode_op(struct decoding *d, uint64_t session_id, struct txn *txn)
             txn->op = ZK_OP_CHECK;
             txn->request_op = ZK_OP_CHECK;
             txn->check.path = jute_read_bytes(&d->reader);
-            (void)jute_read_int(&d->reader); /* the version was checked */
+            /* Skip the version, which ZooKeeper has already checked. */
+            (void)jute_read_int(&d->reader);
             return check_path(d, txn->check.path);
         case ZK_OP_ERROR:
-            (void)jute_read_int(&d->reader); /* its code */
+            (void)jute_read_int(&d->reader); /* Skip the error code. */
             change_nothing(txn);
             return 0;
-        default: /* a number from the bytes */
+        default: /* The type comes from the input, so it may have any value. */
             return apache_fail(
                 d->error, 0, "a transaction has the unknown type %d", d->type);
     }
 }
 
-/* A refused multi is logged with an error in place of each part that was not
- * done. */
+/* Decodes a multi. ZooKeeper logs a failed multi with an error in place of each
+ * operation that was not performed, and such a multi becomes a no-op. */
 static int decode_multi(struct decoding *d, struct txn *txn)
 {
     int32_t count = jute_read_count(&d->reader, PART_SIZE_MIN);
@@ -182,8 +185,10 @@ static void decode_create_session(struct decoding *d, struct txn *txn)
     apache_session_password(txn->session_id, txn->create_session.password);
 }
 
-/* Before 3.6, and where it is switched off, there are no paths. What follows
- * the header are then none or a digest's bytes, which are no list of paths. */
+/* Decodes a closeSession and its optional list of ephemeral paths. The list is
+ * absent before ZooKeeper 3.6 or if the feature is disabled. In that case, the
+ * header is followed by nothing or by a digest, neither of which parses as a
+ * list of paths. */
 static void decode_close_session(struct decoding *d, struct apache_txn *txn)
 {
     struct jute_reader reader = d->reader;

@@ -1,6 +1,7 @@
-/* Transactions as Apache's ZooKeeper logs them and sends them to its learners
- * (PROPOSAL, INFORM): TxnHeader, the transaction, and from 3.6 on a digest of
- * the tree. Decoded straight into ours. Pure. */
+/* Decodes transactions in the format that Apache ZooKeeper logs and sends to
+ * its learners in PROPOSAL and INFORM packets. Each consists of a TxnHeader,
+ * the transaction body and, since 3.6, a digest of the data tree. The result is
+ * a Corral transaction. This module performs no I/O. */
 #ifndef CORRAL_PROTO_APACHE_TXN_H
 #define CORRAL_PROTO_APACHE_TXN_H
 
@@ -11,23 +12,30 @@
 
 struct apache_txn {
     zxid_t zxid;
-    /* For tree_apply(), with session, time and cxid; origin_id and
-     * origin_request are 0. What has a zxid and changes nothing (an error, a
-     * refused multi) is a MULTI without ops. CREATE_SESSION has the password
-     * that the session's client knows. A create that names no counter
-     * (ZooKeeper 3.3) has parent_sequence 0: one more than the parent has. */
+    /* The transaction, ready for tree_apply(). Its session, time and cxid are
+     * set, and origin_id and origin_request are 0.
+     *
+     * - A transaction that changes nothing, such as an error or a failed multi,
+     *   becomes a MULTI without operations.
+     * - CREATE_SESSION contains the password that ZooKeeper gave the client.
+     * - A create from ZooKeeper 3.3 does not include the parent's counter. Its
+     *   parent_sequence is 0, which means that the counter is incremented. */
     struct txn txn;
-    /* CLOSE_SESSION from 3.6 on: the ephemerals that it deletes. On an exact
-     * tree these are the session's; tree_replay() needs them on others. */
+    /* The ephemeral znodes that a CLOSE_SESSION deletes, recorded since
+     * ZooKeeper 3.6. On a consistent tree, these are exactly the session's
+     * ephemerals. tree_replay() needs the list when the tree comes from a fuzzy
+     * snapshot. */
     const struct slice *paths;
     size_t paths_count;
-    /* Of the whole tree after this txn: see digest.h. Version 0: none. */
+    /* The digest of the entire tree after this transaction (see digest.h).
+     * digest_version is 0 if there is no digest. */
     int32_t digest_version;
     uint64_t digest;
 };
 
-/* Slices of *txn borrow from the bytes, arrays are in the arena. ERR_MALFORMED:
- * *error says why; its offset is 0. */
+/* Decodes a transaction. The slices in *txn point into `bytes`, and its arrays
+ * are allocated in the arena. On failure, returns ERR_MALFORMED and fills in
+ * *error, with an offset of 0. */
 int apache_txn_decode(struct slice bytes, struct arena *arena,
                       struct apache_txn *txn, struct apache_error *error);
 
