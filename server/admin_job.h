@@ -1,6 +1,8 @@
-/* A question about the server and its answer as text. Four-letter words and
- * HTTP requests are the same jobs in two formats. The text is made in slices,
- * so that a dump of a million watches delays no request. The loop's thread. */
+/* Admin jobs, which answer a query about the server with text. Four-letter
+ * commands and HTTP requests run the same jobs and differ only in their output
+ * format. A job produces its text in slices, so that dumping a million watches
+ * does not delay other requests. Call these functions on the event loop
+ * thread. */
 #ifndef CORRAL_SERVER_ADMIN_JOB_H
 #define CORRAL_SERVER_ADMIN_JOB_H
 
@@ -10,25 +12,30 @@
 struct loop;
 struct admin_job;
 
-/* ---- four-letter words ---- */
+/* ---- four-letter commands ---- */
 
-/* A four-letter word (static text of frame_four_letter_word); rest: the bytes
- * received after it so far (stmk needs eight). Gives a job. */
+/* Creates the job for a four-letter command. word is the static string returned
+ * by frame_four_letter_word(), and rest holds the bytes received after the
+ * command so far (stmk needs eight). The caller must release the job with
+ * admin_end(). */
 struct admin_job *admin_begin(struct loop *loop, const char *word,
                               struct slice rest);
-/* True: the word needs the state unchanged while it runs. Such jobs run one at
- * a time, with a break as long as the job between them: begin one only while
- * admin_may_dump(). */
+/* Returns true if the command needs the server's state to stay unchanged while
+ * it runs. Such jobs run one at a time, and each is followed by a pause as long
+ * as the job. Start one only while admin_may_dump() returns true. */
 bool admin_is_dump(const char *word);
 bool admin_may_dump(struct loop *loop);
-/* True while the word needs bytes that have not come (stmk). */
+/* Returns true if the command is still waiting for its argument bytes
+ * (stmk). */
 bool admin_wants_bytes(const char *word, struct slice rest);
 
-/* ---- both ---- */
+/* ---- four-letter commands and HTTP requests ---- */
 
-/* One slice of about 1 ms: appends text to out; false: more to do. */
+/* Runs the job for about 1 ms and appends its output to out. Returns true when
+ * the job is complete. */
 bool admin_step(struct admin_job *job, struct buf *out);
-void admin_end(
-    struct admin_job *job); /* also before the end, when the client is gone */
+/* Frees the job. The job may be incomplete, for example if its client has
+ * disconnected. */
+void admin_end(struct admin_job *job);
 
 #endif

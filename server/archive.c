@@ -1,4 +1,5 @@
-/* Archives segments of the log as they are finished. */
+/* Implements the archive thread, which copies completed log segments to
+ * archiveDir and deletes expired ones from the archive. */
 #include "server/archive.h"
 
 #include <errno.h>
@@ -16,7 +17,8 @@
 
 enum {
     LOOK_MS = 1000,
-    /* Segments that may wait: 1 GB of the log's disk. */
+    /* The maximum number of segments that may wait to be archived. They occupy
+     * 1 GB of the log's disk. */
     WAITING_MAX = 16,
     EXPIRE_EVERY_S = 3600,
     DAY_S = 86400,
@@ -28,7 +30,7 @@ static struct {
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t stop;
-    bool stopping; /* by the mutex */
+    bool stopping; /* protected by the mutex */
     atomic_uint_fast64_t waiting, lost;
 } state = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 
@@ -42,7 +44,9 @@ static void log_failure(const struct archive *archive)
     log_end(&line);
 }
 
-/* One warning when it begins to fail, and a line when it works again. */
+/* Archives all waiting segments. If archiving fails, drops segments until at
+ * most WAITING_MAX remain. Logs one warning when the failures begin and one
+ * message when archiving works again. */
 static void archive_segments(struct archive *archive, bool *failed)
 {
     int err;
@@ -69,6 +73,8 @@ static void archive_segments(struct archive *archive, bool *failed)
     atomic_store(&state.waiting, archive->waiting);
 }
 
+/* Deletes archived files that are older than the retention period, at most once
+ * an hour. */
 static void expire(struct archive *archive, int64_t *expired_s)
 {
     int64_t now_s = (int64_t)time(NULL);
@@ -76,12 +82,13 @@ static void expire(struct archive *archive, int64_t *expired_s)
     if (state.config->archive_retain_days > 0 &&
         now_s - *expired_s >= EXPIRE_EVERY_S) {
         *expired_s = now_s;
-        (void)archive_expire(archive, /* a failure shows at the next attempt */
+        (void)archive_expire(archive, /* the next attempt reports errors */
                              now_s - (int64_t)DAY_S *
                                          state.config->archive_retain_days);
     }
 }
 
+/* Sleeps for one polling interval. Returns true if the thread must stop. */
 static bool wait_for_stop(void)
 {
     struct timespec until = clock_after(LOOK_MS);

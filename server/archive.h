@@ -1,5 +1,6 @@
-/* The thread that fills archiveDir with finished segments of the log. It never
- * holds up the disk thread: a slow or full archive only makes segments wait. */
+/* Runs a thread that copies completed log segments to archiveDir. The thread
+ * never blocks the disk thread. If the archive is slow or full, the segments
+ * wait in the log directory. */
 #ifndef CORRAL_SERVER_ARCHIVE_H
 #define CORRAL_SERVER_ARCHIVE_H
 
@@ -8,15 +9,17 @@
 
 struct config;
 
-/* Without archiveDir neither does anything. config: borrowed until the stop. */
+/* Start and stop the archive thread. Both functions do nothing unless
+ * archiveDir is set. config must remain valid until archive_stop(). */
 void archive_start(const struct config *config);
 void archive_stop(void);
 
 struct archive_counts {
     bool on;
-    uint64_t waiting; /* segments of the log that are not archived yet */
-    uint64_t lost;    /* given up, as the archive took none for too long */
+    uint64_t waiting; /* log segments that are not archived yet */
+    /* segments that were skipped because archiving failed for too long */
+    uint64_t lost;
 };
-void archive_count(struct archive_counts *counts); /* any thread */
+void archive_count(struct archive_counts *counts); /* callable on any thread */
 
 #endif

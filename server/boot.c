@@ -1,4 +1,5 @@
-/* From the configuration to an open store and a replica. */
+/* Opens the store and creates the replica at startup, translating the server's
+ * configuration into the options of each layer. */
 #include "server/boot.h"
 
 #include <string.h>
@@ -23,19 +24,24 @@
 /* Unapplied transactions may use up to 1/BACKLOG_SHARE of the usable memory. */
 #define BACKLOG_SHARE 8
 
-/* Clients that watch set their watches again soon after each event. */
+/* A learner accepts delayed commit messages only after none of its clients has
+ * had a watch for this long. Clients usually set their watches again soon after
+ * each event. */
 #define LAZY_AFTER_MS 3000
-/* One to two milliseconds, as times are whole ones: with 1,000 writes a second
- * the next proposal comes before. */
+/* How long a commit message may wait for the next proposal. The actual delay is
+ * 1 to 2 ms, because times are rounded to milliseconds. At 1,000 writes per
+ * second, the next proposal arrives within that delay. */
 #define COMMIT_WAIT_MS 2
-#define ZAB_TICK_MS 20 /* zab counts time in these */
-/* ZooKeeper's example values, for a standalone server, which needs neither. */
+#define ZAB_TICK_MS 20 /* the unit of time in the ZAB layer */
+/* The initLimit and syncLimit of ZooKeeper's sample configuration. They serve
+ * as defaults for a standalone server, which need not set either key. */
 #define INIT_LIMIT 10
 #define SYNC_LIMIT 5
-/* A DIFF of fewer transactions is faster than any snapshot. */
+/* A learner that lacks fewer transactions than this always synchronizes faster
+ * with a DIFF than with a snapshot. */
 #define SNAP_MISSING_MIN 20000
-/* What one record of a snapshot costs a learner, in transactions of a DIFF: the
- * checkpoint gets the record and a deletion. */
+/* The cost of one snapshot record for a learner, measured in DIFF transactions.
+ * Each record adds both a write and a deletion to the learner's checkpoint. */
 #define SNAP_RECORD_COST 8
 
 static uint32_t zab_ticks(int64_t ms)
@@ -53,9 +59,10 @@ static void fill_random(void *bytes, size_t size)
     CHECK(getrandom(bytes, size, 0) == (ssize_t)size);
 }
 
-/* A learner whose messages do not arrive may still receive, and go on answering
- * its clients. The leader drops it soon enough for their sessions to find
- * another server. */
+/* Returns how long the leader waits for a silent learner before dropping it. A
+ * learner whose messages are lost may still hear the leader and keep serving
+ * clients. The leader must drop the learner early enough for those clients to
+ * reach another server before their sessions expire. */
 static int64_t unheard_max_ms(const struct config *config)
 {
     int64_t sync = config->sync_limit > 0 ? config->sync_limit : SYNC_LIMIT;
@@ -68,8 +75,9 @@ static int64_t unheard_max_ms(const struct config *config)
     return max > least ? max : least;
 }
 
-/* Members while we follow ZooKeeper: its ensemble is the only voter, and this
- * server an observer. */
+/* Builds the member list for a migration, in which the ZooKeeper ensemble is
+ * the only voter and this server is an observer. The caller must free the
+ * result. */
 static struct member *make_followed(const struct config *config, size_t *count)
 {
     uint64_t leader_id = migrate_leader_id(config->my_id);
@@ -82,7 +90,9 @@ static struct member *make_followed(const struct config *config, size_t *count)
     return members;
 }
 
-/* A standalone server has no other members, whatever its server line says. */
+/* Builds the initial member list from the configuration. A standalone server is
+ * the only member, regardless of its server line. The caller must free the
+ * result. */
 static struct member *make_members(const struct config *config, size_t *count)
 {
     struct member *members;
@@ -101,7 +111,8 @@ static struct member *make_members(const struct config *config, size_t *count)
     }
     config_members_text(config, &text);
     arena = arena_create(4096);
-    /* The configuration was checked by the same function. */
+    /* Parsing cannot fail, because the same function has already validated the
+     * configuration. */
     CHECK(members_text_read(buf_bytes(&text), arena, &list) == NULL);
     CHECK(list.count == *count);
     for (size_t i = 0; i < *count; i++) {
@@ -124,7 +135,9 @@ static void zab_from(const struct config *config, struct zab_config *zab)
     zab->ticks_leader_timeout = zab_ticks(config->leader_timeout_ms);
     zab->bootstrap = config->bootstrap;
     zab->members_change = true;
-    /* ZooKeeper, too, names its files after the version of the members. */
+    /* A nonzero membership version means that the members were copied from an
+     * existing ensemble. ZooKeeper also puts this version in the names of its
+     * dynamic files. */
     zab->members_of_record = config->joins || config->members_zxid != 0;
     zab->joins = config->joins;
     zab->standalone = !config->ensemble;
@@ -197,7 +210,8 @@ static void replica_from(const struct config *config,
     replica->commit_wait_ms = COMMIT_WAIT_MS;
 }
 
-/* The only voter has the only complete copy. */
+/* Returns true if the ensemble has another voter. A sole voter holds the only
+ * complete copy of the data, so its data must never be quarantined. */
 static bool others_vote(const struct config *config)
 {
     for (size_t i = 0; config->ensemble && i < config->servers_count; i++) {
@@ -209,6 +223,7 @@ static bool others_vote(const struct config *config)
     return false;
 }
 
+/* Logs why the server cannot start and returns ERR_INVALID. */
 static int start_failed(const char *reason)
 {
     log_one(LOG_ERROR, "start_failed", "reason", reason);

@@ -1,4 +1,4 @@
-/* From the configuration to an open store and a replica. */
+/* Opens the store and creates the replica from the configuration at startup. */
 #ifndef CORRAL_SERVER_BOOT_H
 #define CORRAL_SERVER_BOOT_H
 
@@ -7,16 +7,18 @@
 
 struct config;
 
-/* State that a server keeps when it restarts after a migration, as a member of
- * its own ensemble, so that it need not read its tree again. Zeroed: none. */
+/* The state that a server keeps in memory when it restarts as a member of its
+ * own ensemble after a migration, so that it need not load the data tree again.
+ * A zeroed structure means that there is no such state. */
 struct restart_state {
     struct store *store;
-    struct replica *replica; /* it has ended, and is complete */
+    struct replica *replica; /* stopped, with a complete data tree */
     uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
 };
 
-/* Sets config->follows_sources. Takes what is left. On failure the reason was
- * logged. ERR_*. */
+/* Opens the store, creates the replica and sets config->follows_sources. Takes
+ * ownership of the store and replica in the restart state, if there are any.
+ * Returns 0, or an ERR_* value after logging the reason. */
 int boot_open(struct config *config, struct restart_state *left,
               struct store **store, struct replica **replica);
 

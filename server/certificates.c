@@ -1,4 +1,4 @@
-/* A thread that reads certificates, once. */
+/* Loads TLS certificates on a thread that exits after a single load. */
 #include "server/certificates.h"
 
 #include <stdatomic.h>
@@ -19,7 +19,7 @@ struct reading {
     pthread_t thread;
     const struct config_tls *config;
     bool wants_dials;
-    atomic_bool done; /* the caller may read the rest */
+    atomic_bool done; /* set once the fields below are valid */
     int err;
     struct tls_context *accepts, *dials;
     struct buf why;

@@ -1,6 +1,6 @@
-/* Reads certificates on a short-lived thread: that takes milliseconds, or
- * dozens of them with many authorities or a PKCS12 file, and heartbeats would
- * wait. */
+/* Loads TLS certificates on a short-lived thread. Loading takes a few
+ * milliseconds, or tens of milliseconds with many CAs or a PKCS12 file, and
+ * would delay heartbeats if it ran on the event loop. */
 #ifndef CORRAL_SERVER_CERTIFICATES_H
 #define CORRAL_SERVER_CERTIFICATES_H
 
@@ -12,17 +12,22 @@ struct config_tls;
 struct reading;
 struct tls_context;
 
-/* config is borrowed until the end. dials: for connections that we make, too.
- */
+/* Starts loading the certificates. If dials is true, a context for outgoing
+ * connections is created too. config must remain valid until
+ * certificates_end(). */
 struct reading *certificates_begin(const struct config_tls *config, bool dials);
 bool certificates_are_read(const struct reading *reading);
-/* Waits if need be, and gives the contexts; dials is NULL unless it was asked
- * for. ERR_*: there are none, and why has the reason. */
+/* Waits for the load to complete, frees its state and passes ownership of the
+ * TLS contexts to the caller. *dials is NULL unless an outgoing context was
+ * requested. On failure, returns an ERR_* value and appends the reason to
+ * why. */
 int certificates_end(struct reading *reading, struct tls_context **accepts,
                      struct tls_context **dials, struct buf *why);
 
-/* True once a day, and when *due_ms is 0. From 14 days before the certificate
- * ends, the log has a warning then, with the key that names its file. */
+/* Checks the certificate's expiry date if *due_ms is 0 or has passed, and
+ * schedules the next check, normally a day later. Returns true if the check
+ * ran. Logs a warning if the certificate expires within 14 days; key is the
+ * configuration key that names its file. */
 bool certificate_is_due(const struct tls_context *context, const char *key,
                         int64_t *due_ms, int64_t now_ms);
 

@@ -1,4 +1,5 @@
-/* Wakes up the loop for replica_due_ms(). */
+/* Implements the timer that wakes the event loop at the time returned by
+ * replica_due_ms(). */
 #include "server/deferred_timer.h"
 
 #include <event2/event.h>
@@ -12,8 +13,8 @@ static void on_due(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     due->came = true;
-    /* libevent's clock is coarse, so the timer may come a moment too early, and
-     * is then set to the same time again. */
+    /* Allow the timer to be set to the same time again, because libevent's
+     * clock is coarse and the timer may have fired slightly early. */
     due->at_ms = 0;
 }
 

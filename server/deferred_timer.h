@@ -1,5 +1,5 @@
-/* A timer for what the replica wants to do a moment later. The loop's
- * thread. */
+/* A one-shot timer that wakes the event loop for work that the replica has
+ * deferred. Use it only on the event loop thread. */
 #ifndef CORRAL_SERVER_DEFERRED_TIMER_H
 #define CORRAL_SERVER_DEFERRED_TIMER_H
 
@@ -9,13 +9,15 @@
 
 struct due {
     struct event event;
-    int64_t at_ms; /* the timer was set to this time last */
+    int64_t at_ms; /* the current deadline, or 0 */
     bool came;
 };
 
 void due_init(struct due *due, struct event_base *base);
-/* Sets the timer to this monotonic time; 0: to none. */
+/* Sets the timer to fire at the monotonic time at_ms. A time of 0 cancels the
+ * timer. */
 void due_set(struct due *due, int64_t at_ms, int64_t now_ms);
-bool due_take(struct due *due); /* has the time come since the last call? */
+/* Returns true if the timer has fired since the last call. */
+bool due_take(struct due *due);
 
 #endif

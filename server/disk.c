@@ -1,4 +1,11 @@
-/* Runs the store's operations in batches, on a thread of its own. */
+/* Runs store operations in batches on the disk thread.
+ *
+ * Submitted operations are sorted into a log queue and a background queue. All
+ * ready log operations run as one batch with a single sync (group commit). A
+ * second thread, the checkpointer, runs the checkpoint operations of the
+ * background queue one at a time and in order, so that they never delay a sync
+ * of the log. A fence operation runs after everything submitted before it and
+ * before everything submitted after it. */
 #include "server/disk.h"
 
 #include <errno.h>
@@ -22,30 +29,31 @@
 #include "io/thread.h"
 #include "server/recent_stats.h"
 
-/* A second thread runs slow operations of the checkpoint, one at a time and in
- * order, so that no sync of the log waits for one of them. Other operations of
- * that lane run on the disk thread, after this time at the latest. */
+/* The longest time that a background operation on the disk thread yields to log
+ * operations. */
 #define SLOW_WAIT_MS 50
-/* store_idle() is called after this time without work. Under load the free
- * space is checked this often, and when store_space_is_old(). */
+/* The idle time after which store_idle() is called. Under load, the free space
+ * is checked at this interval, and whenever store_space_is_old() returns
+ * true. */
 #define IDLE_MS 100
 
-/* Free disk space counts as changed by this much, or when it falls below or
- * rises above the reserve. */
+/* The smallest change in free disk space that is reported. Crossing the reserve
+ * threshold is always reported. */
 #define SPACE_STEP ((uint64_t)16 * 1024 * 1024)
 
-/* Most appends that one result acknowledges. */
+/* The maximum number of appends that one result acknowledges. */
 #define APPENDS_AT_ONCE 128
 
 struct item {
     struct store_op op;
-    uint64_t order;   /* as submitted */
-    int64_t asked_ms; /* monotonic */
+    uint64_t order;   /* sequence number in order of submission */
+    int64_t asked_ms; /* monotonic time of submission */
 };
 
 struct answer {
     struct store_result result;
-    struct blob *payload; /* of the op: dropped on the loop thread */
+    /* the operation's payload, which the event loop thread releases */
+    struct blob *payload;
 };
 
 struct answers {
@@ -53,21 +61,21 @@ struct answers {
     size_t count, capacity;
 };
 
-/* The loop thread's part of a struct disk. */
+/* The fields of struct disk that only the event loop thread uses. */
 struct loop_part {
-    int64_t warn_ms;       /* 0: never */
-    uint64_t slow_batches; /* logged */
+    int64_t warn_ms; /* threshold for logging a slow batch; 0 disables it */
+    uint64_t slow_batches; /* number of batches logged as slow */
     struct recent_syncs syncs;
     size_t queued;
     bool damaged;
     bool space_reported;
-    struct store_space space; /* as last reported */
+    struct store_space space; /* the free space that was last reported */
     struct answers taken;
-    struct store_result *passed; /* for done */
+    struct store_result *passed; /* the results passed to the done callback */
     size_t passed_capacity;
 };
 
-/* The part that all threads use under the mutex. */
+/* The fields of struct disk that all threads share under the mutex. */
 struct shared_part {
     pthread_mutex_t mutex;
     enum {
@@ -76,48 +84,51 @@ struct shared_part {
         CHECKPOINTER_DONE,
         CHECKPOINTER_ENDS
     } checkpointer_state;
-    struct ring submitted; /* struct item */
+    struct ring submitted; /* elements are struct item */
     struct answers answered;
     struct store_space space;
-    /* Slowest batch of the log since the last answers; -1: there was none. */
+    /* The duration of the slowest log batch since the event loop last collected
+     * results, or -1 if no batch has run. */
     int64_t slowest_ms;
-    bool waiting; /* the disk thread sleeps on work */
+    bool waiting; /* the disk thread is blocked on the work semaphore */
     bool stopping;
-    bool loop_sleeps; /* and must be woken for results */
+    bool loop_sleeps; /* the event loop must be woken for new results */
     disk_appended_fn *appended;
     void *appended_arg;
 };
 
-/* The disk thread's own part. */
+/* The fields of struct disk that only the disk thread uses. */
 struct own_part {
-    bool checkpointer_has; /* checkpointer_op has an op without an answer */
-    struct ring log, slow, taking; /* struct item */
+    bool checkpointer_has; /* the result of checkpointer_op is still pending */
+    struct ring log, slow, taking; /* elements are struct item */
     struct store_op *ops;
     struct store_result *results;
     size_t ops_capacity, results_capacity;
-    size_t fences; /* in both lanes */
+    size_t fences; /* number of fence operations in both queues */
     uint64_t next_order;
-    int64_t looked_ms; /* at the free space */
-    int64_t tidied_ms; /* last call of store_idle() or store_tidy() */
+    int64_t looked_ms; /* time of the last free space check */
+    int64_t tidied_ms; /* time of the last store_idle() or store_tidy() */
 };
 
 struct disk {
     struct store *store;
-    struct event event; /* on the eventfd */
+    struct event event; /* watches wake_fd, an eventfd */
     int wake_fd;
-    sem_t work, checkpointer_work; /* one post for each sleep */
+    /* Each semaphore is posted once per sleep of its thread. */
+    sem_t work, checkpointer_work;
     disk_done_fn *done;
     void *arg;
     pthread_t thread, checkpointer;
     struct {
         atomic_int tid;
-        atomic_uint_fast64_t moves; /* odd: busy */
+        atomic_uint_fast64_t moves; /* odd while an operation runs */
     } pulses[DISK_THREADS_COUNT];
     struct loop_part loop;
     struct shared_part shared;
     struct own_part own;
 
-    /* The second thread's while it runs, else the disk thread's. */
+    /* The checkpointer thread owns these two fields while it runs an operation.
+     * Otherwise the disk thread owns them. */
     struct store_op checkpointer_op;
     struct store_result checkpointer_result;
 };
@@ -127,8 +138,9 @@ static bool is_good_append(const struct store_result *result)
     return result->type == STORE_APPEND && result->err == 0;
 }
 
-/* A durable append means that those before it are, too: the last one of a batch
- * is enough. Gives how many results there are. */
+/* Copies the collected results to disk->loop.passed and returns their number.
+ * Omits successful appends that are followed by another one, because a durable
+ * append implies that all earlier appends are durable. */
 static size_t drop_superseded(struct disk *disk, size_t count)
 {
     const struct answer *taken = disk->loop.taken.items;
@@ -145,8 +157,9 @@ static size_t drop_superseded(struct disk *disk, size_t count)
     return passed;
 }
 
-/* The loop calls disk_take() after each sleep. Nobody reads the eventfd: each
- * write is an edge. */
+/* Does nothing, because the event only has to wake the event loop, which calls
+ * disk_take() after each sleep. The eventfd is edge-triggered, so it never
+ * needs to be read. */
 static void wake_up(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
@@ -205,7 +218,7 @@ void disk_take(struct disk *disk)
     disk->done(disk->arg, disk->loop.passed, drop_superseded(disk, count));
 }
 
-/* Unlocks the mutex, and wakes the disk thread if it sleeps. */
+/* Unlocks the mutex and wakes the disk thread if it is sleeping. */
 static void unlock_with_news(struct disk *disk)
 {
     bool waiting = disk->shared.waiting;
@@ -217,7 +230,8 @@ static void unlock_with_news(struct disk *disk)
     }
 }
 
-/* False: there is no more work. */
+/* Blocks the checkpointer thread until it has an operation to run. Returns
+ * false if the thread must exit. */
 static bool checkpointer_waits(struct disk *disk)
 {
     bool runs;
@@ -257,8 +271,8 @@ static void log_failure(const struct disk *disk)
     log_end(&line);
 }
 
-/* A failed disk ends the process. What the loop thread still sends was durable
- * before. */
+/* Exits the process if a disk operation has failed. Anything that the event
+ * loop sends in the meantime was durable before the failure. */
 static void end_if(const struct disk *disk, bool failed)
 {
     if (failed) {
@@ -268,7 +282,8 @@ static void end_if(const struct disk *disk, bool failed)
     }
 }
 
-/* Passes results to the loop thread. log_ms: what the log took, or -1. */
+/* Passes results to the event loop thread and wakes it if necessary. log_ms is
+ * the duration of the log batch, or -1 for other operations. */
 static void answer(struct disk *disk, const struct store_op *ops,
                    const struct store_result *results, size_t count,
                    int64_t log_ms)
@@ -304,6 +319,8 @@ static void answer(struct disk *disk, const struct store_op *ops,
     }
 }
 
+/* Completes the operation that the checkpointer thread has run, and posts its
+ * result. */
 static void take_from_checkpointer(struct disk *disk)
 {
     CHECK(disk->own.checkpointer_has);
@@ -315,7 +332,7 @@ static void take_from_checkpointer(struct disk *disk)
     answer(disk, &disk->checkpointer_op, &disk->checkpointer_result, 1, -1);
 }
 
-/* Runs the next count items of the lane in one call. */
+/* Runs the next count operations of the queue in a single store_run() call. */
 static void run_some(struct disk *disk, struct ring *lane, size_t count)
 {
     bool is_log = lane == &disk->own.log;
@@ -337,8 +354,8 @@ static void run_some(struct disk *disk, struct ring *lane, size_t count)
            is_log ? clock_monotonic_ms() - began_ms : -1);
 }
 
-/* How many of the lane's next items may run now: those before the next
- * fence. */
+/* Returns the number of operations at the head of the queue that were submitted
+ * before the given fence and can therefore run now. */
 static size_t lane_ready(const struct ring *lane, uint64_t fence)
 {
     size_t n = 0;
@@ -353,7 +370,8 @@ static size_t lane_ready(const struct ring *lane, uint64_t fence)
     return n;
 }
 
-/* The order of the oldest waiting fence; UINT64_MAX: there is none. */
+/* Returns the sequence number of the oldest queued fence operation, or
+ * UINT64_MAX if there is none. */
 static uint64_t next_fence(const struct disk *disk)
 {
     const struct ring *lanes[] = {&disk->own.log, &disk->own.slow};
@@ -372,7 +390,7 @@ static uint64_t next_fence(const struct disk *disk)
     return fence;
 }
 
-/* Gives the next slow op to the second thread. */
+/* Hands the next background operation to the checkpointer thread. */
 static void give_to_checkpointer(struct disk *disk)
 {
     CHECK(!disk->own.checkpointer_has);
@@ -386,13 +404,14 @@ static void give_to_checkpointer(struct disk *disk)
     CHECK(sem_post(&disk->checkpointer_work) == 0);
 }
 
-/* Runs the next slow op, if it may run now. */
+/* Runs or dispatches the next background operation, unless it must still yield
+ * to the log. Returns false if the checkpointer thread is busy. */
 static bool run_slow(struct disk *disk, bool log_ran)
 {
     const struct item *oldest = ring_at(&disk->own.slow, 0);
 
     if (disk->own.checkpointer_has) {
-        return false; /* the second thread runs one at a time */
+        return false; /* background operations run one at a time */
     }
     if (store_is_checkpoint_op(oldest->op.type)) {
         give_to_checkpointer(disk);
@@ -403,9 +422,9 @@ static bool run_slow(struct disk *disk, bool log_ran)
     return true;
 }
 
-/* One round: all log ops that may run, as one batch; then one slow op, when no
- * log op waits or it has waited long enough. False: nothing to do, or the rest
- * waits for the second thread. */
+/* Runs all ready log operations as one batch, and then at most one background
+ * operation. Returns false if there is nothing to do, or if the remaining
+ * operations must wait for the checkpointer thread. */
 static bool run_round(struct disk *disk)
 {
     uint64_t fence = next_fence(disk);
@@ -434,7 +453,7 @@ static bool run_round(struct disk *disk)
     return true;
 }
 
-/* Moves submitted ops into the two lanes. */
+/* Moves newly submitted operations into the log and background queues. */
 static void sort_into_lanes(struct disk *disk)
 {
     const struct item *taken;
@@ -451,6 +470,7 @@ static void sort_into_lanes(struct disk *disk)
     }
 }
 
+/* Runs the store's periodic housekeeping and publishes the free disk space. */
 static void check_space(struct disk *disk, bool idle)
 {
     int64_t now_ms = clock_monotonic_ms();
@@ -479,8 +499,9 @@ static bool has_news(const struct disk *disk)
            (disk->shared.stopping && !disk->own.checkpointer_has);
 }
 
-/* Called with the mutex held, which it releases meanwhile. True: IDLE_MS passed
- * without work. */
+/* Waits until the disk thread has work. Returns true if both threads are still
+ * idle after IDLE_MS. The caller must hold the mutex, which is released during
+ * the wait. */
 static bool wait_for_work(struct disk *disk)
 {
     struct timespec until = clock_after(IDLE_MS);
@@ -595,7 +616,7 @@ struct store *disk_end(struct disk *disk)
     CHECK(pthread_join(disk->thread, NULL) == 0);
     CHECK(pthread_join(disk->checkpointer, NULL) == 0);
     (void)event_del(&disk->event);
-    (void)close(disk->wake_fd); /* nothing was written through it */
+    (void)close(disk->wake_fd); /* an eventfd has no data to lose */
     if (disk->loop.damaged && store_mark_damaged(disk->store) != 0) {
         log_failure(disk);
     }

@@ -1,5 +1,6 @@
-/* The disk thread: takes batches of store operations, gives back their
- * results. */
+/* The disk thread, which runs batches of store operations for the event loop
+ * and returns their results. Unless noted otherwise, call these functions on
+ * the event loop thread. */
 #ifndef CORRAL_SERVER_DISK_H
 #define CORRAL_SERVER_DISK_H
 
@@ -9,53 +10,64 @@
 struct disk;
 struct event_base;
 
-/* Results in order, of appends made together only the last one's. The callee
- * drops the payloads of reads. */
+/* Receives the results of completed operations in order. For appends that were
+ * written together, only the last result is passed. The callback must release
+ * the payloads of read results. */
 typedef void disk_done_fn(void *arg, struct store_result *results,
                           size_t count);
 
-/* done is called by disk_take(). Takes over store. */
+/* Starts the disk threads and takes ownership of the store. disk_take() passes
+ * results to the done callback. */
 struct disk *disk_start(struct event_base *base, struct store *store,
                         disk_done_fn *done, void *arg);
-/* Runs what was submitted, joins the threads, and gives the store back. */
+/* Completes all submitted operations, joins the threads, frees disk and returns
+ * ownership of the store to the caller. */
 struct store *disk_end(struct disk *disk);
-void disk_stop(struct disk *disk); /* closes it; NULL is fine */
-/* Only the replica could see that the data is damaged. The store is marked when
- * it stops, so that a member of an ensemble sets the data aside at its next
- * start. */
+/* Calls disk_end() and closes the store. Accepts NULL. */
+void disk_stop(struct disk *disk);
+/* Records that the replica has found corruption that the store could not
+ * detect. The store is marked as corrupt when it stops, so that a server in an
+ * ensemble quarantines its data at the next start. */
 void disk_damaged(struct disk *disk);
-/* Copies the ops and takes over their payload references, which are dropped on
- * the loop thread. */
+/* Queues copies of the operations. Takes ownership of their payload references,
+ * which are later released on the event loop thread. */
 void disk_submit(struct disk *disk, const struct store_op *ops, size_t count);
-/* Called on the disk thread while the loop sleeps, with the last append that is
- * durable. True: the loop need not wake for it, and takes the result when it
- * wakes for something else. */
+/* Called on the disk thread while the event loop sleeps, with the zxid of the
+ * last durable append. Returns true if the event loop need not be woken. The
+ * loop then collects the result when it wakes for another reason. */
 typedef bool disk_appended_fn(void *arg, zxid_t zxid);
-/* Before the loop sleeps. False: there are results to take. appended may be
- * called until disk_take(); NULL: the loop wakes for each result. */
+/* Announces that the event loop is about to sleep. Returns false if results are
+ * waiting, in which case the loop must not sleep. The appended callback may be
+ * called until the next disk_take(). If it is NULL, every result wakes the
+ * loop. */
 bool disk_may_sleep(struct disk *disk, disk_appended_fn *appended, void *arg);
-/* After each sleep: passes the results on. */
+/* Passes the completed results to the done callback. The event loop must call
+ * this function after each sleep. */
 void disk_take(struct disk *disk);
-/* Logs each batch of the log that takes longer; 0: never. */
+/* Logs a warning for each log batch that takes longer than ms. A value of 0
+ * disables the warning. */
 void disk_warn_above(struct disk *disk, int64_t ms);
-uint64_t disk_slow_batches(const struct disk *disk); /* logged so far */
-/* What a write and sync of the log takes of late. */
+/* Returns the number of log batches that have been logged as slow. */
+uint64_t disk_slow_batches(const struct disk *disk);
+/* Returns the recent average time to write and sync a log batch. */
 int64_t disk_sync_ms(const struct disk *disk);
-/* For the watchdog, on any thread: what the thread that writes the log does, or
- * the one that writes the checkpoint. */
+/* Identifies the thread that writes the log or the thread that writes
+ * checkpoints. */
 enum disk_thread { DISK_LOG, DISK_CHECKPOINT, DISK_THREADS_COUNT };
 struct disk_pulse {
-    int tid;        /* 0: not started yet */
-    bool busy;      /* runs an operation */
-    uint64_t moves; /* changes at each begin and end */
+    int tid;        /* 0 until the thread has started */
+    bool busy;      /* true while an operation runs */
+    uint64_t moves; /* incremented when an operation starts or ends */
 };
 void disk_pulse(struct disk *disk, enum disk_thread thread,
                 struct disk_pulse *pulse);
-size_t disk_queued(struct disk *disk);       /* ops not yet answered */
-struct store *disk_store(struct disk *disk); /* for store_stats() only */
-/* As last checked. */
+/* Returns the number of operations whose results have not been collected. */
+size_t disk_queued(struct disk *disk);
+struct store *disk_store(struct disk *disk);
+/* Returns the result of the most recent free space check in *space. */
 void disk_space(struct disk *disk, struct store_space *space);
-/* The same. False: it is nearly what this function has last given with true. */
+/* Works like disk_space(), and returns true if the free space has changed
+ * significantly since this function last returned true. */
 bool disk_space_changed(struct disk *disk, struct store_space *space);
 
 #endif

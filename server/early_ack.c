@@ -1,4 +1,4 @@
-/* Decides whether the loop must wake for appends that are durable. */
+/* Decides whether the event loop must be woken when appends become durable. */
 #include "server/early_ack.h"
 
 #include "replica/replica.h"

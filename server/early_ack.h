@@ -1,5 +1,6 @@
-/* What the disk thread does with appends while the loop sleeps, so that the
- * loop wakes less often. */
+/* Lets the disk thread handle durable appends while the event loop sleeps, so
+ * that the loop wakes less often. The disk thread either sends the ACK to the
+ * leader itself or leaves the result for the loop's next wake-up. */
 #ifndef CORRAL_SERVER_EARLY_ACK_H
 #define CORRAL_SERVER_EARLY_ACK_H
 
@@ -9,8 +10,9 @@ struct disk;
 struct net_peer;
 struct replica;
 
-/* Before the loop sleeps; disk_take() ends it. peers may be NULL. False: there
- * are results to take first. */
+/* Chooses how the disk thread handles appends until the next disk_take(). Call
+ * this function before the event loop sleeps. peers may be NULL. Returns false
+ * if results are waiting, in which case the loop must not sleep. */
 bool asleep_begin(struct disk *disk, const struct replica *replica,
                   struct net_peer *peers);
 

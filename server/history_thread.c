@@ -1,4 +1,5 @@
-/* Runs the history on a thread of its own, with a low priority. */
+/* Runs the history on a dedicated low-priority thread, which exchanges queries,
+ * replies and notifications with the event loop through mailboxes. */
 #include "server/history_thread.h"
 
 #include <event2/event.h>
@@ -29,12 +30,13 @@ enum {
      * may be waiting for deleted files to be closed. */
     FILES_OPEN_MS = 100,
     RING_MS = 20,
-    /* A question holds up the later requests of its connection, pings among
-     * them. After this time it is answered with ZK_HISTORY_BUSY: by the loop,
-     * if the history's thread waits for a disk or for a core. */
+    /* The timeout after which a query fails with ZK_HISTORY_BUSY. A pending
+     * query blocks the later requests of its connection, including pings. The
+     * event loop sends the error if the history thread is waiting for a disk or
+     * a CPU. */
     QUESTION_MS = 700,
-    OVERDUE_MS = 250,  /* the loop looks so often */
-    STORE_WAIT_MS = 5, /* between tries while the store begins a chapter */
+    OVERDUE_MS = 250,  /* interval of the event loop's check for timeouts */
+    STORE_WAIT_MS = 5, /* retry delay while the store starts a new chapter */
     NICENESS = 10,
     ARENA_SIZE = 512,
     /* The memory limit for pending queries. Large queries may use only half of
@@ -45,22 +47,24 @@ enum {
 
 enum message_type { MESSAGE_QUESTION, MESSAGE_RING, MESSAGE_STOP };
 
-/* A question returns to the loop with its answer. */
+/* A message between the event loop and the history thread. A query's message is
+ * sent back to the event loop with the reply filled in. */
 struct message {
     struct list link;
     enum message_type type;
-    struct history_question question; /* RING: only conn_id */
-    struct arena *arena;              /* the question's bytes */
+    struct history_question question; /* MESSAGE_RING uses only conn_id */
+    struct arena *arena;              /* owns the memory of the query */
     /* The number of bytes counted in pending_bytes. */
     size_t size;
     int64_t asked_ms;
-    struct buf bytes; /* the reply; RING: the path */
+    struct buf bytes; /* the reply, or the path for MESSAGE_RING */
 };
 
 struct history_thread {
     history_input_fn *input;
     struct loop *loop;
-    struct history *history; /* the thread's; NULL: it is off */
+    /* owned by the history thread; NULL if the history is disabled */
+    struct history *history;
     const struct chapters *store;
     pthread_t thread;
     struct mailbox questions, answers;
@@ -68,7 +72,7 @@ struct history_thread {
     size_t unanswered, pending_bytes;
     atomic_uint_fast64_t zxid;
     pthread_mutex_t mutex;
-    struct history_status status; /* under the mutex */
+    struct history_status status; /* protected by the mutex */
     /* Protected by the mutex. redactions_arena is NULL once the history thread
      * has taken ownership of the list. */
     struct redaction_list redactions;
@@ -118,7 +122,7 @@ static bool refuse_if_overdue(struct history_thread *thread,
     return true;
 }
 
-/* ---- the history's thread */
+/* ---- functions that run on the history thread ---- */
 
 static void ring(void *arg, uint64_t conn_id, struct slice path)
 {
@@ -130,6 +134,8 @@ static void ring(void *arg, uint64_t conn_id, struct slice path)
     mailbox_put(&thread->answers, &message->link);
 }
 
+/* Passes the last applied zxid and any new redactions to the history. Returns
+ * the current monotonic time. */
 static int64_t advance(struct history_thread *thread)
 {
     struct history_now now = {atomic_load(&thread->zxid), clock_monotonic_ms(),
@@ -156,8 +162,9 @@ static void publish(struct history_thread *thread)
     CHECK(pthread_mutex_unlock(&thread->mutex) == 0);
 }
 
-/* A question that needs more of an index goes to the end of the line, so that
- * others are answered meanwhile. */
+/* Runs a query and sends its reply to the event loop. A query that must wait
+ * for more indexing goes to the back of the queue, so that other queries can
+ * run in the meantime. */
 static void answer(struct history_thread *thread, struct message *message,
                    int64_t now_ms)
 {
@@ -182,7 +189,9 @@ static void *run(void *arg)
     int64_t rung_ms = 0, worked_ms = 0;
     bool followed = false;
 
-    /* LevelDB's thread inherits it. Without it the history only competes. */
+    /* Lower this thread's priority, which LevelDB's background thread inherits.
+     * If the call fails, the history merely competes with requests for CPU
+     * time. */
     (void)setpriority(PRIO_PROCESS, (id_t)portable_gettid(), NICENESS);
     for (;;) {
         struct message *message = message_take(&thread->questions);
@@ -202,13 +211,14 @@ static void *run(void *arg)
             answer(thread, message, now_ms);
             followed = true;
         }
-        /* Questions go first, but forgotten values must be erased some day. */
+        /* Queries take priority, but background work must still run
+         * periodically so that redacted values are eventually erased. */
         if (message != NULL && now_ms - worked_ms < IDLE_MS) {
             continue;
         }
         worked_ms = now_ms;
         if (!history_work(thread->history) && message == NULL) {
-            (void)poll(&questions, 1, /* whatever ends it, we look again */
+            (void)poll(&questions, 1, /* errors just cause another pass */
                        followed ? (int)(rung_ms + RING_MS - now_ms)
                        : atomic_load(&thread->store->files_open) ? FILES_OPEN_MS
                                                                  : IDLE_MS);
@@ -216,9 +226,11 @@ static void *run(void *arg)
     }
 }
 
-/* ---- the loop's thread */
+/* ---- functions that run on the event loop thread ---- */
 
-/* What is left keeps the descriptor readable. */
+/* Passes replies and notifications from the history thread to the replica. Any
+ * remaining messages keep the descriptor readable, so the callback runs
+ * again. */
 static void on_answers(evutil_socket_t fd, short what, void *arg)
 {
     struct history_thread *thread = arg;
@@ -239,7 +251,7 @@ static void on_answers(evutil_socket_t fd, short what, void *arg)
         message_destroy(message);
         if (is_page) {
             thread->unanswered--;
-            break; /* other clients' requests come between two pages */
+            break; /* let other clients' requests run between replies */
         }
     }
 }
@@ -253,6 +265,7 @@ static void look_for_overdue(struct history_thread *thread)
     }
 }
 
+/* Fails the queued queries that have timed out. */
 static void on_overdue(evutil_socket_t fd, short what, void *arg)
 {
     struct history_thread *thread = arg;

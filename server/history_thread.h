@@ -1,5 +1,6 @@
-/* The history's thread: takes questions from the loop, and gives it answers
- * and the events of followers. The functions are for the loop's thread. */
+/* The history thread, which receives history queries from the event loop and
+ * sends back replies and notifications for change feed subscribers. Call these
+ * functions on the event loop thread. */
 #ifndef CORRAL_SERVER_HISTORY_THREAD_H
 #define CORRAL_SERVER_HISTORY_THREAD_H
 
@@ -13,23 +14,25 @@ struct replica;
 struct replica_input;
 struct store;
 
-/* Gets answers and events. */
+/* Receives replies and notifications as inputs for the replica. */
 typedef void history_input_fn(struct loop *loop, struct replica_input *input);
 
-/* With historyBytes=0 it removes the history's files, starts no thread, and
- * refuses all questions. The store must stay open until the stop. */
+/* Opens the history and starts its thread. If historyBytes is 0, deletes the
+ * history's files instead, and all queries are rejected. The store must stay
+ * open until history_thread_stop(). */
 struct history_thread *history_thread_start(struct event_base *base,
                                             const struct config *config,
                                             struct store *store,
                                             history_input_fn *input,
                                             struct loop *loop);
-void history_thread_stop(struct history_thread *thread); /* NULL is fine */
+void history_thread_stop(struct history_thread *thread); /* accepts NULL */
 /* Passes the replica's last applied zxid and its redactions to the history
  * thread. Call this function before submitting a step's operations to the disk
  * thread. */
 void history_thread_advance(struct history_thread *thread,
                             const struct replica *replica);
-/* Copies the question. REPLICA_HISTORY_ANSWER follows once. */
+/* Queues a copy of the query. Exactly one REPLICA_HISTORY_ANSWER input
+ * follows. */
 void history_thread_ask(struct history_thread *thread,
                         const struct history_question *question);
 void history_thread_status(struct history_thread *thread,

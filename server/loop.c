@@ -1,4 +1,5 @@
-/* The event loop: steps inputs at once, carries out their effects together. */
+/* Implements the event loop. Each input is passed to the replica immediately,
+ * and the resulting effects run together at the end of the wake-up. */
 #include "server/loop.h"
 
 #include <errno.h>
@@ -41,43 +42,48 @@
 #include "server/web.h"
 
 #define TICK_MS 20
-/* Limits of one wake-up. */
+/* Limits on the work done in one wake-up of the event loop. */
 #define FRAMES_MAX 4096
 #define OUTPUT_MAX ((size_t)4 * 1024 * 1024)
 #define TIME_MAX_US 5000
-#define LOOK_AT_CLOCK_EVERY 8 /* inputs */
+#define LOOK_AT_CLOCK_EVERY 8 /* inputs between clock readings */
 #define STALL_MS_LEAST 5000
-/* After sleeping half the leader time-out another server may lead. Read peers,
- * not clients, for this long. */
+/* How long to read only from other servers, and not from clients, after a
+ * suspension. If the process was suspended for more than half the leader
+ * timeout, another server may have become the leader. */
 #define DOUBT_MS 200
-/* Limits at the end: to close the sessions of the HTTP API, then to hand over.
- * Later, other servers take over by time-out. */
+/* Shutdown time limits for closing the HTTP API's sessions and then for handing
+ * over leadership. If the handover takes longer, the other servers elect a
+ * leader after their timeout. */
 #define CLOSE_SESSIONS_MS_MAX 500
 #define HAND_OVER_MS_MAX 1000
 
-/* What one wake-up has done: it ends when it is full. */
+/* Tracks the work done in the current wake-up, which ends at any of the limits
+ * above. */
 struct wakeup {
-    bool fresh; /* the clocks were read */
+    bool fresh; /* the clocks have been read in this wake-up */
     bool full, half_full;
     unsigned frames, inputs;
     int64_t began_us;
 };
 
-/* Shows how long this process or its machine was stopped. */
+/* State for detecting that the process or the machine was suspended. */
 struct sleep {
     int64_t tick_due_ms;
-    int64_t suspended_ms;   /* how long the machine has slept, in all */
-    int64_t doubt_until_ms; /* after a sleep: see DOUBT_MS */
+    int64_t suspended_ms; /* total time the machine has been suspended */
+    /* clients are not read until this time; see DOUBT_MS */
+    int64_t doubt_until_ms;
 };
 
-/* Monotonic times; 0: not begun. */
+/* The progress of a shutdown. Each time is monotonic, and is 0 until its phase
+ * begins. */
 struct end {
     int64_t ending_since_ms, handing_over_since_ms;
     bool stopping;
 };
 
 struct loop {
-    struct config *config; /* changed by members_follow() only */
+    struct config *config; /* modified only by members_follow() */
     struct event_base *base;
     struct event tick;
     struct due due;
@@ -86,29 +92,30 @@ struct loop {
     struct disk *disk;
     struct history_thread *history;
     struct net_client *clients;
-    struct net_peer *peers;  /* NULL: standalone, or migrate */
-    struct migrate *migrate; /* in place of peers; NULL: we do not migrate */
+    struct net_peer *peers; /* NULL if standalone or migrating */
+    /* replaces peers during a migration, otherwise NULL */
+    struct migrate *migrate;
     struct members_file *members_file;
-    struct web *web;   /* while it runs; NULL: none */
-    struct sasl *sasl; /* NULL: not configured */
+    struct web *web;   /* the HTTP listeners during loop_run(), or NULL */
+    struct sasl *sasl; /* NULL if SASL is not configured */
     struct admin_state admin;
     struct replica_effects effects;
-    struct store_op *ops; /* collected for the disk thread */
+    struct store_op *ops; /* operations to submit to the disk thread */
     size_t ops_count, ops_capacity;
 
     struct wakeup wakeup;
-    int64_t now_ms, wall_ms; /* when the clocks were last read */
+    int64_t now_ms, wall_ms; /* the most recent clock readings */
     struct steps steps;
     struct sleep sleep;
     struct waiting waiting;
     struct service_status service_status;
-    struct watchdog *watchdog; /* while it runs */
+    struct watchdog *watchdog; /* exists only during loop_run() */
     struct end end;
-    bool joins; /* at the end its data get the id of a new cluster */
+    bool joins; /* the data gets cluster_id as its new id when the loop stops */
     struct restart_state *left;
     uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
-    int failure;          /* ERR_*, logged */
-    loop_ready_fn *ready; /* NULL after the call */
+    int failure;          /* 0, or an ERR_* value that has been logged */
+    loop_ready_fn *ready; /* set to NULL once it has been called */
     void *ready_arg;
 };
 
@@ -117,7 +124,8 @@ bool loop_restarts(const struct loop *loop)
     return loop->joins && loop->failure == 0;
 }
 
-/* The tree need not be read again, unless it is behind the log. */
+/* Keeps the store and the replica for the next loop, so that a restart need not
+ * load the data tree again. Does nothing if the tree lags behind the log. */
 static void leave(struct loop *loop)
 {
     if (loop_restarts(loop) && replica_is_complete(loop->replica)) {
@@ -150,8 +158,9 @@ void loop_destroy(struct loop *loop)
     mem_free(loop);
 }
 
-/* The tick shows how long this process slept, boot time how long the machine
- * did. This may run before the tick. */
+/* Detects whether the process or the machine was suspended. A late tick reveals
+ * that the process was stopped, and the boot clock reveals that the machine
+ * slept. This function may run before the late tick fires. */
 static void detect_suspend(struct loop *loop, int64_t now_ms)
 {
     int64_t suspended_ms = clock_boot_ms() - now_ms;
@@ -164,6 +173,8 @@ static void detect_suspend(struct loop *loop, int64_t now_ms)
     }
 }
 
+/* Ends the current timed section, and marks the wake-up as half full or full
+ * according to the time it has used. */
 static void section_end(struct loop *loop)
 {
     int64_t now_us = steps_next(&loop->steps);
@@ -184,8 +195,9 @@ static void read_clocks(struct loop *loop)
     detect_suspend(loop, loop->now_ms);
 }
 
-/* A paused or closed connection gets no more frames in this wake-up. After a
- * fatal error nothing continues. */
+/* Runs the effects that cannot wait for the end of the wake-up. A paused or
+ * closed connection must deliver no more frames, and no input may be processed
+ * after a fatal error. */
 static void run_urgent_effects(struct loop *loop, size_t from)
 {
     for (size_t i = from; i < loop->effects.count; i++) {
@@ -229,7 +241,8 @@ void loop_input(struct loop *loop, struct replica_input *input)
     }
     replica_step(loop->replica, input, &loop->effects);
     run_urgent_effects(loop, from);
-    /* Frames share a section, unless one began long work. */
+    /* Time several client frames together to save clock readings, unless a
+     * frame has started long-running work. */
     if (input->type != REPLICA_CLIENT_FRAME ||
         loop->wakeup.inputs % LOOK_AT_CLOCK_EVERY == 0 ||
         replica_has_work(loop->replica)) {
@@ -251,7 +264,8 @@ static void report_disk_space(struct loop *loop)
     loop_input(loop, &input);
 }
 
-/* If the tick is late this process was stopped while others ran. */
+/* Passes a tick to the replica and runs the periodic checks. Ticks that were
+ * missed while the process was stopped are reported in ticks_late. */
 static void on_tick(evutil_socket_t fd, short what, void *arg)
 {
     struct loop *loop = arg;
@@ -350,7 +364,8 @@ static bool has_work(const struct loop *loop)
            web_has_work(loop->web) || loop->effects.count > 0;
 }
 
-/* Once the API's sessions are closed. */
+/* Makes the replica resign during a shutdown, once the HTTP API's sessions are
+ * closed or their time limit has passed. */
 static void hand_over(struct loop *loop)
 {
     struct replica_input input = {.type = REPLICA_RESIGN};
@@ -361,15 +376,16 @@ static void hand_over(struct loop *loop)
         return;
     }
     if (loop->peers == NULL) {
-        loop->end.stopping = true; /* no other server takes over */
+        loop->end.stopping = true; /* there is no server to hand over to */
         return;
     }
     loop_input(loop, &input);
     loop->end.handing_over_since_ms = now_ms;
 }
 
-/* A leader resigns when its learners have its whole log. RESIGN must reach them
- * before the process ends. Others have nothing to hand over. */
+/* Stops the loop once the handover is complete or has timed out. A leader
+ * resigns when its learners have its entire log, and the RESIGN message must
+ * reach them before the process exits. Other servers can stop immediately. */
 static void end_when_handed_over(struct loop *loop)
 {
     struct inspect_server server;
@@ -382,7 +398,8 @@ static void end_when_handed_over(struct loop *loop)
     }
 }
 
-/* One wake-up: steps everything that happened, then carries out all effects. */
+/* Runs one wake-up of the event loop: passes all pending inputs to the replica,
+ * and then runs all resulting effects. */
 static void wake_up(struct loop *loop)
 {
     bool busy = has_work(loop);
@@ -419,8 +436,9 @@ static void wake_up(struct loop *loop)
     }
 }
 
-/* After ZooKeeper's syncLimit the others have given us up. Tests set it so low
- * that a busy machine would exceed it: hence the least value. */
+/* Returns the watchdog's timeout. It equals syncLimit, after which the other
+ * servers have dropped this one. A minimum applies because tests set syncLimit
+ * so low that a busy machine would exceed it. */
 static int64_t stall_ms_max(const struct config *config)
 {
     int64_t max_ms = (int64_t)config->sync_limit * config->tick_ms;
@@ -428,7 +446,8 @@ static int64_t stall_ms_max(const struct config *config)
     return max_ms > STALL_MS_LEAST ? max_ms : STALL_MS_LEAST;
 }
 
-/* The disk's last operation: no later one may bring the old id back. */
+/* Writes the new cluster id to disk. This must be the last disk operation,
+ * because a later one could restore the old id. */
 static void join_cluster(struct loop *loop)
 {
     struct store_op op = {.type = STORE_EPOCHS, .owner = STORE_FOR_REPLICA};
@@ -453,10 +472,11 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
     loop->sleep.tick_due_ms = clock_monotonic_ms() + TICK_MS;
     loop->sleep.suspended_ms = clock_boot_ms() - clock_monotonic_ms();
     net_peer_serve(loop->peers);
-    if (loop->peers != NULL) { /* a quorum may take long */
+    /* accept clients now, as forming a quorum may be slow */
+    if (loop->peers != NULL) {
         net_client_serve(loop->clients);
     }
-    loop_input(loop, &first); /* the start does not wait for the timer */
+    loop_input(loop, &first); /* start without waiting for the first tick */
     loop_run_effects(loop);
     loop->web = web_start(loop->base, loop->config, loop, loop->clients);
     loop->watchdog = watchdog_start(loop->disk, stall_ms_max(loop->config),
@@ -469,7 +489,7 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
         watchdog_loop_moved(loop->watchdog);
     }
     while (loop_restarts(loop) && replica_has_work(loop->replica)) {
-        wake_up(loop); /* so that the tree it leaves is complete */
+        wake_up(loop); /* complete the tree that the next loop reuses */
     }
     watchdog_stop(loop->watchdog);
     if (loop_restarts(loop)) {
@@ -486,7 +506,7 @@ void loop_fail(struct loop *loop, int err)
     loop->failure = err;
 }
 
-/* ---- in ---- */
+/* ---- inputs ---- */
 
 void loop_prefetch(const struct loop *loop,
                    const struct replica_prefetched *frames, size_t count)
@@ -539,7 +559,7 @@ void loop_end(struct loop *loop)
 {
     notify("STOPPING=1\nSTATUS=stopping");
     if (loop->end.ending_since_ms != 0) {
-        loop->end.stopping = true; /* this is the second request */
+        loop->end.stopping = true; /* a second request stops immediately */
         return;
     }
     loop->end.ending_since_ms = clock_monotonic_ms();
@@ -554,27 +574,30 @@ void loop_adopt_client(struct loop *loop, int fd,
     net_client_adopt(loop->clients, fd, from, certificate);
 }
 
-/* ---- out ---- */
+/* ---- effects ---- */
 
-/* The listener stays open without a leader: the replica then holds or refuses
- * handshakes, and four-letter words are answered. */
+/* Starts accepting clients when the replica begins to serve, and calls the
+ * ready callback the first time. The listener stays open when the leader is
+ * lost, because four-letter commands must still work. The replica then holds or
+ * refuses handshakes. */
 static void serve(struct loop *loop, bool on)
 {
     if (loop->migrate != NULL) {
-        return; /* ZooKeeper still has the clients */
+        return; /* ZooKeeper still serves the clients */
     }
     if (on) {
         net_client_serve(loop->clients);
     }
     if (on && loop->ready != NULL) {
-        portable_trim_heap(); /* frees what loading the tree needed */
+        portable_trim_heap(); /* release the memory used to load the tree */
         loop->ready(loop->ready_arg, net_client_port(loop->clients),
                     web_page(loop->web));
         loop->ready = NULL;
     }
 }
 
-/* Links of an ensemble, or the one to ZooKeeper's. */
+/* Runs an effect on a link to another server or, during a migration, on the
+ * link to ZooKeeper. */
 static void run_link_effect(struct loop *loop, struct replica_effect *e)
 {
     if (e->type == REPLICA_SEND_PEER) {
@@ -605,7 +628,7 @@ static void run_effect(struct loop *loop, struct replica_effect *e)
         case REPLICA_CLOSE_CLIENT:
             net_client_drop(loop->clients, e->conn_id, e->why);
             break;
-        case REPLICA_PAUSE_CLIENT: /* done by run_urgent_effects() */
+        case REPLICA_PAUSE_CLIENT: /* handled by run_urgent_effects() */
         case REPLICA_RESUME_CLIENT:
         case REPLICA_FATAL:
             break;
@@ -623,7 +646,7 @@ static void run_effect(struct loop *loop, struct replica_effect *e)
             loop->ops = mem_grow(loop->ops, &loop->ops_capacity,
                                  loop->ops_count + 1, sizeof(*loop->ops));
             loop->ops[loop->ops_count++] = e->store;
-            e->store.payload = NULL; /* taken over */
+            e->store.payload = NULL; /* loop->ops now owns the payload */
             break;
         case REPLICA_SERVING:
             serve(loop, e->serving);
@@ -643,8 +666,9 @@ static void run_effect(struct loop *loop, struct replica_effect *e)
     }
 }
 
-/* The disk first: it writes while we write the sockets. Then peers, so that
- * their disks begin, too. */
+/* Submits the disk operations first, so that the disk works while the sockets
+ * are written. Other servers are flushed before clients, so that their disks
+ * start early too. */
 void loop_run_effects(struct loop *loop)
 {
     history_thread_advance(loop->history, loop->replica);
@@ -710,7 +734,7 @@ void loop_close_client(struct loop *loop, uint64_t conn_id, const char *why)
     net_client_drop(loop->clients, conn_id, why);
 }
 
-/* ---- views ---- */
+/* ---- status queries ---- */
 
 void loop_view(struct loop *loop, struct loop_view *view)
 {
@@ -761,7 +785,8 @@ bool loop_has_migrated(const struct loop *loop)
 {
     uint8_t id[PEER_CLUSTER_ID_SIZE];
 
-    (void)inspect_cluster_id(loop->replica, id); /* also while recovering */
+    /* the id is set even during recovery */
+    (void)inspect_cluster_id(loop->replica, id);
     return cluster_has_joined(id);
 }
 

@@ -1,5 +1,6 @@
-/* The event loop. All of server/ runs on its thread, except what says
- * otherwise. */
+/* The event loop, which connects the replica to sockets, timers and the disk
+ * thread. All code in server/ runs on the event loop thread unless its comments
+ * state otherwise. */
 #ifndef CORRAL_SERVER_LOOP_H
 #define CORRAL_SERVER_LOOP_H
 
@@ -11,30 +12,34 @@ struct config;
 struct loop;
 struct sockaddr_storage;
 
-/* Opens the store, creates the replica, sets config->follows_sources. On
- * failure *loop is NULL and the reason was logged. ERR_*. The members that
- * config has follow those of the ensemble until loop_destroy(). left: state
- * that the previous loop left; this one may replace it with its own. */
+/* Opens the store, creates the replica and sets config->follows_sources.
+ * Returns 0 on success. On failure, logs the reason, sets *loop to NULL and
+ * returns an ERR_* value.
+ *
+ * The loop keeps the members in config up to date until loop_destroy(). It
+ * takes the restart state of the previous loop, if any, and may store its own
+ * state there when it is destroyed. */
 int loop_create(struct config *config, struct restart_state *left,
                 struct loop **loop);
-void loop_destroy(struct loop *loop); /* NULL is fine */
-/* Runs until loop_end() has stopped it. 0 after a clean stop, ERR_* after a
- * failure that was logged. Calls ready once, when the first client can be
- * served. page: the address of the web page, "" without one. */
+void loop_destroy(struct loop *loop); /* accepts NULL */
+/* loop_run() runs the loop until loop_end() stops it. It returns 0 after a
+ * clean stop, or an ERR_* value after a logged failure. It calls ready once,
+ * when the first client can be served. page is the URL of the web console, or
+ * "" if there is none. */
 typedef void loop_ready_fn(void *arg, uint16_t port, const char *page);
 int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg);
-/* After loop_run(): true: this server has moved in from ZooKeeper, and is to be
- * created again, as a member of its own ensemble. */
+/* Returns true if the caller must create a new loop after loop_run(), because
+ * the server has migrated from ZooKeeper and now joins its own ensemble. */
 bool loop_restarts(const struct loop *loop);
-/* Serves a connected socket, which it takes over, like that of a client from
- * there. certificate: his id, or NULL. */
+/* Serves a connected socket as a client with the address from, and takes
+ * ownership of fd. certificate is the client's X.509 identity, or NULL. */
 void loop_adopt_client(struct loop *loop, int fd,
                        const struct sockaddr_storage *from,
                        const char *certificate);
-/* What SIGHUP does: secrets and certificates are read again. */
+/* Reloads the secrets and certificates. SIGHUP calls this function. */
 void loop_reload(struct loop *loop);
-/* What SIGTERM does: a leader first hands over. Called again, it does not
- * wait. */
+/* Starts a graceful shutdown, in which a leader first hands over leadership. A
+ * second call stops the loop without waiting. SIGTERM calls this function. */
 void loop_end(struct loop *loop);
 
 #endif

@@ -1,4 +1,5 @@
-/* Calls of clients/, peers/ and admin/ to the event loop. The loop's thread. */
+/* The interface through which clients/, peers/ and admin/ call the event loop.
+ * Call these functions on the event loop thread. */
 #ifndef CORRAL_SERVER_LOOP_INPUT_H
 #define CORRAL_SERVER_LOOP_INPUT_H
 
@@ -6,57 +7,67 @@
 
 struct loop;
 
-/* Stepped at once; the effects of one wake-up are carried out together at its
- * end. now_ms and wall_ms are filled in here. */
+/* Sets the input's now_ms and wall_ms and passes it to the replica immediately.
+ * The resulting effects run at the end of the wake-up. */
 void loop_input(struct loop *loop, struct replica_input *input);
-/* Prefetches for clients' frames that will be given soon. */
+/* Prefetches the memory needed by client frames that will soon be passed to
+ * loop_input(). */
 void loop_prefetch(const struct loop *loop,
                    const struct replica_prefetched *frames, size_t count);
-/* Carries out all effects so far, before their receivers change. */
+/* Runs all pending effects now. Call this function before changing the
+ * connections that those effects address. */
 void loop_run_effects(struct loop *loop);
-/* Ends loop_run() with this ERR_*, whose reason was logged. */
+/* Makes loop_run() return the given ERR_* value. The caller must have logged
+ * the reason. */
 void loop_fail(struct loop *loop, int err);
 
-/* Of the server's own accord: its session stays. why: static text for the log.
- * An unknown id is fine. */
+/* Closes a client connection on the server's initiative, leaving its session
+ * open. why is a static string for the log. An unknown conn_id is ignored. */
 void loop_close_client(struct loop *loop, uint64_t conn_id, const char *why);
-/* Memory for what is sent to clients. It lives until the effects of this
- * wake-up have been carried out. */
+/* Returns the arena for data that is sent to clients. Allocations remain valid
+ * until the effects of the current wake-up have run. */
 struct arena *loop_bytes(struct loop *loop);
 
-/* True: this wake-up has read or written enough. Callers continue in the next
- * one, so that timers and other sockets get their turn. */
+/* Returns true if the current wake-up has reached its limit on input, output or
+ * time. The caller should continue in the next wake-up, so that timers and
+ * other sockets are not starved. */
 bool loop_full(struct loop *loop);
 bool loop_half_full(struct loop *loop);
-bool loop_peers_full(struct loop *loop); /* for frames of other servers */
+/* Works like loop_full(), but for frames from other servers. */
+bool loop_peers_full(struct loop *loop);
 /* Returns true if the backlog of unapplied transactions is so large that the
  * server must stop reading from the leader. */
 bool loop_is_backlogged(const struct loop *loop);
 
-/* For hellos between servers: the ensemble's id (16 bytes); false: this server
- * has no history, it belongs to none yet. */
+/* Copies the 16-byte cluster id to id, for the handshake between servers.
+ * Returns false if this server has no data and belongs to no cluster yet. */
 bool loop_cluster_id(const struct loop *loop, uint8_t *id);
 
-/* The least version of the protocol between servers that reads our data. */
+/* Returns the lowest version of the peer protocol whose servers can read this
+ * server's data. */
 uint32_t loop_version_least(const struct loop *loop);
 
-/* For hellos, too: the digest of this machine's operator, or ptr NULL. */
+/* Returns the digest of this server's operator credentials, for the handshake
+ * between servers. The slice's ptr is NULL if there are no credentials. */
 struct slice loop_operator(const struct loop *loop);
 
-/* An ensemble that was made of what was left of ours has taken our place:
- * serving ends, and the next start sets the data aside. */
+/* Stops serving because the surviving servers have formed a new ensemble that
+ * replaces this server's ensemble. The data is quarantined at the next
+ * start. */
 void loop_replaced(struct loop *loop);
 
-/* An order of 'corral migrate' (server/migrate/order.c). ERR_*, and why not. */
+/* The size of the error buffer of loop_migrate_order(). */
 #define LOOP_WHY_SIZE 256
+/* Runs a command sent by 'corral migrate'. On failure, returns an ERR_* value
+ * and writes the reason to why. */
 int loop_migrate_order(struct loop *loop, struct slice order,
                        char why[LOOP_WHY_SIZE]);
-/* This server's data belong to a cluster with this id from now on: it restarts,
- * as a member of its own ensemble, or following ZooKeeper's. */
+/* Assigns this server's data to the cluster with the given id and restarts the
+ * loop. The server then either joins its own ensemble or follows ZooKeeper. */
 void loop_join_cluster(struct loop *loop, const uint8_t *id);
 
-/* What the replica holds for clients, and for one of them: bytes that are free
- * when they are gone. */
+/* Return the number of bytes that the replica holds for all clients and for one
+ * client, respectively. Disconnecting the clients frees this memory. */
 size_t loop_clients_held(const struct loop *loop);
 size_t loop_client_held(const struct loop *loop, uint64_t conn_id);
 

@@ -1,4 +1,5 @@
-/* Brings a change of the members to the links and to the configuration. */
+/* Applies membership changes to the links between servers and to the in-memory
+ * configuration. */
 #include "server/members.h"
 
 #include <inttypes.h>
@@ -13,11 +14,15 @@
 
 struct table {
     struct inspect_member members[INSPECT_MEMBERS_MAX];
-    struct server_line lines[INSPECT_MEMBERS_MAX]; /* host NULL: unknown */
+    /* The address of each member. host is NULL if the address is unknown. */
+    struct server_line lines[INSPECT_MEMBERS_MAX];
     size_t count;
-    bool changed; /* by a record: its lines replace those of the zoo.cfg */
+    /* the stored membership overrides the server lines in zoo.cfg */
+    bool changed;
 };
 
+/* Determines each member's address from the stored membership, falling back to
+ * the configuration. */
 static void read_lines(struct table *table, const struct config *config)
 {
     for (size_t i = 0; i < table->count; i++) {
@@ -38,6 +43,7 @@ static void read_lines(struct table *table, const struct config *config)
     }
 }
 
+/* Returns true if the server line matches a current member's id and address. */
 static bool is_in_force(const struct table *table,
                         const struct server_line *line)
 {
@@ -56,8 +62,10 @@ static bool is_in_force(const struct table *table,
     return same;
 }
 
-/* The members may have been edited in zoo.cfg, where only a server without data
- * reads them. Our own line may differ: others need another address. */
+/* Warns about server lines in zoo.cfg that differ from the stored membership.
+ * Such edits have no effect, because only a server without data uses those
+ * lines. This server's own line is exempt, because other servers may need a
+ * different address to reach it. */
 static void warn_of_edits(const struct table *table,
                           const struct config *config)
 {
@@ -83,8 +91,9 @@ static void warn_of_edits(const struct table *table,
     buf_finish(&names);
 }
 
-/* By rising id, as slots are not. Our own line stays if we were removed: others
- * must reach us to bring us in again. */
+/* Replaces the server lines in config with the current members, sorted by id
+ * instead of by slot. This server keeps its own line after it is removed,
+ * because the other servers must be able to reach it to add it again. */
 static void configure(const struct table *table, const struct replica *replica,
                       struct config *config)
 {
@@ -127,7 +136,8 @@ static void link_up(const struct table *table, struct net_peer *peers)
     net_peer_members(peers, members, table->count);
 }
 
-/* begins: config is as its files have it. */
+/* Reads the replica's members and applies them to peers and config. begins is
+ * true at startup, when config still holds the contents of its files. */
 static void read_table(const struct replica *replica, struct config *config,
                        struct net_peer *peers, bool begins)
 {

@@ -1,5 +1,6 @@
-/* Follows the replica's table of members: the links to them, what the
- * configuration has of them, and the dynamicConfigFile. The loop's thread. */
+/* Keeps the links between servers, the in-memory configuration and the
+ * dynamicConfigFile consistent with the replica's membership. Call these
+ * functions on the event loop thread. */
 #ifndef CORRAL_SERVER_MEMBERS_H
 #define CORRAL_SERVER_MEMBERS_H
 
@@ -12,26 +13,30 @@ struct members_file;
 struct net_peer;
 struct replica;
 
-/* Reads the table. What the configuration knows of members is replaced once
- * they have changed, by a record in our data. */
+/* Reads the replica's membership at startup. If the data records a membership
+ * change, the stored members replace those in config. The caller must release
+ * the result with members_file_close(). */
 struct members_file *members_open(const struct replica *replica,
                                   struct config *config);
-/* Reads the members again and updates the links; *peers is opened with the
- * first other member. Does nothing for a server that follows ZooKeeper's. */
+/* Reads the membership again and updates config and the links. Opens *peers
+ * when a standalone server gains its first peer. Does nothing during a
+ * migration from ZooKeeper. */
 void members_follow(const struct replica *replica, struct config *config,
                     struct event_base *base, struct loop *loop,
                     struct net_peer **peers);
 
-/* config as it was read, before members_follow(). */
+/* Creates the writer of the dynamicConfigFile. config must still be as it was
+ * read, so call this function before members_follow(). */
 struct members_file *members_file_open(const struct config *config);
-/* Writes the members of the last change as ZooKeeper does, unless they were
- * written: to a new file beside the zoo.cfg, which then names it. On a thread
- * of its own, as disks may be slow; what fails is a warning, as the data have
- * the members, too. */
+/* Writes the latest membership, unless it has been written already. As in
+ * ZooKeeper, the members go to a new file next to zoo.cfg, and zoo.cfg is
+ * updated to name that file. A separate thread does the writing, because the
+ * disk may be slow. A failure is only a warning, because the data also contains
+ * the membership. */
 void members_file_write(struct members_file *file,
                         const struct replica *replica,
                         const struct config *config);
-/* Waits for what is being written. */
-void members_file_close(struct members_file *file); /* NULL is fine */
+/* Waits for any write in progress and frees the writer. */
+void members_file_close(struct members_file *file); /* accepts NULL */
 
 #endif

@@ -1,6 +1,6 @@
-/* The dynamicConfigFile: ZOO_CFG.dynamic.VERSION has the members, and the
- * zoo.cfg names it in place of its server lines, as ZooKeeper's reconfig does.
- */
+/* Writes the dynamicConfigFile after a membership change. As with ZooKeeper's
+ * reconfig, the members go to ZOO_CFG.dynamic.VERSION, and a reference to that
+ * file replaces the server lines in zoo.cfg. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -27,10 +27,10 @@
 struct job {
     char *config_file;
     char *my_id_file;
-    char *kept_file; /* CONFIG_KEPT_MEMBERS of the data directory */
+    char *kept_file; /* path of CONFIG_KEPT_MEMBERS in the data directory */
     struct server_line own;
-    bool all;           /* its ports for servers were open on all addresses */
-    struct buf members; /* lines */
+    bool all;           /* this server's peer ports listened on all addresses */
+    struct buf members; /* the contents of the dynamic file */
     uint64_t zxid;
 };
 
@@ -38,8 +38,8 @@ struct members_file {
     pthread_mutex_t mutex;
     pthread_t thread;
     bool started, busy;
-    struct job *next; /* the latest; NULL: none */
-    uint64_t zxid;    /* last asked for */
+    struct job *next; /* the latest pending write, or NULL */
+    uint64_t zxid;    /* version of the last membership that was submitted */
 };
 
 static void job_free(struct job *job)
@@ -54,7 +54,7 @@ static void job_free(struct job *job)
     }
 }
 
-/* 0 or an errno. */
+/* Writes all bytes to fd and syncs the file. Returns 0 or an errno value. */
 static int write_all(int fd, const struct buf *bytes)
 {
     size_t done = 0;
@@ -70,23 +70,24 @@ static int write_all(int fd, const struct buf *bytes)
     return fsync(fd) == 0 ? 0 : errno;
 }
 
-/* Replaces the whole file at once, with the owner and mode of like. */
+/* Atomically replaces the file at path, copying the owner and mode from like.
+ * Returns 0 or an errno value. */
 static int replace(const char *path, const struct buf *bytes,
                    const struct stat *like)
 {
     char *temporary = text_printf("%s.corral-tmp", path);
     int fd, err;
 
-    (void)unlink(temporary); /* of a process that was killed */
+    (void)unlink(temporary); /* a killed process may have left one */
     fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd >= 0 && fchown(fd, like->st_uid, like->st_gid) != 0) {
-        /* Only root gives files away. */
+        /* Ignore the error, because only root can change a file's owner. */
     }
     err = fd < 0 || fchmod(fd, like->st_mode & 0777) != 0
               ? errno
               : write_all(fd, bytes);
     if (fd >= 0) {
-        (void)close(fd); /* it was synced */
+        (void)close(fd); /* the data has already been synced */
     }
     if (err == 0 && rename(temporary, path) != 0) {
         err = errno;
@@ -113,8 +114,9 @@ static int create(const char *path, const struct buf *bytes,
     return access(path, F_OK) == 0 ? 0 : replace(path, bytes, like);
 }
 
-/* What the new zoo.cfg needs comes before it. It may have passwords: no copy is
- * open to more users. */
+/* Writes the dynamic file, a backup of zoo.cfg and myid, and only then the new
+ * zoo.cfg, which depends on them. All files get the permissions of zoo.cfg,
+ * because it may contain passwords. */
 static int write_files(const struct job *job, const char *config_file,
                        const char *dynamic)
 {
@@ -134,7 +136,7 @@ static int write_files(const struct job *job, const char *config_file,
     if (err == 0) {
         err = create(backup, &before, &like);
     }
-    if (err == 0) { /* a server that was alone needed none */
+    if (err == 0) { /* a formerly standalone server may have no myid */
         err = create(job->my_id_file, &my_id, &like);
     }
     if (err == 0) {
@@ -163,8 +165,9 @@ static bool is_foreign(const char *kept_file)
     return foreign;
 }
 
-/* Where zoo.cfg cannot be written, the data directory has them: so the next
- * start knows the others even if the data are damaged. */
+/* Saves the membership in the data directory, as a fallback when zoo.cfg cannot
+ * be written. The next start can then find the other servers even if the data
+ * is corrupt. */
 static int write_beside_data(const struct job *job)
 {
     const struct stat like = {
@@ -188,7 +191,9 @@ static int write_beside_data(const struct job *job)
     return err;
 }
 
-/* By its whole path, as the next start may be from another directory. */
+/* Writes the files for one membership change and logs the outcome. The dynamic
+ * file is named by its absolute path, because the next start may use another
+ * working directory. */
 static void do_job(const struct job *job)
 {
     char *config_file = realpath(job->config_file, NULL);
@@ -210,13 +215,13 @@ static void do_job(const struct job *job)
     if (is_foreign(job->kept_file)) {
         log_text(&line, "foreign_file", job->kept_file);
     } else if (err == 0) {
-        (void)unlink(job->kept_file); /* there may be none */
+        (void)unlink(job->kept_file); /* the file may not exist */
     } else if (write_beside_data(job) == 0) {
         log_text(&line, "instead", job->kept_file);
     }
     log_end(&line);
     mem_free(dynamic);
-    free(config_file); /* realpath()'s */
+    free(config_file); /* allocated by realpath() */
 }
 
 static void *run(void *arg)
@@ -239,6 +244,8 @@ static void *run(void *arg)
     }
 }
 
+/* Queues the job, replacing any job that has not started, and starts the writer
+ * thread if it is not running. */
 static void submit(struct members_file *file, struct job *job)
 {
     bool idle;
@@ -251,15 +258,18 @@ static void submit(struct members_file *file, struct job *job)
     (void)pthread_mutex_unlock(&file->mutex);
     if (idle) {
         if (file->started) {
-            (void)pthread_join(file->thread, NULL); /* it has ended */
+            /* the previous thread is done */
+            (void)pthread_join(file->thread, NULL);
         }
         file->started = true;
         thread_start(&file->thread, run, file);
     }
 }
 
-/* A server that was removed finds its own line there, too: so it starts again,
- * and waits to be added. Where groups vote, it is in none. */
+/* Appends the contents of the dynamic file to out. If this server has been
+ * removed, its own line is added, so that it can restart and wait to be added
+ * again. With hierarchical quorums, it belongs to no group and gets weight
+ * 0. */
 static void put_members(struct slice text, const struct server_line *self,
                         struct buf *out)
 {

@@ -1,9 +1,9 @@
-/* An average that follows the last syncs, and a count at each of the last
- * minutes. */
+/* Implements a moving average of log sync times and a counter over a sliding
+ * window of ten minutes. */
 #include "server/recent_stats.h"
 
 #define MINUTE_MS 60000
-#define WEIGHT 8 /* of all earlier syncs, as many as these */
+#define WEIGHT 8 /* each new sample contributes 1/WEIGHT of the average */
 
 void recent_syncs_add(struct recent_syncs *syncs, int64_t took_ms,
                       int64_t now_ms)

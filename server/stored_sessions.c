@@ -62,7 +62,8 @@ static int scan_transactions(struct slice list, struct map *sessions)
     return err == ERR_NOT_FOUND ? 0 : err;
 }
 
-/* Reads all of the checkpoint, or all of the log after op.zxid. */
+/* Reads the entire checkpoint, or the entire log after op.zxid, and updates the
+ * set of open sessions. */
 static int scan(struct store *store, struct store_op op, struct map *sessions)
 {
     struct store_result result = {0};

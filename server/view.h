@@ -1,5 +1,6 @@
-/* What admin/ sees of the process: plain data, filled in by its owners. The
- * loop's thread. */
+/* A read-only view of the process for admin/. The structures are plain data
+ * that the owning modules fill in. Call these functions on the event loop
+ * thread. */
 #ifndef CORRAL_SERVER_VIEW_H
 #define CORRAL_SERVER_VIEW_H
 
@@ -13,70 +14,83 @@ struct loop;
 struct config;
 struct replica;
 
-/* What clients make the server hold, in bytes, and how many were closed because
- * it was too much. */
+/* The memory held for clients and its limit, in bytes, and the number of
+ * connections closed for exceeding the limit. */
 struct net_memory {
     uint64_t held, held_max, closed;
 };
 
-/* The links to another server. */
+/* The status of the links to one other server. */
 struct net_peer_info {
     uint64_t id;
     bool up[PEER_LINKS_COUNT];
-    uint32_t version; /* of the quorum link, else of the election link; or 0 */
-    char address[64]; /* as last connected, "" when never */
-    uint64_t unsent[PEER_LINKS_COUNT]; /* bytes */
+    /* protocol version of the quorum link, else of the election link, else 0 */
+    uint32_t version;
+    char address[64]; /* last connected address, or "" if never connected */
+    uint64_t unsent[PEER_LINKS_COUNT]; /* bytes queued on each link */
     uint64_t bytes_in, bytes_out, connects, refused;
 };
 
-/* Where a server is that moves in from ZooKeeper (migrateFrom). */
+/* The progress of a migration from ZooKeeper (migrateFrom). */
 struct migrate_view {
-    const char *stage;   /* static text: "looking", "copying", ... */
-    bool follows;        /* it has all that ZooKeeper's leader committed */
-    uint64_t leader_id;  /* of ZooKeeper's servers; 0: none is known */
-    char address[300];   /* of that one, or of the one last tried */
-    char why[192];       /* there is no leader; or "" */
-    uint64_t received;   /* transactions since the start */
-    zxid_t zxid_checked; /* our tree was compared with ZooKeeper's; 0: never */
-    bool differs;        /* and was not the same */
+    const char *stage; /* a static string such as "looking" or "copying" */
+    /* this server has all of ZooKeeper's committed transactions */
+    bool follows;
+    uint64_t leader_id; /* the id of ZooKeeper's leader, or 0 if unknown */
+    char address[300];  /* the leader's address, or the last address tried */
+    char why[192];      /* why no leader is known, or "" */
+    uint64_t received;  /* transactions received since startup */
+    /* zxid at which the tree was last compared with ZooKeeper's, or 0 */
+    zxid_t zxid_checked;
+    bool differs; /* the comparison with ZooKeeper's tree found a mismatch */
 };
 
 struct loop_view {
     const struct config *config;
-    struct replica *replica; /* for replica/inspect.h */
+    struct replica *replica; /* only for the functions in replica/inspect.h */
     uint16_t client_port;
-    size_t clients; /* connections */
+    size_t clients; /* number of client connections */
     struct net_memory client_memory;
     struct store_stats store;
     struct history_status history;
     uint64_t disk_free_bytes;
-    size_t disk_queued;   /* operations without a result */
-    uint64_t disk_slow;   /* times that it was logged as slow */
-    int64_t disk_sync_ms; /* what the log's writes take of late */
-    uint64_t looks;       /* for a leader, in the last ten minutes */
+    size_t disk_queued;   /* disk operations that have not completed */
+    uint64_t disk_slow;   /* log batches that were reported as slow */
+    int64_t disk_sync_ms; /* recent average time to write and sync the log */
+    uint64_t looks;       /* leader elections in the last ten minutes */
     /* The number of these elections that ended in the same epoch (rejoins) and
      * in a new epoch (leader_changes). */
     uint64_t rejoins, leader_changes;
-    uint64_t slow_steps; /* of over 20 ms of CPU time; each was logged */
-    uint64_t audit_lost; /* lines that the audit log lacks */
-    /* How long there has been no leader, and no link to some voter. */
+    /* steps that used over 20 ms of CPU time, all logged */
+    uint64_t slow_steps;
+    uint64_t audit_lost; /* audit records that could not be written */
+    /* How long the server has been without a leader while some voter is
+     * unreachable. */
     int64_t voters_missing_ms;
-    char waiting[WAITING_SIZE]; /* why it does not serve; "": it does */
+    /* why the server is not serving, or "" if it is */
+    char waiting[WAITING_SIZE];
     bool uses_tls;
-    int certificate_days; /* with TLS: until our first one ends; -1: it has */
+    /* With TLS, the days until the first certificate expires, or -1 if one has
+     * expired. */
+    int certificate_days;
 };
 void loop_view(struct loop *loop, struct loop_view *view);
-int64_t loop_now_ms(const struct loop *loop); /* of this wake-up, monotonic */
-/* "/127.0.0.1:1234", "" when the connection is gone. */
+/* Returns the monotonic time of the current wake-up. */
+int64_t loop_now_ms(const struct loop *loop);
+/* Writes the client's address in the form "/127.0.0.1:1234", or "" if the
+ * connection is closed. */
 void loop_client_address(const struct loop *loop, uint64_t conn_id, char *text,
                          size_t size);
-/* False: this server does not follow ZooKeeper's ensemble. */
+/* Fills in the migration's progress. Returns false if this server is not
+ * following a ZooKeeper ensemble. */
 bool loop_migrate_view(const struct loop *loop, struct migrate_view *view);
-/* Have its data come from such an ensemble? */
+/* Returns true if this server's data was migrated from a ZooKeeper ensemble. */
 bool loop_has_migrated(const struct loop *loop);
-/* In which attempt to move in: server/migrate/cluster.h. */
+/* Returns the number of the current migration attempt (see
+ * server/migrate/cluster.h). */
 uint32_t loop_move_attempt(const struct loop *loop);
-/* False: there is no such member, or no ensemble. */
+/* Fills in the status of the links to a member. Returns false if there is no
+ * such member or the server is standalone. */
 bool loop_peer_info(const struct loop *loop, size_t member_index,
                     struct net_peer_info *info);
 

@@ -1,4 +1,5 @@
-/* Which listeners are open, and what they answer. */
+/* Opens the server's HTTP listeners and registers their routes: the admin
+ * commands, the metrics, the web console and the HTTP API. */
 #include "server/web.h"
 
 #include <limits.h>
@@ -23,29 +24,34 @@
 #include "server/process/operator.h"
 #include "server/web_connect.h"
 
-/* Serves clients before monitoring on a busy machine. */
+/* The nice value of the HTTP threads, which gives clients priority over
+ * monitoring on a busy machine. */
 #define NICE 10
-/* httpMemoryMax is this fraction of the usable memory; clients have a quarter,
- * and the tree needs the rest. */
+/* httpMemoryMax defaults to 1/MEMORY_SHARE of the usable memory. Clients may
+ * use a quarter, and the data tree needs the rest. */
 #define MEMORY_SHARE 8
-#define SESSION_MEMORY ((size_t)256 * 1024) /* of the API, with its buffers */
-/* 'corral migrate' sends ZooKeeper's transactions whole. */
+/* The memory used by one HTTP API session, including its buffers. */
+#define SESSION_MEMORY ((size_t)256 * 1024)
+/* The upper limit on a request body. It is large because 'corral migrate' sends
+ * each ZooKeeper transaction in one piece. */
 #define BODY_MAX ((size_t)64 * 1024 * 1024)
 
 struct web {
     const struct config *config;
     struct admin_web *admin;
-    struct gateway *gateway;   /* of main */
+    struct gateway *gateway;   /* the HTTP API on the main listener */
     struct api_access *access; /* NULL if the API is unrestricted */
     struct web_connect *connect;
-    struct http *main, *metrics;    /* NULL: not open */
-    struct config_tls certificates; /* what reading takes */
-    struct reading *reading;        /* after SIGHUP; NULL: none */
-    bool again;                     /* SIGHUP came meanwhile */
+    struct http *main, *metrics; /* each is NULL unless it is open */
+    /* the TLS settings used to load the certificates */
+    struct config_tls certificates;
+    struct reading *reading; /* the certificate load in progress, or NULL */
+    bool again;              /* another SIGHUP arrived during the load */
     struct tls_context *tls;
-    struct tls_id_rule *ids; /* what identifies clients; NULL: their subject */
-    char *password;          /* of the certificate that /v1/ensemble shows */
-    char clients[300];       /* where clients connect: a connect string */
+    /* derives client identities from certificates; NULL uses the subject */
+    struct tls_id_rule *ids;
+    char *password;    /* password of the key that /v1/ensemble connects with */
+    char clients[300]; /* the connect string of this server's client port */
     char page[128];
 };
 
@@ -55,7 +61,8 @@ static size_t memory_max(const struct config *config)
                         config->reply_size_max);
 }
 
-/* Twice the longest write: a multi has its data in base64. */
+/* Returns the size limit for request bodies. It is normally twice the largest
+ * write, because a multi carries its data in base64. */
 static size_t body_max(const struct config *config)
 {
     size_t max = 2 * (size_t)config->frame_size_max;
@@ -71,13 +78,15 @@ static size_t sessions_max(const struct config *config)
     return memory > 0 && memory < files ? memory : files;
 }
 
-/* Only this machine by default. */
+/* Returns the admin listener's address, which defaults to the loopback
+ * address. */
 static const char *address_of(const struct config_admin *admin)
 {
     return admin->address != NULL ? admin->address : "127.0.0.1";
 }
 
-/* 0.0.0.0 is every address, of IPv6 too, as for the client port and in Java. */
+/* Maps a wildcard address to NULL, so that 0.0.0.0 also covers IPv6, as it does
+ * for the client port and in Java. */
 static const char *address_to_bind(const char *address)
 {
     return address != NULL && config_is_any(address) ? NULL : address;
@@ -99,8 +108,8 @@ static void log_closed(enum log_level level, const char *key,
     log_end(&line);
 }
 
-/* As in ZooKeeper the certificates are those for other servers; without any,
- * those for clients. */
+/* Starts loading the HTTPS certificates. As in ZooKeeper, the listener uses the
+ * quorum certificates, or the client certificates if there are none. */
 static void begin_reading(struct web *web)
 {
     const struct config *config = web->config;
@@ -114,7 +123,8 @@ static void begin_reading(struct web *web)
     web->reading = certificates_begin(&web->certificates, false);
 }
 
-/* After a failure, which is logged, the earlier ones go on. */
+/* Waits for the certificates to load and installs them. A failure is logged,
+ * and the previous certificates stay in use. */
 static void end_reading(struct web *web)
 {
     struct tls_context *made = NULL, *none;
@@ -133,8 +143,9 @@ static void end_reading(struct web *web)
     web->reading = NULL;
 }
 
-/* By default two servers on one machine use the same port: that is no
- * mistake. */
+/* Opens the admin listener. A failure is logged as a warning only if the port
+ * was configured explicitly, because two servers on one machine share the
+ * default port. */
 static void open_main(struct web *web)
 {
     const struct config_admin *admin = &web->config->admin;
@@ -211,11 +222,12 @@ static void ignore_log(void *arg, enum corral_log_level level, const char *line)
 {
     (void)arg;
     (void)level;
-    (void)line; /* its only server is this one, which logs */
+    (void)line; /* the only server is this one, which has its own log */
 }
 
-/* Without a plain port /v1/ensemble asks with this server's own certificate. If
- * other servers refuse it, the answer says so. */
+/* Configures /v1/ensemble to connect with this server's own certificate, for
+ * use when there is no plaintext client port. If another server rejects the
+ * certificate, the response reports that. */
 static void ask_by_tls(struct web *web, struct corral_options *options)
 {
     const struct config_tls *tls = &web->config->client_tls;
@@ -230,7 +242,7 @@ static void ask_by_tls(struct web *web, struct corral_options *options)
     options->tls_password = web->password;
 }
 
-/* May only users of the jaas.conf connect? */
+/* Returns true if only the users listed in jaas.conf may connect. */
 static bool only_sasl(const struct config *config)
 {
     return config->schemes_required != NULL &&
@@ -238,7 +250,7 @@ static bool only_sasl(const struct config *config)
            config->sasl.users_count > 0;
 }
 
-/* The HTTP API, for this server alone. */
+/* Sets up the HTTP API, whose sessions all connect to this server. */
 static void serve_api(struct web *web, const struct net_client *clients)
 {
     uint16_t client_port = net_client_port(clients);
@@ -248,8 +260,8 @@ static void serve_api(struct web *web, const struct net_client *clients)
     bool plain = config->client_port_given || config->secure_port == 0;
     const char *address =
         plain ? config->client_address : config->secure_address;
-    /* The API's clients connect inside the process; /v1/ensemble asks these
-     * servers. */
+    /* API sessions connect inside the process, so only /v1/ensemble uses these
+     * hosts. */
     struct corral_options options = {.hosts = web->clients,
                                      .request_size_max = config->frame_size_max,
                                      .log = ignore_log};

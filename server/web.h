@@ -1,5 +1,5 @@
-/* The HTTP listeners of the server: the keys admin.* and metricsProvider.*. The
- * loop's thread. */
+/* The server's HTTP listeners, which are configured by the admin.* and
+ * metricsProvider.* keys. Call these functions on the event loop thread. */
 #ifndef CORRAL_SERVER_WEB_H
 #define CORRAL_SERVER_WEB_H
 
@@ -12,20 +12,23 @@ struct loop;
 struct net_client;
 struct web;
 
-/* Opens what is configured. A port that is taken is logged, and no reason not
- * to serve clients: *web is NULL when none is open, which every function here
- * takes. base: the loop's. */
+/* Opens the configured listeners. base is the event loop's event base. A port
+ * that is in use is logged but does not stop the server. Returns NULL if no
+ * listener is open; all other functions here accept NULL. */
 struct web *web_start(struct event_base *base, const struct config *config,
                       struct loop *loop, const struct net_client *clients);
-/* Closes the API's sessions and opens no others, while the loop goes on. */
+/* Closes the HTTP API's sessions and refuses new ones. The event loop must keep
+ * running for the sessions to close. */
 void web_close_sessions(struct web *web);
 bool web_has_sessions(const struct web *web);
 void web_stop(struct web *web);
-/* The address for a browser on this machine; "": there is none. */
+/* Returns the web console's URL for a browser on this machine, or "" if there
+ * is no console. */
 const char *web_page(const struct web *web);
 bool web_has_work(const struct web *web);
 void web_work(struct web *web);
-/* New connections get the certificates that are in the files now. */
+/* Reloads the certificates in the background. New connections use them once
+ * they are loaded. */
 void web_reload(struct web *web);
 
 #endif

@@ -1,4 +1,4 @@
-/* Connections of the HTTP API to this server. */
+/* Passes the in-process connections of the HTTP API to the event loop. */
 #include "server/web_connect.h"
 
 #include <event2/event.h>
@@ -13,15 +13,15 @@
 struct web_connect {
     struct loop *loop;
     struct event *wake;
-    struct mailbox waiting; /* of struct pending_client */
+    struct mailbox waiting; /* holds struct pending_client */
 };
 
-/* A socket that the loop has not taken over yet. */
+/* A socket that the event loop has not adopted yet. */
 struct pending_client {
     struct list link;
     int fd;
     struct sockaddr_storage from;
-    char *certificate; /* NULL: none */
+    char *certificate; /* the caller's X.509 identity, or NULL */
 };
 
 static void pending_client_free(struct pending_client *client)
@@ -30,7 +30,7 @@ static void pending_client_free(struct pending_client *client)
     mem_free(client);
 }
 
-/* NULL: none waits. */
+/* Removes and returns the next pending client, or NULL if there is none. */
 static struct pending_client *take(struct web_connect *connect)
 {
     struct list *link = mailbox_take(&connect->waiting);

@@ -1,6 +1,6 @@
-/* How clients of the HTTP API connect to this server: over a pair of sockets
- * inside the process. To the server they are connections like any other, from
- * the HTTP client's address and with his certificate. */
+/* Connects the HTTP API's sessions to this server through socket pairs inside
+ * the process. The server treats each one as an ordinary client connection with
+ * the HTTP caller's address and certificate. */
 #ifndef CORRAL_SERVER_WEB_CONNECT_H
 #define CORRAL_SERVER_WEB_CONNECT_H
 
@@ -9,12 +9,14 @@ struct gateway_caller;
 struct loop;
 struct web_connect;
 
-/* The loop's thread; base: the loop's. */
+/* Creates the connector. Call this function on the event loop thread, with the
+ * loop's event base. */
 struct web_connect *web_connect_create(struct event_base *base,
                                        struct loop *loop);
 void web_connect_destroy(struct web_connect *connect);
-/* Any thread: gives a socket whose other end the loop will serve. arg: struct
- * web_connect. -1: out of descriptors. */
+/* Returns a socket whose other end the event loop will serve, or -1 if no
+ * descriptors are available. The caller must close the socket. arg is the
+ * struct web_connect. Any thread may call this function. */
 int web_connect(void *arg, const struct gateway_caller *caller);
 
 #endif

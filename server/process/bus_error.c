@@ -1,5 +1,6 @@
-/* Ends the process with a clear line when a mapped file cannot be read, unless
- * it is one of the history's. */
+/* Handles SIGBUS from an unreadable memory-mapped file. The process logs the
+ * file name and exits, unless the file belongs to the history, which can
+ * recover. */
 #include "server/process/bus_error.h"
 
 #include <errno.h>
@@ -16,15 +17,16 @@
 #include "server/history/history.h"
 #include "server/log/log_writer.h"
 
-/* All of this runs in a signal handler: no allocation, no stdio. */
+/* This code runs in a signal handler, so it must not allocate memory or use
+ * stdio. */
 
 #define PATH_SIZE 1024
 
-/* A line of /proc/self/maps, parsed byte by byte: begin-end rwxp offset dev
- * inode path */
+/* The state of parsing one line of /proc/self/maps, byte by byte. A line has
+ * the form "begin-end rwxp offset dev inode path". */
 struct mapping {
     uint64_t begin, end;
-    int field; /* 0: begin, 1: end, 2: what is skipped, 3: the path */
+    int field; /* current field: 0 begin, 1 end, 2 skipped fields, 3 path */
     char path[PATH_SIZE];
     size_t len;
 };
@@ -43,7 +45,8 @@ static void put_char(struct mapping *at, char c)
     } else if (at->field < 2 || (at->field == 2 && c == '/')) {
         at->field++;
     }
-    /* The log line quotes the path: no quote may end it. */
+    /* Replace quotes and unprintable characters, because the log line contains
+     * the path in quotes. */
     if (at->field == 3 && at->len < PATH_SIZE - 1) {
         at->path[at->len++] = '?';
         if (c >= ' ' && c < 0x7f && c != '"' && c != '\\') {
@@ -72,18 +75,20 @@ static bool search_maps(int fd, uint64_t address, struct mapping *found)
     return false;
 }
 
-/* Finds the file mapped at this address. */
+/* Finds the file that is mapped at address. Returns false if there is none. */
 static bool find_file(uint64_t address, struct mapping *found)
 {
     int fd = open("/proc/self/maps", O_RDONLY | O_CLOEXEC);
     bool is_file = fd >= 0 && search_maps(fd, address, found);
 
     if (fd >= 0) {
-        (void)close(fd); /* only read */
+        (void)close(fd); /* the file was only read */
     }
     return is_file;
 }
 
+/* Maps a page of zeros over the unreadable page, so that the faulting read can
+ * complete. */
 static bool put_zeros(char *address)
 {
     size_t page = (size_t)getpagesize();
@@ -109,7 +114,8 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
     (void)context;
     if (info->si_code <= 0 ||
         !find_file((uint64_t)(uintptr_t)info->si_addr, &mapping)) {
-        (void)signal(number, SIG_DFL); /* sent by another process, or a bug */
+        /* sent by another process, or caused by a bug */
+        (void)signal(number, SIG_DFL);
         (void)raise(number);
         return;
     }

@@ -1,4 +1,5 @@
-/* A directory in memory for a server that does not outlive its test suite. */
+/* Manages the temporary data directory of corrald --ephemeral, and stops the
+ * server when the test suite that started it exits. */
 #include "server/process/ephemeral.h"
 
 #include <dirent.h>
@@ -24,12 +25,15 @@
 #include "store/store.h"
 
 #define PREFIX "corral-ephemeral."
-/* Containers often have little shared memory. */
+/* The minimum free space for the data directory. Containers often have only a
+ * small /dev/shm. */
 #define ROOM_LEAST ((uint64_t)48 * 1024 * 1024)
-#define HISTORY_BYTES ((uint64_t)16 * 1024 * 1024) /* at most; it is memory */
+/* The history's size limit, which is low because the files are in memory. */
+#define HISTORY_BYTES ((uint64_t)16 * 1024 * 1024)
 
-/* Locks the directory, unless its server lives. -1: it does, or the directory
- * is gone. */
+/* Locks the directory and returns its descriptor. Returns -1 if a running
+ * server holds the lock, or if the directory is gone or belongs to another
+ * user. */
 static int lock_dir(const char *path)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -58,6 +62,7 @@ static bool is_left_by_server(const char *path, const char *name)
     return left;
 }
 
+/* Deletes the data directories that killed servers have left behind. */
 static void remove_left(const char *place)
 {
     DIR *dir = opendir(place);
@@ -78,11 +83,12 @@ static void remove_left(const char *place)
         }
     }
     if (dir != NULL) {
-        (void)closedir(dir); /* it was only read */
+        (void)closedir(dir); /* the directory was only read */
     }
 }
 
-/* False: it cannot be written, or is nearly full. */
+/* Creates and locks a data directory under the given parent directory. Returns
+ * false if the parent is not writable or is nearly full. */
 static bool begin_in(const char *place, struct ephemeral *ephemeral)
 {
     struct statvfs room;
@@ -92,7 +98,7 @@ static bool begin_in(const char *place, struct ephemeral *ephemeral)
         (uint64_t)room.f_bavail * room.f_frsize < ROOM_LEAST) {
         return false;
     }
-    do { /* another server may have removed it before we had the lock */
+    do { /* retry if another server deletes it before it is locked */
         mem_free(ephemeral->dir);
         ephemeral->dir = text_printf("%s/%sXXXXXX", place, PREFIX);
         if (mkdtemp(ephemeral->dir) == NULL) {
@@ -105,8 +111,10 @@ static bool begin_in(const char *place, struct ephemeral *ephemeral)
     return true;
 }
 
-/* A program that reads our address from a pipe, or from a socket as Node does,
- * wants us no longer than it runs itself; a shell may leave us behind. */
+/* Returns a pidfd for the parent process if the server should exit with it, or
+ * -1. That is the case when the parent reads the server's address from a pipe
+ * or, as Node.js does, from a socket. A server started by a shell may outlive
+ * the shell. */
 static int find_starter(void)
 {
     struct stat out;
@@ -140,7 +148,8 @@ void ephemeral_configure(struct config *config)
 {
     config->force_sync = false;
     config->admin.enabled = false;
-    config->session_timeout_ms_min = 100; /* tests want to see some expire */
+    /* lets tests expire sessions quickly */
+    config->session_timeout_ms_min = 100;
     if (config->history_bytes > HISTORY_BYTES) {
         config->history_bytes = HISTORY_BYTES;
     }
@@ -151,9 +160,9 @@ static void *wait_for_starter(void *arg)
     struct pollfd starter = {.fd = (int)(intptr_t)arg, .events = POLLIN};
 
     while (poll(&starter, 1, -1) < 0 && errno == EINTR) {
-        /* again */
+        /* Retry after a signal. */
     }
-    (void)kill(getpid(), SIGTERM); /* to ourselves: cannot fail */
+    (void)kill(getpid(), SIGTERM); /* signalling this process cannot fail */
     return NULL;
 }
 
@@ -164,7 +173,7 @@ void ephemeral_follow_starter(const struct ephemeral *ephemeral)
     if (ephemeral->dir != NULL && ephemeral->starter_fd >= 0) {
         thread_start(&thread, wait_for_starter,
                      (void *)(intptr_t)ephemeral->starter_fd);
-        (void)pthread_detach(thread); /* it is joinable */
+        (void)pthread_detach(thread); /* cannot fail for a joinable thread */
     }
 }
 

@@ -1,22 +1,25 @@
-/* corrald --ephemeral: a server for one run of a test suite. Its data are in
- * memory, and go when it ends. */
+/* Implements corrald --ephemeral, a server for a single run of a test suite.
+ * The data is kept in an in-memory file system and is deleted when the server
+ * exits. */
 #ifndef CORRAL_SERVER_PROCESS_EPHEMERAL_H
 #define CORRAL_SERVER_PROCESS_EPHEMERAL_H
 
 struct config;
 
-/* Zeroed: the server is an ordinary one, and the functions do nothing. */
+/* The state of an ephemeral server. For an ordinary server the structure is
+ * zeroed, and the cleanup functions do nothing. */
 struct ephemeral {
-    char *dir;      /* for its data */
-    int fd;         /* of that directory; its lock shows that we live */
-    int starter_fd; /* the process that reads our output; -1: none */
+    char *dir;      /* the temporary data directory */
+    int fd;         /* holds a lock on dir while the server runs */
+    int starter_fd; /* pidfd of the parent that reads stdout, or -1 */
 };
 
-/* Makes the directory, and removes those of servers that were killed. -1: the
- * reason was printed. */
+/* Creates the data directory and deletes those left by killed servers. Returns
+ * 0, or -1 after printing the reason. */
 int ephemeral_begin(struct ephemeral *ephemeral);
 void ephemeral_configure(struct config *config);
-/* Ends the process as SIGTERM does when the one that started it has ended. */
+/* Starts a thread that sends SIGTERM to this process when the parent process
+ * exits. */
 void ephemeral_follow_starter(const struct ephemeral *ephemeral);
 void ephemeral_end(struct ephemeral *ephemeral);
 

@@ -1,7 +1,8 @@
-/* Datagrams to the service manager.
+/* Sends sd_notify messages to the service manager.
  *
- * The protocol is one datagram of text, and promised to stay; libsystemd would
- * bring a compressor or two and a cipher library into the process for it. */
+ * The protocol is implemented here because it is just a text datagram and is
+ * guaranteed to be stable. Linking libsystemd would pull compression and
+ * cryptography libraries into the process. */
 #include "server/process/notify.h"
 
 #include <errno.h>
@@ -17,20 +18,22 @@
 #include "base/check.h"
 #include "base/log.h"
 
-/* Between two loops the data are read again, without a watchdog. */
+/* The watchdog timeout while no event loop runs. The data may be reloaded
+ * during that time, and no keep-alive messages are sent. */
 #define UNWATCHED_S 3600
 
-/* Set once, before threads start. */
+/* The connection to the service manager. It is set up once, before any thread
+ * starts. */
 static struct {
-    int fd; /* 0: there is no service manager */
+    int fd; /* 0 if there is no service manager */
     socklen_t address_size;
     struct sockaddr_un address;
-    uint64_t watchdog_us; /* the manager ends a server that is silent for
-                             longer; 0: never */
+    uint64_t watchdog_us; /* the manager's watchdog timeout, or 0 if disabled */
 } manager;
 
-/* Messages that the manager had no room for, the oldest first: one of each
- * kind, which are STATUS, READY, RELOADING, STOPPING and WATCHDOG_USEC. */
+/* Messages that could not be sent because the manager's socket was full, oldest
+ * first. The queue holds at most one each of STATUS, READY, RELOADING, STOPPING
+ * and WATCHDOG_USEC. */
 enum { UNSENT_MAX = 5, TEXT_SIZE = 480 };
 static struct {
     pthread_mutex_t mutex;
@@ -60,7 +63,7 @@ void notify_find(void)
     }
     manager.address.sun_family = AF_UNIX;
     memcpy(manager.address.sun_path, path, len);
-    if (path[0] == '@') { /* an abstract name: no file */
+    if (path[0] == '@') { /* a socket in the abstract namespace */
         manager.address.sun_path[0] = '\0';
     }
     manager.address_size =
@@ -79,7 +82,8 @@ bool notify_wanted(void)
     return manager.fd != 0;
 }
 
-/* False: the manager has to read other messages first. */
+/* Tries to send a message. Returns false if the manager's socket is full and
+ * the message should be retried. */
 static bool send_now(const char *text)
 {
     return sendto(manager.fd, text, strlen(text), MSG_NOSIGNAL,
@@ -102,7 +106,7 @@ static void send_unsent(void)
     }
 }
 
-/* Replaces an earlier one of its kind, which is outdated. */
+/* Queues a message for retry, replacing any older message of the same kind. */
 static void keep(const char *text)
 {
     size_t kind = strcspn(text, "=") + 1;
@@ -137,7 +141,7 @@ void notify(const char *text)
     CHECK(pthread_mutex_unlock(&unsent.mutex) == 0);
 }
 
-/* ---- the watchdog ---- */
+/* ---- the service manager's watchdog ---- */
 
 static void set_watchdog(uint64_t us)
 {
@@ -160,8 +164,8 @@ void notify_watch(int64_t period_ms)
 void notify_alive(void)
 {
     if (manager.watchdog_us != 0) {
-        (void)send_now(
-            "WATCHDOG=1"); /* a lost one does no harm: the next follows soon */
+        /* a lost message is harmless, as another follows soon */
+        (void)send_now("WATCHDOG=1");
     }
 }
 

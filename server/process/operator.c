@@ -1,4 +1,4 @@
-/* Leaves a password for operators in the data directory. */
+/* Writes the operator credentials to the data directory. */
 #include "server/process/operator.h"
 
 #include <errno.h>
@@ -26,12 +26,14 @@ static int write_file(const char *path, const struct buf *line)
     }
     if (fd >= 0) {
         owner_inherit(path);
-        (void)close(fd); /* after a power cut the next start writes it again */
+        /* no sync is needed, as every start rewrites the file */
+        (void)close(fd);
     }
     return err;
 }
 
-/* The new file takes the old one's place whole, and never with its mode. */
+/* Writes a temporary file and renames it, so that the replacement is atomic and
+ * does not inherit the old file's permissions. */
 void operator_password(const char *data_dir, struct buf *out)
 {
     char *path = text_printf("%s/" OPERATOR_FILE, data_dir);

@@ -1,6 +1,7 @@
-/* A user who can read the data directory controls this server anyway. So each
- * start leaves a superuser's credentials there, which `corral --auth-file`
- * takes: operators need no password of their own. */
+/* Provides operator credentials. Each start writes superuser credentials to the
+ * data directory for use with `corral --auth-file`, so that operators need no
+ * password of their own. This is safe because a user who can read the data
+ * directory already controls the server. */
 #ifndef CORRAL_SERVER_PROCESS_OPERATOR_H
 #define CORRAL_SERVER_PROCESS_OPERATOR_H
 
@@ -8,8 +9,9 @@
 
 #define OPERATOR_FILE "operator.auth"
 
-/* Writes a new random password; appends "super:PASSWORD". Without a file (that
- * was logged) it appends nothing. */
+/* Generates a random password, writes it to OPERATOR_FILE and appends
+ * "super:PASSWORD" to out. If the file cannot be written, logs a warning and
+ * appends nothing. */
 void operator_password(const char *data_dir, struct buf *out);
 
 #endif

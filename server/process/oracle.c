@@ -1,4 +1,4 @@
-/* Reads the file of the oracle. */
+/* Polls the quorum oracle file named by oraclePath. */
 #include "server/process/oracle.h"
 
 #include <fcntl.h>
@@ -25,10 +25,10 @@ bool oracle_ask(struct oracle *oracle, const char *path, int64_t now_ms)
     fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd >= 0) {
         len = read(fd, bytes, sizeof(bytes));
-        (void)close(fd); /* only read */
+        (void)close(fd); /* the file was only read */
     }
     (void)text_decode(slice_make(bytes, len > 0 ? (size_t)len : 0), &text,
-                      &why); /* a missing file means no */
+                      &why); /* a missing file counts as a refusal */
     oracle->yes = text.len > 0 && text.data[0] == '1';
     buf_finish(&text);
     if (oracle->yes != before) {

@@ -1,5 +1,6 @@
-/* ZooKeeper's oraclePath: a file that says whether one of two servers may go on
- * without the other. Something that sees both of them writes it. */
+/* Implements ZooKeeper's oraclePath, a file that tells one server of a
+ * two-server ensemble whether it may continue without the other. An external
+ * failure detector that can see both servers writes the file. */
 #ifndef CORRAL_SERVER_PROCESS_ORACLE_H
 #define CORRAL_SERVER_PROCESS_ORACLE_H
 
@@ -7,12 +8,13 @@
 #include <stdint.h>
 
 struct oracle {
-    int64_t asked_ms; /* monotonic */
+    int64_t asked_ms; /* monotonic time of the last read */
     bool yes;
 };
 
-/* Reads the file once a second; path NULL: there is none. Yes is a file that
- * begins with 1. Any other one, or none, is no. */
+/* Returns true if the oracle file begins with "1". Returns false if it has
+ * other contents, if it is missing or if path is NULL. The file is read at most
+ * once a second. */
 bool oracle_ask(struct oracle *oracle, const char *path, int64_t now_ms);
 
 #endif

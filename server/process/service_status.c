@@ -1,4 +1,4 @@
-/* Reports this server's role to the service manager, and if it is ready. */
+/* Reports this server's role and readiness to the service manager. */
 #include "server/process/service_status.h"
 
 #include <inttypes.h>
@@ -11,7 +11,8 @@
 #include "server/process/notify.h"
 
 #define LOOK_MS 500
-/* Longer than an election among servers that are there takes. */
+/* How long a server waits for a leader before it reports readiness anyway. An
+ * election among running servers takes less time. */
 #define WAIT_MS 3000
 
 static void describe(const struct inspect_server *server, const char *why,
@@ -35,8 +36,8 @@ static void describe(const struct inspect_server *server, const char *why,
     }
 }
 
-/* A server that loads its data or copies a leader's is busy, and does not
- * wait. */
+/* Returns true if the server is waiting for other servers. A server that is
+ * loading its data or receiving a snapshot is busy, not waiting. */
 static bool waits_for_others(const struct inspect_server *server)
 {
     return strcmp(server->phase, "election") == 0 ||

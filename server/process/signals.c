@@ -1,4 +1,4 @@
-/* What each signal does. */
+/* Installs the server's signal handlers. */
 #include "server/process/signals.h"
 
 #include <event2/event.h>
@@ -17,8 +17,8 @@
 #include "server/loop.h"
 #include "server/process/bus_error.h"
 
-/* Other servers reload, report or ignore these: ending by one of them would be
- * an accident. */
+/* Signals that must not terminate the process. Other servers ignore them or use
+ * them to reload or print a report, so the sender does not expect an exit. */
 static const int harmless[] = {SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
 static const int ends[] = {SIGTERM, SIGINT};
 
@@ -30,8 +30,8 @@ struct signals {
     struct event events[HARMLESS_COUNT + ENDS_COUNT];
 };
 
-/* Before the loop runs: a start can be interrupted at any point, like by a
- * crash. */
+/* Exits immediately on SIGTERM or SIGINT before the event loop runs. This is
+ * safe because startup tolerates a crash at any point. */
 static void end_at_once(int signal)
 {
     (void)signal;
@@ -52,9 +52,10 @@ static void set_harmless(int how)
 
 void signals_prepare(void)
 {
-    /* SIGPIPE, SIGXFSZ: write() reports the error. SIGTTOU: a terminal would
-     * stop background processes that write. SIGCHLD: as process 1 of a
-     * container we get orphans, which the kernel removes when it is ignored. */
+    /* SIGPIPE and SIGXFSZ are ignored because write() reports the error.
+     * SIGTTOU would stop a background process that writes to the terminal.
+     * Ignoring SIGCHLD makes the kernel reap the orphans that corrald inherits
+     * as process 1 of a container. */
     static const int ignored[] = {SIGPIPE, SIGXFSZ, SIGTTOU, SIGCHLD};
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     struct sigaction end = {.sa_handler = end_at_once};
@@ -66,13 +67,14 @@ void signals_prepare(void)
         CHECK(sigaction(ends[i], &end, NULL) == 0);
     }
     while (waitpid(-1, NULL, WNOHANG) > 0) {
-        /* children of the shell that became corrald by exec */
+        /* Reap the children of a shell that started corrald with exec. */
     }
     set_harmless(SIG_BLOCK);
     bus_error_install();
 }
 
-/* SIGHUP: what a running server can reload. */
+/* Handles SIGHUP by reopening the log files and reloading secrets and
+ * certificates. */
 static void reload(struct signals *signals)
 {
     log_writer_reopen();

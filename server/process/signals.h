@@ -1,4 +1,5 @@
-/* What each signal does. */
+/* Signal handling for corrald. During startup, a stop signal exits immediately.
+ * Once the event loop runs, signals are handled as events. */
 #ifndef CORRAL_SERVER_PROCESS_SIGNALS_H
 #define CORRAL_SERVER_PROCESS_SIGNALS_H
 
@@ -6,10 +7,13 @@ struct loop;
 struct event_base;
 struct signals;
 
-/* Before threads start. SIGTERM and SIGINT end the process at once; other
- * signals wait for signals_open(). */
+/* Installs the startup handlers. SIGTERM and SIGINT then exit immediately, and
+ * SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2 are blocked until signals_open(). Call
+ * this function before starting threads. */
 void signals_prepare(void);
-/* From now on signals do what docs/operations.md says. */
+/* Starts handling signals on the event loop, as described in
+ * docs/operations.md. The caller must release the result with
+ * signals_close(). */
 struct signals *signals_open(struct event_base *base, struct loop *loop);
 void signals_close(struct signals *signals);
 

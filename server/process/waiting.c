@@ -1,4 +1,5 @@
-/* Logs why a member of an ensemble does not serve. */
+/* Logs why a server in an ensemble is not serving, and counts leader
+ * elections. */
 #include "server/process/waiting.h"
 
 #include <inttypes.h>
@@ -12,9 +13,10 @@
 #include "server/peers/peers.h"
 #include "server/view.h"
 
-#define FIRST_MS 1000 /* longer than an election takes */
+/* delay before the first message; exceeds a normal election */
+#define FIRST_MS 1000
 #define AGAIN_MS 10000
-#define CHANGED_MS 3000 /* before a changed reason is logged */
+#define CHANGED_MS 3000 /* delay before a changed reason is logged */
 
 void waiting_why(const struct replica *replica, const struct net_peer *peers,
                  char why[WAITING_SIZE])

@@ -1,4 +1,5 @@
-/* Logs why a member of an ensemble does not serve. The loop's thread. */
+/* Tracks and logs why a server in an ensemble is not serving clients. Call
+ * these functions on the event loop thread. */
 #ifndef CORRAL_SERVER_PROCESS_WAITING_H
 #define CORRAL_SERVER_PROCESS_WAITING_H
 
@@ -12,7 +13,7 @@ struct loop_view;
 struct net_peer;
 struct replica;
 
-/* Writes why the server does not serve; "": it does. */
+/* Writes the reason why the server is not serving, or "" if it is serving. */
 void waiting_why(const struct replica *replica, const struct net_peer *peers,
                  char why[WAITING_SIZE]);
 
@@ -27,22 +28,25 @@ struct elections {
     uint32_t epoch;
 };
 
-/* Begins zeroed. */
+/* The state of the current wait for service. Initialize it to zero. */
 struct waiting {
-    int64_t since_ms; /* 0: it serves */
-    /* Since when it knows no leader and has no link to some voter; or 0. */
+    int64_t since_ms; /* when the wait began, or 0 while serving */
+    /* The time since which the server has had no leader while some voter is
+     * unreachable, or 0. */
     int64_t missing_since_ms;
-    int64_t logged_ms; /* last line; 0: none yet */
+    int64_t logged_ms; /* time of the last log message, or 0 */
     char logged[WAITING_SIZE];
     struct elections elections;
 };
 
-/* To be called each tick. Logs a second after the wait began, when the reason
- * has changed, and every ten seconds. */
+/* Updates the state and logs the reason for waiting: one second after the wait
+ * begins, when the reason changes, and every ten seconds. Call this function on
+ * every tick. */
 void waiting_check(struct waiting *waiting, const struct replica *replica,
                    const struct net_peer *peers, int64_t now_ms);
 
-/* Fills in its part of a view, which has the replica. */
+/* Fills in the view's fields about waiting and elections. view->replica must
+ * already be set. */
 void waiting_view(const struct waiting *waiting, const struct net_peer *peers,
                   int64_t now_ms, struct loop_view *view);
 

@@ -1,4 +1,5 @@
-/* Finds out whether the loop and its helpers still make progress. */
+/* Implements the watchdog thread, which samples the progress counters of the
+ * other threads and reports those that hang. */
 #include "server/process/watchdog.h"
 
 #include <errno.h>
@@ -19,25 +20,27 @@
 #include "server/disk.h"
 #include "server/process/notify.h"
 
-#define CHECKS 10              /* checks per limit */
-#define CLIENT_THREADS_MAX 128 /* half of them for TLS handshakes */
-/* A thread that used this percentage of CPU is working, not hung. */
+#define CHECKS 10              /* number of checks per timeout period */
+#define CLIENT_THREADS_MAX 128 /* half of them perform TLS handshakes */
+/* A thread that has used 1/WORK_SHARE of the timeout as CPU time is considered
+ * to be making progress. */
 #define WORK_SHARE 25
 
-/* What a watched thread has done so far. */
+/* A sample of a watched thread's progress counters. */
 struct progress {
     uint64_t moves;
-    uint64_t io;     /* reads and writes, in numbers and bytes */
-    uint64_t cpu_us; /* CPU time */
+    uint64_t io;     /* sum of the thread's I/O call and byte counts */
+    uint64_t cpu_us; /* CPU time used */
 };
 
 struct watched {
     const char *name;
     struct progress seen;
-    int64_t still_ms; /* time without progress while this thread ran */
+    /* time without progress, counted only while the watchdog runs */
+    int64_t still_ms;
 };
 
-/* A client thread. */
+/* A watched thread that serves client connections. */
 struct client {
     const struct thread_pulse *pulse;
     struct watched watched;
@@ -50,9 +53,10 @@ struct watchdog {
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t stop;
-    bool stopping; /* under the mutex */
+    bool stopping; /* protected by the mutex */
     atomic_uint_fast64_t loop_moves, stalls;
-    struct watched loop_watched; /* the thread's own, as the next */
+    /* Only the watchdog thread uses loop_watched and disk_watched. */
+    struct watched loop_watched;
     struct watched disk_watched[DISK_THREADS_COUNT];
     struct client clients[CLIENT_THREADS_MAX];
     atomic_size_t clients_count;
@@ -70,6 +74,8 @@ static void report_stall(struct watchdog *watchdog, struct watched *watched)
     }
 }
 
+/* Compares a thread's progress with the previous sample, and reports a stall if
+ * there has been no progress for the whole timeout. */
 static void check(struct watchdog *watchdog, struct watched *watched, bool idle,
                   const struct progress *now)
 {
@@ -88,7 +94,8 @@ static void check(struct watchdog *watchdog, struct watched *watched, bool idle,
     }
 }
 
-/* Reads a small file of /proc about a thread; "" when it cannot be read. */
+/* Reads a small file from the thread's directory in /proc. text is empty if the
+ * file cannot be read. */
 static void read_text(int tid, const char *name, char *text, size_t size)
 {
     char path[64];
@@ -99,7 +106,7 @@ static void read_text(int tid, const char *name, char *text, size_t size)
     file = fopen(path, "re");
     if (file != NULL) {
         len = fread(text, 1, size - 1, file);
-        (void)fclose(file); /* read only */
+        (void)fclose(file); /* the file was only read */
     }
     text[len] = '\0';
 }

@@ -1,14 +1,14 @@
 /* A thread that checks whether the event loop, the disk threads and the client
- * threads still make progress.
+ * threads are making progress.
  *
- * In an ensemble a server whose disk or loop hangs is worse than none: it keeps
- * its sessions and links and does nothing. So the process ends: a line in the
- * log, then abort(). No other server takes over from a standalone one: it only
- * logs, again after each further limit.
+ * In an ensemble, a hung server is worse than a stopped one, because it keeps
+ * its sessions and links without doing any work. The watchdog therefore logs
+ * the stall and calls abort(). No other server can take over from a standalone
+ * server, so there the watchdog only logs the stall, once per timeout period.
  *
- * Only time in which this thread ran counts, so neither a stopped process nor a
- * sleeping machine counts as hung. A disk operation may take any time while it
- * reads, writes or computes. */
+ * Time counts only while the watchdog itself runs, so a stopped process or a
+ * suspended machine is not considered hung. A disk operation may take any
+ * length of time as long as it reads, writes or computes. */
 #ifndef CORRAL_SERVER_PROCESS_WATCHDOG_H
 #define CORRAL_SERVER_PROCESS_WATCHDOG_H
 
@@ -19,18 +19,20 @@ struct watchdog;
 struct disk;
 struct thread_pulse;
 
-/* To be called on the loop's thread, which it watches. disk may be NULL
- * (tests). limit_ms: at least 10. fatal: ends the process. */
+/* Starts the watchdog. Call this function on the event loop thread. limit_ms is
+ * the timeout and must be at least 10. If fatal is true, a stall aborts the
+ * process. disk may be NULL in tests. */
 struct watchdog *watchdog_start(struct disk *disk, int64_t limit_ms,
                                 bool fatal);
-void watchdog_stop(struct watchdog *watchdog); /* NULL is fine */
-/* Watches a client thread, too, which moves ten times a second even when it is
- * idle. pulse must live until watchdog_stop(). */
+void watchdog_stop(struct watchdog *watchdog); /* accepts NULL */
+/* Adds a client thread to the watched threads. The thread must advance its
+ * counter ten times a second, even when idle. pulse must remain valid until
+ * watchdog_stop(). */
 void watchdog_watch(struct watchdog *watchdog,
                     const struct thread_pulse *pulse);
-/* The loop has finished a wake-up. */
-void watchdog_loop_moved(struct watchdog *watchdog); /* NULL is fine */
-/* How often a thread made no progress for the limit. */
+/* Records that the event loop has completed a wake-up. */
+void watchdog_loop_moved(struct watchdog *watchdog); /* accepts NULL */
+/* Returns the number of stalls that have been detected. */
 uint64_t watchdog_stalls(const struct watchdog *watchdog);
 
 #endif
