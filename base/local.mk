@@ -10,6 +10,7 @@ base_libbase_a_SOURCES = \
 	base/check.c base/check.h \
 	base/clock.c base/clock.h \
 	base/crc32c.c base/crc32c.h \
+	base/edit_distance.c base/edit_distance.h \
 	base/err.c base/err.h \
 	base/hash.c base/hash.h \
 	base/hash_table.c base/hash_table.h \
@@ -22,6 +23,7 @@ base_libbase_a_SOURCES = \
 	base/map.c base/map.h \
 	base/mem.c base/mem.h \
 	base/mem_more.c \
+	base/parse.c base/parse.h \
 	base/pool.c base/pool.h \
 	base/prefetch.h \
 	base/portable.c base/portable.h \
