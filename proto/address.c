@@ -4,24 +4,11 @@
 #include <arpa/inet.h>
 
 #include "base/check.h"
+#include "base/parse.h"
+
+#define BITS_DIGITS_MAX 3 /* in a prefix length */
 
 static const uint8_t v4_prefix[12] = {[10] = 0xff, [11] = 0xff};
-
-/* Parses a number of one to three digits. */
-static bool parse_bits(struct slice text, unsigned max, unsigned *bits)
-{
-    *bits = 0;
-    if (text.len == 0 || text.len > 3) {
-        return false;
-    }
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.ptr[i] < '0' || text.ptr[i] > '9') {
-            return false;
-        }
-        *bits = *bits * 10 + (unsigned)(text.ptr[i] - '0');
-    }
-    return *bits <= max;
-}
 
 bool address_prefix_parse(struct slice text, struct address_prefix *prefix)
 {
@@ -29,7 +16,7 @@ bool address_prefix_parse(struct slice text, struct address_prefix *prefix)
         text.len == 0 ? NULL : memchr(text.ptr, '/', text.len);
     size_t len = slash == NULL ? text.len : (size_t)(slash - text.ptr);
     char copy[ADDRESS_TEXT_MAX];
-    unsigned bits, bits_max;
+    uint64_t bits, bits_max;
 
     if (len == 0 || len >= sizeof(copy) ||
         memchr(text.ptr, '\0', len) != NULL) {
@@ -47,7 +34,8 @@ bool address_prefix_parse(struct slice text, struct address_prefix *prefix)
     }
     bits = bits_max;
     if (slash != NULL &&
-        !parse_bits(slice_after(text, len + 1), bits_max, &bits)) {
+        (text.len - len - 1 > BITS_DIGITS_MAX ||
+         !parse_uint(slice_after(text, len + 1), 10, bits_max, &bits))) {
         return false;
     }
     prefix->bits = (uint8_t)(bits + 128 - bits_max);
@@ -58,12 +46,7 @@ bool address_prefix_parse(struct slice text, struct address_prefix *prefix)
 
 bool address_parse(struct slice text, struct address_prefix *address)
 {
-    const uint8_t *zone =
-        text.len == 0 ? NULL : memchr(text.ptr, '%', text.len);
-
-    if (zone != NULL) {
-        text.len = (size_t)(zone - text.ptr);
-    }
+    text = parse_until(text, '%'); /* Ignore the zone. */
     if (text.len > 0 && memchr(text.ptr, '/', text.len) != NULL) {
         return false;
     }

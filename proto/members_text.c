@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/parse.h"
 #include "base/text_file.h"
 #include "proto/address.h"
 #include "proto/server_id.h"
@@ -47,18 +48,6 @@ static struct slice take_until(struct slice *text, const char *stops)
     return trim(part);
 }
 
-static bool take_number(struct slice text, uint64_t max, uint64_t *value)
-{
-    *value = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.ptr[i] < '0' || text.ptr[i] > '9' || *value > max) {
-            return false;
-        }
-        *value = *value * 10 + (uint64_t)(text.ptr[i] - '0');
-    }
-    return text.len > 0 && *value <= max;
-}
-
 static bool begins_with(struct slice text, const char *start)
 {
     size_t len = strlen(start);
@@ -78,7 +67,7 @@ const char *members_text_server(struct slice line, struct arena *arena,
     if (begins_with(key, "server.")) {
         key = slice_after(key, 7);
     }
-    if (!take_number(key, SERVER_NUMBER_MAX, &number)) {
+    if (!parse_uint(key, 10, SERVER_NUMBER_MAX, &number)) {
         return "a server's number is not between 0 and 255";
     }
     wrong = server_line_parse(trim(line), &server);
@@ -149,13 +138,14 @@ static const char *set_group(struct reading *reading, struct slice key,
 {
     uint64_t group, number;
 
-    if (!take_number(key, UINT32_MAX, &group) || group == 0) {
+    if (!parse_uint(key, 10, UINT32_MAX, &group) || group == 0) {
         return "a group's number is not one from 1 on";
     }
     while (value.len > 0) {
         struct member *member;
 
-        if (!take_number(take_until(&value, ":"), SERVER_NUMBER_MAX, &number)) {
+        if (!parse_uint(take_until(&value, ":"), 10, SERVER_NUMBER_MAX,
+                        &number)) {
             return "a group is a list of servers with colons between";
         }
         member = find(reading, server_id_of(number));
@@ -177,8 +167,8 @@ static const char *set_weight(struct reading *reading, struct slice key,
     uint64_t number, weight;
     struct member *member;
 
-    if (!take_number(key, SERVER_NUMBER_MAX, &number) ||
-        !take_number(value, UINT32_MAX, &weight)) {
+    if (!parse_uint(key, 10, SERVER_NUMBER_MAX, &number) ||
+        !parse_uint(value, 10, UINT32_MAX, &weight)) {
         return "a weight is not a number";
     }
     member = find(reading, server_id_of(number));
@@ -259,7 +249,7 @@ bool members_text_set_host(struct slice text, uint64_t id, const char *host,
         uint64_t number;
 
         if (begins_with(key, "server.") &&
-            take_number(slice_after(key, 7), SERVER_NUMBER_MAX, &number) &&
+            parse_uint(slice_after(key, 7), 10, SERVER_NUMBER_MAX, &number) &&
             server_id_of(number) == id &&
             server_line_parse(rest, &server) == NULL &&
             address_host_is_local(server.host) &&

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/parse.h"
 
 #define HOST_MAX 255
 
@@ -33,17 +34,6 @@ bool server_line_is_host(struct slice text)
     return true;
 }
 
-/* Takes the text up to the next stop from s, and drops the stop. */
-static struct slice take_until(struct slice *s, uint8_t stop)
-{
-    const uint8_t *found = s->len > 0 ? memchr(s->ptr, stop, s->len) : NULL;
-    size_t len = found != NULL ? (size_t)(found - s->ptr) : s->len;
-    struct slice part = slice_make(s->ptr, len);
-
-    *s = slice_after(*s, found != NULL ? len + 1 : len);
-    return part;
-}
-
 /* Takes a name, an IPv4 address or an IPv6 address in brackets, which must end
  * at ':' or the end of the text. */
 static bool take_host(struct slice *s, struct slice *host)
@@ -53,32 +43,15 @@ static bool take_host(struct slice *s, struct slice *host)
         if (memchr(s->ptr, ']', s->len) == NULL) {
             return false;
         }
-        *host = take_until(s, ']');
+        *host = parse_field(s, ']');
         if (s->len > 0 && *s->ptr != ':') {
             return false;
         }
         *s = slice_after(*s, s->len > 0 ? 1 : 0);
         return server_line_is_host(*host);
     }
-    *host = take_until(s, ':');
+    *host = parse_field(s, ':');
     return server_line_is_host(*host);
-}
-
-static bool take_port(struct slice text, uint16_t *port)
-{
-    uint32_t value = 0;
-
-    if (text.len == 0 || text.len > 5) {
-        return false;
-    }
-    for (size_t i = 0; i < text.len; i++) {
-        if (!is_digit(text.ptr[i])) {
-            return false;
-        }
-        value = value * 10 + (uint32_t)(text.ptr[i] - '0');
-    }
-    *port = (uint16_t)value;
-    return value >= 1 && value <= UINT16_MAX;
 }
 
 /* Parses [CLIENT_HOST:]CLIENT_PORT. Returns an error text or NULL. */
@@ -90,7 +63,7 @@ static const char *take_client(struct slice part, struct server_line *line)
     if (has_host && !take_host(&part, &name)) {
         return "the client address is not a host";
     }
-    if (!take_port(part, &line->client_port)) {
+    if (!parse_port(part, &line->client_port)) {
         return "the client port is not a number from 1 to 65535";
     }
     if (has_host) {
@@ -132,10 +105,10 @@ static const char *take_peer(struct slice part, struct server_line *line)
     if (!take_host(&part, &host)) {
         return "it does not begin with a host";
     }
-    if (!take_port(take_until(&part, ':'), &line->quorum_port)) {
+    if (!parse_port(parse_field(&part, ':'), &line->quorum_port)) {
         return "the quorum port is not a number from 1 to 65535";
     }
-    if (!take_port(take_until(&part, ':'), &line->election_port)) {
+    if (!parse_port(parse_field(&part, ':'), &line->election_port)) {
         return "the election port is not a number from 1 to 65535";
     }
     role = part;
@@ -149,13 +122,13 @@ static const char *take_peer(struct slice part, struct server_line *line)
 
 const char *server_line_parse(struct slice text, struct server_line *line)
 {
-    struct slice part = take_until(&text, ';');
+    struct slice part = parse_field(&text, ';');
     const char *wrong = part.len == 0 ? "it is empty" : take_peer(part, line);
 
     if (wrong != NULL || text.len == 0) {
         return wrong;
     }
-    part = take_until(&text, ';');
+    part = parse_field(&text, ';');
     return text.len > 0 ? "the port for TLS belongs into secureClientPort"
                         : take_client(part, line);
 }

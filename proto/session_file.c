@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/parse.h"
 
 static const char first_line[] = "corral sessions 1";
 
@@ -78,15 +79,6 @@ void session_file_set_command(struct session_file *file, char *const *words)
 
 /* ---- the text ------------------------------------------------------------ */
 
-/* -1: not a digit of hexadecimal numbers */
-static int hex_value(char digit)
-{
-    static const char digits[] = "0123456789abcdef0123456789ABCDEF";
-    const char *at = digit == '\0' ? NULL : strchr(digits, digit);
-
-    return at == NULL ? -1 : (int)(at - digits) % 16;
-}
-
 static bool parse_password(const char *text,
                            uint8_t password[SESSION_PASSWORD_SIZE])
 {
@@ -94,12 +86,12 @@ static bool parse_password(const char *text,
         return false;
     }
     for (size_t i = 0; i < SESSION_PASSWORD_SIZE; i++) {
-        int high = hex_value(text[2 * i]), low = hex_value(text[2 * i + 1]);
+        uint64_t byte;
 
-        if (high < 0 || low < 0) {
+        if (!parse_uint(slice_make(text + 2 * i, 2), 16, UINT8_MAX, &byte)) {
             return false;
         }
-        password[i] = (uint8_t)(high * 16 + low);
+        password[i] = (uint8_t)byte;
     }
     return true;
 }

@@ -1,6 +1,8 @@
 /* Finds the field with a znode's data in an encoded message. */
 #include "proto/stored_value.h"
 
+#include "base/parse.h"
+
 /* Numbers of fields in record.proto. */
 enum {
     TXN_CHANGE = 6,
@@ -12,19 +14,12 @@ enum {
 /* Wire types: the lower three bits of a tag. */
 enum { NUMBER = 0, FIXED64 = 1, BYTES = 2 };
 
+/* Reads a varint. A malformed varint yields the bits that were read. */
 static uint64_t take_number(struct slice *rest)
 {
-    uint64_t number = 0;
+    uint64_t number;
 
-    for (unsigned shift = 0; rest->len > 0 && shift < 64; shift += 7) {
-        uint8_t byte = rest->ptr[0];
-
-        *rest = slice_after(*rest, 1);
-        number |= (uint64_t)(byte & 0x7f) << shift;
-        if (byte < 0x80) {
-            break;
-        }
-    }
+    (void)parse_varint(rest, &number);
     return number;
 }
 
