@@ -225,18 +225,3 @@ int leveldb_log_scan(const struct leveldb_log *log, struct leveldb_tail *tail)
     buf_finish(&reader.record);
     return err;
 }
-
-bool leveldb_varint(struct slice *from, uint64_t *value)
-{
-    *value = 0;
-    for (unsigned shift = 0; shift < 64 && from->len > 0; shift += 7) {
-        uint8_t byte = from->ptr[0];
-
-        *from = slice_after(*from, 1);
-        *value |= (uint64_t)(byte & 0x7f) << shift;
-        if (byte < 0x80) {
-            return true;
-        }
-    }
-    return false;
-}

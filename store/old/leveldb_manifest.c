@@ -2,6 +2,7 @@
  * database. */
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "store/old/leveldb_scan.h"
 
 /* The field tags of a version edit, as defined in LevelDB's version_edit.cc. */
@@ -20,7 +21,7 @@ static bool skip_bytes(struct slice *edit)
 {
     uint64_t len;
 
-    if (!leveldb_varint(edit, &len) || len > edit->len) {
+    if (!parse_varint(edit, &len) || len > edit->len) {
         return false;
     }
     *edit = slice_after(*edit, (size_t)len);
@@ -35,9 +36,8 @@ static bool take_new_file(struct leveldb_version *version, struct slice *edit)
     struct map_link *link;
     struct leveldb_table *table;
 
-    if (!leveldb_varint(edit, &level) || !leveldb_varint(edit, &number) ||
-        !leveldb_varint(edit, &size) || !skip_bytes(edit) ||
-        !skip_bytes(edit)) {
+    if (!parse_varint(edit, &level) || !parse_varint(edit, &number) ||
+        !parse_varint(edit, &size) || !skip_bytes(edit) || !skip_bytes(edit)) {
         return false;
     }
     /* Tables can be tracked by number alone, because an edit that moves a table
@@ -59,7 +59,7 @@ static bool take_deleted_file(struct leveldb_version *version,
     uint64_t number;
     struct map_link *link;
 
-    if (!leveldb_varint(edit, &level) || !leveldb_varint(edit, &number)) {
+    if (!parse_varint(edit, &level) || !parse_varint(edit, &number)) {
         return false;
     }
     link = map_find_number(&version->tables, number);
@@ -80,17 +80,17 @@ static bool take_tag(struct leveldb_version *version, uint64_t tag,
             return skip_bytes(edit);
         case TAG_LOG_NUMBER:
             version->has_log = true;
-            return leveldb_varint(edit, &version->log_number);
+            return parse_varint(edit, &version->log_number);
         case TAG_PREV_LOG:
-            return leveldb_varint(edit, &version->prev_log_number);
+            return parse_varint(edit, &version->prev_log_number);
         case TAG_NEXT_FILE:
             version->has_next = true;
-            return leveldb_varint(edit, &number);
+            return parse_varint(edit, &number);
         case TAG_LAST_SEQUENCE:
             version->has_sequence = true;
-            return leveldb_varint(edit, &number);
+            return parse_varint(edit, &number);
         case TAG_COMPACT_POINTER:
-            return leveldb_varint(edit, &number) && skip_bytes(edit);
+            return parse_varint(edit, &number) && skip_bytes(edit);
         case TAG_DELETED_FILE:
             return take_deleted_file(version, edit);
         case TAG_NEW_FILE:
@@ -107,7 +107,7 @@ static int take_edit(void *arg, struct slice edit)
     while (edit.len > 0) {
         uint64_t tag;
 
-        if (!leveldb_varint(&edit, &tag) || !take_tag(version, tag, &edit)) {
+        if (!parse_varint(&edit, &tag) || !take_tag(version, tag, &edit)) {
             return ERR_MALFORMED;
         }
     }

@@ -74,7 +74,6 @@ int leveldb_table_scan(struct volume *volume, const char *path, uint64_t size,
 /* Helpers for LevelDB's encodings: little-endian integers, varints and masked
  * CRCs. */
 uint32_t leveldb_load32(const uint8_t *p);
-bool leveldb_varint(struct slice *from, uint64_t *value);
 bool leveldb_crc_fits(struct slice bytes, uint32_t masked);
 
 #endif

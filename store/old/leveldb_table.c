@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/parse.h"
 #include "store/old/leveldb_scan.h"
 
 enum {
@@ -79,8 +80,8 @@ static int check_block(const struct table *table, const struct handle *handle,
 
 static bool take_handle(struct slice *from, struct handle *handle)
 {
-    return leveldb_varint(from, &handle->offset) &&
-           leveldb_varint(from, &handle->size) &&
+    return parse_varint(from, &handle->offset) &&
+           parse_varint(from, &handle->size) &&
            handle->offset < UINT64_C(1) << 40 &&
            handle->size < UINT64_C(1) << 40;
 }
@@ -94,8 +95,8 @@ static bool next_entry(struct slice *block, struct slice *value)
     uint64_t own;
     uint64_t len;
 
-    if (!leveldb_varint(block, &shared) || !leveldb_varint(block, &own) ||
-        !leveldb_varint(block, &len) || own > block->len ||
+    if (!parse_varint(block, &shared) || !parse_varint(block, &own) ||
+        !parse_varint(block, &len) || own > block->len ||
         len > block->len - own) {
         return false;
     }
