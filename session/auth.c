@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "base/utf8.h"
 #include "proto/address.h"
 #include "proto/txn.h"
@@ -104,16 +105,10 @@ void auth_add_certificate(struct auth_list *list, struct slice ids,
     bool last = false;
 
     while (!last) {
-        const uint8_t *end =
-            ids.len > 0 ? memchr(ids.ptr, (uint8_t)UTF8_NEVER[0], ids.len)
-                        : NULL;
-        struct slice id = ids;
+        size_t len = ids.len;
+        struct slice id = parse_field(&ids, (uint8_t)UTF8_NEVER[0]);
 
-        last = end == NULL;
-        if (!last) {
-            id.len = (size_t)(end - ids.ptr);
-            ids = slice_after(ids, id.len + 1);
-        }
+        last = id.len == len;
         if (!slice_is_absent(super_id) && slice_equal(id, super_id)) {
             auth_list_add(list, SLICE_LITERAL("super"), SLICE_LITERAL(""),
                           true);
@@ -138,21 +133,10 @@ static bool is_same(struct slice id, struct slice super)
     return !slice_is_absent(super) && slice_equal(id, super);
 }
 
-static size_t user_len(struct slice user_and_password)
-{
-    const uint8_t *colon =
-        user_and_password.len == 0
-            ? NULL
-            : memchr(user_and_password.ptr, ':', user_and_password.len);
-
-    return colon == NULL ? user_and_password.len
-                         : (size_t)(colon - user_and_password.ptr);
-}
-
 /* Writes "user:" and 28 bytes of base64. The terminating NUL is not counted. */
 static size_t write_digest_id(struct slice user_and_password, uint8_t *to)
 {
-    size_t len = user_len(user_and_password);
+    size_t len = parse_until(user_and_password, ':').len;
     uint8_t sha1[SHA1_SIZE];
     int done = EVP_Digest(user_and_password.ptr, user_and_password.len, sha1,
                           NULL, EVP_sha1(), NULL);
@@ -207,17 +191,15 @@ static enum zk_code digest_packet(struct auth_list *list,
 bool auth_names_have(struct slice names, struct slice name)
 {
     for (;;) {
-        const uint8_t *comma =
-            names.len == 0 ? NULL : memchr(names.ptr, ',', names.len);
-        size_t len = comma == NULL ? names.len : (size_t)(comma - names.ptr);
+        struct slice field = parse_until(names, ',');
 
-        if (slice_equal(slice_trim(slice_make(names.ptr, len)), name)) {
+        if (slice_equal(slice_trim(field), name)) {
             return true;
         }
-        if (comma == NULL) {
+        if (field.len == names.len) {
             return false;
         }
-        names = slice_after(names, len + 1);
+        names = slice_after(names, field.len + 1);
     }
 }
 
@@ -252,7 +234,8 @@ enum zk_code auth_packet(struct auth_list *list,
 
 struct slice auth_digest_id(struct slice user_and_password, struct arena *arena)
 {
-    size_t size = user_len(user_and_password) + 1 + SHA1_BASE64_SIZE + 1;
+    size_t size =
+        parse_until(user_and_password, ':').len + 1 + SHA1_BASE64_SIZE + 1;
     uint8_t *text = ARENA_NEW(arena, uint8_t, size);
 
     return slice_make(text, write_digest_id(user_and_password, text));
@@ -260,15 +243,8 @@ struct slice auth_digest_id(struct slice user_and_password, struct arena *arena)
 
 struct slice auth_user(const struct zk_auth *auth)
 {
-    const uint8_t *colon;
-
-    if (!slice_equal_text(auth->scheme, "digest") || auth->id.len == 0) {
-        return auth->id;
-    }
-    colon = memchr(auth->id.ptr, ':', auth->id.len);
-    return colon == NULL
-               ? auth->id
-               : slice_make(auth->id.ptr, (size_t)(colon - auth->id.ptr));
+    return slice_equal_text(auth->scheme, "digest") ? parse_until(auth->id, ':')
+                                                    : auth->id;
 }
 
 struct who_text {
