@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/parse.h"
 #include "proto/members_text.h"
 #include "replica/replica_internal.h"
 
@@ -32,39 +33,14 @@ static bool is_too_long(struct replica *r, struct slice list)
     return true;
 }
 
-/* Takes the next part up to a comma, and trims blanks around it. */
-static struct slice take_part(struct slice *rest)
-{
-    const uint8_t *comma =
-        rest->len > 0 ? memchr(rest->ptr, ',', rest->len) : NULL;
-    size_t len = comma != NULL ? (size_t)(comma - rest->ptr) : rest->len;
-    struct slice part = slice_make(rest->ptr, len);
-
-    *rest = slice_after(*rest, comma != NULL ? len + 1 : len);
-    while (part.len > 0 && *part.ptr <= ' ') {
-        part = slice_after(part, 1);
-    }
-    while (part.len > 0 && part.ptr[part.len - 1] <= ' ') {
-        part.len--;
-    }
-    return part;
-}
-
 /* Returns 0 if the text is not a server number. */
 static uint64_t id_of(struct slice text)
 {
-    uint64_t number = 0;
+    uint64_t number;
 
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.ptr[i] < '0' || text.ptr[i] > '9') {
-            return 0;
-        }
-        number = number * 10 + (uint64_t)(text.ptr[i] - '0');
-        if (number > SERVER_NUMBER_MAX) {
-            return 0;
-        }
-    }
-    return text.len == 0 ? 0 : server_id_of(number);
+    return parse_uint(text, 10, SERVER_NUMBER_MAX, &number)
+               ? server_id_of(number)
+               : 0;
 }
 
 /* True if other servers would learn an address that is valid on its own machine
@@ -128,7 +104,7 @@ static enum zk_code read_some(struct replica *r,
         return ZK_BAD_ARGUMENTS;
     }
     while (leaving.len > 0) {
-        struct slice part = take_part(&leaving);
+        struct slice part = slice_trim(parse_field(&leaving, ','));
         uint64_t id = id_of(part);
 
         if (part.len > 0 && id == 0) {
@@ -138,7 +114,7 @@ static enum zk_code read_some(struct replica *r,
         *next = members_without(next, id, r->arena);
     }
     while (joining.len > 0) {
-        struct slice part = take_part(&joining);
+        struct slice part = slice_trim(parse_field(&joining, ','));
         enum zk_code code = ZK_OK;
 
         if (part.len > 0 && !has_high_number(part)) {
@@ -177,7 +153,7 @@ static enum zk_code read_reconfig(struct replica *r,
 static bool names_high_number(struct slice joining)
 {
     while (joining.len > 0) {
-        if (has_high_number(take_part(&joining))) {
+        if (has_high_number(slice_trim(parse_field(&joining, ',')))) {
             return true;
         }
     }
@@ -368,7 +344,7 @@ static enum zk_code read_servers(struct replica *r,
         return ZK_BAD_ARGUMENTS;
     }
     while (rest.len > 0) {
-        struct slice part = take_part(&rest);
+        struct slice part = slice_trim(parse_field(&rest, ','));
         struct member member;
 
         if (part.len == 0) {
@@ -439,7 +415,7 @@ static bool names_absent(const struct replica *r,
     struct slice rest = request->servers;
 
     while (names_lines(request) && rest.len > 0) {
-        struct slice part = take_part(&rest);
+        struct slice part = slice_trim(parse_field(&rest, ','));
         struct member member;
 
         if (part.len > 0 &&

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/json.h"
+#include "base/parse.h"
 #include "proto/path.h"
 #include "replica/replica_internal.h"
 #include "replica/stats/activity.h"
@@ -51,9 +52,6 @@ static void spend(struct page *page, size_t units, size_t bytes)
  * is in, or absent. */
 static bool child_of(struct slice root, struct slice path, struct slice *name)
 {
-    struct slice rest;
-    const uint8_t *slash;
-
     *name = (struct slice){0};
     if (slice_equal(path, root)) {
         return true;
@@ -63,10 +61,7 @@ static bool child_of(struct slice root, struct slice path, struct slice *name)
         !slice_starts_with(path, root)) {
         return false;
     }
-    rest = slice_after(path, root.len + 1);
-    slash = memchr(rest.ptr, '/', rest.len);
-    *name =
-        slash == NULL ? rest : slice_make(rest.ptr, (size_t)(slash - rest.ptr));
+    *name = parse_until(slice_after(path, root.len + 1), '/');
     return true;
 }
 
@@ -255,13 +250,9 @@ static void put_period(const struct replica *r, struct buf *out)
 static bool read_place(struct slice after, uint64_t *at)
 {
     *at = 0;
-    for (size_t i = 1; i < after.len; i++) {
-        if (i > PLACE_DIGITS_MAX || after.ptr[i] < '0' || after.ptr[i] > '9') {
-            return false;
-        }
-        *at = *at * 10 + (uint64_t)(after.ptr[i] - '0');
-    }
-    return true;
+    return after.len <= 1 ||
+           (after.len <= 1 + PLACE_DIGITS_MAX &&
+            parse_uint(slice_after(after, 1), 10, UINT64_MAX, at));
 }
 
 bool read_usage_is(const struct zk_report_request *request)
