@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "base/portable.h"
 #include "io/thread.h"
 #include "io/tls/tls.h"
@@ -131,20 +132,6 @@ static void tune_malloc(void)
     portable_tune_heap(2, 1024 * 1024, 8 * 1024 * 1024);
 }
 
-static bool parse_number(const char *text, long max, int *number)
-{
-    char *end;
-    long value;
-
-    errno = 0;
-    value = strtol(text, &end, 10);
-    if (errno != 0 || end == text || *end != '\0' || value < 0 || value > max) {
-        return false;
-    }
-    *number = (int)value;
-    return true;
-}
-
 static int level_of(const char *name)
 {
     static const char *const names[] = {[LOG_ERROR] = "error",
@@ -181,14 +168,19 @@ static bool may_be_path(const char *path)
 /* -1: continue; else the exit status. */
 static int take_option(int option, struct options *options)
 {
+    int64_t port;
+
     switch (option) {
         case 'd':
             options->data_dir = optarg;
             return may_be_path(optarg) ? -1 : EXIT_USAGE;
         case 'p':
-            return parse_number(optarg, UINT16_MAX, &options->port)
-                       ? -1
-                       : usage_error("not a port", optarg);
+            if (!parse_int(slice_from_text(optarg), PARSE_SPACE | PARSE_PLUS, 0,
+                           UINT16_MAX, &port)) {
+                return usage_error("not a port", optarg);
+            }
+            options->port = (int)port;
+            return -1;
         case 'l':
             options->log_level = level_of(optarg);
             return options->log_level >= 0

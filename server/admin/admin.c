@@ -1,8 +1,6 @@
 /* Jobs: what they need before they begin, their slices, and their end. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/base64.h"
@@ -10,6 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "server/admin/admin_internal.h"
 #include "server/config/config.h"
 
@@ -165,15 +164,16 @@ static void authorise(struct admin_job *job)
 static void read_mask(struct admin_job *job)
 {
     const char *text = job->request->trace_mask;
-    char *end;
+    int64_t mask;
 
     if (text == NULL) {
         refuse(job, 200, "setTraceMask requires long traceMask argument");
         return;
     }
-    errno = 0;
-    job->argument = (uint64_t)strtoll(text, &end, 10);
-    if (errno != 0 || end == text || *end != '\0') {
+    if (parse_int(slice_from_text(text), PARSE_SPACE | PARSE_PLUS, INT64_MIN,
+                  INT64_MAX, &mask)) {
+        job->argument = (uint64_t)mask;
+    } else {
         (void)snprintf(job->error, sizeof(job->error),
                        "setTraceMask requires long traceMask argument, got %s",
                        text);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/parse.h"
 #include "server/admin/mntr.h"
 
 /* Quotas are added up in one slice, so with more than these none is shown. */
@@ -16,11 +17,7 @@ struct sums {
 /* "a" of "/a/b". */
 static struct slice space_of(struct slice path)
 {
-    const uint8_t *end;
-
-    path = slice_after(path, 1);
-    end = memchr(path.ptr, '/', path.len);
-    return end == NULL ? path : slice_make(path.ptr, (size_t)(end - path.ptr));
+    return parse_until(slice_after(path, 1), '/');
 }
 
 static int by_space(const void *a, const void *b)

@@ -1,5 +1,6 @@
 /* Answers ZK_HISTORY_LOG queries, which list the changes newest first, together
  * with any gaps in the history. */
+#include "base/parse.h"
 #include "server/history/query.h"
 
 /* The maximum number of changes examined for one page, which takes a few tens
@@ -22,9 +23,7 @@ struct log {
 static bool is_by(struct slice who, struct slice user)
 {
     for (char separator = ' '; who.len > 0; separator = ',') {
-        const uint8_t *end = memchr(who.ptr, separator, who.len);
-        struct slice id = slice_make(
-            who.ptr, end == NULL ? who.len : (size_t)(end - who.ptr));
+        struct slice id = parse_field(&who, (uint8_t)separator);
         const uint8_t *colon = memchr(id.ptr, ':', id.len);
 
         if (slice_equal(id, user) ||
@@ -33,7 +32,6 @@ static bool is_by(struct slice who, struct slice user)
                          user))) {
             return true;
         }
-        who = slice_after(who, min_size(who.len, id.len + 1));
     }
     return false;
 }
