@@ -3,6 +3,7 @@
 
 #include "base/array_size.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "proto/address.h"
 #include "server/config/config_internal.h"
 
@@ -44,15 +45,10 @@ static size_t find_end(const char *text)
 static bool has_next(const char *scheme, struct slice id)
 {
     for (size_t i = 0; i < id.len; i++) {
-        struct slice rest = slice_after(id, i + 1);
-        const uint8_t *comma =
-            rest.len > 0 ? memchr(rest.ptr, ',', rest.len) : NULL;
+        struct slice rest = parse_until(slice_after(id, i + 1), ',');
 
         if (id.ptr[i] != ',' || (i > 0 && id.ptr[i - 1] == '\\')) {
             continue;
-        }
-        if (comma != NULL) {
-            rest.len = (size_t)(comma - rest.ptr);
         }
         if (strcmp(scheme, "sasl") == 0 || rest.len == 0 ||
             memchr(rest.ptr, '=', rest.len) == NULL) {

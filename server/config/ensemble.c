@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "base/portable.h"
 #include "base/text_file.h"
 #include "proto/members_text.h"
@@ -20,15 +21,12 @@
 static uint64_t zxid_of_name(const char *name)
 {
     const char *end = strrchr(name, '.');
-    char text[2 + 16 + 1];
-    int64_t value;
+    uint64_t zxid = 0;
 
-    if (end == NULL || end[1] == '\0' || strlen(end + 1) > 16 ||
-        strspn(end + 1, "0123456789abcdefABCDEF") != strlen(end + 1)) {
-        return 0;
+    if (end != NULL && strlen(end + 1) <= 16) {
+        (void)parse_uint(slice_from_text(end + 1), 16, INT64_MAX, &zxid);
     }
-    (void)snprintf(text, sizeof(text), "0x%s", end + 1);
-    return config_value_int(text, &value) ? (uint64_t)value : 0;
+    return zxid;
 }
 
 static bool is_member_key(const char *key)

@@ -2,7 +2,7 @@
 #include <ctype.h>
 
 #include "base/array_size.h"
-#include "base/check.h"
+#include "base/edit_distance.h"
 #include "server/config/config_internal.h"
 
 #define FIELD(field)                                          \
@@ -557,45 +557,13 @@ const char *config_key_of_letters(const char *letters)
     return NULL;
 }
 
-/* Levenshtein distance, ignoring case. */
-static size_t distance(const char *a, const char *b)
-{
-    size_t row[CONFIG_KEY_MAX + 1];
-    size_t b_len = strlen(b);
-
-    CHECK(b_len <= CONFIG_KEY_MAX);
-    for (size_t j = 0; j <= b_len; j++) {
-        row[j] = j;
-    }
-    for (size_t i = 0; a[i] != '\0'; i++) {
-        size_t diagonal = row[0];
-
-        row[0] = i + 1;
-        for (size_t j = 0; j < b_len; j++) {
-            bool same =
-                tolower((unsigned char)a[i]) == tolower((unsigned char)b[j]);
-            size_t best = diagonal + (same ? 0 : 1);
-
-            diagonal = row[j + 1];
-            if (row[j] + 1 < best) {
-                best = row[j] + 1;
-            }
-            if (diagonal + 1 < best) {
-                best = diagonal + 1;
-            }
-            row[j + 1] = best;
-        }
-    }
-    return row[b_len];
-}
-
 const char *config_key_nearest(const char *name)
 {
     const char *nearest = keys[0].name;
     size_t least = SIZE_MAX;
 
     for (size_t i = 0; i < KEYS_COUNT; i++) {
-        size_t d = distance(keys[i].name, name);
+        size_t d = edit_distance(name, keys[i].name, false);
 
         if (d < least) {
             least = d;

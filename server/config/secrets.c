@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/parse.h"
 #include "base/portable.h"
 #include "base/text_file.h"
 
@@ -40,13 +41,7 @@ static const char *take_line(struct config_secrets *secrets, struct slice line)
 static void take_as_before(struct config_secrets *secrets, struct slice bytes,
                            struct slice first)
 {
-    const uint8_t *end =
-        bytes.len > 0 ? memchr(bytes.ptr, '\n', bytes.len) : NULL;
-
-    if (end != NULL) {
-        bytes.len = (size_t)(end - bytes.ptr);
-    }
-    bytes = slice_trim(bytes);
+    bytes = slice_trim(parse_until(bytes, '\n'));
     if (first.len > 0 && first.ptr[0] != '#' && !slice_equal(bytes, first) &&
         secrets->count < CONFIG_SECRETS_MAX) {
         (void)take_line(secrets, bytes);

@@ -1,5 +1,6 @@
 /* Java properties to entries of key, value and line, and a text back. */
 #include "base/mem.h"
+#include "base/parse.h"
 #include "base/text_file.h"
 #include "base/utf8.h"
 #include "server/config/config_internal.h"
@@ -78,30 +79,16 @@ static bool take_logical(struct reader *reader, struct logical *logical)
     return true;
 }
 
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 /* Takes four hexadecimal digits. */
 static bool take_unit(struct slice *s, uint32_t *unit)
 {
-    *unit = 0;
-    if (s->len < 4) {
+    uint64_t value;
+
+    if (s->len < 4 ||
+        !parse_uint(slice_make(s->ptr, 4), 16, UINT16_MAX, &value)) {
         return false;
     }
-    for (size_t i = 0; i < 4; i++) {
-        int digit = hex_digit(s->ptr[i]);
-
-        if (digit < 0) {
-            return false;
-        }
-        *unit = *unit << 4 | (uint32_t)digit;
-    }
+    *unit = (uint32_t)value;
     *s = slice_after(*s, 4);
     return true;
 }

@@ -1,6 +1,5 @@
 /* Checks, stores and prints the value of one key. */
 #include <ctype.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,8 +7,11 @@
 #include "base/array_size.h"
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "proto/frame.h"
 #include "server/config/config_internal.h"
+
+#define SIZE_DIGITS_MAX 23 /* before a unit, including leading zeros */
 
 static bool same_word(const char *a, const char *b)
 {
@@ -28,28 +30,18 @@ static bool parse_bool(const char *text, bool *value)
 
 bool config_value_int(const char *text, int64_t *value)
 {
-    const char *digits = text + (*text == '-' || *text == '+' ? 1 : 0);
-    bool hex = digits[0] == '0' && (digits[1] == 'x' || digits[1] == 'X');
-    char *end;
-
-    /* strtoll() alone would accept white space and octal, too. */
-    if (!isxdigit((unsigned char)digits[hex ? 2 : 0])) {
-        return false;
-    }
-    errno = 0;
-    *value = strtoll(text, &end, hex ? 16 : 10);
-    return errno == 0 && *end == '\0';
+    return parse_int(slice_from_text(text), PARSE_PLUS | PARSE_HEX, INT64_MIN,
+                     INT64_MAX, value);
 }
 
 /* Bytes: k, M and G are powers of 1024; a B may follow. */
 static bool parse_size(const char *text, int64_t *value)
 {
-    char number[24];
     size_t len = strspn(text, "0123456789");
     const char *unit = text + len;
     unsigned shift = 0;
 
-    if (len == 0 || len >= sizeof(number)) {
+    if (len == 0 || len > SIZE_DIGITS_MAX) {
         return config_value_int(text, value);
     }
     if (unit[0] != '\0' && strchr("kKmMgG", unit[0]) != NULL) {
@@ -61,9 +53,7 @@ static bool parse_size(const char *text, int64_t *value)
     if (shift == 0 || (*unit != '\0' && strcmp(unit, "B") != 0)) {
         return config_value_int(text, value);
     }
-    memcpy(number, text, len);
-    number[len] = '\0';
-    if (!config_value_int(number, value) || *value > INT64_MAX >> shift) {
+    if (!parse_int(slice_make(text, len), 0, 0, INT64_MAX >> shift, value)) {
         return false;
     }
     *value <<= shift;
