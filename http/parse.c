@@ -6,6 +6,7 @@
 
 #include "base/array_size.h"
 #include "base/err.h"
+#include "base/parse.h"
 #include "base/text_file.h"
 
 enum { LINE_MAX_CHUNK = 1024 }; /* bytes of a chunk's size line or trailer */
@@ -28,23 +29,14 @@ static char *take_line(char **at)
     return line;
 }
 
-static int digit_value(char c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    c = (char)(c | 0x20);
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 bool http_decode(char *text, bool plus)
 {
     char *to = text;
 
     for (const char *at = text; *at != '\0'; at++) {
         if (*at == '%') {
-            int high = digit_value(at[1]);
-            int low = high < 0 ? -1 : digit_value(at[2]);
+            int high = parse_hex_digit(at[1]);
+            int low = high < 0 ? -1 : parse_hex_digit(at[2]);
 
             if (low < 0 || high + low == 0) {
                 return false;
@@ -252,16 +244,8 @@ static size_t count_headers(const struct http_fields *headers, const char *name)
 
 static bool parse_length(const char *text, uint64_t *length)
 {
-    size_t digits = strspn(text, "0123456789");
-
-    if (digits == 0 || digits > 18 || text[digits] != '\0') {
-        return false;
-    }
-    *length = 0;
-    for (; *text != '\0'; text++) {
-        *length = *length * 10 + (uint64_t)(*text - '0');
-    }
-    return true;
+    return strlen(text) <= 18 &&
+           parse_uint(slice_from_text(text), 10, UINT64_MAX, length);
 }
 
 /* How long the body is, and what comes behind it. */
@@ -321,11 +305,11 @@ static bool parse_chunk_size(struct slice line, uint64_t *size)
     size_t i = 0;
 
     *size = 0;
-    for (; i < line.len && digit_value((char)line.ptr[i]) >= 0; i++) {
+    for (; i < line.len && parse_hex_digit(line.ptr[i]) >= 0; i++) {
         if (i == 8) {
             return false;
         }
-        *size = *size * 16 + (uint64_t)digit_value((char)line.ptr[i]);
+        *size = *size * 16 + (uint64_t)parse_hex_digit(line.ptr[i]);
     }
     return i > 0 && (i == line.len || line.ptr[i] == ';' ||
                      line.ptr[i] == ' ' || line.ptr[i] == '\t');
