@@ -247,6 +247,16 @@ struct slice auth_user(const struct zk_auth *auth)
                                                     : auth->id;
 }
 
+const struct zk_auth *auth_primary_id(const struct zk_auth *ids, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (i + 1 == count || !slice_equal_text(ids[i].scheme, "ip")) {
+            return &ids[i];
+        }
+    }
+    return NULL;
+}
+
 struct who_text {
     uint8_t bytes[TXN_WHO_SIZE_MAX];
     size_t len, names;

@@ -56,6 +56,10 @@ bool auth_names_have(struct slice names, struct slice name);
  * from auth. */
 struct slice auth_user(const struct zk_auth *auth);
 
+/* Returns the id that identifies a client: the first id whose scheme is not
+ * "ip", or else the client's address. Returns NULL if count is 0. */
+const struct zk_auth *auth_primary_id(const struct zk_auth *ids, size_t count);
+
 /* Returns the who of a transaction (proto/txn.h) for a connection's ids, in the
  * arena. Commas, percent signs, control characters and bytes that are not UTF-8
  * are written as %XX. A text that is too long ends after a whole character. */

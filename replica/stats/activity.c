@@ -177,17 +177,16 @@ static size_t append(char text[IDENTITY_MAX], size_t len, struct slice more)
 static struct slice identity_of(const struct conn *conn,
                                 char text[IDENTITY_MAX])
 {
+    const struct zk_auth *auth =
+        auth_primary_id(conn->auth.items, conn->auth.count);
     size_t len = 0;
 
-    for (size_t i = 0; i < conn->auth.count && len == 0; i++) {
-        const struct zk_auth *auth = &conn->auth.items[i];
+    if (auth != NULL && !slice_equal_text(auth->scheme, "ip")) {
         struct slice user = auth_user(auth);
 
-        if (!slice_equal_text(auth->scheme, "ip")) {
-            len = append(text, len, auth->scheme);
-            len = append(text, len, slice_make(":", user.len > 0));
-            len = append(text, len, user);
-        }
+        len = append(text, len, auth->scheme);
+        len = append(text, len, slice_make(":", user.len > 0));
+        len = append(text, len, user);
     }
     return slice_make(text, len);
 }

@@ -79,16 +79,12 @@ static struct refusals *refusals_find(const struct replica *r,
 static struct slice client_name(struct replica *r,
                                 const struct fence_request *request)
 {
-    const struct zk_auth *chosen = request->auth;
+    const struct zk_auth *chosen =
+        auth_primary_id(request->auth, request->auth_count);
     struct buf *text = &r->scratch;
 
-    for (size_t i = 0; i < request->auth_count; i++) {
-        if (slice_equal_text(chosen->scheme, "ip")) {
-            chosen = &request->auth[i];
-        }
-    }
     buf_clear(text);
-    if (request->auth_count > 0) {
+    if (chosen != NULL) {
         buf_append(text, chosen->scheme);
         buf_append_text(text, ":");
         buf_append(text, auth_user(chosen));

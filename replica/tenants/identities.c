@@ -59,16 +59,11 @@ void identities_tick(struct replica *r)
  * giving its name. */
 static uint64_t hash_of(const struct conn *conn)
 {
-    uint64_t hash = 0;
+    const struct zk_auth *auth =
+        auth_primary_id(conn->auth.items, conn->auth.count);
+    uint64_t hash =
+        auth == NULL ? 0 : hash_bytes(hash_bytes(0, auth->scheme), auth->id);
 
-    for (size_t i = 0; i < conn->auth.count; i++) {
-        const struct zk_auth *auth = &conn->auth.items[i];
-
-        hash = hash_bytes(hash_bytes(0, auth->scheme), auth->id);
-        if (!slice_equal_text(auth->scheme, "ip")) {
-            break;
-        }
-    }
     return hash > IDENTITY_SEVERAL ? hash : IDENTITY_SEVERAL + 1;
 }
 

@@ -176,3 +176,13 @@ Test(session_auth, there_is_a_limit_of_ids_and_of_their_length)
     credentials[4096] = '\0';
     cr_assert_eq(packet("digest", credentials), ZK_OK);
 }
+
+Test(session_auth, the_primary_id_is_the_first_that_is_not_an_address)
+{
+    cr_assert_null(auth_primary_id(list.items, list.count));
+    auth_add_address(&list, text("10.1.2.3"));
+    cr_assert_eq(auth_primary_id(list.items, list.count), &list.items[0]);
+    cr_assert_eq(packet("digest", "first:p"), ZK_OK);
+    cr_assert_eq(packet("digest", "second:p"), ZK_OK);
+    cr_assert_eq(auth_primary_id(list.items, list.count), &list.items[1]);
+}
