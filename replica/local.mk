@@ -60,6 +60,7 @@ replica_libreplica_a_SOURCES = \
 	replica/stats/samples.c replica/stats/samples.h \
 	replica/read/watches.c \
 	replica/read/readonly.c \
+	replica/read/report.c replica/read/report.h \
 	replica/replica.c replica/replica.h replica/replica_internal.h \
 	replica/snapshot/restore.c \
 	replica/ensemble/role.c \

@@ -144,7 +144,7 @@ bool access_to_forget(const struct replica *r, const struct conn *conn,
  */
 struct slice read_path(const struct client_request *request);
 
-/* ---- read_list.c, read_page.c, read_sessions.c, read_watches.c */
+/* ---- read_list.c, read_page.c, read_watches.c */
 enum read_status { READ_ANSWER, READ_LONG };
 enum read_status read_names(struct replica *r, struct conn *conn,
                             const struct client_request *request,
@@ -168,10 +168,6 @@ enum zk_code read_add_watch(struct replica *r, struct conn *conn,
                             const struct client_request *request);
 enum zk_code read_check_watches(struct replica *r, struct conn *conn,
                                 const struct client_request *request);
-/* Of at most a page. The response borrows from r->scratch. */
-enum zk_code read_sessions(struct replica *r, const struct conn *asks,
-                           const struct zk_report_request *request,
-                           struct zk_report_response *response);
 bool read_list_slice(struct replica *r, struct job *job);
 bool read_page_slice(struct replica *r, struct job *job);
 bool read_count_slice(struct replica *r, struct job *job);

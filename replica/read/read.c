@@ -1,8 +1,8 @@
 /* Reads are answered from this server's tree. */
 #include "base/check.h"
 #include "proto/history.h"
+#include "replica/read/report.h"
 #include "replica/replica_internal.h"
-#include "replica/stats/activity.h"
 
 static enum zk_code get_data(struct replica *r, struct conn *conn,
                              const struct client_request *request,
@@ -103,17 +103,6 @@ static void who_am_i(struct replica *r, const struct conn *conn,
     reply->infos.infos_count = conn->auth.count;
 }
 
-static enum zk_code load(struct replica *r, const struct conn *conn,
-                         const struct zk_report_request *request,
-                         struct zk_report_response *response)
-{
-    if (slice_equal_text(request->query, "fences")) {
-        return fences_report(r, conn, request, response);
-    }
-    return read_usage_is(request) ? read_usage(r, conn, request, response)
-                                  : activity_report(r, conn, request, response);
-}
-
 static enum read_status read_op(struct replica *r, struct conn *conn,
                                 const struct client_request *request,
                                 struct client_reply *reply)
@@ -157,11 +146,8 @@ static enum read_status read_op(struct replica *r, struct conn *conn,
             who_am_i(r, conn, reply);
             break;
         case ZK_OP_SESSIONS:
-            reply->code =
-                read_sessions(r, conn, &request->report, &reply->report);
-            break;
         case ZK_OP_LOAD:
-            reply->code = load(r, conn, &request->report, &reply->report);
+            reply->code = report_read(r, conn, request, &reply->report);
             break;
         default: /* the op table has no other reads */
             UNREACHABLE();

@@ -110,17 +110,4 @@ struct activity_latency activity_latency(const struct histogram *times);
 /* Requests of clients, without pings. */
 uint64_t activity_requests(const struct activity_totals *totals);
 
-/* ---- activity_report.c */
-/* Answers ZK_OP_LOAD with JSON. docs/http.md describes it. */
-enum zk_code activity_report(struct replica *r, const struct conn *conn,
-                             const struct zk_report_request *request,
-                             struct zk_report_response *response);
-
-/* ---- read_usage.c */
-/* Answers ZK_OP_LOAD with the query "usage PATH". */
-bool read_usage_is(const struct zk_report_request *request);
-enum zk_code read_usage(struct replica *r, const struct conn *asks,
-                        const struct zk_report_request *request,
-                        struct zk_report_response *response);
-
 #endif

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/json.h"
+#include "replica/read/report.h"
 #include "replica/replica_internal.h"
 #include "replica/stats/activity.h"
 
@@ -221,20 +222,18 @@ static void put_history(const struct replica *r, struct json *json)
     json_close(json, ']');
 }
 
-enum zk_code activity_report(struct replica *r, const struct conn *conn,
-                             const struct zk_report_request *request,
-                             struct zk_report_response *response)
+enum zk_code activity_report(struct replica *r, struct report_page *page)
 {
-    struct buf text = {0};
-    struct json json = {.out = &text};
+    const struct conn *conn = page->conn;
+    struct json json = {.out = page->lines};
     bool administers =
         access_administers(r, conn->auth.items, conn->auth.count);
-    bool public = slice_starts_with(request->query, PUBLIC);
-    struct slice query = slice_after(request->query, public ? PUBLIC.len : 0);
+    bool public = slice_starts_with(page->query, PUBLIC);
+    struct slice query = slice_after(page->query, public ? PUBLIC.len : 0);
     bool history = slice_equal_text(query, "history");
 
     conn = public ? NULL : conn;
-    if ((query.len > 0 && !history) || request->after.len > 0) {
+    if ((query.len > 0 && !history) || page->after.len > 0) {
         return ZK_BAD_ARGUMENTS;
     }
     json_open(&json, NULL, '{');
@@ -253,9 +252,6 @@ enum zk_code activity_report(struct replica *r, const struct conn *conn,
     }
     json_close(&json, '}');
     budget_charge(&r->budget, r->config.slice_units / (history ? 1 : 4));
-    buf_append_text(&text, "\n");
-    response->lines = arena_copy(r->arena, buf_bytes(&text));
-    response->next = (struct slice){NULL, 0};
-    buf_finish(&text);
+    buf_append_text(page->lines, "\n");
     return ZK_OK;
 }

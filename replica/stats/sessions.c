@@ -5,9 +5,9 @@
 
 #include "base/json.h"
 #include "proto/server_id.h"
+#include "replica/read/report.h"
 #include "replica/replica_internal.h"
 
-#define PAGE_BYTES_MAX ((size_t)64 * 1024)
 /* Of a session's identities: a client may have many, with long names. */
 #define IDS_BYTES_MAX ((size_t)512)
 #define COST_LINE 8 /* in sessions that are passed over */
@@ -16,8 +16,8 @@
 #define PLACES 8
 #define PLACES_SIZE (1 + PLACES * 20)
 
-/* One page. */
-struct page {
+/* The position of a page in the session tables. */
+struct scan {
     const struct session_table *table;
     struct session *at; /* the last session that it has passed; NULL: none */
     uint64_t places[PLACES];
@@ -27,59 +27,59 @@ struct page {
 
 /* False: none of the places exists any more. */
 static bool find_place(const struct replica *r, struct slice after,
-                       struct page *page)
+                       struct scan *scan)
 {
     char text[PLACES_SIZE + 1];
     const char *rest = text;
 
-    page->table = r->sessions;
+    scan->table = r->sessions;
     if (after.len == 0 || after.len > PLACES_SIZE) {
         return after.len == 0;
     }
     memcpy(text, after.ptr, after.len);
     text[after.len] = '\0';
     if (*rest++ == 'l') {
-        page->table = r->locals;
+        scan->table = r->locals;
     }
     if (*rest == '\0') {
         return true; /* the list's begin */
     }
-    while (rest != NULL && page->at == NULL) {
+    while (rest != NULL && scan->at == NULL) {
         uint64_t id;
 
         if (sscanf(rest, ",%" SCNx64, &id) != 1) {
             return false;
         }
-        page->at = session_find(page->table, id);
+        scan->at = session_find(scan->table, id);
         rest = strchr(rest + 1, ',');
     }
-    return page->at != NULL;
+    return scan->at != NULL;
 }
 
 /* Latest first. */
 static struct slice name_places(const struct replica *r,
-                                const struct page *page)
+                                const struct scan *scan)
 {
     char *text = ARENA_NEW(r->arena, char, PLACES_SIZE + 1);
     size_t len = 0;
 
-    text[len++] = page->table == r->locals ? 'l' : 'g';
-    for (size_t i = page->places_count; i > 0; i--) {
+    text[len++] = scan->table == r->locals ? 'l' : 'g';
+    for (size_t i = scan->places_count; i > 0; i--) {
         len += (size_t)snprintf(text + len, PLACES_SIZE + 1 - len,
-                                ",0x%" PRIx64, page->places[i - 1]);
+                                ",0x%" PRIx64, scan->places[i - 1]);
     }
     return slice_make(text, len);
 }
 
 /* Keeps the session in the place of the last one, or behind it. */
-static void note_place(struct page *page, size_t every)
+static void note_place(struct scan *scan, size_t every)
 {
-    if (page->places_count == 0 ||
-        (page->visits % every == 0 && page->places_count < PLACES)) {
-        page->places_count++;
+    if (scan->places_count == 0 ||
+        (scan->visits % every == 0 && scan->places_count < PLACES)) {
+        scan->places_count++;
     }
-    page->places[page->places_count - 1] = session_id(page->at);
-    page->visits++;
+    scan->places[scan->places_count - 1] = session_id(scan->at);
+    scan->visits++;
 }
 
 static void put_connection(const struct replica *r, const struct conn *conn,
@@ -124,11 +124,11 @@ static void put_connection(const struct replica *r, const struct conn *conn,
                  : r->now_ms - conn->counts.last_response_ms);
 }
 
-static void put_session(const struct replica *r, const struct page *page,
+static void put_session(const struct replica *r, const struct scan *scan,
                         const struct conn *conn, struct buf *out)
 {
     struct json json = {.out = out};
-    const struct session *session = page->at;
+    const struct session *session = scan->at;
     uint64_t id = session_id(session);
     int64_t deadline_ms = session_deadline_ms(session);
     char text[24];
@@ -138,7 +138,7 @@ static void put_session(const struct replica *r, const struct page *page,
     json_text(&json, "session", text);
     json_int(&json, "timeout_ms", session_timeout_ms(session));
     json_int(&json, "ephemerals", (int64_t)tree_ephemeral_count(r->tree, id));
-    json_bool(&json, "local", page->table == r->locals);
+    json_bool(&json, "local", scan->table == r->locals);
     if (conn != NULL) {
         put_connection(r, conn, &json);
     } else {
@@ -152,48 +152,38 @@ static void put_session(const struct replica *r, const struct page *page,
     buf_append_text(out, "\n");
 }
 
-enum zk_code read_sessions(struct replica *r, const struct conn *asks,
-                           const struct zk_report_request *request,
-                           struct zk_report_response *response)
+enum zk_code sessions_report(struct replica *r, struct report_page *page)
 {
     size_t most = nodes_per_slice(r) * 2, cost = 0;
-    size_t size_max = min_size(r->config.reply_size_max / 4, PAGE_BYTES_MAX);
-    struct buf *lines = &r->scratch;
-    struct page page = {0};
+    struct scan scan = {0};
 
-    if (!access_administers(r, asks->auth.items, asks->auth.count)) {
-        return ZK_NO_AUTH;
-    }
-    if (request->query.len > 0) {
+    if (page->query.len > 0) {
         return ZK_BAD_ARGUMENTS;
     }
-    if (!find_place(r, request->after, &page)) {
+    if (!find_place(r, page->after, &scan)) {
         return ZK_OPERATION_TIMEOUT; /* begin again */
     }
-    buf_clear(lines);
-    while (cost < most && lines->len < size_max) {
-        struct session *next = session_next(page.table, page.at);
+    while (cost < most && page->lines->len < page->bytes_max) {
+        struct session *next = session_next(scan.table, scan.at);
         const struct conn *conn;
 
         if (next == NULL) {
             break;
         }
-        page.at = next;
-        note_place(&page, most / PLACES / COST_LINE + 1);
+        scan.at = next;
+        note_place(&scan, most / PLACES / COST_LINE + 1);
         conn = conn_find(r, session_conn(next));
         cost++;
         if (conn != NULL || r->role.leading) {
-            put_session(r, &page, conn, lines);
+            put_session(r, &scan, conn, page->lines);
             cost += COST_LINE;
         }
     }
     budget_charge(&r->budget, r->config.slice_units / 2);
-    response->lines = buf_bytes(lines);
-    response->next = (struct slice){NULL, 0};
-    if (session_next(page.table, page.at) != NULL) {
-        response->next = name_places(r, &page);
-    } else if (page.table == r->sessions && session_count(r->locals) > 0) {
-        response->next = SLICE_LITERAL("l");
+    if (session_next(scan.table, scan.at) != NULL) {
+        page->next = name_places(r, &scan);
+    } else if (scan.table == r->sessions && session_count(r->locals) > 0) {
+        page->next = SLICE_LITERAL("l");
     }
     return ZK_OK;
 }

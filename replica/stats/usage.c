@@ -8,11 +8,10 @@
 #include "base/json.h"
 #include "base/parse.h"
 #include "proto/path.h"
+#include "replica/read/report.h"
 #include "replica/replica_internal.h"
 #include "replica/stats/activity.h"
 
-#define QUERY "usage "
-#define PAGE_BYTES_MAX ((size_t)64 * 1024)
 #define PLACE_DIGITS_MAX 18
 #define LINE_BYTES 48 /* without its texts */
 /* In units of budget. */
@@ -255,47 +254,34 @@ static bool read_place(struct slice after, uint64_t *at)
             parse_uint(slice_after(after, 1), 10, UINT64_MAX, at));
 }
 
-bool read_usage_is(const struct zk_report_request *request)
-{
-    return slice_starts_with(request->query, SLICE_LITERAL(QUERY));
-}
-
-enum zk_code read_usage(struct replica *r, const struct conn *asks,
-                        const struct zk_report_request *request,
-                        struct zk_report_response *response)
+enum zk_code usage_report(struct replica *r, struct report_page *report)
 {
     size_t units = max_size(nodes_per_slice(r), 1);
-    struct page page = {
-        .r = r,
-        .asks = asks,
-        .path = slice_after(request->query, strlen(QUERY)),
-        .units = units,
-        .bytes = min_size(r->config.reply_size_max / 8, PAGE_BYTES_MAX)};
-    struct buf *lines = &r->scratch;
-    uint8_t part = request->after.len == 0 ? 's' : request->after.ptr[0];
+    struct page page = {.r = r,
+                        .asks = report->conn,
+                        .path = report->query,
+                        .units = units,
+                        .bytes = report->bytes_max};
+    struct buf *lines = report->lines;
+    uint8_t part = report->after.len == 0 ? 's' : report->after.ptr[0];
     uint64_t at;
 
-    if (!access_administers(r, asks->auth.items, asks->auth.count)) {
-        return ZK_NO_AUTH;
-    }
     if (page.path.len >= SAMPLE_PATH_MAX || !path_is_valid(page.path) ||
         (part != 's' && part != 'w' && part != 'f') ||
-        !read_place(request->after, &at)) {
+        !read_place(report->after, &at)) {
         return ZK_BAD_ARGUMENTS;
     }
-    if (!fence_lets(r, asks, page.path, ZK_PERM_READ)) {
+    if (!fence_lets(r, page.asks, page.path, ZK_PERM_READ)) {
         return ZK_NO_AUTH;
     }
     page.uses = ARENA_NEW(r->arena, struct use, units);
-    buf_clear(lines);
-    if (request->after.len == 0) {
+    if (report->after.len == 0) {
         put_period(r, lines);
     }
-    response->next = part == 's'   ? add_samples(&page, at)
-                     : part == 'w' ? add_watches(&page, at)
-                                   : put_fences(&page, at, lines);
+    report->next = part == 's'   ? add_samples(&page, at)
+                   : part == 'w' ? add_watches(&page, at)
+                                 : put_fences(&page, at, lines);
     put_uses(&page, lines);
     budget_charge(&r->budget, units - page.units);
-    response->lines = buf_bytes(lines);
     return ZK_OK;
 }

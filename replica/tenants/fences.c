@@ -6,6 +6,7 @@
 #include "base/heavy_hitters.h"
 #include "base/json.h"
 #include "base/mem.h"
+#include "replica/read/report.h"
 #include "replica/replica_internal.h"
 #include "replica/stats/activity.h"
 
@@ -13,7 +14,6 @@
  * up to this many in a period. Of known clients it has one in a period. */
 #define LOG_PERIOD_MS 10000
 #define LOG_LINES_MAX 20
-#define PAGE_BYTES ((size_t)64 * 1024)
 
 /* Of one fence or trial, since it was set. */
 struct refusals {
@@ -252,42 +252,33 @@ static void put_fence(const struct replica *r, const struct fence *fence,
 }
 
 /* A page is named by the path of its first fence. */
-enum zk_code fences_report(struct replica *r, const struct conn *conn,
-                           const struct zk_report_request *request,
-                           struct zk_report_response *response)
+enum zk_code fences_report(struct replica *r, struct report_page *page)
 {
     const struct map *map = &r->fences.table->by_path;
     struct map_link *link = map_first(map);
-    struct buf *lines = &r->scratch;
 
-    if (!acl_is_super(conn->auth.items, conn->auth.count)) {
-        return ZK_NO_AUTH;
-    }
-    if (request->after.len > 0) {
+    if (page->after.len > 0) {
         link = map_find_bytes(
-            map, slice_make(request->after.ptr,
-                            request->after.len == 1 ? 0 : request->after.len));
+            map, slice_make(page->after.ptr,
+                            page->after.len == 1 ? 0 : page->after.len));
         if (link == NULL) {
             return ZK_OPERATION_TIMEOUT; /* begin again */
         }
     }
-    buf_clear(lines);
-    for (; link != NULL &&
-           lines->len < min_size(PAGE_BYTES, r->config.reply_size_max / 4);
+    for (; link != NULL && page->lines->len < page->bytes_max;
          link = map_next(map, link)) {
         const struct fence *fence = MAP_ENTRY(link, struct fence, link);
 
         for (enum fence_kind kind = 0; kind < FENCE_KINDS; kind++) {
             if (fence->nodes[kind] != NULL) {
-                put_fence(r, fence, kind, lines);
+                put_fence(r, fence, kind, page->lines);
             }
         }
     }
     budget_charge(&r->budget, r->config.slice_units / 4);
-    response->lines = buf_bytes(lines);
-    response->next = link == NULL
-                         ? (struct slice){NULL, 0}
-                         : fence_path(MAP_ENTRY(link, struct fence, link));
+    if (link != NULL) {
+        page->next = fence_path(MAP_ENTRY(link, struct fence, link));
+    }
     return ZK_OK;
 }
 

@@ -30,10 +30,4 @@ bool fence_lets(const struct replica *r, const struct conn *conn,
 bool fence_lets_into(const struct replica *r, const struct conn *conn,
                      const struct znode *node);
 
-/* Answers ZK_OP_LOAD with the query "fences": a line of JSON for each fence and
- * trial. The response borrows from r->scratch. */
-enum zk_code fences_report(struct replica *r, const struct conn *conn,
-                           const struct zk_report_request *request,
-                           struct zk_report_response *response);
-
 #endif

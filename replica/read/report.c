@@ -1,0 +1,61 @@
+/* Selects the report for a request and checks who may read it. */
+#include "replica/read/report.h"
+
+#include "replica/replica_internal.h"
+
+#define PAGE_BYTES_MAX ((size_t)64 * 1024)
+
+/* The first row that matches a request applies. The last row of each opcode
+ * matches every query. */
+static const struct report {
+    enum zk_op op;
+    const char *name; /* the query, or its beginning if takes_argument */
+    bool takes_argument;
+    enum { EVERYONE, ADMINISTRATORS, SUPERUSERS } readers;
+    size_t reply_divisor; /* limits a page to a fraction of the largest reply */
+    enum zk_code (*fill)(struct replica *r, struct report_page *page);
+} reports[] = {
+    {ZK_OP_SESSIONS, "", true, ADMINISTRATORS, 4, sessions_report},
+    {ZK_OP_LOAD, "fences", false, SUPERUSERS, 4, fences_report},
+    {ZK_OP_LOAD, "usage ", true, ADMINISTRATORS, 8, usage_report},
+    {ZK_OP_LOAD, "", true, EVERYONE, 1, activity_report},
+};
+
+static bool matches(const struct report *report,
+                    const struct client_request *request)
+{
+    struct slice name = slice_from_text(report->name);
+
+    return report->op == request->op &&
+           slice_starts_with(request->report.query, name) &&
+           (report->takes_argument || request->report.query.len == name.len);
+}
+
+enum zk_code report_read(struct replica *r, const struct conn *conn,
+                         const struct client_request *request,
+                         struct zk_report_response *response)
+{
+    const struct auth_list *auth = &conn->auth;
+    const struct report *report = reports;
+    struct report_page page = {
+        .conn = conn, .after = request->report.after, .lines = &r->scratch};
+    enum zk_code code;
+
+    while (!matches(report, request)) {
+        report++;
+    }
+    if ((report->readers == ADMINISTRATORS &&
+         !access_administers(r, auth->items, auth->count)) ||
+        (report->readers == SUPERUSERS &&
+         !acl_is_super(auth->items, auth->count))) {
+        return ZK_NO_AUTH;
+    }
+    page.query = slice_after(request->report.query, strlen(report->name));
+    page.bytes_max = min_size(r->config.reply_size_max / report->reply_divisor,
+                              PAGE_BYTES_MAX);
+    buf_clear(page.lines);
+    code = report->fill(r, &page);
+    response->lines = buf_bytes(page.lines);
+    response->next = page.next;
+    return code;
+}
