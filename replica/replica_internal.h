@@ -26,6 +26,7 @@
 
 #include "replica/clients/conns.h"
 #include "replica/clients/missed_events.h"
+#include "replica/costs.h"
 #include "replica/ensemble/leader.h"
 #include "replica/ensemble/learner.h"
 #include "replica/read/jobs.h"
@@ -36,12 +37,6 @@
 #include "replica/tenants/fences.h"
 #include "znode/acl.h"
 #include "znode/watch.h"
-
-/* The budget of one step, which takes about a millisecond. The field
- * slice_units of replica_config overrides it. */
-#define SLICE_UNITS 4000
-#define COST_FRAME 4 /* a small request */
-#define COST_EVENT 1
 
 #define TICK_MS 20
 /* Limit for the bytes of requests that wait for a reply; the one that exceeds

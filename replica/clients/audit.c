@@ -14,8 +14,6 @@
  * choose arbitrarily long names, and the names are repeated in the audit line
  * of every operation in a multi. */
 #define DIGEST_NAMES_MAX ((size_t)512)
-/* The budget units for formatting a line and adding the timestamp. */
-#define COST_LINE 8
 
 static void put(struct buf *line, const char *key, struct slice text)
 {
@@ -249,7 +247,7 @@ bool audit_multi_slice(struct replica *r, struct audit_multi *multi)
         write_op(r, kept_client(multi->kept),
                  &multi->request.multi.ops[multi->written],
                  &multi->reply.multi.parts[multi->written]);
-        budget_charge(&r->budget, COST_LINE);
+        budget_charge(&r->budget, COST_AUDIT_LINE);
         multi->written++;
     }
     return true;

@@ -9,7 +9,6 @@
 #define MULTI_AROUND ((size_t)(4 + ZK_REPLY_HEADER_SIZE + 9))
 /* Nodes touched per unit of budget: about 100 ns each. */
 #define NAMES_PER_UNIT 2
-#define COST_PART 4 /* per operation in a multiRead */
 
 bool read_list_is_long(const struct replica *r, const struct znode *node)
 {
@@ -159,7 +158,7 @@ static size_t part_run(struct replica *r, struct conn *conn,
 {
     const struct znode *node;
 
-    budget_charge(&r->budget, COST_PART);
+    budget_charge(&r->budget, COST_MULTI_READ_OP);
     *part = (struct client_reply){.op = op->op};
     part->code = fence_admits_read(r, conn, op->path_watch.path)
                      ? read_find_readable(r, conn, op->path_watch.path, &node)

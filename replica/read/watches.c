@@ -3,7 +3,6 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-#define COST_WATCH 4
 /* For every this many bytes of credentials, a permission check costs as much as
  * setting one watch. */
 #define AUTH_BYTES_PER_WATCH 2048

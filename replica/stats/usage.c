@@ -14,8 +14,6 @@
 
 #define PLACE_DIGITS_MAX 18
 #define LINE_BYTES 48 /* without its texts */
-/* In units of budget. */
-#define COST_LINE 4
 #define PATH_BYTES_PER_UNIT 64
 
 /* What one session does in one child. */
@@ -161,7 +159,7 @@ static void put_fence(struct page *page, const struct fence *fence,
               fence_lets(page->r, page->asks, path, ZK_PERM_READ));
     json_close(&json, '}');
     buf_append_text(out, "\n");
-    spend(page, COST_LINE, LINE_BYTES + name.len);
+    spend(page, COST_USAGE_LINE, LINE_BYTES + name.len);
 }
 
 /* at: how many fences earlier pages have passed. A path would name the place
@@ -231,7 +229,7 @@ static void put_uses(struct page *page, struct buf *out)
             use[1].watches += use->watches;
         } else {
             put_use(use, out);
-            budget_charge(&page->r->budget, COST_LINE);
+            budget_charge(&page->r->budget, COST_USAGE_LINE);
         }
     }
 }

@@ -14,9 +14,6 @@
 
 /* An identity's work in one round is this part of a slice, about 30 us. */
 #define ROUND_PART 32
-#define COST_SOCKET 32 /* to read a connection's socket, and to write it */
-#define COST_READ 2
-#define COST_WRITE 6 /* to propose it, and again to apply it */
 #define BYTES_PER_UNIT 1024
 
 /* Writes in flight. Slow disks and links need more of them for the same rate,

@@ -5,7 +5,6 @@
 
 #define ARENA_SIZE ((size_t)16 * 1024)
 #define DIGEST_INTERVAL 128
-#define COST_DELIVERY 3 /* excluding the work charged by the tree */
 
 void deliver_init(struct replica *r)
 {
