@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "base/prng.h"
 #include "proto/path.h"
 
@@ -54,14 +55,6 @@ static struct slice trimmed(struct slice text)
     return text;
 }
 
-/* text.len: not found */
-static size_t index_of(struct slice text, uint8_t byte)
-{
-    const uint8_t *at = text.len == 0 ? NULL : memchr(text.ptr, byte, text.len);
-
-    return at == NULL ? text.len : (size_t)(at - text.ptr);
-}
-
 /* port is absent if there is no colon. */
 static int split_host(struct slice text, struct slice *name, struct slice *port,
                       bool *bracketed, const char **reason)
@@ -71,7 +64,7 @@ static int split_host(struct slice text, struct slice *name, struct slice *port,
     *port = slice_make(NULL, 0);
     *bracketed = text.ptr[0] == '[';
     if (*bracketed) {
-        size_t end = index_of(text, ']');
+        size_t end = parse_until(text, ']').len;
 
         if (end == text.len) {
             *reason = "a [ without its ]";
@@ -80,7 +73,7 @@ static int split_host(struct slice text, struct slice *name, struct slice *port,
         *name = slice_make(text.ptr + 1, end - 1);
         rest = slice_after(text, end + 1);
     } else {
-        size_t colon = index_of(text, ':');
+        size_t colon = parse_until(text, ':').len;
 
         *name = slice_make(text.ptr, colon);
         rest = slice_after(text, colon);
@@ -93,31 +86,11 @@ static int split_host(struct slice text, struct slice *name, struct slice *port,
         return ERR_MALFORMED;
     }
     *port = slice_after(rest, 1);
-    if (index_of(*port, ':') < port->len) {
+    if (parse_until(*port, ':').len < port->len) {
         *reason = "an IPv6 address goes in brackets, as in [::1]:2181";
         return ERR_MALFORMED;
     }
     return 0;
-}
-
-static bool parse_port(struct slice text, uint16_t *port)
-{
-    uint32_t number = 0;
-
-    if (text.len == 0 || text.len > 5) {
-        return false;
-    }
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.ptr[i] < '0' || text.ptr[i] > '9') {
-            return false;
-        }
-        number = number * 10 + (uint32_t)(text.ptr[i] - '0');
-    }
-    if (number < 1 || number > UINT16_MAX) {
-        return false;
-    }
-    *port = (uint16_t)number;
-    return true;
 }
 
 /* Is this the chroot of one host and, after a semicolon or a blank, another
@@ -127,7 +100,7 @@ static bool has_other_host(struct slice path)
 {
     for (size_t i = 0; i < path.len; i++) {
         struct slice rest = trimmed(slice_after(path, i + 1));
-        size_t slash = index_of(rest, '/');
+        size_t slash = parse_until(rest, '/').len;
         struct slice host = slice_make(rest.ptr, slash), name, port;
         bool bracketed;
         uint16_t number;
@@ -179,7 +152,7 @@ static bool is_name(struct slice name)
 static bool is_address6(const char *name)
 {
     struct slice text = slice_from_text(name);
-    size_t percent = index_of(text, '%');
+    size_t percent = parse_until(text, '%').len;
     char *address = copy_text(slice_make(text.ptr, percent));
     struct in6_addr six;
     bool fine =
@@ -240,16 +213,16 @@ static int parse(struct hosts *hosts, struct slice text, const char **reason)
     int err = 0;
 
     while (err == 0 && text.len > 0) {
-        size_t comma = index_of(text, ',');
+        size_t comma = parse_until(text, ',').len;
         struct slice part = trimmed(slice_make(text.ptr, comma));
-        size_t slash = index_of(part, '/');
+        size_t slash = parse_until(part, '/').len;
         struct slice path = slice_after(part, slash);
 
         text = slice_after(text, comma < text.len ? comma + 1 : comma);
         if (part.len == 0) {
             continue;
         }
-        if (index_of(part, ';') < slash || has_other_host(path)) {
+        if (parse_until(part, ';').len < slash || has_other_host(path)) {
             *reason = "hosts are separated by commas";
             return ERR_MALFORMED;
         }

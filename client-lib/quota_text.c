@@ -1,23 +1,16 @@
 /* The text of quotas. Pure. */
 #include "client-lib/quota_text.h"
 
-#include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "base/array_size.h"
+#include "base/parse.h"
 
 /* Leaves *value as it is if the text is no limit. */
 static void parse_limit(const char *text, int64_t *value)
 {
-    char *end;
-    long long number;
-
-    errno = 0;
-    number = strtoll(text, &end, 10);
-    if (end != text && *end == '\0' && errno == 0 && number >= -1) {
-        *value = number;
-    }
+    (void)parse_int(slice_from_text(text), PARSE_SPACE | PARSE_PLUS, -1,
+                    INT64_MAX, value);
 }
 
 static void parse_pair(struct slice pair, struct quota *quota)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/array_size.h"
+#include "base/parse.h"
 
 #define DAY_MS INT64_C(86400000)
 #define DIGITS "0123456789"
@@ -75,14 +76,11 @@ static bool parse_zxid(const char *text, int64_t *zxid)
 {
     size_t len = strspn(text, DIGITS "abcdefABCDEF");
     uint64_t value = 0;
+    bool valid =
+        len <= 16 && parse_uint(slice_make(text, len), 16, INT64_MAX, &value);
 
-    for (size_t i = 0; i < len; i++) {
-        value = value << 4 |
-                (uint64_t)(text[i] <= '9' ? text[i] - '0'
-                                          : (text[i] | 0x20) - 'a' + 10);
-    }
     *zxid = (int64_t)value;
-    return len > 0 && len <= 16 && ends(text + len) && value <= INT64_MAX;
+    return valid && ends(text + len);
 }
 
 static int64_t unit_ms(const char **text)

@@ -8,6 +8,7 @@
 
 #include "base/array_size.h"
 #include "base/bytes.h"
+#include "base/parse.h"
 #include "client-lib/result.h"
 #include "proto/txn.h"
 
@@ -64,12 +65,9 @@ static struct slice take_hex(const char **text, struct arena *arena)
     size_t len = strspn(*text, digits) / 2;
     uint8_t *bytes = ARENA_NEW(arena, uint8_t, len);
 
-    for (size_t i = 0; i < 2 * len; i++) {
-        char digit = *(*text)++;
-        int value = digit <= '9' ? digit - '0' : digit - 'a' + 10;
-
-        bytes[i / 2] =
-            (uint8_t)(i % 2 == 0 ? value << 4 : bytes[i / 2] | value);
+    for (size_t i = 0; i < len; i++, *text += 2) {
+        bytes[i] = (uint8_t)(16 * parse_hex_digit((*text)[0]) +
+                             parse_hex_digit((*text)[1]));
     }
     return slice_make(bytes, len);
 }
