@@ -1,5 +1,5 @@
-/* Handles auth packets, and keeps the ids that each connection has
- * authenticated. */
+/* Handles auth packets and maintains the list of identities that each
+ * connection has authenticated. */
 #include "session/auth.h"
 
 #include <openssl/evp.h>
@@ -11,8 +11,9 @@
 #include "proto/address.h"
 #include "proto/txn.h"
 
-/* A connection keeps its ids for life, and sends them with every forwarded
- * request: both are limited. ZooKeeper has no limit. */
+/* Limit the number and size of identities, because a connection keeps them for
+ * its lifetime and sends them with every forwarded request. ZooKeeper has no
+ * such limits. */
 #define IDS_MAX ((size_t)64)
 #define CREDENTIALS_LEN_MAX ((size_t)4096)
 
@@ -22,7 +23,7 @@
 void auth_list_finish(struct auth_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
-        /* Scheme and id are one allocation: see auth_list_add(). */
+        /* The scheme and the ID share one allocation (see auth_list_add()). */
         mem_free((void *)(uintptr_t)list->items[i].scheme.ptr);
     }
     mem_free(list->items);
@@ -127,13 +128,14 @@ static bool has_scheme(const struct auth_list *list, struct slice scheme)
     return false;
 }
 
-/* Like DigestAuthenticationProvider: text without a colon is all user name. */
 static bool is_same(struct slice id, struct slice super)
 {
     return !slice_is_absent(super) && slice_equal(id, super);
 }
 
-/* Writes "user:" and 28 bytes of base64. The terminating NUL is not counted. */
+/* Writes the user name, a colon, 28 base64 characters and a NUL. Returns the
+ * length without the NUL. As in ZooKeeper's DigestAuthenticationProvider, input
+ * without a colon is entirely a user name. */
 static size_t write_digest_id(struct slice user_and_password, uint8_t *to)
 {
     size_t len = parse_until(user_and_password, ':').len;
@@ -203,8 +205,9 @@ bool auth_names_have(struct slice names, struct slice name)
     }
 }
 
-/* Refuses clients that expect another ensemble; adds no id. As in ZooKeeper, an
- * empty name is accepted, and ours may be a list. */
+/* Handles the "ensemble" scheme, which rejects clients that expect a different
+ * ensemble and adds no identity. As in ZooKeeper, an empty name is accepted,
+ * and the server may have a comma-separated list of names. */
 static enum zk_code ensemble_packet(struct slice name, struct slice names)
 {
     return name.len == 0 || auth_names_have(names, name) ? ZK_OK
@@ -219,7 +222,7 @@ enum zk_code auth_packet(struct auth_list *list,
         return digest_packet(list, request->auth, policy);
     }
     if (slice_equal(request->scheme, SLICE_LITERAL("ip"))) {
-        return ZK_OK; /* every connection has its ip id from the start */
+        return ZK_OK; /* Every connection already has its "ip" identity. */
     }
     if (!slice_is_absent(policy->ensemble_name) &&
         slice_equal(request->scheme, SLICE_LITERAL("ensemble"))) {
@@ -305,8 +308,8 @@ static void who_put_name(struct who_text *who, const struct zk_auth *id)
     who_put_escaped(who, auth_user(id));
 }
 
-/* A client chooses the names of its digests freely. They come last, so that
- * they cannot push out a name that was proved. */
+/* Lists digest users last, because a client can choose those names freely and
+ * could otherwise push verified names past the length limit. */
 struct slice auth_who(const struct zk_auth *ids, size_t count,
                       struct arena *arena)
 {

@@ -1,73 +1,88 @@
-/* The authenticated ids of a connection: ip, x509, digest, super. Uses OpenSSL
- * for SHA-1 and inet_pton for addresses; no state. */
+/* Authentication of client connections. Each connection has a list of
+ * identities in schemes such as ip, x509, digest and super, which ACLs are
+ * checked against. This module has no global state. It uses OpenSSL for SHA-1
+ * and inet_pton() to parse addresses. */
 #ifndef CORRAL_SESSION_AUTH_H
 #define CORRAL_SESSION_AUTH_H
 
 #include "base/arena.h"
 #include "proto/client.h"
 
-/* The ids of one connection; owns their bytes. A zeroed struct is empty. */
+/* The authenticated identities of one connection. The list owns their strings.
+ * A zeroed struct is a valid empty list. */
 struct auth_list {
     struct zk_auth *items;
     size_t count, capacity;
 };
 void auth_list_finish(struct auth_list *list);
+/* Returns the amount of heap memory that the list uses. */
 size_t auth_list_bytes(const struct auth_list *list);
-/* Copies the id, unless the list has it already. */
+/* Adds a copy of an identity, unless the list already contains it. */
 void auth_list_add(struct auth_list *list, struct slice scheme, struct slice id,
                    bool super);
 
-/* Returns a copy of the ids, including their text, in the arena. */
+/* Returns a deep copy of an array of identities, allocated in the arena. */
 const struct zk_auth *auth_copy(const struct zk_auth *ids, size_t count,
                                 struct arena *arena);
 
-/* Adds the "ip" id of a peer's address text (v4, v6, v4-mapped v6 as v4). */
+/* Adds the "ip" identity for a client's IPv4 or IPv6 address, given as text. An
+ * IPv4-mapped IPv6 address is added as IPv4. */
 void auth_add_address(struct auth_list *list, struct slice address);
 
-/* Adds the "x509" id of a client's certificate, or several with UTF8_NEVER
- * between them; adds super if one of them is super_id (or ptr NULL). */
+/* Adds the "x509" identities from a client certificate. `ids` contains one or
+ * more names separated by UTF8_NEVER. Also adds the "super" identity if one of
+ * the names equals super_id, whose ptr is NULL if no superuser is
+ * configured. */
 void auth_add_certificate(struct auth_list *list, struct slice ids,
                           struct slice super_id);
 
 struct auth_policy {
     bool digest_enabled;
-    struct slice super_digest; /* "super:<base64>", or ptr NULL: no super */
-    /* More super users, valid without digest_enabled: the operators of this
-     * server's machine, or ptr NULL, and of others'. */
+    /* The superuser's digest ID, "super:<base64>". ptr is NULL if there is
+     * none. */
+    struct slice super_digest;
+    /* Digest IDs of operators, who are superusers even if digest_enabled is
+     * false. operator_digest is the operator of this server (ptr is NULL if
+     * there is none), and `operators` lists those of the other servers. */
     struct slice operator_digest;
     const struct slice *operators;
     size_t operators_count;
-    struct slice ensemble_name; /* or ptr NULL */
+    /* Names accepted by the "ensemble" scheme. ptr is NULL if it is
+     * disabled. */
+    struct slice ensemble_name;
 };
-/* Handles an auth packet. ZK_OK: ids were added. ZK_AUTH_FAILED: the caller
- * answers and closes the connection. Credentials are never logged. At most 64
- * ids per connection. */
+/* Handles an auth packet and adds the authenticated identities to the list, up
+ * to a limit of 64. Returns ZK_OK on success. On ZK_AUTH_FAILED, the caller
+ * must send the reply and close the connection. Credentials are never
+ * logged. */
 enum zk_code auth_packet(struct auth_list *list,
                          const struct zk_auth_request *request,
                          const struct auth_policy *policy);
 
-/* True if the id of the scheme "digest" is an operator's. */
+/* Returns true if the digest ID belongs to an operator. */
 bool auth_is_operator(const struct auth_policy *policy, struct slice id);
 
-/* True if the comma-separated list contains the name; blanks are ignored. */
+/* Returns true if the comma-separated list contains the name. Whitespace around
+ * list items is ignored. */
 bool auth_names_have(struct slice names, struct slice name);
 
-/* The user that an id names, for logs: a digest id without its hash. Borrowed
- * from auth. */
+/* Returns the user name of an identity for logging, which omits the hash of a
+ * digest ID. The result points into *auth. */
 struct slice auth_user(const struct zk_auth *auth);
 
 /* Returns the id that identifies a client: the first id whose scheme is not
  * "ip", or else the client's address. Returns NULL if count is 0. */
 const struct zk_auth *auth_primary_id(const struct zk_auth *ids, size_t count);
 
-/* Returns the who of a transaction (proto/txn.h) for a connection's ids, in the
- * arena. Commas, percent signs, control characters and bytes that are not UTF-8
- * are written as %XX. A text that is too long ends after a whole character. */
+/* Formats a connection's identities as the author of a transaction (the `who`
+ * field in proto/txn.h). The result is allocated in the arena. Commas, percent
+ * signs, control characters and invalid UTF-8 bytes are escaped as %XX. Text
+ * that is too long is truncated at a character boundary. */
 struct slice auth_who(const struct zk_auth *ids, size_t count,
                       struct arena *arena);
 
-/* Returns "user:<base64>", the hash being SHA-1 of "user:password"; in the
- * arena. */
+/* Converts "user:password" to the digest ID "user:<base64>", which contains the
+ * SHA-1 hash of the whole input. The result is allocated in the arena. */
 struct slice auth_digest_id(struct slice user_and_password,
                             struct arena *arena);
 
