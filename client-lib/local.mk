@@ -66,7 +66,7 @@ endif
 corralinclude_HEADERS += client-lib/corral/corral.h client-lib/corral/follow.h \
 	client-lib/corral/history.h \
 	client-lib/corral/recipes.h client-lib/corral/revert.h
-EXTRA_DIST += client-lib/README
+EXTRA_DIST += client-lib/README client-lib/corral/README
 
 include $(srcdir)/client-lib/recipes/local.mk
 

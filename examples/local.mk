@@ -75,3 +75,5 @@ examples_queue_SOURCES = examples/queue.c
 examples_queue_CPPFLAGS = $(example_cppflags)
 examples_queue_CFLAGS = $(example_cflags)
 examples_queue_LDADD = libcorral.la
+
+EXTRA_DIST += examples/README

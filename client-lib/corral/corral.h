@@ -344,7 +344,7 @@ struct corral_options {
     struct event_base *base; /* the event loop; NULL for a dedicated thread */
     bool read_only;  /* also accept read-only servers that have no quorum */
     bool keep_order; /* try the hosts in order instead of shuffling them */
-    /* fail queued requests whenever a connection attempt fails */
+    /* Fail queued requests whenever a connection attempt fails. */
     bool fail_fast;
     bool no_watch_reset; /* do not restore watches after a reconnect */
     const struct corral_session *resume; /* a session to resume, or NULL */
@@ -582,7 +582,7 @@ CORRAL_API int corral_reconfig(struct corral *client,
 enum corral_members_action {
     CORRAL_MEMBERS_ADD = 1,
     CORRAL_MEMBERS_REMOVE,
-    /* permanently exclude older releases; takes no servers */
+    /* Permanently exclude older releases; takes no servers. */
     CORRAL_MEMBERS_UPGRADE,
     CORRAL_MEMBERS_LEAD,    /* transfer leadership to the one given server */
     CORRAL_MEMBERS_REPLACE, /* give existing server IDs to new machines */

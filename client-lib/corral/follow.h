@@ -41,7 +41,7 @@ enum corral_feed_type {
     CORRAL_FEED_END
 };
 
-/* the buffer size for an event ID, including NUL */
+/* The buffer size for an event ID, including NUL. */
 #define CORRAL_FEED_ID_SIZE 96
 
 struct corral_feed_event {

@@ -123,9 +123,9 @@ enum corral_entry_flag {
     CORRAL_ENTRY_FORGOTTEN = 2,  /* the data was redacted */
     CORRAL_ENTRY_DATA_LOST = 4,  /* the file that held the data is corrupt */
     CORRAL_ENTRY_ACL_MASKED = 8, /* password hashes are replaced by "x" */
-    /* the last entry of its transaction in a CHANGES result */
+    /* The last entry of its transaction in a CHANGES result. */
     CORRAL_ENTRY_ENDS_TXN = 16,
-    /* the server deleted an expired container or TTL znode */
+    /* The server deleted an expired container or TTL znode. */
     CORRAL_ENTRY_BY_SERVER = 32,
     /* Set together with DATA_LOST if the znode is the usage counter of a quota.
      * The servers compute the data of such a znode, so the history does not
@@ -168,7 +168,7 @@ enum corral_chapter_cause {
  * chapter's last, there is a gap between the two chapters. */
 struct corral_chapter {
     int64_t first, last;
-    /* start time in ms since the Unix epoch, by the server's clock */
+    /* Start time in ms since the Unix epoch, by the server's clock. */
     int64_t began;
     enum corral_chapter_cause cause;
     int64_t bytes; /* disk usage; 0 unless the client is an administrator */

@@ -59,7 +59,7 @@ struct corral_diff {
     int code;
     int notes; /* a mask of enum corral_page_note */
     const char *reason;
-    /* the zxids that the two points in time resolved to */
+    /* The zxids that the two points in time resolved to. */
     int64_t from_zxid, to_zxid;
     const struct corral_difference *items; /* parents precede their children */
     size_t count;

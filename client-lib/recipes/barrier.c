@@ -1,9 +1,10 @@
-/* A barrier: it is up while its node exists. */
+/* Implements the simple barrier, which blocks waiting clients for as long as
+ * its znode exists. */
 #include "base/mem.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
 
-/* A call that raises or lifts the barrier. */
+/* The state of a pending call that raises or lifts a barrier. */
 struct changing {
     struct path_call call;
     corral_code_fn *done;
@@ -64,9 +65,10 @@ int corral_barrier_lift_wait(struct corral *client, const char *path)
     WAIT_FOR(NULL, corral_barrier_lift(client, path, waiter_code, waiting));
 }
 
-/* ---- waiting ------------------------------------------------------------- */
+/* ---- waiting for a barrier ----------------------------------------------- */
 
-/* A call that waits for the barrier. It has no handle and destroys itself. */
+/* The state of a pending corral_barrier_await() call. The caller has no handle
+ * to it, so it destroys itself on completion. */
 struct await {
     struct recipe recipe;
     char *path;
@@ -78,6 +80,7 @@ struct await {
     struct recipe_timer timer;
 };
 
+/* Reports the result to the caller, at most once, and destroys the wait. */
 static void finish(struct await *await, int code)
 {
     if (await->finished) {
@@ -132,7 +135,8 @@ static void state(void *recipe, enum corral_state state)
     struct await *await = recipe;
     int code = result_of_state(state);
 
-    /* Before start() ran, start() reports the state. */
+    /* Ignore state changes until start() has run, because start() checks the
+     * state itself. */
     if (code != CORRAL_OK && await->started) {
         finish(await, code);
     }

@@ -1,4 +1,5 @@
-/* A subtree kept in memory: its life, its watch, and what users read. */
+/* Implements the lifecycle of a subtree cache, its recursive watch, and the
+ * public functions that read from it. See cache.h for the design. */
 #include "client-lib/recipes/cache.h"
 
 #include "base/mem.h"
@@ -22,7 +23,8 @@ void cache_broken(struct corral_cache *cache)
     recipe_ref(&cache->recipe);
     cache_set_stale(cache);
     if (!cache->recipe.ended && !cache->dead) {
-        /* If the client reconnects before, state() catches up at once. */
+        /* If the client reconnects before the timer fires, the state callback
+         * refreshes the cache immediately. */
         recipe_timer_set(&cache->pause, 1 + recipe_pause_ms(cache->tries++));
     }
     recipe_unref(&cache->recipe);
@@ -40,8 +42,9 @@ static void on_event(void *arg, const struct corral_event *event)
     recipe_unref(&cache->recipe);
 }
 
-/* The watch ended, and we did not remove it: with no_watch_reset it does at
- * each reconnect. */
+/* Handles the release of the watch. If the cache did not remove the watch
+ * itself, it must set the watch again and refresh. With no_watch_reset, this
+ * happens on every reconnect. */
 static void on_release(void *arg)
 {
     struct corral_cache *cache = arg;
@@ -61,7 +64,7 @@ static void remove_watch(struct corral_cache *cache)
         .fn = on_event, .arg = cache, .release = on_release};
 
     cache->watched = false;
-    /* If the client refuses, the watch is released with the client. */
+    /* Ignore errors, because closing the client also releases the watch. */
     (void)corral_remove_watches(cache->recipe.client, cache->path,
                                 CORRAL_WATCHES_RECURSIVE | CORRAL_WATCHES_LOCAL,
                                 &watch, NULL, NULL);
@@ -78,7 +81,7 @@ static void on_watch(void *arg, const struct corral_result *result)
             remove_watch(cache);
         }
     } else if (cache->dead) {
-        /* The watch ended with the session. */
+        /* Nothing to do, because the watch was removed with the session. */
     } else if (cache->watched) {
         cache->tries = 0;
         cache_catch_up(cache);
@@ -90,7 +93,8 @@ static void on_watch(void *arg, const struct corral_result *result)
     recipe_unref(&cache->recipe);
 }
 
-/* The watch has a reference until it is released, the request one, too. */
+/* Sets the recursive watch. Takes two references to the cache: one until the
+ * watch is released, and one until the request completes. */
 static void set_watch(struct corral_cache *cache)
 {
     struct corral_watch watch = {
@@ -108,11 +112,13 @@ static void set_watch(struct corral_cache *cache)
     if (code != CORRAL_OK) {
         struct corral_result result = {.code = code};
 
-        recipe_unref(&cache->recipe); /* there is no watch to release */
+        /* Drop the watch's reference, because the watch was never set. */
+        recipe_unref(&cache->recipe);
         on_watch(cache, &result);
     }
 }
 
+/* Refreshes the cache, setting the watch first if necessary. */
 static void go_on(struct corral_cache *cache)
 {
     if (cache->watched) {
@@ -177,7 +183,7 @@ static void state(void *recipe, enum corral_state state)
                state == CORRAL_STATE_READ_ONLY) {
         recipe_timer_stop(&cache->pause);
         go_on(cache);
-    } else { /* CONNECTING, LOST */
+    } else { /* CONNECTING or LOST */
         cache_read_none(cache);
         cache_set_stale(cache);
     }
@@ -207,7 +213,8 @@ static void cache_free(void *recipe)
     mem_free(cache);
 }
 
-/* earlier may be NULL. */
+/* Creates a cache. If earlier is not NULL, the new cache starts with a copy of
+ * its znodes and its history cursor. */
 static int create(struct corral *client, const char *path,
                   struct corral_cache *earlier, corral_cache_fn *fn, void *arg,
                   struct corral_cache **cache)
@@ -293,6 +300,8 @@ int corral_cache_await(struct corral_cache *cache, int wait_ms,
                : settled_await(&cache->settled, wait_ms, done, arg);
 }
 
+/* Returns a cached znode's data, stat and child names as a result, which the
+ * caller must free with corral_result_free(). */
 static struct corral_result *copy_node(const struct cache_node *node)
 {
     struct corral_result result = {.path = node->path,
@@ -320,7 +329,7 @@ static struct corral_result *copy_node(const struct cache_node *node)
 int corral_cache_get(const struct corral_cache *cache, const char *path,
                      struct corral_result **result)
 {
-    /* const for callers: only the lock is taken. */
+    /* Cast away const to take the mutex. The cache itself is not modified. */
     struct corral_cache *locked = (struct corral_cache *)(uintptr_t)cache;
     const struct cache_node *node;
     int code = path == NULL ? reason_null("path") : recipe_check_handle(cache);

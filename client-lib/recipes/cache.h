@@ -1,17 +1,22 @@
-/* A cache's inside. cache.c has its life, the user's calls and the watch;
- * cache_nodes.c the nodes; cache_read.c reads them; cache_feed.c finds out
- * which ones after a break.
+/* Internal interface of the subtree cache. cache.c implements the lifecycle,
+ * the watch and the public functions, cache_nodes.c stores the znodes,
+ * cache_read.c reads them from the server, and cache_feed.c determines which
+ * znodes changed while the client was disconnected.
  *
- * A persistent recursive watch reports which paths have changed, but not their
- * data, so each is read again. A connection delivers answers and events in the
- * order of the changes, so the last one is current. A node with an unknown
- * parent can be ignored: the parent's listing will include it. The whole
- * subtree is read when the watch is set, and after a reconnect if the history
- * cannot tell what has changed: in a walk from the root, with at most READS_MAX
- * requests at a time.
+ * A persistent recursive watch reports the paths that changed but not their
+ * data, so the cache reads each reported znode again. A connection delivers
+ * replies and events in the order of the changes, so the most recent one is
+ * always current. An event for a znode whose parent is not cached can be
+ * ignored, because listing the parent will find that znode.
  *
- * Threads: all runs on the client's, which alone changes the tree, under the
- * recipe's lock; others read it under that lock. */
+ * A "walk" is a batch of reads that brings the cache up to date, with at most
+ * READS_MAX requests in flight. A full walk reads the entire subtree from its
+ * root. It runs when the watch is first set, and after a reconnect if the
+ * history cannot supply the missed changes.
+ *
+ * Threads. Everything runs on the client's thread, which holds the recipe's
+ * mutex while it modifies the tree. Other threads only read the tree, and must
+ * hold the mutex. */
 #ifndef CORRAL_RECIPES_CACHE_H
 #define CORRAL_RECIPES_CACHE_H
 
@@ -20,25 +25,29 @@
 #include "client-lib/recipes/settled.h"
 
 struct cache_node {
-    struct map_link link; /* its key is path */
+    struct map_link link; /* entry in corral_cache.nodes, keyed by path */
     char *path;
     struct list children, sibling;
-    struct list *place; /* the list that has it */
-    void *data;         /* NULL: none at all */
+    struct list *place; /* the list of siblings that contains this znode */
+    void *data;         /* NULL if the znode's data is null */
     size_t len;
     struct corral_stat stat;
-    uint64_t seen; /* number of the last full walk that found it */
-    bool listed;   /* in the listing at hand */
+    uint64_t seen; /* the number of the last full walk that read this znode */
+    bool listed;   /* found in the child list that is being processed */
 };
 
-/* Where in the history the nodes are. */
+/* A history cursor, which records how up to date the cached znodes are. */
 struct cache_place {
-    char cluster[CLUSTER_TEXT_SIZE]; /* "": not known */
-    int64_t zxid; /* they reflect all changes up to it; 0: not known */
+    char cluster[CLUSTER_TEXT_SIZE]; /* the cluster ID, or "" if unknown */
+    /* The cached znodes reflect all changes up to this zxid, which is 0 if
+     * unknown. */
+    int64_t zxid;
     /* The cached znodes reflect all permission changes up to this zxid, which
      * is 0 if unknown. */
     int64_t checked;
-    uint64_t viewpoint; /* client_history_viewpoint() of the reads */
+    /* The value of client_history_viewpoint() when the znodes were read. It
+     * changes with the client's credentials. */
+    uint64_t viewpoint;
 };
 
 struct corral_cache {
@@ -46,88 +55,116 @@ struct corral_cache {
     char *path;
     corral_cache_fn *fn;
     void *arg;
-    struct settled settled; /* OK: known */
+    struct settled settled; /* becomes OK once the cache is up to date */
     struct recipe_timer pause, mark;
     bool started, dead;
     bool watch_asked, watched;
     int tries;
 
-    /* Under the lock. */
-    struct map nodes; /* struct cache_node by path */
-    struct list root; /* the node of the path, if it exists */
+    /* The following fields are protected by the recipe's mutex. */
+    struct map nodes; /* all cached znodes (struct cache_node), by path */
+    struct list root; /* contains the subtree's root znode if it exists */
     bool ever_known;
     bool denied; /* the client may not read the root */
     struct cache_place place;
 
-    /* Reads. Answers to requests of an earlier walk are ignored. */
+    /* The number of the current walk. Replies to the requests of earlier walks
+     * are ignored. */
     uint64_t walk;
-    uint64_t full_walks; /* those from the root */
+    uint64_t full_walks; /* the number of walks started from the root */
     struct list jobs;
-    struct map queued; /* jobs that read a node and have not been sent */
-    size_t under_way;  /* requests without an answer */
-    size_t walk_left;  /* jobs and requests of the walk */
+    struct map queued; /* unsent jobs that read a znode's data, by path */
+    size_t under_way;  /* the number of requests in flight */
+    size_t walk_left;  /* unfinished jobs of the current walk */
     bool walking, known;
     bool checking; /* cache_check_permissions() is in progress. */
 };
 
-/* ---- cache_nodes.c: functions that report need a reference --------------- */
+/* ---- cache_nodes.c -------------------------------------------------------
+ *
+ * The caller must hold a reference to the cache when calling any function that
+ * notifies the application, because the callback may destroy the cache. */
 
+/* Marks the cache as up to date, and notifies the application and any
+ * waiters. */
 void cache_set_known(struct corral_cache *cache);
+
 /* Records whether the last read of the root was refused. */
 void cache_set_denied(struct corral_cache *cache, bool denied);
+
+/* Marks the cache as possibly out of date, and notifies the application. */
 void cache_set_stale(struct corral_cache *cache);
 struct cache_node *cache_find(const struct corral_cache *cache,
                               const char *path);
-/* The list for a node with this path: its parent's children. NULL: its parent
- * is unknown. */
+
+/* Returns the list in which the znode at path belongs, which is normally its
+ * parent's list of children. Returns NULL if the parent is not cached. */
 struct list *cache_place_of(struct corral_cache *cache, const char *path);
-/* With all below it; NULL is fine. False: the user has destroyed the cache. */
+
+/* Removes a znode and its descendants from the cache, and reports each removal.
+ * node may be NULL. Returns false if a callback destroyed the cache. */
 bool cache_remove(struct corral_cache *cache, struct cache_node *node);
 
 enum cache_stored { STORED_SAME, STORED_NEW, STORED_OTHER };
-/* NULL: its parent is unknown, or the user has destroyed the cache. Otherwise
- * cache_report_stored() must follow. */
+
+/* Adds or updates a cached znode and returns it. The caller must then call
+ * cache_report_stored(). Returns NULL if the parent is not cached or if a
+ * callback destroyed the cache. */
 struct cache_node *cache_store(struct corral_cache *cache, const char *path,
                                struct slice data,
                                const struct corral_stat *stat,
                                enum cache_stored *stored);
+
+/* Notifies the application if cache_store() added or changed a znode. */
 void cache_report_stored(struct corral_cache *cache,
                          const struct cache_node *node,
                          enum cache_stored stored);
 
-/* to is empty, and not in use yet. */
+/* Copies all znodes into the cache `to`, which must be empty and not yet in
+ * use. */
 void cache_copy_nodes(struct corral_cache *to, const struct corral_cache *from);
 void cache_free_nodes(struct corral_cache *cache);
 
 /* ---- cache_read.c -------------------------------------------------------- */
 
-/* Begins a walk, which replaces all queued reads. */
+/* Starts a full walk of the subtree, discarding all queued reads. */
 void cache_read_all(struct corral_cache *cache);
-/* A walk of single nodes instead, after cache_read_none(): name each, then
- * begin. */
+
+/* Refresh selected znodes instead of the whole subtree. After
+ * cache_read_none(), call cache_read_want() for each path, and then
+ * cache_read_wanted() to start the reads. */
 void cache_read_want(struct corral_cache *cache, const char *path);
 void cache_read_wanted(struct corral_cache *cache);
-/* Asks something small, whose answer moves the place. */
+
+/* Sends an exists request, so that the zxid of its reply advances the history
+ * cursor. */
 void cache_read_mark(struct corral_cache *cache);
-/* Stops reading: answers that are still to come are ignored. */
+
+/* Discards the queued reads, and causes the replies to reads in flight to be
+ * ignored. */
 void cache_read_none(struct corral_cache *cache);
-/* An event of the watch. */
+
+/* Handles a watch event by removing the znode or reading it again. */
 void cache_read_event(struct corral_cache *cache,
                       const struct corral_event *event);
 
 /* ---- cache_feed.c -------------------------------------------------------- */
 
-/* Makes the cache known again. Its watch is set. */
+/* Brings the cache up to date, using the history if possible. The watch must
+ * already be set. */
 void cache_catch_up(struct corral_cache *cache);
+
 /* Reads the subtree again if the client's permissions on any of its znodes have
  * changed. Requires that cache->known is true. */
 void cache_check_permissions(struct corral_cache *cache);
 
 /* ---- cache.c ------------------------------------------------------------- */
 
-/* A request got no answer: it catches up after a pause. */
+/* Marks the cache as stale after a transient error, and schedules a refresh. */
 void cache_broken(struct corral_cache *cache);
-/* Ends the cache: code says why it cannot be read. */
+
+/* Stops updating the cache permanently, and reports the error code to
+ * waiters. */
 void cache_die(struct corral_cache *cache, int code);
 
 #endif

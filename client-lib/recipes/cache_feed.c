@@ -1,8 +1,11 @@
-/* After a break, asks the server's history which nodes have changed since the
- * cache's place, so that only those are read again. Whatever goes wrong leads
- * to a walk. A connected cache relies on its watch, which is quicker and needs
- * no index. While connected, the cache queries the history only after an ACL or
- * a subtree ACL has changed, because such changes trigger no watch event. */
+/* Refreshes a cache after a disconnection. It queries the server's history for
+ * the znodes that changed since the cache's cursor, and reads only those znodes
+ * again. If that fails, it falls back to reading the whole subtree.
+ *
+ * A connected cache relies on its watch, which is faster and does not need the
+ * history index. While connected, the cache queries the history only after an
+ * ACL or a subtree ACL has changed, because such changes trigger no watch
+ * event. */
 #include <stdio.h>
 
 #include "base/mem.h"
@@ -10,13 +13,18 @@
 #include "client-lib/recipes/cache.h"
 
 enum {
-    /* The client's other requests wait with a question. */
+    /* Wait only briefly for the server's index, because a pending query delays
+     * the client's other requests. */
     INDEX_WAIT_MS = 1000,
-    /* A walk is cheaper than more changes than these, and two for each node. */
+    /* Reload the whole subtree if the number of changes exceeds this value plus
+     * twice the number of cached znodes, because reloading is then cheaper. */
     CHANGES_MIN = 2000,
-    CHANGES_OF_PAGE = 100 /* for what the server has looked through */
+    /* The number of changes charged for each page, to account for the server's
+     * cost of scanning the history. */
+    CHANGES_OF_PAGE = 100
 };
 
+/* The state of a history query that may span several pages. */
 struct catch_up {
     struct corral_cache *cache;
     uint64_t walk;
@@ -24,8 +32,9 @@ struct catch_up {
     size_t changes;
 };
 
-/* ---- everything ---------------------------------------------------------- */
+/* ---- full reload --------------------------------------------------------- */
 
+/* Copies the cluster ID that the client last received into the cursor. */
 static void take_cluster(struct corral_cache *cache)
 {
     recipe_lock(&cache->recipe);
@@ -44,8 +53,9 @@ static void on_chapters(void *arg, const struct corral_page *page)
     recipe_unref(&cache->recipe);
 }
 
-/* The chapters are asked for the cluster's id, once for a connection; they need
- * no index. */
+/* Resets the cursor and reloads the whole subtree. If the cluster ID is not yet
+ * known on this connection, obtains it with a CHAPTERS query, which does not
+ * need the history index. */
 static void read_all(struct corral_cache *cache)
 {
     static const struct corral_history_options chapters = {
@@ -66,9 +76,10 @@ static void read_all(struct corral_cache *cache)
     cache_read_all(cache);
 }
 
-/* ---- what has changed ---------------------------------------------------- */
+/* ---- incremental refresh ------------------------------------------------- */
 
-/* False: the client refuses. */
+/* Requests the next page of changes. Returns false if the client could not
+ * queue the query. */
 static bool ask(struct catch_up *catch_up, const char *next,
                 corral_page_fn *done)
 {
@@ -85,14 +96,18 @@ static bool ask(struct catch_up *catch_up, const char *next,
                           catch_up) == CORRAL_OK;
 }
 
+/* Returns true if the cache still exists and no later walk has superseded this
+ * query. */
 static bool is_current(const struct catch_up *catch_up)
 {
     return !catch_up->cache->recipe.ended &&
            catch_up->walk == catch_up->cache->walk;
 }
 
-/* Changes below a node that was closed are not told: it is read as a new one.
- */
+/* Queues a read for each znode in a page of changes, and starts the reads after
+ * the last page. A znode whose readability changed is removed first and then
+ * read as a new znode, because the history omits the changes below an
+ * unreadable znode. */
 static void take_changes(struct catch_up *catch_up,
                          const struct corral_page *page)
 {
@@ -120,7 +135,7 @@ static void on_changes(void *arg, const struct corral_page *page)
 
     catch_up->changes += CHANGES_OF_PAGE + page->entries_count;
     if (!is_current(catch_up)) {
-        /* A later connection has taken over. */
+        /* Ignore the page, because a newer refresh has superseded this one. */
     } else if (recipe_session_ended(page->code)) {
         cache_die(cache, page->code);
     } else if (page->code == CORRAL_CONNECTION_LOSS) {
@@ -170,7 +185,7 @@ void cache_catch_up(struct corral_cache *cache)
     }
 }
 
-/* ---- changes of permissions ---------------------------------------------- */
+/* ---- permission changes -------------------------------------------------- */
 
 /* Finishes and frees a permission check. Unless zxid is 0, records that the
  * cache reflects all permission changes up to zxid. */
@@ -223,6 +238,9 @@ static void on_checked_page(void *arg, const struct corral_page *page)
     }
 }
 
+/* Handles the reply to a probe, whose mzxid is the zxid of the server's last
+ * permission change. Queries the history if that change is newer than the last
+ * check. */
 static void on_probe(void *arg, const struct corral_result *result)
 {
     struct catch_up *check = arg;

@@ -1,12 +1,14 @@
-/* A cache's nodes in memory, and what its user hears of them. */
+/* Stores a cache's znodes in memory, and notifies the application of changes to
+ * them. */
 #include <string.h>
 
 #include "base/mem.h"
 #include "client-lib/recipes/cache.h"
 
-/* ---- reports ------------------------------------------------------------- */
+/* ---- notifications ------------------------------------------------------- */
 
-/* False: the user has destroyed the cache. */
+/* Calls the application's callback. Returns false if the application has
+ * destroyed the cache. */
 static bool report(struct corral_cache *cache, enum corral_cache_change change,
                    const struct cache_node *node)
 {
@@ -28,6 +30,7 @@ void cache_set_stale(struct corral_cache *cache)
     }
 }
 
+/* Completes the pending corral_cache_await() calls. */
 static void settle(struct corral_cache *cache)
 {
     settled_set(&cache->settled, cache->denied ? CORRAL_NO_AUTH : CORRAL_OK);
@@ -76,7 +79,7 @@ void cache_report_stored(struct corral_cache *cache,
     }
 }
 
-/* ---- nodes --------------------------------------------------------------- */
+/* ---- cached znodes ------------------------------------------------------- */
 
 struct cache_node *cache_find(const struct corral_cache *cache,
                               const char *path)
@@ -108,8 +111,8 @@ struct list *cache_place_of(struct corral_cache *cache, const char *path)
     return parent == NULL ? NULL : &parent->children;
 }
 
-/* From the leaves up, so that the user never sees a child without its parent.
- */
+/* Removes the leaves first, so that the application never sees a child without
+ * its parent. */
 bool cache_remove(struct corral_cache *cache, struct cache_node *node)
 {
     bool more = node != NULL;
@@ -159,7 +162,7 @@ struct cache_node *cache_store(struct corral_cache *cache, const char *path,
     struct cache_node *node = cache_find(cache, path);
     struct list *place;
 
-    /* It was deleted and created again. */
+    /* A different czxid means that the znode was deleted and re-created. */
     if (node != NULL && node->stat.czxid != stat->czxid) {
         if (!cache_remove(cache, node)) {
             return NULL;
@@ -170,7 +173,8 @@ struct cache_node *cache_store(struct corral_cache *cache, const char *path,
     if (node == NULL && place == NULL) {
         return NULL;
     }
-    /* After a restore, the same zxid may have written other data. */
+    /* Compare the data as well as the mzxid, because after a restore the same
+     * zxid may refer to different data. */
     *stored = node == NULL ? STORED_NEW
               : node->stat.mzxid == stat->mzxid &&
                       slice_equal(slice_make(node->data, node->len), data)
@@ -183,12 +187,14 @@ struct cache_node *cache_store(struct corral_cache *cache, const char *path,
     if (*stored != STORED_SAME) {
         set_data(node, data);
     }
-    node->stat = *stat; /* children come and go, ACLs change */
+    /* Always update the stat, because changes to the children or the ACL do not
+     * affect the mzxid. */
+    node->stat = *stat;
     recipe_unlock(&cache->recipe);
     return node;
 }
 
-/* ---- all nodes, parents first -------------------------------------------- */
+/* ---- pre-order traversal ------------------------------------------------- */
 
 static struct cache_node *first_of(const struct list *nodes)
 {
@@ -197,6 +203,8 @@ static struct cache_node *first_of(const struct list *nodes)
                : LIST_ENTRY(nodes->next, struct cache_node, sibling);
 }
 
+/* Returns the znode that follows node in pre-order, or NULL after the last
+ * one. */
 static struct cache_node *next_of(const struct corral_cache *cache,
                                   const struct cache_node *node)
 {

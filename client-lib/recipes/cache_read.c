@@ -1,4 +1,5 @@
-/* Reads a cache's nodes from the servers and reports what has changed. */
+/* Reads a cache's znodes from the server, limiting the number of requests in
+ * flight, and applies the results to the cache. */
 #include <string.h>
 
 #include "base/mem.h"
@@ -8,22 +9,22 @@ enum { READS_MAX = 64 };
 
 enum job_kind {
     JOB_NODE,
-    JOB_LIST, /* its children */
-    JOB_MARK  /* only for the zxid of its answer */
+    JOB_LIST, /* list a znode's children */
+    JOB_MARK  /* send an exists request just to learn the current zxid */
 };
 
-/* One request, before and while it is under way. */
+/* A read request that is queued or in flight. */
 struct job {
-    struct list link;    /* in jobs, while it waits */
-    struct map_link key; /* in queued, likewise, if it reads a node */
+    struct list link;    /* entry in corral_cache.jobs until it is sent */
+    struct map_link key; /* entry in corral_cache.queued (JOB_NODE only) */
     struct corral_cache *cache;
     char *path;
     enum job_kind kind;
-    bool walks; /* belongs to the walk */
+    bool walks; /* the current walk cannot finish before this job */
     uint64_t walk;
 };
 
-/* ---- what is to be read -------------------------------------------------- */
+/* ---- queuing reads ------------------------------------------------------- */
 
 static void job_free(struct job *job)
 {
@@ -64,7 +65,8 @@ static void add_job(struct corral_cache *cache, const char *path,
     }
 }
 
-/* A read that is queued already will see this change, too. */
+/* Queues a read of path, unless one is already queued, in which case that read
+ * will see the latest change. */
 static void want(struct corral_cache *cache, const char *path, bool walks)
 {
     struct map_link *link =
@@ -82,9 +84,10 @@ static void want(struct corral_cache *cache, const char *path, bool walks)
     }
 }
 
-/* ---- what was read --------------------------------------------------------
- */
+/* ---- handling replies ---------------------------------------------------- */
 
+/* Applies the result of a data read to the cache, and queues a listing of the
+ * znode's children if necessary. */
 static void take_node(struct corral_cache *cache, const struct job *job,
                       const struct corral_result *result)
 {
@@ -94,7 +97,7 @@ static void take_node(struct corral_cache *cache, const struct job *job,
     if (strcmp(job->path, cache->path) == 0) {
         cache_set_denied(cache, result->code == CORRAL_NO_AUTH);
     }
-    /* A node that we may not read is treated as missing. */
+    /* Treat an unreadable znode as if it did not exist. */
     if (result->code != CORRAL_OK) {
         (void)cache_remove(cache, cache_find(cache, job->path));
         return;
@@ -114,13 +117,17 @@ static void take_node(struct corral_cache *cache, const struct job *job,
     cache_report_stored(cache, node, stored);
 }
 
+/* Queues a read for each listed child, and removes the cached children that are
+ * no longer listed. */
 static void take_list(struct corral_cache *cache, const struct job *job,
                       const struct corral_result *result)
 {
     struct cache_node *node = cache_find(cache, job->path);
 
     if (node == NULL || result->code == CORRAL_NO_NODE) {
-        return; /* deleted since; an event reports it if it is made again */
+        /* The znode has been deleted. The watch will report it if it is
+         * re-created. */
+        return;
     }
     LIST_EACH (&node->children, at, after) {
         LIST_ENTRY(at, struct cache_node, sibling)->listed = false;
@@ -144,8 +151,10 @@ static void take_list(struct corral_cache *cache, const struct job *job,
     }
 }
 
-/* The events up to an answer's zxid came before it. If none of them waits for
- * its read, the nodes reflect that zxid. */
+/* Records the completion of a job. When the walk has finished, marks the cache
+ * as up to date. If no reads remain, also advances the cursor to the reply's
+ * zxid, which is safe because all events up to that zxid arrived before the
+ * reply. */
 static void count_answer(struct corral_cache *cache, const struct job *job,
                          int64_t zxid)
 {
@@ -202,6 +211,8 @@ static void on_answer(void *arg, const struct corral_result *result)
     recipe_unref(&cache->recipe);
 }
 
+/* Sends a job's request. Returns false if the client rejected it, in which case
+ * the job has been requeued or freed. */
 static bool send_read(struct job *job)
 {
     struct corral_cache *cache = job->cache;
@@ -215,10 +226,11 @@ static bool send_read(struct job *job)
                                               : RECIPE_EXISTS,
                       job->path, NULL, on_answer, job);
     if (code != CORRAL_OK) {
-        /* The client is full, or at its end. */
+        /* The client has too many outstanding requests or is no longer
+         * usable. */
         cache->under_way--;
         if (code == CORRAL_BUSY && cache->under_way > 0) {
-            /* The next answer makes room. */
+            /* Requeue the job, and retry when the next reply frees capacity. */
             list_push_front(&cache->jobs, &job->link);
             if (job->kind == JOB_NODE) {
                 map_add_bytes(&cache->queued, &job->key,
@@ -238,6 +250,7 @@ static bool send_read(struct job *job)
     return code == CORRAL_OK;
 }
 
+/* Sends queued jobs until READS_MAX requests are in flight. */
 static void pump(struct corral_cache *cache)
 {
     while (!list_empty(&cache->jobs) && cache->under_way < READS_MAX) {
@@ -253,7 +266,7 @@ static void pump(struct corral_cache *cache)
     }
 }
 
-/* ---- what cache.c asks for ----------------------------------------------- */
+/* ---- entry points -------------------------------------------------------- */
 
 void cache_read_all(struct corral_cache *cache)
 {
@@ -290,8 +303,8 @@ void cache_read_event(struct corral_cache *cache,
     } else if ((event->type == CORRAL_EVENT_CREATED ||
                 event->type == CORRAL_EVENT_DATA) &&
                cache_place_of(cache, event->path) != NULL) {
-        /* Otherwise its parent is still to be listed, and that list will
-         * include it. */
+        /* Read the znode only if its parent is cached. Otherwise, the pending
+         * listing of the parent will find it. */
         want(cache, event->path, false);
         pump(cache);
     }

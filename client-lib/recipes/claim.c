@@ -1,18 +1,21 @@
-/* A lock, semaphore or election, on the client's thread.
+/* Implements the state machine of a lock, semaphore or election. All of this
+ * code runs on the client's thread.
  *
  *     state     event                        next state
- *     IDLE      acquire                      JOINING
- *     JOINING   our node exists              LOOKING
- *     LOOKING   the node before us went      LOOKING
- *               our node is first            SETTLING, or COUNTING (semaphore)
+ *     IDLE      acquire is called            JOINING
+ *     JOINING   our znode is created         LOOKING
+ *     LOOKING   our predecessor is deleted   LOOKING
+ *               our znode is first           SETTLING, or COUNTING (semaphore)
  *     COUNTING  a lease is free              LEASING
- *     LEASING   our lease exists             SETTLING
- *     SETTLING  our node was seen            HELD
- *     all but IDLE: an error, time-out, released, lost: IDLE
+ *     LEASING   our lease is created         SETTLING
+ *     SETTLING  our znode's czxid is known   HELD
  *
- * We watch our own node as soon as we know its name: if it is deleted, the
- * claim is lost. A semaphore's line leads to its leases: the first in line
- * counts them, takes one and leaves the line. */
+ * An error, a timeout, a release or a loss returns any state to IDLE.
+ *
+ * A contender watches its own znode as soon as it knows the znode's name,
+ * because deleting that znode means that the lock is lost. For a semaphore, the
+ * wait queue controls access to the leases: the first contender counts the
+ * leases, creates its own when one is free, and then leaves the queue. */
 #include "client-lib/recipes/claim.h"
 
 #include <stdio.h>
@@ -25,7 +28,7 @@
 #include "client-lib/reason.h"
 #include "client-lib/recipes/claim_queue.h"
 
-/* ---- leaving ------------------------------------------------------------- */
+/* ---- releasing and losing the lock --------------------------------------- */
 
 static void on_removed(void *arg, int code)
 {
@@ -37,6 +40,7 @@ static void on_removed(void *arg, int code)
     recipe_unref(&claim->recipe);
 }
 
+/* Starts deleting *node, if any, and tracks the deletion in claim->removed. */
 static void remove_node(struct corral_claim *claim, struct recipe_node **node)
 {
     if (*node != NULL) {
@@ -48,8 +52,9 @@ static void remove_node(struct corral_claim *claim, struct recipe_node **node)
     }
 }
 
-/* Shows the claim as free to callers. False if a caller has released it or
- * acquired it again. */
+/* Marks the lock as free in the state that other threads see. Returns false if
+ * the application has already released the lock or started acquiring it
+ * again. */
 static bool set_free(struct corral_claim *claim, int loss)
 {
     struct claim_shared *shared = &claim->shared;
@@ -68,7 +73,7 @@ static bool set_free(struct corral_claim *claim, int loss)
     return ours;
 }
 
-/* Returns the claim to the IDLE state and removes all of its znodes. A pending
+/* Returns the lock to the IDLE state and removes all of its znodes. A pending
  * acquire call fails with code. cause describes why the lock was lost, as in
  * recipe_lost(). The caller must not use the claim afterward. */
 static void lose_by(struct corral_claim *claim, int code, int cause)
@@ -137,14 +142,17 @@ void claim_timeout(void *claim)
     lose(claim, CORRAL_OPERATION_TIMEOUT);
 }
 
-/* ---- our own node -------------------------------------------------------- */
+/* ---- the contender's own znode ------------------------------------------- */
 
+/* Returns the path of the contender's lease, or of its znode in the wait
+ * queue. */
 static const char *own_path(const struct corral_claim *claim)
 {
     const char *lease =
         claim->lease == NULL ? NULL : recipe_node_path(claim->lease);
 
-    /* Until the lease is there, our node in the line keeps our place. */
+    /* Until the lease exists, the znode in the wait queue represents this
+     * contender. */
     return lease != NULL ? lease : recipe_node_path(claim->place);
 }
 
@@ -158,6 +166,8 @@ static void notify_revoked(struct corral_claim *claim)
     }
 }
 
+/* Checks whether another client has written a revocation request to the
+ * contender's znode. */
 static void on_revoke(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
@@ -170,7 +180,8 @@ static void on_revoke(void *arg, const struct corral_result *result)
     }
 }
 
-/* False: it has been released, and that call is under way. */
+/* Marks the lock as held in the state that other threads see. Returns false if
+ * the application has already called release, and that call is still queued. */
 static bool set_held(struct corral_claim *claim)
 {
     struct claim_shared *shared = &claim->shared;
@@ -186,6 +197,9 @@ static bool set_held(struct corral_claim *claim)
     return ours;
 }
 
+/* Completes an acquisition and notifies the caller. If the znode's czxid, which
+ * is the fencing token, is not known yet, on_own() calls this function again
+ * later. */
 static void settle(struct corral_claim *claim)
 {
     struct claim_ask ask = claim->ask;
@@ -195,7 +209,8 @@ static void settle(struct corral_claim *claim)
         return;
     }
     if (corral_time_left_ms(claim->recipe.client) <= 0) {
-        lose(claim, CORRAL_LOST); /* the answers came too late */
+        /* The replies arrived so late that the session may have expired. */
+        lose(claim, CORRAL_LOST);
         return;
     }
     if (!set_held(claim)) {
@@ -252,6 +267,8 @@ static void watch_own(struct corral_claim *claim)
                  claim);
 }
 
+/* Creates a znode under parent, with a name that consists of a unique ID and
+ * the given suffix in the format of the claim's layout. */
 static struct recipe_node *make_node(struct corral_claim *claim,
                                      const char *parent, const char *word,
                                      corral_code_fn *done)
@@ -269,7 +286,7 @@ static struct recipe_node *make_node(struct corral_claim *claim,
     } else {
         recipe_id(id);
         snprintf(name, sizeof(name), "%s%s", id, word);
-        if (*word == '\0') { /* kazoo's leases have no number */
+        if (*word == '\0') { /* kazoo's lease znodes are not sequential */
             options.kind = CORRAL_EPHEMERAL;
         }
     }
@@ -277,9 +294,10 @@ static struct recipe_node *make_node(struct corral_claim *claim,
     return recipe_node_create(claim->recipe.client, &options, done, claim);
 }
 
-/* ---- a semaphore's leases ------------------------------------------------ */
+/* ---- semaphore leases ---------------------------------------------------- */
 
-/* kazoo keeps the number of leases in the semaphore's node. */
+/* Checks that the number of leases matches the number that kazoo stores in the
+ * semaphore's znode. */
 static void on_size(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
@@ -312,8 +330,8 @@ static void on_leased(void *arg, int code)
         return;
     }
     if (claim->size_missing) {
-        /* kazoo's semaphores compare their number of leases with this one.
-         * Without it they compare nothing. */
+        /* Store the number of leases, so that kazoo clients can check their own
+         * setting against it. */
         len = snprintf(text, sizeof(text), "%d", claim->leases);
         (void)corral_set(claim->recipe.client, claim->pool, text, (size_t)len,
                          0, NULL, NULL);
@@ -322,6 +340,7 @@ static void on_leased(void *arg, int code)
     claim->state = CLAIM_SETTLING;
 }
 
+/* Creates a lease if the list of existing leases shows that one is free. */
 static void on_pool(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
@@ -374,7 +393,7 @@ static void watch_vacancy(struct corral_claim *claim)
                  claim->pool, on_vacancy, claim);
 }
 
-/* ---- the line ------------------------------------------------------------ */
+/* ---- the wait queue ------------------------------------------------------ */
 
 static void read_line(struct corral_claim *claim);
 
@@ -387,6 +406,8 @@ static void on_before(void *arg, const struct corral_result *result)
     }
 }
 
+/* Examines the wait queue. Watches the contender's predecessor if there is one.
+ * Otherwise, takes the lock or, for a semaphore, starts counting the leases. */
 static void on_line(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
@@ -441,6 +462,7 @@ static void on_joined(void *arg, int code)
     }
 }
 
+/* Returns the part of the znode name that identifies the kind of lock. */
 static const char *word_of(const struct corral_claim *claim)
 {
     bool curator = claim->layout == CORRAL_LAYOUT_CURATOR;
@@ -459,7 +481,7 @@ static const char *word_of(const struct corral_claim *claim)
     return NULL;
 }
 
-/* ---- calls --------------------------------------------------------------- */
+/* ---- calls from the public API ------------------------------------------- */
 
 void claim_acquire_call(void *arg)
 {
@@ -488,7 +510,8 @@ void claim_acquire_call(void *arg)
     claim->place = make_node(claim, claim->line, word_of(claim), on_joined);
 }
 
-/* It waits for the removals that lose() begins. */
+/* Completes the release call only after the znodes have been deleted. lose()
+ * starts those deletions. */
 void claim_release_call(void *arg)
 {
     struct claim_ask *ask = arg;
@@ -511,7 +534,7 @@ void claim_lost_call(void *arg)
     }
 }
 
-/* ---- its life ------------------------------------------------------------ */
+/* ---- lifecycle ----------------------------------------------------------- */
 
 static void on_state(void *claim, enum corral_state state)
 {

@@ -1,14 +1,17 @@
-/* A claim from the inside: see recipes.h. Between claim.c, which moves it, and
- * claim_api.c, where callers come from any thread. */
+/* Internal interface of the lock handle (struct corral_claim in recipes.h).
+ * claim.c runs the state machine on the client's thread. claim_api.c implements
+ * the public functions, which may be called on any thread and forward their
+ * work to the state machine. */
 #ifndef CORRAL_RECIPES_CLAIM_H
 #define CORRAL_RECIPES_CLAIM_H
 
 #include "client-lib/recipes/settled.h"
 
-/* The data that asks a node's owner to release; the same as Curator's. */
+/* The data that is written to a holder's znode to request that it release the
+ * lock. Curator uses the same value. */
 #define CLAIM_REVOKE "__REVOKE__"
 
-/* See the table in claim.c. */
+/* The states of a lock handle. claim.c documents the transitions. */
 enum claim_state {
     CLAIM_IDLE,
     CLAIM_JOINING,
@@ -19,25 +22,27 @@ enum claim_state {
     CLAIM_HELD
 };
 
-/* An acquire or a release. */
+/* An acquire, release or loss notification that is forwarded to the client's
+ * thread. */
 struct claim_ask {
     struct corral_claim *claim;
-    uint64_t ticket; /* of the acquire that it belongs to */
+    uint64_t ticket; /* identifies the acquisition that this call refers to */
     int wait_ms;
     corral_code_fn *done;
     void *arg;
 };
 
-/* What callers see: it changes in their calls, before the claim's own state.
- * Under recipe_lock. */
+/* The part of a lock's state that other threads can see, protected by
+ * recipe_lock(). The public functions update it immediately, before the state
+ * machine processes their request. */
 struct claim_shared {
     enum { CLAIM_FREE, CLAIM_ASKED, CLAIM_TAKEN } phase;
-    uint64_t ticket; /* of the last acquire */
-    int64_t token;   /* 0: not held */
+    uint64_t ticket; /* incremented by each acquire call */
+    int64_t token;   /* the fencing token, or 0 if the lock is not held */
     /* The cause of the last loss, for recipe_lost(), or OK if the lock was not
      * lost. */
     int loss;
-    char *node; /* its name, or NULL */
+    char *node; /* the name of the contender's znode, or NULL */
 };
 
 struct corral_claim {
@@ -45,9 +50,9 @@ struct corral_claim {
     enum corral_claim_kind kind;
     enum corral_layout layout;
     int leases;
-    char *line; /* where the line's nodes are */
-    char *pool; /* where a semaphore's leases are; NULL: no semaphore */
-    struct corral_result *contents; /* of our nodes */
+    char *line; /* the parent path of the znodes in the wait queue */
+    char *pool; /* the parent path of a semaphore's leases, otherwise NULL */
+    struct corral_result *contents; /* the data and ACL for new znodes */
     /* True if the caller supplied no data, in which case contents holds a
      * description of the owner. */
     bool default_data;
@@ -55,31 +60,38 @@ struct corral_claim {
     void *changed_arg;
     struct claim_shared shared;
 
-    /* The rest is the client's thread's. */
+    /* The remaining fields are used only on the client's thread. */
     enum claim_state state;
     struct claim_ask ask;
     struct recipe_timer timer;
     struct recipe_node *place, *lease;
-    /* Of our own node, of the line and then the node before us or the leases,
-     * of the data of our node, of kazoo's number of leases. */
+    /* own watches the contender's znode. line_watch lists the wait queue, and
+     * then watches the predecessor or the leases. revoke reads the data of the
+     * contender's znode, and size reads kazoo's lease limit. */
     struct recipe_watch *own, *line_watch, *revoke, *size;
     /* Watches the leases while a single attempt waits for its turn. */
     struct recipe_watch *vacancy;
-    int64_t czxid;        /* of our node; 0: not known yet */
-    int32_t version_seen; /* of our node's data */
+    int64_t czxid;        /* the czxid of the contender's znode; 0 if unknown */
+    int32_t version_seen; /* the last known data version of that znode */
     bool revoked;         /* report CORRAL_REVOKED once the claim is held */
     bool size_missing;
-    int removing;           /* nodes of earlier tries and holds */
-    struct settled removed; /* BUSY: not all of them are deleted */
+    int removing;           /* the number of znode deletions in progress */
+    struct settled removed; /* BUSY while znode deletions are in progress */
 };
 
-/* Run by recipe_call_locked(); arg is a struct claim_ask, which they free. */
+/* Process an acquire or release call on the client's thread. They are scheduled
+ * with recipe_call_locked(), and free arg, a struct claim_ask. */
 void claim_acquire_call(void *arg);
 void claim_release_call(void *arg);
-/* The session has timed out while the claim of this ticket was held. */
+
+/* Reports the loss of a lock after another thread has noticed that the session
+ * timed out. arg is a struct claim_ask, whose ticket identifies the
+ * acquisition. */
 void claim_lost_call(void *arg);
 
 extern const struct recipe_type claim_type;
+
+/* Fails a pending acquire call when its wait_ms has elapsed. */
 void claim_timeout(void *claim);
 
 #endif

@@ -1,4 +1,6 @@
-/* What programs call of a claim, from any thread. */
+/* Implements the public functions for locks, semaphores and elections. They may
+ * be called on any thread, and forward their work to the state machine in
+ * claim.c. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +11,8 @@
 #include "client-lib/sized.h"
 #include "client-lib/wait.h"
 
-/* Where kazoo and Curator have a semaphore's line and its leases. */
+/* Sets the paths of the wait queue and, for a semaphore, of the leases, using
+ * the locations that kazoo or Curator expects. */
 static void lay_out(struct corral_claim *claim, const char *path)
 {
     size_t size = strlen(path) + sizeof("-__lock__");
@@ -45,7 +48,8 @@ static int check(const struct corral_claim_options *options)
                : reason_bad("data without bytes");
 }
 
-/* Without data: who we are. */
+/* Returns the data and ACL for the lock's znodes. If the caller supplied no
+ * data, uses a description of this process. */
 static struct corral_result *
 contents_of(const struct corral_claim_options *options)
 {
@@ -84,7 +88,8 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     c->layout = options.layout;
     c->leases = options.leases;
     lay_out(c, path);
-    cancel_block(); /* the default data is read from a file */
+    /* Block cancellation, because building the default data reads a file. */
+    cancel_block();
     c->contents = contents_of(&options);
     cancel_unblock();
     c->default_data = options.data == NULL;
@@ -115,8 +120,9 @@ void corral_claim_destroy(struct corral_claim *claim)
     recipe_destroy(claim);
 }
 
-/* Under the lock that guards the phase: calls then run in the order in which
- * the phase changed. */
+/* Forwards a request to the client's thread. The caller must hold the recipe's
+ * mutex, so that requests run in the same order as the phase changes that they
+ * belong to. */
 static void call(struct corral_claim *claim, void (*fn)(void *ask),
                  const struct claim_ask *given)
 {
@@ -128,7 +134,8 @@ static void call(struct corral_claim *claim, void (*fn)(void *ask),
     recipe_call_locked(&claim->recipe, fn, ask);
 }
 
-/* The phase changes in the caller's thread, so that its next call sees it. */
+/* Updates the phase on the calling thread, so that the caller's next call sees
+ * the change even if the client's thread has not run yet. */
 int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
                          corral_code_fn *done, void *arg)
 {
@@ -204,11 +211,12 @@ int corral_claim_release_wait(struct corral_claim *claim)
     WAIT_FOR(NULL, corral_claim_release(claim, waiter_code, waiting));
 }
 
-/* In a process that was stopped, another thread may run before the client's
- * thread has seen that the session timed out: the claim is lost here then. */
+/* Also checks the session timeout, because after the process has been
+ * suspended, this function may run before the client's thread notices that the
+ * session timed out. In that case, it marks the lock as lost itself. */
 int64_t corral_claim_token(const struct corral_claim *claim)
 {
-    /* const for callers: only what the lock guards is changed. */
+    /* Cast away const. Only fields that the mutex protects are modified. */
     struct corral_claim *self = (struct corral_claim *)(uintptr_t)claim;
     int64_t token;
 
@@ -284,7 +292,8 @@ static int release_lock(struct corral_claim *lock)
         code = corral_claim_release(lock, NULL, NULL);
     }
     if (lost || code == CORRAL_INVALID_STATE) {
-        (void)corral_claim_held(lock); /* sets the reason */
+        /* Call this only to set corral_reason(). */
+        (void)corral_claim_held(lock);
         return CORRAL_LOST;
     }
     return code;

@@ -1,4 +1,4 @@
-/* The order in a line of claims, as the names of its nodes say it. */
+/* Parses the znode names in a lock's wait queue, and determines their order. */
 #include "client-lib/recipes/claim_queue.h"
 
 #include <stdlib.h>
@@ -8,8 +8,9 @@
 
 enum {
     DIGITS_MIN = 10,
-    DIGITS_MIN_NEGATIVE = 9, /* ten characters with the sign */
-    DIGITS_MAX = 19          /* more do not fit into 64 bits */
+    /* The minus sign takes up one of the ten characters. */
+    DIGITS_MIN_NEGATIVE = 9,
+    DIGITS_MAX = 19 /* longer numbers do not fit in 64 bits */
 };
 
 static const struct word {
@@ -70,7 +71,8 @@ static bool fits_32(int64_t number)
 bool line_is_before(int64_t a, int64_t b)
 {
     if (fits_32(a) && fits_32(b)) {
-        /* Modulo 2^32: the smallest number follows the largest. */
+        /* Compare modulo 2^32, because a 32-bit sequence number can wrap
+         * around. */
         uint32_t ahead = (uint32_t)b - (uint32_t)a;
 
         return ahead != 0 && ahead <= INT32_MAX;

@@ -1,19 +1,20 @@
-/* The line before a lock: the owner of a node, and its place. Pure.
+/* Determines the role and position of each znode in a lock's wait queue from
+ * the znode's name. These functions have no side effects.
  *
- * Nodes of kazoo, Curator and ours stand in one line. What a name says is the
- * word before its number:
+ * Znodes created by kazoo, Curator and Corral can share one queue. The text
+ * that precedes the sequence number identifies the role:
  *
- *     __lock__   kazoo's Lock, WriteLock and Election, ours
+ *     __lock__   kazoo's Lock, WriteLock and Election; Corral's default
  *     __rlock__  kazoo's ReadLock
  *     lock-      Curator's InterProcessMutex
  *     latch-     Curator's LeaderLatch
- *     __WRIT__   Curator's InterProcessReadWriteLock
- *     __READ__   the same
+ *     __WRIT__   Curator's InterProcessReadWriteLock (writer)
+ *     __READ__   Curator's InterProcessReadWriteLock (reader)
  *     lease-     Curator's InterProcessSemaphoreV2
  *
- * The number is the one that the server gave. Apache's is a signed one of 32
- * bits that goes on below zero ("-2147483648", and at the end of that
- * "-000000001"), Corral's one of 64 that goes on above. */
+ * The server assigns the sequence number. Apache ZooKeeper uses a signed 32-bit
+ * number, which wraps around to "-2147483648" and then counts up to
+ * "-000000001". Corral uses a 64-bit number that keeps increasing. */
 #ifndef CORRAL_RECIPES_CLAIM_LINE_H
 #define CORRAL_RECIPES_CLAIM_LINE_H
 
@@ -22,10 +23,10 @@
 #include <stdint.h>
 
 enum line_role {
-    LINE_NOBODY, /* not one of these names */
-    LINE_WRITER, /* holds alone */
-    LINE_READER, /* holds together with others */
-    LINE_LEASE   /* a semaphore's */
+    LINE_NOBODY, /* the name does not belong to any known lock recipe */
+    LINE_WRITER, /* needs exclusive access */
+    LINE_READER, /* shares the lock with other readers */
+    LINE_LEASE   /* a semaphore lease */
 };
 
 struct line_place {
@@ -33,13 +34,16 @@ struct line_place {
     int64_t number;
 };
 
+/* Parses a znode name into its role and sequence number. */
 struct line_place line_place(const char *name);
-/* Was a given before b? */
+
+/* Returns true if sequence number a was assigned before b. */
 bool line_is_before(int64_t a, int64_t b);
 
-/* The node that own waits for: the last writer before a reader, the last node
- * before a writer. NULL: it is own's turn; also when own is not there (*found).
- * Borrowed from names. */
+/* Returns the element of names that the contender `own` must wait for: the
+ * closest preceding writer if own is a reader, or the closest preceding
+ * contender if own is a writer. Returns NULL if there is none. Sets *found to
+ * whether names contains own, which the caller must check first. */
 const char *line_wait_for(const char *const *names, size_t count,
                           const char *own, bool *found);
 

@@ -1,5 +1,5 @@
-/* Lists the nodes of a line, and asks the holder to release, for programs that
- * do not wait in it. */
+/* Lists the contenders for a lock, and sends revocation requests to its holder.
+ * Neither operation joins the wait queue. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,23 +11,26 @@
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
 
+/* The state of a pending corral_claim_line() or corral_claim_revoke() call. */
 struct showing {
     struct path_call call;
-    bool revokes; /* asks the holder to release; otherwise lists the line */
+    bool revokes; /* true to revoke the lock, false to list its queue */
     corral_done_fn *line_done;
     corral_code_fn *revoke_done; /* may be NULL */
     void *arg;
-    size_t at;    /* index in ends[] of the directory that is being read */
-    char **paths; /* of the line's nodes */
+    size_t at;    /* index in ends[] of the parent that is being listed */
+    char **paths; /* the paths of the contenders found so far */
     size_t count, capacity;
 };
 
-/* What follows the path of a lock's line, and of what semaphores have:
- * lay_out() in claim_api.c. */
+/* The suffixes to append to a lock's path to get every parent that may contain
+ * contenders or leases. They must match lay_out() in claim_api.c. */
 static const char *const ends[] = {"", "-__lock__", "/locks", "/leases"};
 
 enum { ENDS = sizeof(ends) / sizeof(ends[0]) };
 
+/* Returns the path of the parent to list next. The caller must free the
+ * result. */
 static char *directory(const struct showing *showing)
 {
     const char *path = showing->call.path, *end = ends[showing->at];
@@ -46,12 +49,12 @@ static struct line_place place_of(const char *path)
 
     if (strlen(name) == RECIPE_ID_SIZE - 1 &&
         strspn(name, "0123456789abcdef") == RECIPE_ID_SIZE - 1) {
-        place.role = LINE_LEASE; /* kazoo's */
+        place.role = LINE_LEASE; /* kazoo names its leases with a bare ID */
     }
     return place;
 }
 
-/* Leases first, then the line in its order. */
+/* Sorts leases first, followed by the waiting contenders in queue order. */
 static int compare(const void *a, const void *b)
 {
     const char *left_path = *(char *const *)a, *right_path = *(char *const *)b;
@@ -108,7 +111,7 @@ static int send_revoke(void *arg, corral_done_fn *done, void *done_arg)
                       strlen(CLAIM_REVOKE), -1, done, done_arg);
 }
 
-/* Is it in the line before a semaphore's leases? */
+/* Returns true if path is in the wait queue of a semaphore. */
 static bool waits_for_lease(const struct showing *showing, const char *path)
 {
     const char *root = showing->call.path;
@@ -118,9 +121,10 @@ static bool waits_for_lease(const struct showing *showing, const char *path)
            strncmp(path + len, "/locks/", strlen("/locks/")) == 0;
 }
 
-/* Curator's first in line creates its lease before one is free, and stays in
- * line until it holds it: leases come first, and the next node is the first in
- * line. */
+/* Returns true if the lease at index `at` is not held yet. The first contender
+ * of a Curator semaphore creates its lease before one is free, and stays in the
+ * wait queue until it holds that lease. Because leases are sorted first, such a
+ * lease is directly followed by its owner's znode in the wait queue. */
 static bool is_early_lease(const struct corral_result *line, size_t at)
 {
     const struct corral_stat *lease = line->parts[at].stat, *first;
@@ -136,7 +140,8 @@ static bool is_early_lease(const struct corral_result *line, size_t at)
            lease->czxid > first->czxid;
 }
 
-/* Gives the line, and says who holds. */
+/* Determines which contenders hold the lock, and passes the list to the
+ * caller. */
 static void on_gathered(void *arg, const struct corral_result *result)
 {
     struct showing *showing = arg;
@@ -169,7 +174,8 @@ static void on_revoked(void *arg, const struct corral_result *result)
 {
     struct showing *showing = arg;
 
-    if (result->code == CORRAL_NO_NODE) { /* deleted: the next one holds it */
+    /* The holder has just left, so start over to find the next holder. */
+    if (result->code == CORRAL_NO_NODE) {
         forget(showing);
         retry_in_session(showing->call.client, send_names, on_names, showing);
     } else {
@@ -177,7 +183,9 @@ static void on_revoked(void *arg, const struct corral_result *result)
     }
 }
 
-/* A directory that is not there is empty. */
+/* Collects the contenders under one parent, treating a missing parent as empty.
+ * After the last parent, reads the contenders' data or sends the revocation
+ * request. */
 static void on_names(void *arg, const struct corral_result *result)
 {
     struct showing *showing = arg;

@@ -1,4 +1,5 @@
-/* Names, codes, references, calls from other threads, timers. */
+/* Implements the helpers that all recipes share: IDs and paths, error
+ * classification, reference counting, calls from other threads, and timers. */
 #include "client-lib/recipes/common.h"
 
 #include <errno.h>
@@ -19,8 +20,10 @@ enum {
     PAUSE_MAX_MS = 500,
     DENIED_PAUSE_STEP_MS = 250,
     DENIED_PAUSE_MAX_MS = 5000,
-    BOUND_MS = 10000, /* of a session without a time-out yet */
-    EARLY_MS = 50 /* a post that runs so early means that the client closes */
+    BOUND_MS = 10000, /* used until the session timeout is known */
+    /* A timer callback that runs more than this much too early indicates that
+     * the client is closing. */
+    EARLY_MS = 50
 };
 
 struct call {
@@ -29,6 +32,7 @@ struct call {
     void *arg;
 };
 
+/* A pending corral_post() call that belongs to a timer. */
 struct post {
     struct list link;
     struct recipe_timer *timer;
@@ -39,7 +43,7 @@ uint64_t recipe_random(void)
 {
     uint64_t number;
 
-    /* So few bytes come whole or not at all. */
+    /* getrandom() never returns a partial result for such a small request. */
     cancel_block();
     while (getrandom(&number, sizeof(number), 0) != sizeof(number)) {
         CHECK(errno == EINTR);
@@ -266,6 +270,8 @@ void recipe_unlock(struct recipe *recipe)
     pthread_mutex_unlock(&recipe->mutex);
 }
 
+/* Runs all queued calls in order, without holding the mutex during each
+ * call. */
 static void drain(struct recipe *recipe)
 {
     for (;;) {
@@ -310,6 +316,8 @@ void recipe_call(struct recipe *recipe, void (*fn)(void *arg), void *arg)
     recipe_unlock(recipe);
 }
 
+/* Runs the queued calls and then shuts the recipe down, at most once. Runs on
+ * the client's thread. */
 static void end(struct recipe *recipe)
 {
     drain(recipe);
@@ -323,6 +331,7 @@ static void end(struct recipe *recipe)
     recipe->type->end(recipe);
 }
 
+/* Lets another thread wait until the client's thread has shut a recipe down. */
 struct ending {
     struct recipe *recipe;
     sem_t ended;
@@ -344,7 +353,9 @@ void recipe_destroy(void *arg)
         return;
     }
     if (recipe->client_closed) {
-        recipe->ended = true; /* its end was reported when the client closed */
+        /* The recipe's pending calls already failed when the client was
+         * closed. */
+        recipe->ended = true;
     } else if (corral_on_thread(recipe->client)) {
         end(recipe);
     } else {
@@ -353,7 +364,8 @@ void recipe_destroy(void *arg)
         (void)sem_init(&ending.ended, 0, 0);
         recipe_call(recipe, end_call, &ending);
         cancel_block();
-        while (sem_wait(&ending.ended) != 0) { /* a signal */
+        /* Retry if interrupted by a signal. */
+        while (sem_wait(&ending.ended) != 0) {
         }
         cancel_unblock();
         (void)sem_destroy(&ending.ended);
@@ -393,8 +405,9 @@ static void timer_posted(void *arg)
     recipe_unref(recipe);
 }
 
-/* Posts cannot be cancelled, so an earlier one that runs in time is used again.
- * */
+/* Ensures that a posted callback runs no later than the timer's deadline. A
+ * corral_post() call cannot be canceled, so a pending one is reused if it is
+ * due early enough. */
 static void timer_arm(struct recipe_timer *timer, int64_t now_ms)
 {
     struct post *post;

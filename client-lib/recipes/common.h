@@ -1,10 +1,11 @@
-/* Shared by the recipes: nodes that are created once and surely deleted, reads
- * that survive a reconnect, and calls from any thread to the client's.
+/* Building blocks that the recipes share: znodes that are created exactly once
+ * and reliably deleted, watched reads that survive reconnects, and calls that
+ * are forwarded from any thread to the client's thread.
  *
- * Threads: unless a comment says otherwise, all of this is called on the
- * client's thread only, and everything it calls is called there, never inside
- * the call that asked for it. State machines need no locks then; what other
- * threads look at is kept under recipe_lock(). */
+ * Threads. Unless stated otherwise, these functions must be called on the
+ * client's thread. Their callbacks also run on that thread, and never inside
+ * the call that registered them. The recipes' state machines therefore need no
+ * locking. Only state that other threads read is protected by recipe_lock(). */
 #ifndef CORRAL_RECIPES_COMMON_H
 #define CORRAL_RECIPES_COMMON_H
 
@@ -18,51 +19,75 @@
 #include "client-lib/reason.h"
 #include "client-lib/result.h"
 
-/* ---- names and codes (any thread) ---------------------------------------- */
+/* ---- names and error codes (thread-safe) --------------------------------- */
 
-#define RECIPE_ID_SIZE 33   /* 32 hex digits and NUL */
-#define RECIPE_UUID_SIZE 37 /* the same with dashes, as Curator writes it */
+#define RECIPE_ID_SIZE 33   /* 32 hex digits and a NUL terminator */
+#define RECIPE_UUID_SIZE 37 /* an ID in Curator's format, with dashes */
 
-uint64_t recipe_random(void); /* also seeds tables with keys of other clients */
-void recipe_id(char id[RECIPE_ID_SIZE]); /* of 16 random bytes */
+/* Returns a random number. It is also used to seed hash tables whose keys other
+ * clients control. */
+uint64_t recipe_random(void);
+
+/* Generate a unique ID from 16 random bytes, as plain hex or in UUID format. */
+void recipe_id(char id[RECIPE_ID_SIZE]);
 void recipe_uuid(char uuid[RECIPE_UUID_SIZE]);
 
-/* "/a" and "b" give "/a/b", "/" and "b" give "/b"; gives (mem_free). */
+/* Joins a parent path and a child name, so that "/a" and "b" become "/a/b". The
+ * caller must free the result with mem_free(). */
 char *recipe_path(const char *parent, const char *name);
-/* "/a" of "/a/b", "/" of "/a"; gives. */
+
+/* Returns the parent of path, such as "/a" for "/a/b" or "/" for "/a". The
+ * caller must free the result. */
 char *recipe_parent(const char *path);
-const char *recipe_name(const char *path); /* "b" of "/a/b"; borrowed */
-bool recipe_path_ok(const char *path);     /* as ZooKeeper's rules have it */
-/* Gives (mem_free); never NULL. */
+
+/* Returns a pointer to the last component of path, such as "b" in "/a/b". */
+const char *recipe_name(const char *path);
+
+/* Returns true if path is a valid ZooKeeper path. Sets the reason otherwise. */
+bool recipe_path_ok(const char *path);
+
+/* Returns a copy of data, which is not NULL even if len is 0. The caller must
+ * free the result with mem_free(). */
 void *recipe_copy(const void *data, size_t len);
 
-/* CONNECTION_LOSS, BUSY and the like: the request may be sent again. */
+/* Returns true for transient errors, such as CONNECTION_LOSS and BUSY, after
+ * which a request may be sent again. */
 bool recipe_may_retry(int code);
-/* The pause before a try; tries: how many there were. It grows, so that a
- * lasting fault does not keep a CPU busy. */
+
+/* Returns the delay before the next attempt, given the number of previous
+ * attempts. The delay grows exponentially, so that a persistent failure does
+ * not cause a busy loop. */
 int recipe_pause_ms(int tries);
+
 /* Returns the delay before retrying a request that an ACL has denied the given
  * number of times. */
 int recipe_denied_pause_ms(int refusals);
+
 /* Sets the reason and returns CORRAL_LOST. cause is NO_NODE if the znode was
  * deleted, LOST if no server has replied in time, or the error that made the
  * znode unreadable. */
 int recipe_lost(int cause);
+
 /* Sets the reason and returns CORRAL_INVALID_STATE. */
 int recipe_invalid_state(const char *reason);
-/* SESSION_EXPIRED, AUTH_FAILED, CLOSING. */
+
+/* Returns true if code means that the session is permanently unusable:
+ * SESSION_EXPIRED, AUTH_FAILED or CLOSING. */
 bool recipe_session_ended(int code);
-/* BAD_ARGUMENTS: not a path. Otherwise OK, or why there is no session. */
+
+/* Validates the client and the path of a public call. Returns OK,
+ * BAD_ARGUMENTS, or the error that makes the session unusable. */
 int recipe_check(const struct corral *client, const char *path);
-/* The longest that an asynchronous form with this wait_ms (not negative) takes.
- * wait_ms 0 is bounded, too: no server may answer. */
+
+/* Returns the timeout to enforce for a non-negative wait_ms. A single attempt
+ * (wait_ms 0) is limited to the session timeout, because no server may be
+ * reachable. */
 int recipe_bound_ms(const struct corral *client, int wait_ms);
 
-/* ---- a recipe ------------------------------------------------------------
- *
- * The first member of each recipe's struct, with a count of references: the
- * user's until the recipe is destroyed, one for each queued call, one for each
- * request whose answer is to reach the recipe. */
+/* The common header of all recipes, which must be the first member of each
+ * recipe's struct. It is reference counted. The application holds one reference
+ * until it destroys the recipe, and each queued call and each outstanding
+ * request holds another. */
 
 struct recipe {
     struct corral *client;
@@ -72,129 +97,156 @@ struct recipe {
     const struct recipe_type *type;
     struct corral_listener *listener;
     pthread_mutex_t mutex;
-    struct list calls; /* on their way to the client's thread */
+    struct list calls; /* calls waiting to run on the client's thread */
     atomic_int refs;
-    bool client_closed; /* it must not be used any more */
-    bool ended; /* destroyed: the user gets no more calls. Under the lock */
+    bool client_closed; /* the client is closed and must not be accessed */
+    /* True once the recipe has been destroyed, after which the application gets
+     * no more callbacks. Protected by the mutex. */
+    bool ended;
 };
 
-struct recipe_type { /* each is called with the recipe */
-    /* The client's state changed. May be NULL. */
+/* The callbacks that each kind of recipe implements. */
+struct recipe_type {
+    /* Handles a change of the client's state. May be NULL. */
     void (*state)(void *recipe, enum corral_state state);
-    /* Destroyed: releases its nodes and reads in the background
-     * (recipe_node_remove, recipe_unwatch), and ends open calls with
-     * CORRAL_CLOSING. */
+    /* Shuts the recipe down when it is destroyed. Must start removing its
+     * znodes and watches in the background (recipe_node_remove(),
+     * recipe_unwatch()), and fail its pending calls with CORRAL_CLOSING. */
     void (*end)(void *recipe);
-    /* The last reference has gone: frees all, the struct too. Any thread. */
+    /* Frees the recipe, including its struct, when the last reference is
+     * dropped. May be called on any thread. */
     void (*free)(void *recipe);
 };
 
-/* Any thread. recipe is zeroed memory. Set the members after it first, since
- * type->state may be called at once. */
+/* Initializes a zeroed recipe header. Initialize the rest of the recipe first,
+ * because type->state may be called immediately. May be called on any
+ * thread. */
 void recipe_init(struct recipe *recipe, struct corral *client,
                  const struct recipe_type *type);
+
 /* recipe_client() returns the client of a public recipe handle, or NULL if the
  * handle is NULL. recipe_check_handle() is the equivalent of client_check() for
  * a recipe handle. Both may be called on any thread. */
 struct corral *recipe_client(const void *handle);
 int recipe_check_handle(const void *handle);
+
 /* Like recipe_check_handle(), but also returns an error if the client's session
  * is no longer usable. */
 int recipe_check_session(const void *handle);
-struct recipe *recipe_ref(struct recipe *recipe); /* any thread */
-void recipe_unref(struct recipe *recipe);         /* any thread */
-void recipe_lock(struct recipe *recipe);          /* any thread */
+
+/* Acquire and drop a reference. Dropping the last reference frees the recipe.
+ * Both functions are thread-safe. */
+struct recipe *recipe_ref(struct recipe *recipe);
+void recipe_unref(struct recipe *recipe);
+
+/* Lock and unlock the mutex that protects state shared with other threads. */
+void recipe_lock(struct recipe *recipe);
 void recipe_unlock(struct recipe *recipe);
 
-/* Runs fn on the client's thread, soon, in the order of the calls; any thread.
- * arg is fn's to free. Calls queued before recipe_destroy() run inside it at
- * the latest. Never call later. */
+/* Schedules fn to run on the client's thread. Calls run in order, and fn is
+ * responsible for freeing arg. Calls that were queued before recipe_destroy()
+ * run before it returns, and no calls may be queued afterward. May be called on
+ * any thread. */
 void recipe_call(struct recipe *recipe, void (*fn)(void *arg), void *arg);
-/* The same under recipe_lock(): a change made under the lock and its call then
- * stay in the same order for all threads. */
+
+/* Like recipe_call(), for a caller that holds recipe_lock(). This guarantees
+ * that calls run in the same order as the changes that were made under the
+ * lock. */
 void recipe_call_locked(struct recipe *recipe, void (*fn)(void *arg),
                         void *arg);
 
-/* The user's destroy (NULL is fine): runs queued calls, then type->end, and
- * drops the user's reference. Any thread; other threads than the client's wait
- * until that is done. Allowed in the recipe's own callbacks, so hold a
- * reference while calling the user. */
+/* Destroys a recipe on behalf of the application: runs the queued calls, calls
+ * type->end, and drops the application's reference. Accepts NULL. May be called
+ * on any thread, and waits for the client's thread if necessary. The
+ * application may destroy a recipe from the recipe's own callback, so always
+ * hold a reference while invoking a callback. */
 void recipe_destroy(void *arg);
 
-/* ---- a timer of a recipe --------------------------------------------------
- */
+/* ---- one-shot timers ----------------------------------------------------- */
 
 struct recipe_timer {
     struct recipe *recipe;
     void (*fn)(void *recipe);
-    int64_t due_ms; /* by the monotonic clock; -1: not set */
+    int64_t due_ms; /* the deadline by the monotonic clock, or -1 if unset */
     struct list posts;
 };
 void recipe_timer_init(struct recipe_timer *timer, struct recipe *recipe,
                        void (*fn)(void *recipe));
+
+/* Starts or restarts a timer, so that its function runs once after after_ms. */
 void recipe_timer_set(struct recipe_timer *timer, int after_ms);
 void recipe_timer_stop(struct recipe_timer *timer);
 
-/* ---- a node of ours -------------------------------------------------------
+/* ---- znodes that are created exactly once --------------------------------
  *
- * Created exactly once, even if connections break: its name has a unique id
- * (recipe_id), by which it is searched among the parent's children before it is
- * created again. Missing parents are created. */
+ * The name of such a znode contains a unique ID from recipe_id(). If the reply
+ * to the create request is lost, the parent's children are searched for that ID
+ * before the request is repeated. Missing parents are created automatically. */
 
 struct recipe_node;
 struct recipe_node_options {
     const char *parent;
-    const char *name; /* without the number of sequential ones; has an id */
+    const char *name; /* contains a unique ID; excludes the sequence number */
     enum corral_kind kind;
     const struct corral_result *contents;
     bool optional_data; /* Omit the data if it would exceed a quota. */
 };
-/* What a node is made of: gives a copy of its data and its ACL (NULL: open),
- * for corral_result_free(). Any thread. */
+
+/* Returns a copy of the data and ACL for a new znode. A NULL acl selects an
+ * open ACL. The caller must free the result with corral_result_free().
+ * Thread-safe. */
 struct corral_result *recipe_contents(const void *data, size_t len,
                                       const struct corral_acl_list *acl);
-/* corral_create() with that. */
+
+/* Calls corral_create() with the data and ACL from recipe_contents(). */
 int recipe_create(struct corral *client, const char *path,
                   enum corral_kind kind, const struct corral_result *contents,
                   corral_done_fn *done, void *arg);
 
-/* Gives; copies what it needs. done is called once, unless the node was removed
- * before. OK: the node exists, and recipe_node_name() and _path() are known.
- * Otherwise it does not exist; call recipe_node_remove() all the same. */
+/* Starts creating a znode, and copies the options. done is called once, unless
+ * the znode is removed first. If done receives OK, the znode exists and its
+ * name and path are available. The caller must free the result with
+ * recipe_node_remove(), even if the creation fails. */
 struct recipe_node *
 recipe_node_create(struct corral *client,
                    const struct recipe_node_options *options,
                    corral_code_fn *done, void *arg);
-const char *recipe_node_name(const struct recipe_node *node); /* or NULL */
-const char *recipe_node_path(const struct recipe_node *node); /* or NULL */
-/* Takes node, and deletes it on the servers, even if it is still being created;
- * tries again until the session ends. done (may be NULL): OK when the node is
- * deleted or the session has ended; NO_AUTH and the like. After NO_AUTH is
- * reported, the deletion is retried in the background. */
+
+/* Return the znode's name and path, or NULL if it has not been created yet. */
+const char *recipe_node_name(const struct recipe_node *node);
+const char *recipe_node_path(const struct recipe_node *node);
+
+/* Deletes the znode, even if it is still being created, and takes ownership of
+ * node. Retries until the session is over. done, which may be NULL, receives OK
+ * once the znode is deleted or the session has expired, or an error such as
+ * NO_AUTH. After NO_AUTH is reported, the deletion is retried in the
+ * background. */
 void recipe_node_remove(struct recipe_node *node, corral_code_fn *done,
                         void *arg);
 
-/* ---- a watched node -------------------------------------------------------
- */
+/* ---- watched reads ------------------------------------------------------- */
 
 enum recipe_watch_kind {
-    RECIPE_GET, /* data and deletion */
+    RECIPE_GET, /* read the data, and watch for changes and deletion */
     RECIPE_EXISTS,
     RECIPE_CHILDREN
 };
 
-/* Sends one read. */
+/* Sends a single get, exists or children request, depending on kind. */
 int recipe_ask(struct corral *client, enum recipe_watch_kind kind,
                const char *path, const struct corral_watch *watch,
                corral_done_fn *done, void *arg);
 
 struct recipe_watch;
-/* Reads path, which is copied, and reads it again after each change. answer is
- * called each time, later, never with code CONNECTION_LOSS and the like. A
- * deletion is answered with NO_NODE at once, a creation with OK and no stat:
- * these two are the last answers. An error is, too; but RECIPE_EXISTS waits for
- * the creation after NO_NODE. *slot is the watch, in place of the one before
- * it.
+
+/* Reads path now and again after each change, and passes each result to answer
+ * asynchronously. Transient errors such as CONNECTION_LOSS are retried. The
+ * path is copied, and the new watch replaces any previous watch in *slot.
+ *
+ * A deletion is reported as NO_NODE, and a creation as OK without a stat, in
+ * both cases without another request. Either of these events, or any error,
+ * ends the watch. The exception is that a RECIPE_EXISTS read that returns
+ * NO_NODE keeps waiting for the znode to be created.
  *
  * Servers drop watch events for znodes that the client may not read. A watch
  * that has not fired is therefore checked every few seconds, and the znode is
@@ -202,17 +254,22 @@ struct recipe_watch;
 void recipe_watch(struct recipe_watch **slot, struct corral *client,
                   enum recipe_watch_kind kind, const char *path,
                   corral_done_fn *answer, void *arg);
-/* The same, once. */
+
+/* Like recipe_watch(), but reads the znode only once and sets no watch. */
 void recipe_read(struct recipe_watch **slot, struct corral *client,
                  enum recipe_watch_kind kind, const char *path,
                  corral_done_fn *answer, void *arg);
+
 /* Disables the periodic check for a watch that was just started. The check
  * stays disabled when the watch is renewed after a change. */
 void recipe_watch_skip_audit(struct recipe_watch *watch);
-/* False while it is read, for the first time or after a change. */
+
+/* Returns true once the watch's current read has succeeded. Returns false while
+ * the znode is being read, either initially or after a change. */
 bool recipe_is_answered(const struct recipe_watch *watch);
-/* No callback follows, and the watch is removed. If *slot is NULL it does
- * nothing. May be called in its own callbacks. */
+
+/* Removes the watch in *slot, if there is one, and sets *slot to NULL. No
+ * callbacks run afterward. May be called from the watch's own callback. */
 void recipe_unwatch(struct recipe_watch **slot);
 
 #endif

@@ -1,4 +1,5 @@
-/* Creates a node exactly once, and removes it surely. */
+/* Creates a uniquely named znode exactly once, even if replies are lost, and
+ * deletes it reliably. */
 #include <string.h>
 
 #include "base/check.h"
@@ -10,26 +11,30 @@
 #include "client-lib/recipes/retry.h"
 
 enum {
-    /* Gives up after the parents were created and deleted this often. */
+    /* The maximum number of times to re-create parents that keep being
+     * deleted. */
     PARENTS_TRIES = 100,
-    /* Bytes of a create beside its path and data, roughly. */
+    /* The approximate size of a create request, excluding its path and data. */
     REQUEST_REST = 64
 };
 
-/* In all states but THERE and FAILED a create is under way:
+/* The states of a znode's creation. A request is pending in every state except
+ * EXISTS and FAILED.
  *
- *     CREATING   created          THERE
- *                no parent        PARENTS
- *                no answer        SYNCING
- *     SYNCING    done             SEARCHING
- *     SEARCHING  found            THERE
- *                not found        CREATING
- *     PARENTS    made             CREATING
- *     any        an error         FAILED */
+ *     state      event                next state
+ *     CREATING   created              EXISTS
+ *                parent is missing    PARENTS
+ *                reply was lost       SYNCING
+ *     SYNCING    synced               SEARCHING
+ *     SEARCHING  znode found          EXISTS
+ *                znode not found      CREATING
+ *     PARENTS    parents created      CREATING
+ *     any        error                FAILED */
 enum node_state {
     NODE_CREATING,
-    /* The new server may lag behind the one that forwarded our create to the
-     * leader. After a sync it has the node, if the create was accepted. */
+    /* Sync before searching, because the new server may lag behind the server
+     * that forwarded the create request to the leader. After the sync, the new
+     * server has the znode if the request succeeded. */
     NODE_SYNCING,
     NODE_SEARCHING,
     NODE_PARENTS,
@@ -40,20 +45,21 @@ enum node_state {
 struct recipe_node {
     struct corral *client;
     enum node_state state;
-    bool unwanted;         /* it is to be removed */
-    bool sent;             /* a request has no answer yet */
-    bool unsure;           /* a create has no answer and may have been done */
-    char *parent, *prefix; /* the name before the number */
-    char *path;            /* once it is there */
+    bool unwanted; /* recipe_node_remove() has been called */
+    bool sent;     /* a request is awaiting its reply */
+    bool unsure;   /* a create request may have succeeded without a reply */
+    char *parent, *prefix; /* prefix is the name without a sequence number */
+    char *path;            /* NULL until the znode is known to exist */
     enum corral_kind kind;
     struct corral_result *contents;
     bool optional_data;
     int parents_tries;
     /* The number of denied attempts to search for an unwanted znode. */
     int refusals;
-    int lost; /* creates under which the connection broke */
+    int lost; /* the number of create requests lost with a connection */
     int code;
-    corral_code_fn *done; /* of the create, then of the removal */
+    /* The callback for the creation, and later for the removal. */
+    corral_code_fn *done;
     void *arg;
 };
 
@@ -64,7 +70,9 @@ struct corral_result *recipe_contents(const void *data, size_t len,
     struct corral_result contents = {.data = len == 0 ? "" : data,
                                      .data_len = len};
 
-    if (acl != NULL) { /* an empty one is not an open one */
+    /* Keep the pointer non-NULL for an empty ACL, because NULL means an open
+     * ACL. */
+    if (acl != NULL) {
         contents.acl = acl->count == 0 ? &none : acl->items;
         contents.acl_count = acl->count;
     }
@@ -104,6 +112,8 @@ const char *recipe_node_path(const struct recipe_node *node)
 
 static void search_again(void *node);
 
+/* Reports a failure to the caller. If the znode's removal has been requested,
+ * frees the node unless it has to keep searching for the znode. */
 static void failed(struct recipe_node *node, int code)
 {
     corral_code_fn *done = node->done;
@@ -118,7 +128,8 @@ static void failed(struct recipe_node *node, int code)
         corral_post(node->client, recipe_denied_pause_ms(++node->refusals),
                     search_again, node);
     } else if (node->unwanted) {
-        /* It never existed, unless a create is unanswered. */
+        /* The removal has succeeded if the session expired or the znode was
+         * certainly never created. */
         bool gone = code == CORRAL_SESSION_EXPIRED ||
                     (!node->unsure && !recipe_session_ended(code));
 
@@ -137,6 +148,7 @@ static void failed_post(void *arg)
     failed(node, node->code);
 }
 
+/* Sends the request that belongs to the current state. */
 static int ask(const struct recipe_node *node, corral_done_fn *done, void *arg)
 {
     char *path;
@@ -163,7 +175,8 @@ static int ask(const struct recipe_node *node, corral_done_fn *done, void *arg)
     UNREACHABLE();
 }
 
-/* A create without an answer may have been done: the node is searched. */
+/* Sends or resends a request. If the previous attempt got no reply, the znode
+ * may already exist, so switches to searching for it instead. */
 static int send_request(void *arg, corral_done_fn *done, void *done_arg)
 {
     struct recipe_node *node = arg;
@@ -200,6 +213,8 @@ static void remove_node(struct recipe_node *node)
     node_free(node);
 }
 
+/* Records that the znode exists, and takes ownership of path. Then notifies the
+ * caller, or deletes the znode if its removal has been requested. */
 static void there(struct recipe_node *node, char *path)
 {
     node->state = NODE_THERE;
@@ -211,6 +226,8 @@ static void there(struct recipe_node *node, char *path)
     }
 }
 
+/* Returns true if name is this znode's unique prefix, followed by a sequence
+ * number if the znode is sequential. */
 static bool is_ours(const struct recipe_node *node, const char *name)
 {
     size_t len = strlen(node->prefix);
@@ -226,7 +243,9 @@ static bool is_ours(const struct recipe_node *node, const char *name)
     return *name != '\0' && name[strspn(name, "0123456789")] == '\0';
 }
 
-/* As in retry.c, whose count restarts with each step. */
+/* Returns true if the create request has repeatedly lost the connection and
+ * probably exceeds the server's size limit. The equivalent check in retry.c
+ * cannot detect this, because its counter restarts in each state. */
 static bool is_too_long(const struct recipe_node *node)
 {
     size_t path_len = strlen(node->parent) + strlen(node->prefix);

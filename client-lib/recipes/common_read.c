@@ -1,4 +1,5 @@
-/* Reads a node until the servers answer, and again after each change. */
+/* Implements watched reads, which retry until a server replies and read the
+ * znode again after each change. */
 #include "base/check.h"
 #include "base/mem.h"
 #include "client-lib/recipes/retry.h"
@@ -6,18 +7,19 @@
 
 enum { AUDIT_EVERY_MS = 3000 };
 
-/* Referenced by its owner, by the request and by a watch. */
+/* One watched read. Its owner, its pending request and its client watch each
+ * hold a reference. */
 struct recipe_watch {
     struct corral *client;
     enum recipe_watch_kind kind;
     char *path;
     corral_done_fn *answer;
     void *arg;
-    struct recipe_watch **slot; /* NULL: stopped */
+    struct recipe_watch **slot; /* the owner's pointer; NULL once stopped */
     int refs;
-    bool once; /* no watch is set */
+    bool once; /* read only once, without setting a watch */
     bool answered;
-    bool watched; /* a watch is set or being set */
+    bool watched; /* a client watch is set or being set */
     bool fired;   /* the watch has fired */
 
     /* The state of the periodic check for dropped events. */
@@ -117,7 +119,8 @@ static void audit_add(struct recipe_watch *watch,
     }
 }
 
-/* A creation or deletion is known without another request. */
+/* Handles a watch event. Reports a creation or deletion directly, and reads the
+ * znode again after any other change. */
 static void on_event(void *arg, const struct corral_event *event)
 {
     struct recipe_watch *watch = arg;
@@ -148,8 +151,9 @@ static void lost_post(void *arg)
     unref(watch);
 }
 
-/* A watch that is dropped without having fired (no_watch_reset) counts as
- * fired: later changes would go unnoticed. */
+/* Handles the release of the client watch. If the watch was dropped before it
+ * fired, as happens with no_watch_reset, reads the znode again, because later
+ * changes would otherwise go unnoticed. */
 static void on_release(void *arg)
 {
     struct recipe_watch *watch = arg;
@@ -170,7 +174,7 @@ static void remove_watch(struct recipe_watch *watch)
     int kind = watch->kind == RECIPE_CHILDREN ? CORRAL_WATCHES_CHILD
                                               : CORRAL_WATCHES_DATA;
 
-    /* If the client refuses, the watch is released with the client. */
+    /* Ignore errors, because closing the client also releases the watch. */
     (void)corral_remove_watches(watch->client, watch->path,
                                 kind | CORRAL_WATCHES_LOCAL, &set, NULL, NULL);
 }
@@ -224,13 +228,16 @@ static int send_read(void *arg, corral_done_fn *done, void *done_arg)
     code = recipe_ask(watch->client, watch->kind, watch->path,
                       watch->once ? NULL : &set, done, done_arg);
     if (code != CORRAL_OK) {
-        /* A call that fails does not release the watch. */
+        /* Drop the watch's reference here, because a failed call never invokes
+         * the release callback. */
         watch->refs -= watch->watched;
         watch->watched = false;
     }
     return code;
 }
 
+/* Allocates a watch that replaces the one in *slot. It starts with two
+ * references, for the owner and for the first request. */
 static struct recipe_watch *create(struct recipe_watch **slot,
                                    struct corral *client,
                                    enum recipe_watch_kind kind,

@@ -1,14 +1,17 @@
-/* Adds to the number in a node by compare and set, exactly once.
+/* Implements a counter that is updated by compare-and-set, applying each
+ * addition exactly once.
  *
- * The multi that sets the number creates an ephemeral child with a unique name.
- * If the answer is lost the multi is sent again, and fails with NODE_EXISTS if
- * it was done before. The child is then deleted.
+ * The multi that writes the new value also creates a marker, which is an
+ * ephemeral child with a unique name. If the reply is lost, the multi is sent
+ * again, and fails with NODE_EXISTS if it was already applied. The marker is
+ * then deleted.
  *
- * Where no child may be created (ACLs, quotas) a plain set is sent, and after a
- * loss again with the same version. If that fails with BAD_VERSION the number
- * is read: other bytes under the next version were written by another client,
- * so ours was not done. The same bytes, or a later version, leave it open:
- * CONNECTION_LOSS. */
+ * If an ACL or a quota forbids creating the marker, a plain set is used
+ * instead, and is repeated with the same version if its reply is lost. If the
+ * repeated set fails with BAD_VERSION, the counter is read again. If the next
+ * version holds a different value, another client wrote it, so this addition
+ * was not applied. If it holds the same value, or the version is higher still,
+ * the outcome is unknown, and the call fails with CONNECTION_LOSS. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -21,7 +24,7 @@
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
 
-/* "-9223372036854775808" */
+/* The length of the longest decimal value, "-9223372036854775808". */
 #define TEXT_MAX 20
 
 struct bytes {
@@ -30,11 +33,11 @@ struct bytes {
 };
 
 enum step {
-    STEP_READ,  /* the number and its version */
-    STEP_PATH,  /* creates the node */
-    STEP_MARK,  /* sets the sum, and creates the child */
-    STEP_PLAIN, /* sets the sum alone */
-    STEP_JUDGE  /* reads whether the plain set was done */
+    STEP_READ,  /* read the value and its version */
+    STEP_PATH,  /* create the counter's znode */
+    STEP_MARK,  /* write the sum and create the marker in one multi */
+    STEP_PLAIN, /* write the sum without a marker */
+    STEP_JUDGE  /* read the value to see if the plain set was applied */
 };
 
 struct counter {
@@ -44,14 +47,14 @@ struct counter {
     corral_number_fn *done;
     void *arg;
     enum step step;
-    int tries;      /* of the step */
-    int64_t number; /* as read */
-    size_t width;   /* of Curator's: 8, or 4 (SharedCount) */
+    int tries;      /* the number of attempts at the current step */
+    int64_t number; /* the value that was read */
+    size_t width;   /* bytes in Curator's format: 8, or 4 for SharedCount */
     int32_t version;
-    struct bytes bytes; /* as read */
-    int64_t sum;        /* and as it is written */
+    struct bytes bytes; /* the raw data that was read */
+    int64_t sum;        /* the new value, which is encoded in sum_bytes */
     struct bytes sum_bytes;
-    char *mark; /* the child */
+    char *mark; /* the path of the marker znode */
 };
 
 static int parse_text(struct counter *counter)
@@ -59,7 +62,8 @@ static int parse_text(struct counter *counter)
     const char *text = counter->bytes.at;
     char *end;
 
-    /* strtoll() would take spaces, too. */
+    /* Check the first character, because strtoll() would skip leading
+     * whitespace. */
     if (*text != '-' && (*text < '0' || *text > '9')) {
         return CORRAL_DATA_INCONSISTENCY;
     }
@@ -100,7 +104,7 @@ static int parse(struct counter *counter, const char *data, size_t len)
     counter->bytes.at[len] = 0;
     counter->width = 8;
     counter->number = 0;
-    if (len == 0) { /* just made */
+    if (len == 0) { /* a newly created counter has no data and is 0 */
         return CORRAL_OK;
     }
     return counter->layout == CORRAL_LAYOUT_CURATOR ? parse_binary(counter)
@@ -134,7 +138,8 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     struct corral *client = counter->call.client;
     const char *path = counter->call.path;
     struct bytes *sum = &counter->sum_bytes;
-    /* The mark comes first: if it exists, the whole multi was done before. */
+    /* Create the marker first, so that a repeated multi fails with NODE_EXISTS
+     * rather than BAD_VERSION. */
     struct corral_op ops[] = {{.type = CORRAL_OP_CREATE,
                                .path = counter->mark,
                                .data = "",
@@ -199,7 +204,8 @@ static void write_sum(struct counter *counter)
     start(counter, STEP_MARK);
 }
 
-/* Is it certain that another client's set changed the version? */
+/* Returns true if the plain set was certainly not applied, because the version
+ * after `before` holds another client's value. */
 static bool was_not_done(const struct counter *counter, int32_t before)
 {
     const struct bytes *ours = &counter->sum_bytes;
@@ -229,11 +235,13 @@ static void on_read(struct counter *counter, const struct corral_result *result)
         write_sum(counter);
     } else if (code == CORRAL_NO_NODE && counter->add != 0) {
         start(counter, STEP_PATH);
-    } else { /* a counter that is not there is 0 */
+    } else { /* a missing counter reads as 0 */
         finish(counter, code == CORRAL_NO_NODE ? CORRAL_OK : code);
     }
 }
 
+/* Handles the reply to the current step, and starts the next step or completes
+ * the call. */
 static void decide(void *arg, const struct corral_result *result)
 {
     struct counter *counter = arg;
@@ -241,8 +249,8 @@ static void decide(void *arg, const struct corral_result *result)
     struct corral *client = counter->call.client;
     struct owned_node mark = {.path = counter->mark, .harmless = true};
     bool done = code == CORRAL_OK || code == CORRAL_NODE_EXISTS;
-    /* Another client changed or deleted it, or we did, by a set whose answer
-     * was lost. */
+    /* These errors mean that the znode was changed or deleted, either by
+     * another client or by this client's own set whose reply was lost. */
     bool changed = code == CORRAL_BAD_VERSION || code == CORRAL_NO_NODE;
 
     switch (counter->step) {
@@ -254,7 +262,8 @@ static void decide(void *arg, const struct corral_result *result)
             changed = code == CORRAL_OK;
             break;
         case STEP_MARK:
-            if (done || recipe_may_retry(code)) { /* in the background */
+            /* Delete the marker in the background if it may exist. */
+            if (done || recipe_may_retry(code)) {
                 owned_remove(client, &mark, true, NULL, NULL);
             }
             if (code == CORRAL_NO_AUTH || code == CORRAL_QUOTA_EXCEEDED ||

@@ -1,19 +1,22 @@
-/* A double barrier: its members enter together, and leave together.
+/* Implements the double barrier, whose members enter together and leave
+ * together.
  *
- * Below the path each member has an ephemeral node; the node `ready` exists
- * once all are in. One multi decides that: setData(path) with the version that
- * the path had when we came, a check of each member, create(ready). A member
- * that times out deletes its node in a multi that checks the same version, so
- * one of the two fails. A newer version thus means that we were let in, even if
- * `ready` is gone again.
+ * Each member has an ephemeral znode under the barrier's path, and the znode
+ * `ready` is created once all members have arrived. A single multi admits the
+ * members. It sets the data of the path, conditional on the version that the
+ * member read on arrival, checks that each member still exists, and creates
+ * `ready`. A member that times out deletes its znode in a multi that checks the
+ * same version, so only one of the two multis can succeed. A newer version
+ * therefore proves that a member was admitted, even if `ready` has already been
+ * deleted again.
  *
- * A leaving member waits for the current ones, not for those that enter again
- * meanwhile. The member with the first name stays until it is alone; the others
- * delete their nodes at once and watch only that node, so that a deletion does
- * not wake all.
+ * A leaving member waits only for the members that were present when it started
+ * leaving, and not for members that re-enter. The member whose name sorts first
+ * stays until it is alone. The other members delete their znodes immediately
+ * and watch only that member, so that a deletion does not wake every member.
  *
- * Each step sends one request until the servers answer it, or watches a node;
- * after_entering() and after_leaving() have the next step. */
+ * Each step either retries one request until a server replies, or watches a
+ * znode. after_entering() and after_leaving() select the next step. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,24 +29,24 @@
 
 enum step {
     STEP_OUT,
-    /* entering, without a node */
-    STEP_READ,   /* reads the version of the path */
-    STEP_PARENT, /* creates the path */
-    STEP_PEEK,   /* is `ready` there, but no member? */
-    STEP_CLEAN,  /* then deletes it: it would let the next one in alone */
-    STEP_JOIN,   /* creates our node under the version that was read */
-    /* entering, with a node */
-    STEP_WATCH, /* reads the version again, and `ready`; watches both */
-    STEP_COUNT, /* lists the members */
+    /* Steps for entering, before the member's znode exists. */
+    STEP_READ,   /* read the version of the barrier's znode */
+    STEP_PARENT, /* create the barrier's znode */
+    STEP_PEEK,   /* check for a leftover `ready` znode without members */
+    STEP_CLEAN,  /* delete a leftover `ready`, which would admit us too early */
+    STEP_JOIN,   /* create the member's znode if the version is unchanged */
+    /* Steps for entering, after the member's znode has been created. */
+    STEP_WATCH, /* watch the barrier's version and the `ready` znode */
+    STEP_COUNT, /* list the members */
     STEP_WAIT,
-    STEP_DECIDE,   /* all are there: lets them in */
-    STEP_WITHDRAW, /* the time is out: deletes our node */
+    STEP_DECIDE,   /* admit the members, now that all have arrived */
+    STEP_WITHDRAW, /* delete the member's znode after a timeout */
     STEP_IN,
-    /* leaving */
+    /* Steps for leaving. */
     STEP_LIST,
-    STEP_OTHER, /* waits until another member has left */
-    STEP_LEAVE, /* deletes our node */
-    STEP_LAST   /* the others have left: deletes `ready`, too */
+    STEP_OTHER, /* wait until another member has left */
+    STEP_LEAVE, /* delete the member's znode */
+    STEP_LAST   /* delete `ready` as well, as the last member to leave */
 };
 
 struct corral_double_barrier {
@@ -51,26 +54,32 @@ struct corral_double_barrier {
     char *path, *ready;
     int count;
     enum step step;
-    bool late; /* the time is out */
-    bool lost; /* the session was lost: we no longer count as a member */
+    bool late; /* the current call's wait_ms has elapsed */
+    bool lost; /* the membership was lost because the state became LOST */
     corral_code_fn *done;
     void *arg;
     struct recipe_timer deadline;
-    struct retry *request; /* of the step */
+    struct retry *request; /* the current step's request */
     struct recipe_watch *watch, *ready_watch;
-    char *node; /* our node; NULL: there is none */
-    void *data; /* of the path as we came, under that version */
+    char *node; /* the path of this member's znode, or NULL */
+    /* The data that the barrier's znode had on arrival, which the admitting
+     * multi writes back unchanged. */
+    void *data;
     size_t len;
     int32_t version;
-    struct corral_result *list; /* of the members, and what it has: */
+    /* The latest list of the barrier's children. The next three fields are
+     * derived from it. */
+    struct corral_result *list;
     bool has_node, has_ready;
-    const char **others; /* sorted; leaving: those that we wait for */
+    /* The sorted names of the other members. While leaving, contains only the
+     * members that this member is waiting for. */
+    const char **others;
     size_t others_count;
 };
 
 struct request {
     struct corral_double_barrier *barrier;
-    enum step from; /* OUT: it enters; IN: it leaves */
+    enum step from; /* STEP_OUT for an enter call, STEP_IN for a leave call */
     int wait_ms;
     corral_code_fn *done;
     void *arg;
@@ -116,14 +125,15 @@ static void finish(struct corral_double_barrier *barrier, int code)
     }
 }
 
-/* ---- the members --------------------------------------------------------- */
+/* ---- the member list ----------------------------------------------------- */
 
 static int compare(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Leaving, only the members of the first list count in the next ones. */
+/* Replaces the member list with a new listing. While leaving, ignores members
+ * that were not in the first listing. */
 static void take_list(struct corral_double_barrier *barrier,
                       const struct corral_result *result)
 {
@@ -158,8 +168,9 @@ static void take_list(struct corral_double_barrier *barrier,
 
 /* ---- requests ------------------------------------------------------------ */
 
-/* More members than asked for may be there. Only those that are counted are
- * checked, because a multi has a limit. */
+/* Sends the multi that admits the members. If more than the required number
+ * have arrived, checks only that number of them, because the size of a multi is
+ * limited. */
 static int send_decision(const struct corral_double_barrier *barrier,
                          corral_done_fn *done, void *arg)
 {
@@ -227,12 +238,12 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
         case STEP_LAST:
             return corral_multi(client, (struct corral_op[]){lift, removal},
                                 barrier->has_node ? 2 : 1, done, done_arg);
-        default: /* PEEK, COUNT, LIST */
+        default: /* STEP_PEEK, STEP_COUNT or STEP_LIST */
             return corral_children(client, barrier->path, NULL, done, done_arg);
     }
 }
 
-/* ---- the steps ----------------------------------------------------------- */
+/* ---- state transitions --------------------------------------------------- */
 
 static enum step after_count(const struct corral_double_barrier *barrier,
                              int *code)
@@ -241,7 +252,8 @@ static enum step after_count(const struct corral_double_barrier *barrier,
         return STEP_IN;
     }
     if (!barrier->has_node) {
-        /* The session lives: another client deleted our node. */
+        /* The session is alive, so another client must have deleted this
+         * member's znode. */
         *code = recipe_lost(CORRAL_NO_NODE);
         return STEP_OUT;
     }
@@ -251,9 +263,10 @@ static enum step after_count(const struct corral_double_barrier *barrier,
     return barrier->late ? STEP_WITHDRAW : STEP_WAIT;
 }
 
-/* What follows an answer. *code is its code, and for STEP_OUT what the caller
- * gets; a code that a step does not expect leads there. first: in a multi, the
- * first operation failed. */
+/* Returns the next step after a reply while entering. On input, *code is the
+ * reply's code. An unexpected code leads to STEP_OUT, and *code is then the
+ * result for the caller. first is true if the first operation of a multi
+ * failed. */
 static enum step after_entering(struct corral_double_barrier *barrier,
                                 const struct corral_result *result, bool first,
                                 int *code)
@@ -285,8 +298,8 @@ static enum step after_entering(struct corral_double_barrier *barrier,
         case STEP_CLEAN:
             return ok || missing ? STEP_JOIN : STEP_OUT;
         case STEP_JOIN:
-            /* The name is unique: if it exists, our first create made it, and
-             * only the answer was lost. */
+            /* The name is unique, so NODE_EXISTS means that an earlier attempt
+             * succeeded and its reply was lost. */
             if (ok || *code == CORRAL_NODE_EXISTS) {
                 return STEP_WATCH;
             }
@@ -304,10 +317,12 @@ static enum step after_entering(struct corral_double_barrier *barrier,
                 *code == CORRAL_NODE_EXISTS) {
                 return STEP_IN;
             }
-            return missing ? STEP_WATCH : STEP_OUT; /* one of them has gone */
+            /* NO_NODE means that a member has left, so count the members
+             * again. */
+            return missing ? STEP_WATCH : STEP_OUT;
         case STEP_WITHDRAW:
-            /* Without our node this was done before, and only the answer was
-             * lost. */
+            /* If the member's znode is missing, an earlier attempt succeeded
+             * and its reply was lost. */
             if (ok || (missing && first)) {
                 forget_node(barrier);
                 *code = CORRAL_OPERATION_TIMEOUT;
@@ -318,6 +333,8 @@ static enum step after_entering(struct corral_double_barrier *barrier,
     }
 }
 
+/* Returns the next step after a reply while leaving. The arguments are the same
+ * as for after_entering(). */
 static enum step after_leaving(struct corral_double_barrier *barrier,
                                const struct corral_result *result, bool first,
                                int *code)
@@ -341,7 +358,9 @@ static enum step after_leaving(struct corral_double_barrier *barrier,
             return STEP_LIST;
         default: /* STEP_LAST */
             if (missing && barrier->has_node) {
-                /* kazoo's members take `ready` away first. */
+                /* One of the two znodes is already gone, so delete only the
+                 * other. kazoo's members delete `ready` as soon as they start
+                 * leaving. */
                 barrier->has_node = first;
                 return first ? STEP_LEAVE : STEP_LAST;
             }
@@ -365,8 +384,9 @@ static void decide(void *arg, const struct corral_result *result)
     begin(barrier, step, code);
 }
 
-/* Members of other libraries let us in by `ready` alone, and delete it when
- * they leave: its creation is enough. */
+/* Treats the creation of `ready` as admission. Members that use other libraries
+ * signal admission only through `ready`, and delete it again when they
+ * leave. */
 static void on_ready(void *arg, const struct corral_result *result)
 {
     int code = result->code;
@@ -405,7 +425,8 @@ static void on_other(void *arg, const struct corral_result *result)
     }
 }
 
-/* code: for the caller, if the enter or leave ends. */
+/* Starts the given step. If the step is STEP_OUT, completes the pending call
+ * with code. */
 static void begin(struct corral_double_barrier *barrier, enum step step,
                   int code)
 {
@@ -431,7 +452,8 @@ static void begin(struct corral_double_barrier *barrier, enum step step,
                          on_path, barrier);
             return;
         case STEP_OTHER:
-            /* The first waits for the last, the others for the first. */
+            /* The member whose name sorts first waits for the last one, and all
+             * other members wait for the first. */
             other = recipe_path(
                 barrier->path,
                 barrier->others[barrier->has_node ? barrier->others_count - 1
@@ -451,9 +473,11 @@ static void begin(struct corral_double_barrier *barrier, enum step step,
                 barrier);
 }
 
-/* ---- its life ------------------------------------------------------------ */
+/* ---- lifecycle ----------------------------------------------------------- */
 
-/* An answer that is still to come to an enter is waited for first. */
+/* Handles the timeout of an enter or leave call. If an entering member has a
+ * znode and a request in flight, waits for the reply first, because the member
+ * may have been admitted. */
 static void deadline_due(void *arg)
 {
     struct corral_double_barrier *barrier = arg;
@@ -476,10 +500,11 @@ static void state(void *recipe, enum corral_state state)
     if (code == CORRAL_OK || barrier->step == STEP_OUT) {
         return;
     }
-    if (code != CORRAL_LOST) { /* the node goes with the session */
+    /* The session is over, so the servers delete the znode. */
+    if (code != CORRAL_LOST) {
         forget_node(barrier);
     } else if (barrier->node == NULL) {
-        return; /* there is no node yet that the session could lose */
+        return; /* nothing is lost, because no znode exists yet */
     }
     if (barrier->step == STEP_IN) {
         barrier->lost = true;
@@ -525,7 +550,7 @@ int corral_double_barrier_create(struct corral *client, const char *path,
     if (!recipe_path_ok(path)) {
         return CORRAL_BAD_ARGUMENTS;
     }
-    /* A multi names each of them. */
+    /* Limit the count, because the admitting multi checks every member. */
     if (count < 1 || count > 5000) {
         return reason_bad("invalid number of members %d: expected 1 to 5000",
                           count);
@@ -545,6 +570,7 @@ void corral_double_barrier_destroy(struct corral_double_barrier *barrier)
     recipe_destroy(barrier);
 }
 
+/* Starts an enter or leave call on the client's thread. */
 static void move_call(void *arg)
 {
     struct request *request = arg;
@@ -582,7 +608,8 @@ static void move_call(void *arg)
     }
 }
 
-/* From OUT to IN, or back. */
+/* Forwards a call to the client's thread. from is STEP_OUT to enter the
+ * barrier, or STEP_IN to leave it. */
 static int move(struct corral_double_barrier *barrier, enum step from,
                 int wait_ms, corral_code_fn *done, void *arg)
 {

@@ -1,13 +1,15 @@
-/* Reads the data of many nodes and answers once. */
+/* Reads the data of many znodes concurrently, and delivers all results in one
+ * callback. */
 #include "client-lib/recipes/gather.h"
 
 #include "base/mem.h"
 #include "client-lib/recipes/retry.h"
 
+/* The read of one znode, and its result. */
 struct slot {
     struct path_call call;
     struct gathering *gathering;
-    char *path; /* of the call */
+    char *path; /* owns the string that call.path points to */
     int code;
     struct corral_result *got;
 };
@@ -15,11 +17,12 @@ struct slot {
 struct gathering {
     struct slot *slots;
     size_t count;
-    size_t left; /* requests without an answer, and one for the caller */
+    size_t left; /* outstanding reads, plus one until gather() returns */
     corral_done_fn *done;
     void *arg;
 };
 
+/* Combines the results of all reads and passes them to the callback. */
 static void call_done(const struct gathering *gathering)
 {
     const char **names = MEM_ARRAY(const char *, gathering->count + 1);
@@ -51,6 +54,8 @@ static void call_done(const struct gathering *gathering)
     mem_free(parts);
 }
 
+/* Counts one completed read. After the last one, delivers the results and frees
+ * the state. */
 static void arrived(struct gathering *gathering)
 {
     if (--gathering->left > 0) {

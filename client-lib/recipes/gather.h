@@ -1,13 +1,15 @@
-/* The data of many nodes, asked for at the same time. */
+/* Reads the data of many znodes concurrently. */
 #ifndef CORRAL_RECIPES_GATHER_H
 #define CORRAL_RECIPES_GATHER_H
 
 #include <corral/corral.h>
 
-/* Takes paths, and each of them (mem_free). Gives names, in their order, and
- * parts with path, data and stat. Deleted nodes are left out; nodes that we may
- * not read have neither data nor stat.
- * The client's thread. */
+/* Reads each of the count znodes in paths, and calls done once. The result
+ * contains their names in the given order, and parts with path, data and stat.
+ * Deleted znodes are omitted, and unreadable znodes have no data or stat.
+ *
+ * Takes ownership of paths and of each string in it, and frees them with
+ * mem_free(). Must be called on the client's thread. */
 void gather(struct corral *client, char **paths, size_t count,
             corral_done_fn *done, void *arg);
 

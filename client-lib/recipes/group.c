@@ -1,4 +1,5 @@
-/* Watches a group's members and their data. */
+/* Watches the members of a group and their data, and reports changes to the
+ * application. */
 #include "base/map.h"
 #include "base/mem.h"
 #include "client-lib/recipes/common.h"
@@ -6,17 +7,18 @@
 
 enum { FIRST_READ_MS = 1000 /* the timeout of corral_group_watch() */ };
 
-/* A listed name. It is reported once its data was read. */
+/* One member of the group. It is reported to the application once its data has
+ * been read. */
 struct entry {
-    struct map_link link; /* its key is name */
+    struct map_link link; /* entry in corral_group.entries, keyed by name */
     struct corral_group *group;
     char *name, *path;
     struct recipe_watch *watch;
     int64_t czxid, mzxid;
-    bool reported; /* JOINED was */
-    bool first;    /* of the first listing, and still to come */
-    bool denied;   /* the last read of its data was refused */
-    bool listed;   /* in the listing at hand */
+    bool reported; /* CORRAL_MEMBER_JOINED has been reported */
+    bool first;    /* in the initial listing, and not reported yet */
+    bool denied;   /* the last read of the member's data was denied */
+    bool listed;   /* found in the listing that is being processed */
 };
 
 struct corral_group {
@@ -29,9 +31,11 @@ struct corral_group {
     struct recipe_timer retry;
     int errors; /* the number of consecutive failed reads */
     bool started, over;
-    struct recipe_watch *watch; /* of the path's children, or its existence */
+    /* Watches the group's children, or waits for the group's znode to be
+     * created. */
+    struct recipe_watch *watch;
     struct map entries;
-    size_t first_left; /* entries with first */
+    size_t first_left; /* the number of initial members not yet reported */
     bool listed_once, known;
 };
 
@@ -43,7 +47,7 @@ static void entry_free(struct entry *entry)
     mem_free(entry);
 }
 
-/* ---- one of them --------------------------------------------------------- */
+/* ---- individual members -------------------------------------------------- */
 
 static void call_user(struct corral_group *group,
                       enum corral_member_change change, const char *name,
@@ -72,7 +76,8 @@ static void remove_entry(struct entry *entry)
     mem_free(name);
 }
 
-/* A member whose data we may not read is in the group all the same. */
+/* Reports that a member has joined, rejoined or changed its data. A member
+ * whose data is unreadable is still reported as having joined. */
 static void take_entry(struct entry *entry, const struct corral_result *result)
 {
     struct corral_group *group = entry->group;
@@ -81,7 +86,9 @@ static void take_entry(struct entry *entry, const struct corral_result *result)
     bool again = entry->reported && entry->czxid != 0 && entry->czxid != czxid;
     bool joined = !entry->reported || again;
     bool changed = joined || entry->mzxid != mzxid;
-    char *name = mem_copy_text(entry->name); /* the user may destroy all */
+    /* Copy the name, because the callback may destroy the group and its
+     * entries. */
+    char *name = mem_copy_text(entry->name);
 
     group->first_left -= entry->first;
     entry->first = false;
@@ -98,6 +105,7 @@ static void take_entry(struct entry *entry, const struct corral_result *result)
     mem_free(name);
 }
 
+/* Reports CORRAL_MEMBERS_KNOWN once all initial members have been reported. */
 static void check_known(struct corral_group *group)
 {
     if (group->listed_once && group->first_left == 0 && !group->known) {
@@ -125,7 +133,7 @@ static void on_entry(void *arg, const struct corral_result *result)
     recipe_unref(&group->recipe);
 }
 
-/* ---- the members --------------------------------------------------------- */
+/* ---- the member list ----------------------------------------------------- */
 
 /* Watches a member. The periodic check is skipped, because the check of the
  * group's watch also covers the members. */
@@ -136,6 +144,8 @@ static void watch_entry(struct entry *entry)
     recipe_watch_skip_audit(entry->watch);
 }
 
+/* Records that name is in the current listing, and starts watching the member
+ * if it is new. */
 static void list_name(struct corral_group *group, const char *name)
 {
     struct map_link *link =
@@ -162,6 +172,8 @@ static void list_name(struct corral_group *group, const char *name)
     watch_entry(entry);
 }
 
+/* Adds the new members in a listing, and removes the members that are no longer
+ * listed. */
 static void take_list(struct corral_group *group,
                       const struct corral_result *result)
 {
@@ -178,7 +190,7 @@ static void take_list(struct corral_group *group,
 
         next = map_next(&group->entries, link);
         if (entry->listed) {
-            entry->listed = false; /* until the next listing */
+            entry->listed = false; /* reset the flag for the next listing */
         } else {
             remove_entry(entry);
         }
@@ -200,6 +212,8 @@ static void end(void *recipe)
     }
 }
 
+/* Handles an error. Stops watching if the application has a failure callback or
+ * the session is over, and schedules a retry otherwise. */
 static void fail(struct corral_group *group, int code)
 {
     bool final = group->failed != NULL || recipe_session_ended(code);
@@ -258,7 +272,7 @@ static void list(void *arg)
                  group->path, on_list, group);
 }
 
-/* ---- its life ------------------------------------------------------------ */
+/* ---- lifecycle ----------------------------------------------------------- */
 
 static void start(void *arg)
 {

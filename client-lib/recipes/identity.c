@@ -1,5 +1,5 @@
-/* Names this process as a person would. Nothing is kept: a process may fork, or
- * become another user. */
+/* Builds a human-readable description of this process. The result is not
+ * cached, because a process can fork or change its user ID. */
 #include "client-lib/recipes/identity.h"
 
 #include <errno.h>
@@ -12,7 +12,8 @@
 
 enum { USERS_SIZE_MAX = 1024 * 1024, HOST_SIZE = 256 };
 
-/* kazoo and Curator read UTF-8, and people one line. */
+/* Replaces control characters and invalid UTF-8, because kazoo and Curator
+ * decode the description as UTF-8, and operators expect a single line. */
 void recipe_identity_put(struct buf *out, struct slice name)
 {
     bool text = utf8_is_text(name);
@@ -25,7 +26,7 @@ void recipe_identity_put(struct buf *out, struct slice name)
     }
 }
 
-/* Takes the text up to the next colon. */
+/* Returns the text up to the next colon, and advances *line past that colon. */
 static struct slice take_field(struct slice *line)
 {
     const uint8_t *colon =
@@ -37,7 +38,8 @@ static struct slice take_field(struct slice *line)
     return field;
 }
 
-/* getpwuid() may ask a directory that does not answer. */
+/* Appends the name of the effective user. Parses /etc/passwd directly, because
+ * getpwuid() can block on an unresponsive directory service. */
 static void put_user(struct buf *out)
 {
     struct buf users = {0};
@@ -51,7 +53,7 @@ static void put_user(struct buf *out)
     while (text_take_line(&rest, &line)) {
         struct slice user = take_field(&line);
 
-        (void)take_field(&line); /* the password's place */
+        (void)take_field(&line); /* skip the password field */
         if (user.len > 0 && slice_equal_text(take_field(&line), id)) {
             name = user;
             break;

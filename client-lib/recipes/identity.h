@@ -1,17 +1,22 @@
-/* The name of this process, for people who look at the holders of a lock. */
+/* Describes this process, so that operators can identify the holder of a
+ * lock. */
 #ifndef CORRAL_RECIPES_IDENTITY_H
 #define CORRAL_RECIPES_IDENTITY_H
 
 #include "base/buf.h"
 
-/* Gives (mem_free) a line such as "anna@web3 pid 4711 nightly.sh", in UTF-8.
- * program: its path; NULL: this one. A user without a name in /etc/passwd is a
- * number. Any thread; asks neither name servers nor directories of users. */
+/* Returns a UTF-8 description such as "anna@web3 pid 4711 nightly.sh". program
+ * is the path of the program to name, or NULL for the current program. A user
+ * who is not in /etc/passwd is shown as a numeric ID. The caller must free the
+ * result with mem_free(). This function is thread-safe, and never contacts DNS
+ * or a directory service. */
 char *recipe_identity(const char *program);
-/* Appends a part of such a line: "?" for bytes that are not text. */
+
+/* Appends name to a description, replacing unprintable bytes with "?". */
 void recipe_identity_put(struct buf *out, struct slice name);
 
 struct corral_claim;
+
 /* Replaces the default description of the owner of a new claim. Has no effect
  * if the claim was created with data. Unlike data supplied by the caller, the
  * description is omitted if it would exceed a quota. */

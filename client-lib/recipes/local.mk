@@ -43,3 +43,5 @@ recipes_sources = \
 	client-lib/recipes/retry.h \
 	client-lib/recipes/settled.c \
 	client-lib/recipes/settled.h
+
+EXTRA_DIST += client-lib/recipes/README

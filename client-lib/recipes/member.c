@@ -1,10 +1,11 @@
-/* Keeps an ephemeral node in a group for as long as the session lives.
+/* Implements group membership by maintaining an ephemeral znode for as long as
+ * the session is alive. A member is in one of these steps:
  *
- *     JOIN    creates the node
- *     GROUP   creates its parents, then JOIN again
- *     IN      the node is watched: it is ours, or another session's. When it is
- *             deleted: JOIN again
- *     LEFT    left, or an error that stays */
+ * - JOIN: creating the member's znode.
+ * - GROUP: creating the missing parents, after which it returns to JOIN.
+ * - IN: watching the znode, which may belong to this session or to another one.
+ *   If the znode is deleted, the member returns to JOIN.
+ * - LEFT: the member has left or has failed permanently. */
 #include <stdio.h>
 #include <string.h>
 
@@ -16,7 +17,7 @@
 #include "client-lib/wait.h"
 
 enum {
-    LEAVE_MS = 1000 /* the longest wait of corral_member_leave() */
+    LEAVE_MS = 1000 /* the timeout of corral_member_leave() */
 };
 
 enum member_step { MEMBER_JOIN, MEMBER_GROUP, MEMBER_IN, MEMBER_LEFT };
@@ -27,23 +28,28 @@ struct corral_member {
     corral_code_fn *changed;
     void *arg;
     enum member_step step;
-    bool made;     /* a create was sent: a node of ours may be there */
-    bool others;   /* NODE_EXISTS was reported, and no OK since */
-    int64_t czxid; /* of our node; 0: not known */
+    bool made;     /* a create request was sent, so the znode may exist */
+    bool others;   /* NODE_EXISTS was the last result reported */
+    int64_t czxid; /* the czxid of the member's znode, or 0 if unknown */
     struct recipe_watch *watch;
-    struct retry *joining, *writing; /* the create or its path; the set */
+    /* The pending request that creates the znode or its parents, and the
+     * pending request that writes its data. */
+    struct retry *joining, *writing;
 
-    void *data; /* as the user wants it; the client's thread */
+    /* The data that the application last set. Used only on the client's
+     * thread. */
+    void *data;
     size_t len;
-    /* Versions of it: the newest one, the one that was sent last, and the one
-     * that the node has. */
+    /* Local version numbers of the member's data: the latest one set by the
+     * application, the last one sent, and the one stored in the znode. */
     int64_t wanted, sent, written;
-    struct list settings; /* calls that wait until their version is written */
+    struct list settings; /* corral_member_set() calls awaiting completion */
 
-    struct settled settled; /* OK: in; BUSY: not yet; or why not */
-    struct settled left;    /* OK: the node is deleted */
+    struct settled settled; /* OK if joined, BUSY while joining, or an error */
+    struct settled left;    /* OK once the member's znode has been deleted */
 };
 
+/* A pending corral_member_set() call. */
 struct setting {
     struct list link;
     struct corral_member *member;
@@ -68,6 +74,7 @@ static void call_user(struct corral_member *member, int code)
     }
 }
 
+/* Reports the loss of the membership, if the member had joined. */
 static void out(struct corral_member *member, int cause)
 {
     if (is_in(member)) {
@@ -76,7 +83,7 @@ static void out(struct corral_member *member, int cause)
     }
 }
 
-/* Answers the calls that set this version or an older one. */
+/* Completes the pending corral_member_set() calls up to the given version. */
 static void answer(struct corral_member *member, int64_t version, int code)
 {
     while (!list_empty(&member->settings)) {
@@ -94,7 +101,8 @@ static void answer(struct corral_member *member, int64_t version, int code)
     }
 }
 
-/* Answers that are still to come are ignored. */
+/* Stops all activity, and fails the pending calls with code. Replies to
+ * outstanding requests are ignored. */
 static void stop(struct corral_member *member, int code)
 {
     member->step = MEMBER_LEFT;
@@ -118,7 +126,7 @@ static void fail(struct corral_member *member, int code)
     recipe_unref(&member->recipe);
 }
 
-/* ---- its data ------------------------------------------------------------ */
+/* ---- the member's data --------------------------------------------------- */
 
 static int send_set(void *arg, corral_done_fn *done, void *done_arg)
 {
@@ -136,11 +144,14 @@ static void on_written(void *arg, const struct corral_result *result)
     struct corral_member *member = arg;
 
     if (result->code == CORRAL_NO_NODE) {
-        /* The watch reports it, too; the next create has this data. */
+        /* Report success, because the watch will detect the deletion and
+         * re-create the znode with this data. */
         answer(member, member->sent, CORRAL_OK);
         return;
     }
-    member->written = member->sent; /* a refused set is not repeated */
+    /* Count the data as written even on error, so that a rejected write is not
+     * repeated. */
+    member->written = member->sent;
     answer(member, member->sent, result->code);
     /* Send the data of any later calls, even if this write was refused. */
     if (!member->recipe.ended && member->step != MEMBER_LEFT) {
@@ -148,6 +159,8 @@ static void on_written(void *arg, const struct corral_result *result)
     }
 }
 
+/* Writes the latest data to the znode, unless a write is in progress or the
+ * znode is up to date. */
 static void write_data(struct corral_member *member)
 {
     if (member->writing != NULL) {
@@ -156,7 +169,9 @@ static void write_data(struct corral_member *member)
     if (member->written != member->wanted) {
         retry_start(&member->writing, &member->recipe, send_set, on_written,
                     member);
-    } else { /* perhaps the node was created with it */
+    } else {
+        /* The znode is already up to date, for example because it was created
+         * with this data. */
         answer(member, member->written, CORRAL_OK);
     }
 }
@@ -175,7 +190,7 @@ static void set_call(void *arg)
         answer(member, member->wanted, member->settled.code);
     } else if (is_in(member)) {
         write_data(member);
-    } else { /* the node will be made with it */
+    } else { /* The data will be written when the znode is created. */
         answer(member, member->wanted, CORRAL_OK);
     }
 }
@@ -210,10 +225,10 @@ int corral_member_set_wait(struct corral_member *member, const void *data,
     WAIT_FOR(NULL, corral_member_set(member, data, len, waiter_code, waiting));
 }
 
-/* ---- its node ------------------------------------------------------------ */
+/* ---- the member's znode -------------------------------------------------- */
 
-/* The node's owner shows whether it is ours, even if the answer to our create
- * was lost. */
+/* Handles the stat of the member's znode. Its ephemeral owner shows whether
+ * this session created it, even if the reply to the create request was lost. */
 static void on_node(void *arg, const struct corral_result *result)
 {
     struct corral_member *member = arg;
@@ -300,7 +315,7 @@ static void join(struct corral_member *member)
                 member);
 }
 
-/* ---- its life ------------------------------------------------------------ */
+/* ---- lifecycle ----------------------------------------------------------- */
 
 static void start(void *arg)
 {
@@ -326,7 +341,9 @@ static void state(void *recipe, enum corral_state state)
         out(member, CORRAL_LOST);
     } else if (state == CORRAL_STATE_CONNECTED && member->step == MEMBER_IN &&
                !is_in(member)) {
-        watch_node(member); /* perhaps the session has outlived it */
+        /* Check the znode again, because the session may have survived the LOST
+         * state. */
+        watch_node(member);
     }
 }
 
@@ -347,7 +364,8 @@ static void leave(void *arg)
     if (member->made) {
         member->made = false;
         recipe_ref(&member->recipe);
-        /* Another session may have a node with this name: check its owner. */
+        /* Verify the owner before deleting, because another session may have a
+         * znode with the same name. */
         owned_remove(member->recipe.client, &node, false, on_left, member);
     }
 }
@@ -430,7 +448,7 @@ void corral_member_leave(struct corral_member *member)
     }
     if (!member->recipe.client_closed) {
         recipe_call(&member->recipe, leave, member);
-        /* After a time-out the removal continues in the background. */
+        /* If the wait times out, the deletion continues in the background. */
         cancel_block();
         (void)settled_wait(&member->left, LEAVE_MS);
         cancel_unblock();

@@ -1,4 +1,5 @@
-/* Lists the members of a group, once. */
+/* Implements corral_members(), which lists a group's members once without
+ * watching them. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
-/* Deletes an ephemeral node of this session with a name that other sessions may
- * use. */
+/* Deletes an ephemeral znode of this session without accidentally deleting
+ * another session's znode of the same name. */
 #include "client-lib/recipes/owned.h"
 
 #include <string.h>
@@ -9,7 +9,8 @@
 #include "client-lib/watch_audit.h"
 
 enum owned_step {
-    /* A server that lags behind may still show a deleted node: sync first. */
+    /* Sync first, because a lagging server may still show a znode that has been
+     * deleted. */
     OWNED_SYNC,
     OWNED_LOOK,
     OWNED_DELETE
@@ -18,18 +19,19 @@ enum owned_step {
 struct owned {
     struct corral *client;
     char *path, *id;
-    int64_t czxid; /* 0: not known yet */
+    int64_t czxid; /* the znode's czxid, or 0 if unknown */
     enum owned_step step;
-    bool sent; /* and not answered */
+    bool sent; /* a request is awaiting its reply */
     bool harmless;
     int refusals;
     /* Linked into watch_audit.removals after the first denied deletion. */
     struct list link;
-    bool kept; /* see owned_keep() */
+    bool kept; /* the deletion was canceled by owned_keep() */
     corral_code_fn *done;
     void *arg;
 };
 
+/* Sends the request that belongs to the current step. */
 static int ask(const struct owned *owned, corral_done_fn *done, void *done_arg)
 {
     switch (owned->step) {
@@ -50,7 +52,9 @@ static int send_request(void *arg, corral_done_fn *done, void *done_arg)
     struct owned *owned = arg;
     int code;
 
-    if (owned->sent) { /* ours may be deleted, and another session's be there */
+    /* The last reply was lost. Verify the owner again, because the znode may
+     * have been deleted and then re-created by another session. */
+    if (owned->sent) {
         owned->step = OWNED_SYNC;
     }
     code = ask(owned, done, done_arg);
@@ -96,6 +100,8 @@ static void send_step(void *arg)
     retry_alone(owned->client, send_request, on_answer, owned);
 }
 
+/* Reports NO_AUTH to the caller, and schedules another attempt in the
+ * background. */
 static void repeat_later(struct owned *owned)
 {
     corral_code_fn *done = owned->done;

@@ -1,13 +1,16 @@
-/* Deletes an ephemeral node of this session if other sessions may use its name,
- * too. Once it is deleted, another session may create a node with that name,
- * which a second attempt must not delete. */
+/* Safely deletes an ephemeral znode of this session whose name other sessions
+ * may also use. As soon as the znode is deleted, another session can create one
+ * with the same name, so a retry must verify ownership before it deletes
+ * again. */
 #ifndef CORRAL_RECIPES_OWNED_H
 #define CORRAL_RECIPES_OWNED_H
 
 #include "client-lib/recipes/common.h"
 
-/* Identifies our node: by its czxid; if that is 0 (the create's answer was
- * lost), by its data; if id is NULL, too, by its session alone. */
+/* Identifies a znode that this session created. The znode is matched by its
+ * czxid. If the czxid is 0 because the reply to the create request was lost,
+ * the znode's data must equal id. If id is also NULL, any znode that this
+ * session owns matches. */
 struct owned_node {
     const char *path, *id;
     int64_t czxid;
@@ -16,8 +19,8 @@ struct owned_node {
 
 /* Deletes a znode that this session created, retrying until the znode is
  * deleted or the session is over. Unless sure is true, first reads the znode to
- * verify that it exists. done, which may be NULL, receives OK in both cases, or
- * an error such as NO_AUTH.
+ * verify that it exists and belongs to this session. done, which may be NULL,
+ * receives OK if the znode is gone, or an error such as NO_AUTH.
  *
  * NO_AUTH is reported immediately. Unless node->harmless is set, the deletion
  * is still retried afterward, because the permission may be restored during the

@@ -1,4 +1,5 @@
-/* The members of a job, and how many shares each is to have. */
+/* Tracks the members of a partitioned job, and acquires or releases partitions
+ * until this member holds its fair number. See partition.h for the design. */
 #include "client-lib/recipes/partition.h"
 
 #include <stdio.h>
@@ -12,11 +13,15 @@
 #include "client-lib/sized.h"
 
 enum {
-    SHARES_MAX = 10000 /* their names are one answer, and each has a watch */
+    /* Limits the number of partitions, because all of their names must fit in
+     * one reply, and each partition needs a watch. */
+    SHARES_MAX = 10000
 };
 
 SIZED_IS_FULL(struct corral_partition_options, arg);
 
+/* Allocates the partitions and validates their names. If names is NULL, each
+ * partition is named after its index. */
 static int name_shares(struct corral_partition *partition,
                        const char *const *names)
 {
@@ -63,7 +68,8 @@ static void lose_all(void *partition)
     lose_shares(partition, CORRAL_LOST);
 }
 
-/* A member that takes no shares must not count. */
+/* Removes this member's znode and stops its watches, so that the other members
+ * no longer leave partitions for it. */
 static void leave_members(struct corral_partition *partition)
 {
     recipe_unwatch(&partition->members);
@@ -96,7 +102,7 @@ void partition_fail(struct corral_partition *partition, int code)
     recipe_unref(recipe);
 }
 
-/* ---- what each has ------------------------------------------------------- */
+/* ---- rebalancing --------------------------------------------------------- */
 
 static int compare_turns(const void *a, const void *b)
 {
@@ -105,8 +111,9 @@ static int compare_turns(const void *a, const void *b)
     return (*left)->turn < (*right)->turn ? 1 : -1;
 }
 
-/* The shares that were taken last. One whose create is under way is given up
- * when that is answered. */
+/* Requests that the application release the excess partitions, starting with
+ * the most recently acquired. An excess partition that is still being acquired
+ * is released when its create request completes. */
 static void ask_back(struct corral_partition *partition)
 {
     struct share **held = MEM_ARRAY(struct share *, partition->count);
@@ -128,8 +135,9 @@ static void ask_back(struct corral_partition *partition)
     recipe_unref(recipe);
 }
 
-/* Each member begins at another share, so that members that start together
- * seldom try the same. */
+/* Tries to acquire free partitions until the member reaches its quota. Each
+ * member starts at a different index, so that members that start together
+ * rarely compete for the same partition. */
 static void take_free(struct corral_partition *partition)
 {
     size_t first = partition->before * partition->quota;
@@ -140,7 +148,7 @@ static void take_free(struct corral_partition *partition)
             &partition->shares[(first + i) % partition->count];
 
         if (!share->listed && share->step == SHARE_NONE) {
-            share->listed = true; /* one try for each listing */
+            share->listed = true; /* try each partition only once per listing */
             share_take(share);
         }
     }
@@ -179,6 +187,7 @@ static void on_path(void *arg, const struct corral_result *result)
     }
 }
 
+/* Records which partitions are currently held by any member, and rebalances. */
 static void on_taken(void *arg, const struct corral_result *result)
 {
     struct corral_partition *partition = arg;
@@ -215,7 +224,7 @@ void partition_read_taken(struct corral_partition *partition)
                  partition->shares_path, on_taken, partition);
 }
 
-/* ---- the members --------------------------------------------------------- */
+/* ---- the member list ----------------------------------------------------- */
 
 static void join(void *arg);
 
@@ -230,7 +239,8 @@ static void on_members(void *arg, const struct corral_result *result)
     }
     place = partition_place(result->names, result->names_count,
                             recipe_node_name(partition->node));
-    if (place.members == 0) { /* another client has deleted our node */
+    /* Another client has deleted this member's znode, so join again. */
+    if (place.members == 0) {
         leave_members(partition);
         join(partition);
         return;
@@ -269,7 +279,7 @@ static void join(void *arg)
                                          on_joined, partition);
 }
 
-/* ---- its life ------------------------------------------------------------ */
+/* ---- lifecycle ----------------------------------------------------------- */
 
 static void partition_free(void *recipe)
 {
@@ -345,7 +355,8 @@ int corral_partition_join_sized(struct corral *client, const char *path,
     made->members_path = recipe_path(path, "members");
     made->shares_path = recipe_path(path, "shares");
     made->count = (size_t)options.count;
-    map_init(&made->names, 0); /* of the program's own names */
+    /* A fixed hash seed is safe, because the application chooses the keys. */
+    map_init(&made->names, 0);
     code = name_shares(made, options.names);
     if (code != CORRAL_OK) {
         partition_free(&made->recipe);
@@ -367,6 +378,7 @@ void corral_partition_leave(struct corral_partition *partition)
     recipe_destroy(partition);
 }
 
+/* A corral_partition_give() call that is forwarded to the client's thread. */
 struct giving {
     struct share *share;
     corral_code_fn *done;
@@ -382,7 +394,8 @@ static void give_call(void *arg)
         share->given = giving->done;
         share->given_arg = giving->arg;
         share_remove(share, true);
-    } else if (giving->done != NULL) { /* lost meanwhile */
+    } else if (giving->done != NULL) {
+        /* The partition was lost after the call was queued. */
         giving->done(giving->arg, CORRAL_LOST);
     }
     mem_free(giving);
@@ -420,12 +433,13 @@ int corral_partition_give(struct corral_partition *partition, int number,
     return code;
 }
 
-/* In a process that was stopped, another thread may run before the client's
- * thread has seen that the session timed out: all shares are lost here then. */
+/* Also checks the session timeout, because after the process has been
+ * suspended, this function may run before the client's thread notices that the
+ * session timed out. In that case, it marks all partitions as lost itself. */
 int64_t corral_partition_token(const struct corral_partition *partition,
                                int number)
 {
-    /* const for callers: only what the lock guards is changed. */
+    /* Cast away const. Only fields that the mutex protects are modified. */
     struct corral_partition *self =
         (struct corral_partition *)(uintptr_t)partition;
     int64_t token;

@@ -1,17 +1,22 @@
-/* Shares of a job, spread over the members that are alive.
+/* Internal interface of the partition recipe, which distributes the partitions
+ * of a job over its live members. As in the public API, struct share is one
+ * partition, and struct corral_partition is one member's handle.
  *
- *     PATH/members/ID__lock__N   a member, ephemeral: the oldest has the
- *                                smallest number
- *     PATH/shares/NAME           a share that is held, ephemeral
+ *     PATH/members/ID__lock__N   an ephemeral znode for each member; the
+ *                                oldest member has the smallest number
+ *     PATH/shares/NAME           an ephemeral znode for each held partition
  *
- * Each member lists the members and computes its number of shares
- * (partition_plan.h). If it has more, it asks its user to give some up; if it
- * has fewer, it takes free ones. No member decides for another, and only one
- * can create a share's node. Its data is first the id of the attempt, which
- * identifies it if the answer is lost, then the holder's data.
+ * Each member lists the members and computes its own quota of partitions (see
+ * partition_plan.h). If it holds too many, it requests that the application
+ * release some. If it holds too few, it acquires free ones. There is no
+ * coordinator: partitions are exclusive because only one member can create a
+ * partition's znode. That znode initially contains a unique ID, which
+ * identifies its creator if the reply is lost. The ID is then replaced with the
+ * holder's data.
  *
- * partition.c has the members and their numbers of shares, partition_share.c
- * the life of one share. All but what is marked is the client's thread's. */
+ * partition.c tracks the members and the quota, and partition_share.c
+ * implements the state machine of one partition. Unless stated otherwise,
+ * everything here is used only on the client's thread. */
 #ifndef CORRAL_RECIPES_PARTITION_H
 #define CORRAL_RECIPES_PARTITION_H
 
@@ -19,78 +24,96 @@
 #include "client-lib/recipes/retry.h"
 
 enum share_step {
-    SHARE_NONE,     /* not ours */
-    SHARE_MAKING,   /* its node is being created */
-    SHARE_CHECKING, /* the node exists: reads whether it is ours */
-    SHARE_WATCHING, /* it is ours: sets the watch */
+    SHARE_NONE,     /* not held by this member */
+    SHARE_MAKING,   /* creating the partition's znode */
+    SHARE_CHECKING, /* reading an existing znode to see who created it */
+    SHARE_WATCHING, /* the znode was created, and its watch is being set */
     SHARE_HELD,
-    SHARE_ASKED,   /* held, until the user gives it up */
-    SHARE_REMOVING /* given up: its node is being deleted */
+    SHARE_ASKED,   /* still held, but the application was asked to release it */
+    SHARE_REMOVING /* released, and the znode is being deleted */
 };
 
 struct share {
-    struct map_link link; /* its key is name */
+    struct map_link link; /* entry in corral_partition.names, keyed by name */
     struct corral_partition *partition;
     char *name, *path;
     enum share_step step;
-    char id[RECIPE_ID_SIZE]; /* of the attempt to take it */
-    int tries;               /* to create its node */
-    bool listed;             /* it was held when the shares were listed */
-    uint64_t turn; /* order of taking: the newest share is given up first */
+    char id[RECIPE_ID_SIZE]; /* identifies the current acquisition attempt */
+    int tries;   /* the number of create requests sent in this attempt */
+    bool listed; /* held by some member according to the last listing */
+    /* The order of acquisition. The newest partition is released first. */
+    uint64_t turn;
     struct recipe_watch *watch;
-    struct retry *request; /* of the step, or the set of the holder's data */
-    int64_t czxid;         /* of the node that we made; 0: not known */
+    /* The current step's request, or the write of the holder's data. */
+    struct retry *request;
+    int64_t czxid; /* the czxid of the created znode, or 0 if unknown */
     corral_code_fn *given;
     void *given_arg;
-    /* Under the lock. */
-    int64_t token; /* 0: not held */
+    /* The following fields are protected by the recipe's mutex. */
+    int64_t token; /* the fencing token, or 0 if the partition is not held */
     bool asked;
 };
 
 struct corral_partition {
     struct recipe recipe;
     char *members_path, *shares_path;
-    struct share *shares; /* in the user's order */
-    struct map names;     /* of the shares */
+    struct share *shares; /* indexed by partition number */
+    struct map names;     /* the partitions, by name */
     size_t count;
-    struct corral_result *contents; /* of our nodes */
+    struct corral_result *contents; /* the data and ACL for new znodes */
     corral_share_fn *changed;
     corral_code_fn *ended;
     void *arg;
 
-    bool failed;                  /* ended was called */
-    struct recipe_node *node;     /* the member's */
-    struct recipe_watch *members; /* the members */
-    size_t before;                /* members that joined before us */
-    bool placed;                  /* quota is known */
-    size_t quota, have;           /* shares from MAKING to HELD */
-    struct recipe_watch *taken; /* lists the held shares, while we want more */
-    struct retry *making;       /* creates the parent of the shares */
+    bool failed;                  /* the membership has failed permanently */
+    struct recipe_node *node;     /* this member's znode */
+    struct recipe_watch *members; /* watches the list of members */
+    size_t before; /* the number of members that joined earlier */
+    bool placed;   /* the quota has been computed */
+    /* The number of partitions that this member should hold, and the number
+     * that it holds or is acquiring (SHARE_MAKING to SHARE_HELD). */
+    size_t quota, have;
+    /* Watches the list of held partitions while this member is below its
+     * quota. */
+    struct recipe_watch *taken;
+    struct retry *making; /* the request that creates the shares znode */
     bool taken_known;
     uint64_t turns;
 };
 
-/* Asks for shares back, or takes some. The user may be called, and may leave in
- * that: look at recipe.ended. */
+/* Acquires partitions, or requests their release, to reach the member's quota.
+ * This may invoke the application's callback, which may leave the job, so check
+ * recipe.ended afterward. */
 void partition_balance(struct corral_partition *partition);
-/* Reads which shares are held. Their parent may be missing: creates it. */
+
+/* Starts watching which partitions are held, creating their parent znode if
+ * necessary. */
 void partition_read_taken(struct corral_partition *partition);
-/* Ends the partition. */
+
+/* Fails the membership permanently: removes the member, reports all held
+ * partitions as lost, and calls the ended callback with code. */
 void partition_fail(struct corral_partition *partition, int code);
 
-/* In partition_share.c. */
+/* Starts acquiring a partition by creating its znode. */
 void share_take(struct share *share);
-/* To the user: finish with it. */
+
+/* Requests that the application finish its work on a partition and release
+ * it. */
 void share_ask(struct share *share);
-/* The user has finished with the share, or never had it. sure: see
- * owned_remove(). */
+
+/* Deletes the znode of a partition that the application has released or never
+ * received. sure has the same meaning as in owned_remove(). */
 void share_remove(struct share *share, bool sure);
+
 /* Marks the partition as lost, and removes its znode if the znode still exists.
  * cause has the same meaning as in recipe_lost(). */
 void share_lose(struct share *share, int cause);
-/* Gives up the attempt to take a share. */
+
+/* Cancels the acquisition of a partition, if one is in progress. */
 void share_drop(struct share *share);
-/* The partition has ended: the user is not called. */
+
+/* Releases a partition when the member's handle is destroyed, without reporting
+ * SHARE_LOST. */
 void share_end(struct share *share);
 
 #endif

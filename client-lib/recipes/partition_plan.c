@@ -1,4 +1,4 @@
-/* How many shares a member is to have. */
+/* Computes how many partitions each member of a job should hold. */
 #include "client-lib/recipes/partition_plan.h"
 
 #include <string.h>

@@ -1,19 +1,25 @@
-/* How many shares each member has. Pure. */
+/* Computes how many partitions each member of a job should hold. These
+ * functions have no side effects. */
 #ifndef CORRAL_RECIPES_PARTITION_PLAN_H
 #define CORRAL_RECIPES_PARTITION_PLAN_H
 
 #include <stddef.h>
 
-/* Members are names of a line (claim_line.h): the oldest member comes first,
- * and has one share more if they cannot be even. So a new member takes only the
- * shares that it will keep, and when a member leaves, the others only gain
- * shares. */
+/* A member's rank by age. Members are named and ordered like the contenders for
+ * a lock (see claim_queue.h). If the partitions cannot be divided evenly, the
+ * oldest members get one extra each. As a result, a new member acquires only
+ * partitions that it will keep, and when a member leaves, the other members
+ * only gain partitions. */
 struct partition_place {
-    size_t before;  /* members that joined before own */
-    size_t members; /* 0: own is not among them */
+    size_t before;  /* the number of members that joined earlier */
+    size_t members; /* the total number of members; 0 if own is not listed */
 };
+
+/* Returns the rank of the member `own` among the znode names in names. */
 struct partition_place partition_place(const char *const *names, size_t count,
                                        const char *own);
+
+/* Returns how many of the job's partitions the given member should hold. */
 size_t partition_quota(struct partition_place place, size_t shares);
 
 #endif

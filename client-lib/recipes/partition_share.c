@@ -1,10 +1,13 @@
-/* Takes a share, holds it, gives it up. */
+/* Implements the state machine that acquires, holds and releases one partition
+ * of a job. */
 #include <string.h>
 
 #include "base/mem.h"
 #include "client-lib/recipes/owned.h"
 #include "client-lib/recipes/partition.h"
 
+/* Changes a partition's step, updates the member's partition count, and cancels
+ * any watch or request that the new step does not need. */
 static void move(struct share *share, enum share_step step)
 {
     struct corral_partition *partition = share->partition;
@@ -19,6 +22,7 @@ static void move(struct share *share, enum share_step step)
     }
 }
 
+/* Updates the fields that other threads read. */
 static void set_shared(struct share *share, int64_t token, bool asked)
 {
     recipe_lock(&share->partition->recipe);
@@ -37,13 +41,15 @@ static void call_user(struct share *share, enum corral_share_change change)
     }
 }
 
-/* ---- holding ------------------------------------------------------------- */
+/* ---- holding a partition ------------------------------------------------- */
 
+/* Completes the acquisition of a partition and notifies the application. */
 static void hold(struct share *share)
 {
     struct corral_partition *partition = share->partition;
 
-    /* Do not report a share that must be given up at once. */
+    /* Release the partition without reporting it if the member is already over
+     * its quota or the session may have expired. */
     if (partition->have > partition->quota ||
         corral_time_left_ms(partition->recipe.client) <= 0) {
         share_remove(share, true);
@@ -82,12 +88,13 @@ void share_ask(struct share *share)
 {
     move(share, SHARE_ASKED);
     recipe_lock(&share->partition->recipe);
-    share->asked = share->token != 0; /* 0: its loss is being reported */
+    /* A token of 0 means that the partition's loss is about to be reported. */
+    share->asked = share->token != 0;
     recipe_unlock(&share->partition->recipe);
     call_user(share, CORRAL_SHARE_ASKED);
 }
 
-/* ---- taking -------------------------------------------------------------- */
+/* ---- acquiring a partition ----------------------------------------------- */
 
 static int send_request(void *arg, corral_done_fn *done, void *done_arg)
 {
@@ -122,8 +129,8 @@ static void on_answer(void *arg, const struct corral_result *result)
                     memcmp(result->data, share->id, RECIPE_ID_SIZE - 1) == 0));
 
     if (!making && share->step != SHARE_CHECKING) {
-        /* The holder's data. Where the ACL forbids the set, they stay the id.
-         */
+        /* Ignore the result of writing the holder's data. If the ACL forbids
+         * the write, the znode simply keeps the attempt's ID. */
     } else if (ours) {
         share->czxid = result->stat->czxid;
         move(share, SHARE_WATCHING);
@@ -132,8 +139,9 @@ static void on_answer(void *arg, const struct corral_result *result)
         recipe_watch(&share->watch, share->partition->recipe.client,
                      RECIPE_EXISTS, share->path, on_node, share);
     } else if (making && code == CORRAL_NODE_EXISTS && share->tries > 1) {
-        /* Its data shows whether our first create made it; its owner does not,
-         * because the session may have joined the job twice. */
+        /* Read the znode's data to find out whether an earlier attempt created
+         * it. The ephemeral owner is not sufficient, because one session may
+         * have joined the job twice. */
         move(share, SHARE_CHECKING);
         retry_start(&share->request, &share->partition->recipe, send_request,
                     on_answer, share);
@@ -142,7 +150,7 @@ static void on_answer(void *arg, const struct corral_result *result)
         partition_read_taken(share->partition);
     } else if (code == CORRAL_OK || code == CORRAL_NO_NODE ||
                code == CORRAL_NODE_EXISTS) {
-        move(share, SHARE_NONE); /* another member took it first */
+        move(share, SHARE_NONE); /* another member acquired it first */
         partition_balance(share->partition);
     } else {
         partition_fail(share->partition, code);
@@ -159,7 +167,7 @@ void share_take(struct share *share)
                 on_answer, share);
 }
 
-/* ---- giving up ----------------------------------------------------------- */
+/* ---- releasing a partition ----------------------------------------------- */
 
 static void remove_node(struct share *share, bool sure, corral_code_fn *done)
 {

@@ -1,4 +1,5 @@
-/* A queue's life, its length and its nodes. */
+/* Implements the lifecycle of a queue handle, counts the queue's items, and
+ * creates the queue's parent znodes. */
 #include "client-lib/recipes/queue.h"
 
 #include "base/mem.h"
@@ -6,6 +7,7 @@
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
 
+/* The state of a pending corral_queue_count() call. */
 struct counting {
     struct path_call call;
     corral_done_fn *done;
@@ -129,7 +131,7 @@ int corral_queue_count_wait(struct corral_queue *queue)
     return code;
 }
 
-/* ---- its nodes ----------------------------------------------------------- */
+/* ---- parent znodes ------------------------------------------------------- */
 
 static int send_path(void *arg, corral_done_fn *done, void *done_arg)
 {
@@ -177,8 +179,8 @@ static void make_step(struct corral_queue *queue)
     retry_start(&queue->paths, &queue->recipe, send_path, on_made, queue);
 }
 
-/* kazoo's nodes are persistent: its programs create them once and expect them
- * to stay. */
+/* Creates the entries and taken znodes as persistent znodes, because kazoo
+ * clients create them only once and expect them to remain. */
 void queue_make(struct corral_queue *queue)
 {
     if (queue->making == 0) {

@@ -1,45 +1,52 @@
-/* A queue's inside. queue.c creates and frees it, and creates its nodes;
- * queue_put.c puts items; queue_take.c finds items for the waiting takes;
- * queue_item.c takes one item, and finishes or returns it.
+/* Internal interface of the queue recipe. queue.c manages the handle and the
+ * parent znodes, and queue_put.c adds items. queue_take.c finds items for
+ * pending take calls, and queue_item.c locks, finishes and returns one item.
  *
- * Below the path:
- *   entries/entry-PPP-NNNNNNNNNN  an item, persistent (kazoo's LockingQueue)
- *   taken/entry-PPP-NNNNNNNNNN    a mark: the item is taken; ephemeral
- *   puts/ID                       a receipt: what a client has put, ephemeral
- *   waiting/...                   the line of waiting clients (a lock)
+ * A queue has these znodes under its path. The first two match kazoo's
+ * LockingQueue.
  *
- * The client's thread only. */
+ *     entries/entry-PPP-NNNNNNNNNN  an item (persistent)
+ *     taken/entry-PPP-NNNNNNNNNN    the lock on a taken item (ephemeral)
+ *     puts/ID                       a producer's receipt, whose version counts
+ *                                   the batches it has written (ephemeral)
+ *     waiting/...                   the wait queue of consumers (a lock)
+ *
+ * Everything here is used only on the client's thread. */
 #ifndef CORRAL_RECIPES_QUEUE_H
 #define CORRAL_RECIPES_QUEUE_H
 
 #include "client-lib/recipes/retry.h"
 
+/* This consumer's position in the wait queue of consumers. */
 enum queue_line {
     QUEUE_LINE_OUT,
     QUEUE_LINE_ASKED,
-    QUEUE_LINE_HEAD, /* we watch the entries: we are first in line, or there is
-                        no line */
+    /* This consumer watches the entries, because it is first in the wait queue
+     * or could not join it. */
+    QUEUE_LINE_HEAD,
     QUEUE_LINE_LEAVING
 };
 
+/* A pending corral_queue_put() call. */
 struct queue_put {
     struct list link;
     struct corral_queue *queue;
     void *data;
     size_t len;
     int priority;
-    int code; /* for the callback */
+    int code; /* the result to pass to done */
     corral_code_fn *done;
     void *arg;
 };
 
+/* A pending corral_queue_take() call. */
 struct queue_take {
     struct list link;
     struct corral_queue *queue;
-    struct corral_item *item; /* being taken for it */
+    struct corral_item *item; /* the item being locked for this call, or NULL */
     int wait_ms;
-    int64_t due_ms; /* INT64_MAX: never */
-    int code;       /* for the callback */
+    int64_t due_ms; /* the deadline, or INT64_MAX if there is none */
+    int code;       /* the result to pass to done */
     corral_item_fn *done;
     void *arg;
 };
@@ -47,51 +54,73 @@ struct queue_take {
 struct corral_queue {
     struct recipe recipe;
     char *path, *entries, *taken, *puts, *waiting_path;
-    int making; /* which of the nodes is being made; 0: none */
+    /* The parent znode being created: 1 for entries, 2 for taken, 3 for puts,
+     * or 0 if none. */
+    int making;
     struct retry *paths;
 
-    /* Putting: one multi at a time. */
-    struct list puts_waiting, puts_sent, puts_done; /* of struct queue_put */
+    /* Producer state. Only one multi is in flight at a time. */
+    /* Lists of struct queue_put. */
+    struct list puts_waiting, puts_sent, puts_done;
     char *receipt;
     bool receipt_exists;
-    struct retry *put;   /* makes the receipt, or sends puts_sent */
-    int put_tries;       /* of puts_sent */
-    int32_t put_version; /* the receipt's */
-    size_t put_single;   /* number of puts to send one by one */
+    /* The request that creates the receipt or sends a batch. */
+    struct retry *put;
+    int put_tries;       /* the number of times the current batch was sent */
+    int32_t put_version; /* the expected version of the receipt znode */
+    size_t put_single;   /* the number of puts to send individually */
 
-    /* Taking. */
+    /* Consumer state. */
     struct list takes_waiting, takes_marking, takes_done;
     struct recipe_timer take_due, take_poll;
     bool stale, listing;
     struct recipe_watch *entries_read, *taken_read;
-    struct corral_result *entries_list; /* as read last */
-    const char **available; /* of that, in order; from available_at on */
+    struct corral_result *entries_list; /* the latest listing of the entries */
+    /* The sorted names of the unlocked entries in entries_list. available_at is
+     * the index of the next one to try. */
+    const char **available;
     size_t available_count, available_at;
     enum queue_line line;
     struct corral_claim *claim;
 };
 
-/* In queue.c: makes the nodes that are missing, then pumps. */
+/* Creates the queue's missing parent znodes, and then resumes the pending puts
+ * and takes. */
 void queue_make(struct corral_queue *queue);
 
 void queue_put_init(struct corral_queue *queue);
+
+/* Sends the next batch of pending puts, unless a request is already in
+ * flight. */
 void queue_put_pump(struct corral_queue *queue);
-void queue_put_fail(struct corral_queue *queue, int code); /* all of them */
+
+/* Fails all pending puts with code. */
+void queue_put_fail(struct corral_queue *queue, int code);
 void queue_put_end(struct corral_queue *queue);
 
 void queue_take_init(struct corral_queue *queue);
+
+/* Advances the pending takes: assigns available entries to them, lists the
+ * entries again, or joins the wait queue of consumers. */
 void queue_take_pump(struct corral_queue *queue);
+
+/* Fails all pending takes with code. */
 void queue_take_fail(struct corral_queue *queue, int code);
 void queue_take_end(struct corral_queue *queue);
 void queue_take_free(struct corral_queue *queue);
 
-/* Tries to take the entry for take, then calls queue_take_settled(). */
+/* Tries to lock the named entry for take, and reports the outcome to
+ * queue_take_settled(). */
 void queue_item_start(struct queue_take *take, const char *name);
-/* OK: take has its item. NODE_EXISTS, NO_NODE: another client has it, or
- * (no_parent) the parent of the marks is missing; take goes on waiting. Other
- * codes end it. */
+
+/* Handles the outcome of an attempt to lock an entry. OK completes the take
+ * with its item. After NODE_EXISTS or NO_NODE, the take keeps waiting, because
+ * another client got the entry first or, if no_parent is true, the `taken`
+ * znode is missing. Any other code fails the take. */
 void queue_take_settled(struct queue_take *take, int code, bool no_parent);
-/* Its take was cancelled: if the item is marked in the end, it is returned. */
+
+/* Detaches an item from a take that was canceled. If the item is locked later,
+ * it is returned to the queue. */
 void queue_item_orphan(struct corral_item *item);
 
 #endif

@@ -1,8 +1,11 @@
-/* One item of a queue, from the attempt to take it to its end.
+/* Implements one item of a queue, from the attempt to lock it until it is
+ * finished or returned. An item is locked by creating an ephemeral lock znode
+ * of the same name under `taken`.
  *
- * Each step sends one request until the servers answer it; decide() has what
- * follows. If a request was sent twice, its first try may have been done: the
- * steps FIND and CHECK find that out. */
+ * Each step retries one request until a server replies, and decide() selects
+ * the next step. If a request was sent more than once, an earlier attempt may
+ * have succeeded. The steps ITEM_FIND and ITEM_CHECK determine whether it
+ * did. */
 #include <stdatomic.h>
 #include <string.h>
 
@@ -12,28 +15,28 @@
 #include "client-lib/wait.h"
 
 enum item_step {
-    ITEM_MARK,   /* creates the mark if the entry exists */
-    ITEM_FIND,   /* reads the mark: is it ours? */
-    ITEM_READ,   /* waits for the entry's data, which was asked for at first */
-    ITEM_HELD,   /* waits for the user */
-    ITEM_REMOVE, /* deletes the mark and the entry */
-    ITEM_CHECK   /* does the entry still exist? */
+    ITEM_MARK,   /* create the lock znode if the entry still exists */
+    ITEM_FIND,   /* read the lock znode to see who created it */
+    ITEM_READ,   /* wait for the entry's data, which was requested earlier */
+    ITEM_HELD,   /* wait for the application to finish or return the item */
+    ITEM_REMOVE, /* delete the lock znode and the entry */
+    ITEM_CHECK   /* check whether the entry still exists */
 };
 
 struct corral_item {
     struct recipe recipe;
-    struct queue_take *take; /* waits for the item; NULL: none does */
+    struct queue_take *take; /* the take call waiting for this item, or NULL */
     char *path, *mark;
-    char id[RECIPE_ID_SIZE]; /* the mark's data */
+    char id[RECIPE_ID_SIZE]; /* the unique ID stored in the lock znode */
     enum item_step step;
-    struct retry *request; /* of the step */
-    int tries;             /* of the request */
-    bool no_parent;        /* the mark's parent does not exist */
-    atomic_bool marked;    /* the mark exists and is ours */
-    atomic_int loss;       /* why marked became false, for recipe_lost() */
+    struct retry *request; /* the current step's request */
+    int tries;             /* the number of times that request has been sent */
+    bool no_parent;        /* the parent of the lock znode does not exist */
+    atomic_bool marked;    /* this handle holds the item's lock znode */
+    atomic_int loss;       /* why the lock was lost, for recipe_lost() */
     struct recipe_watch *mark_watch;
-    struct retry *reading;       /* the request for the entry */
-    struct corral_result *entry; /* its answer */
+    struct retry *reading;       /* the request that reads the entry's data */
+    struct corral_result *entry; /* the result of reading the entry */
     corral_code_fn *done;
     void *arg;
 };
@@ -46,7 +49,8 @@ static void remove_mark(struct corral_item *item, bool sure,
     owned_remove(item->recipe.client, &mark, sure, done, arg);
 }
 
-/* The attempt to take the item has ended. */
+/* Completes the attempt to take an item. On failure, or if the take call was
+ * canceled, unlocks and destroys the item. */
 static void settle(struct corral_item *item, int code)
 {
     struct queue_take *take = item->take;
@@ -92,8 +96,9 @@ static void on_marked(struct corral_item *item)
     }
 }
 
-/* While we had no connection, the mark may have been deleted, and another
- * client may have created its own. */
+/* Checks that the lock znode still contains this item's ID. While the client
+ * was disconnected, the znode may have been deleted and re-created by another
+ * client. */
 static void on_mark(void *arg, const struct corral_result *mark)
 {
     struct corral_item *item = arg;
@@ -109,7 +114,8 @@ static void on_mark(void *arg, const struct corral_result *mark)
     if (item->step == ITEM_FIND && ours) {
         on_marked(item);
     } else if (item->step == ITEM_FIND && mark->code == CORRAL_NO_AUTH) {
-        /* This session may have created the mark. */
+        /* Try to delete the lock znode, because an earlier attempt may have
+         * created it. */
         remove_mark(item, false, NULL, NULL);
         settle(item, mark->code);
     } else if (item->step == ITEM_FIND) {
@@ -145,7 +151,8 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
          .data = item->id,
          .len = RECIPE_ID_SIZE - 1,
          .create.kind = CORRAL_EPHEMERAL}};
-    /* The mark first: if that part fails, the item was not ours. */
+    /* Delete the lock znode first. If that operation fails, this client no
+     * longer held the item. */
     struct corral_op removal[] = {
         {.type = CORRAL_OP_DELETE, .path = item->mark, .version = 0},
         {.type = CORRAL_OP_DELETE, .path = item->path, .version = -1}};
@@ -195,7 +202,8 @@ static void decide(void *arg, const struct corral_result *result)
             if (code == CORRAL_SESSION_EXPIRED && !repeated) {
                 code = recipe_lost(code);
             } else if (code == CORRAL_NO_NODE || code == CORRAL_BAD_VERSION) {
-                /* If the entry was deleted, our mark may still exist. */
+                /* Clean up the lock znode, which may still exist if only the
+                 * entry was deleted. */
                 remove_mark(item, false, NULL, NULL);
                 if (code == CORRAL_NO_NODE && repeated) {
                     start(item, ITEM_CHECK);
@@ -209,7 +217,10 @@ static void decide(void *arg, const struct corral_result *result)
             }
             finish(item, code);
             break;
-        default: /* ITEM_CHECK: our first try deleted both nodes, or none */
+        /* In ITEM_CHECK, a missing entry means that the earlier attempt
+         * succeeded, because the multi deleted either both znodes or
+         * neither. */
+        default:
             code = code == CORRAL_OK ? recipe_lost(CORRAL_NO_NODE) : code;
             finish(item, code == CORRAL_NO_NODE ? CORRAL_OK : code);
     }
@@ -224,7 +235,9 @@ static void state(void *recipe, enum corral_state state)
         (code != CORRAL_OK || state == CORRAL_STATE_LOST)) {
         atomic_store(&item->loss, code == CORRAL_OK ? CORRAL_LOST : code);
         atomic_store(&item->marked, false);
-        if (code == CORRAL_OK) { /* the session may live */
+        /* The session may still be alive, so delete the lock znode
+         * explicitly. */
+        if (code == CORRAL_OK) {
             remove_mark(item, true, NULL, NULL);
         }
     }
@@ -271,7 +284,7 @@ void queue_item_orphan(struct corral_item *item)
     item->take = NULL;
 }
 
-/* ---- the user's calls ---------------------------------------------------- */
+/* ---- public functions ---------------------------------------------------- */
 
 bool corral_item_held(const struct corral_item *item)
 {

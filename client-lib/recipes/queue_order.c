@@ -1,11 +1,11 @@
-/* The order of the entries of a queue. */
+/* Orders the entries of a queue by priority and sequence number. */
 #include "client-lib/recipes/queue_order.h"
 
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { HEAD_LEN = 10 }; /* entry-PPP- */
+enum { HEAD_LEN = 10 }; /* the length of the prefix "entry-PPP-" */
 
 bool queue_is_entry(const char *name)
 {

@@ -1,13 +1,17 @@
-/* The order of a queue's items by their names, entry-PPP-NNNNNNNNNN: priorities
- * first, then the order in which they were put, until the server's numbers (see
- * claim_line.h) have turned over twice. A total order of any names. Pure. */
+/* Orders a queue's items by their znode names, which have the form
+ * entry-PPP-NNNNNNNNNN. Items are sorted by priority and then by insertion
+ * order, which is correct until the server's sequence numbers (see
+ * claim_queue.h) wrap around a second time. The order is total for arbitrary
+ * names. These functions have no side effects. */
 #ifndef CORRAL_RECIPES_QUEUE_ORDER_H
 #define CORRAL_RECIPES_QUEUE_ORDER_H
 
 #include <stdbool.h>
 
 bool queue_is_entry(const char *name);
-/* Below, at or above 0, as strcmp(); both are entries. */
+
+/* Compares two entry names, and returns a negative, zero or positive value like
+ * strcmp(). */
 int queue_compare(const char *a, const char *b);
 
 #endif

@@ -1,7 +1,10 @@
-/* Putting exactly once. Each multi creates entries and sets the receipt, a node
- * of ours alone, from the version that we know it has: sent again after a loss,
- * it fails on the version if it was done before. One is under way at a time,
- * with all that has been put meanwhile. */
+/* Adds items to a queue exactly once. Each producer owns an ephemeral "receipt"
+ * znode. The multi that creates a batch of entries also updates the receipt,
+ * conditional on its known version. If the reply is lost and the multi is sent
+ * again, it fails with BAD_VERSION if the first attempt was applied.
+ *
+ * Only one multi is in flight at a time. Items that are put in the meantime
+ * form the next batch. */
 #include <stdio.h>
 
 #include "base/mem.h"
@@ -42,8 +45,9 @@ static void on_receipt(void *arg, const struct corral_result *result)
 {
     struct corral_queue *queue = arg;
 
-    if (result->code == CORRAL_OK ||
-        result->code == CORRAL_NODE_EXISTS) { /* sent by us, not answered */
+    /* NODE_EXISTS means that an earlier attempt succeeded and its reply was
+     * lost. */
+    if (result->code == CORRAL_OK || result->code == CORRAL_NODE_EXISTS) {
         queue->receipt_exists = true;
         queue->put_version = 0;
         queue_put_pump(queue);
@@ -54,6 +58,8 @@ static void on_receipt(void *arg, const struct corral_result *result)
     }
 }
 
+/* Moves waiting puts into the next batch, up to the limits on its count and
+ * size. */
 static void fill(struct corral_queue *queue)
 {
     size_t count = 0, bytes = 0;
@@ -108,6 +114,8 @@ static int send_batch(void *arg, corral_done_fn *done, void *done_arg)
     return code;
 }
 
+/* Returns the index of the first failed operation of a multi, or the number of
+ * operations if none failed. */
 static size_t failed_part(const struct corral_result *result)
 {
     size_t i = 0;
@@ -130,14 +138,16 @@ static void drop_receipt(struct corral_queue *queue)
     queue->receipt_exists = false;
 }
 
-/* After a second try, the first may have been done. */
+/* Returns true if the batch was sent more than once, so that an earlier attempt
+ * may have been applied. */
 static bool is_unsure(const struct corral_queue *queue)
 {
     return queue->put_tries > 1;
 }
 
-/* One by one: the user may destroy the queue in any of them, which ends the
- * others. */
+/* Runs the callbacks of the completed puts. Removes one put from the list at a
+ * time, because any callback may destroy the queue, which completes the
+ * rest. */
 static void call_done(struct corral_queue *queue)
 {
     while (!list_empty(&queue->puts_done)) {
@@ -153,6 +163,7 @@ static void call_done(struct corral_queue *queue)
     }
 }
 
+/* Completes all puts in the list `from` with code, and sends the next batch. */
 static void finish(struct list *from, struct corral_queue *queue, int code)
 {
     LIST_EACH (from, at, after) {
@@ -164,6 +175,8 @@ static void finish(struct list *from, struct corral_queue *queue, int code)
     queue_put_pump(queue);
 }
 
+/* Handles a batch that failed on the update of the receipt. After a retry,
+ * BAD_VERSION means that the earlier attempt succeeded. */
 static void check_receipt(struct corral_queue *queue, int code)
 {
     if (code == CORRAL_BAD_VERSION && is_unsure(queue)) {
@@ -175,7 +188,8 @@ static void check_receipt(struct corral_queue *queue, int code)
         finish(&queue->puts_sent, queue, code);
         return;
     }
-    /* Another client changed our receipt. */
+    /* Another client has modified or deleted the receipt, so create a new
+     * one. */
     drop_receipt(queue);
     if (is_unsure(queue)) {
         finish(&queue->puts_sent, queue, CORRAL_CONNECTION_LOSS);
@@ -184,7 +198,8 @@ static void check_receipt(struct corral_queue *queue, int code)
     }
 }
 
-/* What was sent waits again, in its order; returns the number of puts. */
+/* Moves the puts of the current batch back to the front of the waiting list,
+ * preserving their order. Returns the number of puts moved. */
 static size_t take_back(struct corral_queue *queue)
 {
     size_t count = 0;
@@ -199,7 +214,9 @@ static size_t take_back(struct corral_queue *queue)
     return count;
 }
 
-/* Sends the puts one by one, to find the one that is refused. */
+/* Handles a rejected batch by resending its puts individually, so that only the
+ * offending put fails. Fails the whole batch if it cannot be split or safely
+ * resent. */
 static void split(struct corral_queue *queue, int code)
 {
     bool single = queue->puts_sent.next == queue->puts_sent.prev;
@@ -222,8 +239,8 @@ static void on_sent(void *arg, const struct corral_result *result)
         finish(&queue->puts_sent, queue, CORRAL_OK);
     } else if (result->parts_count == 0 || part > 0) {
         if (part > 0) {
-            /* The receipt's version was right: it was not done before either.
-             */
+            /* The receipt's version matched, so no earlier attempt was applied
+             * either. */
             queue->put_tries = 0;
         }
         if (result->code == CORRAL_NO_NODE) {
@@ -302,7 +319,7 @@ int corral_queue_put_wait(struct corral_queue *queue, const void *data,
                                     waiting));
 }
 
-/* ---- ends ---------------------------------------------------------------- */
+/* ---- failure and shutdown ------------------------------------------------ */
 
 void queue_put_fail(struct corral_queue *queue, int code)
 {

@@ -1,10 +1,11 @@
-/* Finds entries for the takes of a queue.
+/* Finds entries for the pending take calls of a queue.
  *
- * Takes of one queue are served in their order, several at a time. A process
- * that finds no entry joins a line, and only the first in the line watches the
- * entries, so that a put wakes one process, not all. The others read the
- * entries once when they come, and then every POLL_MS: the first may be a
- * stopped process. */
+ * The takes of one handle are served in order, and several can be in progress
+ * at once. A consumer that finds no entry joins a wait queue. Only the first
+ * consumer in the wait queue watches the entries, so that a put wakes one
+ * process rather than all of them. The other consumers list the entries on
+ * arrival and then every POLL_MS, because the first consumer may be a suspended
+ * process. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,7 +18,8 @@
 
 enum { POLL_MS = 1000 };
 
-/* Gives the available entries to the waiting takes. */
+/* Assigns the available entries to the waiting takes, and starts locking
+ * them. */
 static void assign(struct corral_queue *queue)
 {
     while (!list_empty(&queue->takes_waiting) &&
@@ -61,6 +63,8 @@ static int compare_entries(const void *a, const void *b)
     return queue_compare(*(const char *const *)a, *(const char *const *)b);
 }
 
+/* Builds the sorted list of available entries, which are those that have no
+ * lock znode in taken. */
 static void take_lists(struct corral_queue *queue,
                        const struct corral_result *taken)
 {
@@ -86,8 +90,8 @@ static void take_lists(struct corral_queue *queue,
     mem_free(marks);
 }
 
-/* The first in line watches the path: answer is called after each change, too.
- */
+/* Lists the children of path. The first consumer in the wait queue also sets a
+ * watch, so that answer is called again after each change. */
 static void read_names(struct corral_queue *queue, struct recipe_watch **slot,
                        const char *path, corral_done_fn *answer)
 {
@@ -145,6 +149,7 @@ static void list(struct corral_queue *queue)
     read_names(queue, &queue->entries_read, queue->entries, on_entries);
 }
 
+/* Handles the result of waiting to become the first consumer. */
 static void on_line(void *arg, int code)
 {
     struct corral_queue *queue = arg;
@@ -152,7 +157,8 @@ static void on_line(void *arg, int code)
     if (queue->line != QUEUE_LINE_ASKED || recipe_session_ended(code)) {
         return;
     }
-    /* Where no line may be made, each process watches the entries. */
+    /* If the wait queue cannot be joined, for example because of an ACL, watch
+     * the entries directly. */
     queue->line = code == CORRAL_LOST ? QUEUE_LINE_OUT : QUEUE_LINE_HEAD;
     recipe_timer_stop(&queue->take_poll);
     queue->stale = true;
@@ -170,6 +176,8 @@ static void on_line_changed(void *arg, int code)
     }
 }
 
+/* Joins the wait queue of consumers, if necessary, and polls the entries while
+ * waiting. */
 static void stand_in_line(struct corral_queue *queue)
 {
     struct corral_claim_options options = {
@@ -192,8 +200,8 @@ static void stand_in_line(struct corral_queue *queue)
     }
     queue->line = QUEUE_LINE_ASKED;
     recipe_timer_set(&queue->take_poll, POLL_MS);
-    /* The client refuses it only when the session has ended, which state()
-     * handles. */
+    /* Ignore errors. This call fails only if the session is over, which the
+     * queue's state callback handles. */
     (void)corral_claim_acquire(queue->claim, -1, on_line, queue);
 }
 
@@ -217,12 +225,13 @@ static void leave_line(struct corral_queue *queue)
     }
     queue->line = QUEUE_LINE_LEAVING;
     if (corral_claim_release(queue->claim, on_left, queue) != CORRAL_OK) {
-        queue->line = QUEUE_LINE_OUT; /* nothing was to be released */
+        queue->line = QUEUE_LINE_OUT; /* the lock was not held or awaited */
     }
 }
 
-/* One by one: the user may destroy the queue in any of them, which ends the
- * others. */
+/* Runs the callbacks of the completed takes. Removes one take from the list at
+ * a time, because any callback may destroy the queue, which completes the
+ * rest. */
 static void call_done(struct corral_queue *queue)
 {
     while (!list_empty(&queue->takes_done)) {
@@ -235,7 +244,7 @@ static void call_done(struct corral_queue *queue)
     }
 }
 
-/* Ends the takes that do not wait. */
+/* Fails the waiting takes that allow only a single attempt (wait_ms is 0). */
 static void fail_once(struct corral_queue *queue)
 {
     LIST_EACH (&queue->takes_waiting, at, after) {
@@ -280,7 +289,8 @@ static void poll_due(void *recipe)
     }
 }
 
-/* To takes_done. One that is being marked is let go. */
+/* Moves a take to takes_done with the result code. On failure, detaches any
+ * item that is still being locked for it. */
 static void set_aside(struct queue_take *take, int code)
 {
     take->code = code;
@@ -292,7 +302,8 @@ static void set_aside(struct queue_take *take, int code)
     }
 }
 
-/* Ends the takes that are due by then, and waits for the next one. */
+/* Fails the takes whose deadline is at or before until_ms, and sets the timer
+ * for the next deadline. */
 static void end_due(struct corral_queue *queue, int64_t until_ms, int code)
 {
     struct list *lists[] = {&queue->takes_waiting, &queue->takes_marking};
@@ -355,7 +366,8 @@ static void take_call(void *arg)
         take->due_ms = clock_boot_ms() +
                        recipe_bound_ms(queue->recipe.client, take->wait_ms);
     }
-    /* Another client may have put or returned an item of a higher priority. */
+    /* List the entries again, because another client may have put or returned
+     * an item with a higher priority. */
     drop_available(queue);
     queue->stale = true;
     due(queue);
@@ -383,6 +395,8 @@ int corral_queue_take(struct corral_queue *queue, int wait_ms,
     return CORRAL_OK;
 }
 
+/* Returns an item to the queue if the thread that was waiting for it has been
+ * canceled. */
 static void discard(void *item)
 {
     (void)corral_item_return(item, NULL, NULL);
@@ -415,7 +429,7 @@ int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
     return code;
 }
 
-/* ---- ends ---------------------------------------------------------------- */
+/* ---- shutdown and lock results ------------------------------------------- */
 
 void queue_take_end(struct corral_queue *queue)
 {

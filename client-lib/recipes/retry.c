@@ -1,4 +1,4 @@
-/* Sends a request until it is answered. */
+/* Resends a request, with exponential backoff, until it gets a final result. */
 #include "client-lib/recipes/retry.h"
 
 #include <string.h>
@@ -6,18 +6,20 @@
 #include "base/check.h"
 #include "base/mem.h"
 
-/* Exactly one request or post is pending, which frees a stopped retry. */
+/* A request that is being retried. Exactly one request or posted callback is
+ * pending at any time, and it frees this struct if the retry has been
+ * stopped. */
 struct retry {
     struct corral *client;
-    struct recipe *recipe; /* NULL: it is alone */
-    struct retry **slot;   /* NULL: stopped */
-    struct retry *own;     /* the slot of one that is alone */
+    struct recipe *recipe; /* the owning recipe, or NULL if there is none */
+    struct retry **slot;   /* the owner's pointer; NULL once stopped */
+    struct retry *own;     /* the target of slot if the retry has no owner */
     retry_send_fn *send;
     corral_done_fn *answer;
     void *arg;
-    bool in_session; /* until the session counts as lost */
+    bool in_session; /* stop retrying when the client's state becomes LOST */
     int tries;
-    int refused;  /* why the client did not send it */
+    int refused;  /* the error with which the client rejected the request */
     char *reason; /* the reason for the refusal, until it is reported */
 };
 
@@ -75,8 +77,10 @@ void retry_stop(struct retry **slot)
     }
 }
 
-/* Apache's servers close the connection on a request over their jute.maxbuffer.
- * corral_reason() distinguishes such a loss from others. */
+/* Returns true if the request has repeatedly lost the connection and probably
+ * exceeds the server's size limit. Apache ZooKeeper servers close the
+ * connection when a request exceeds jute.maxbuffer. The reason distinguishes
+ * such a connection loss from others. */
 static bool is_too_long(const struct retry *retry, int code)
 {
     return code == CORRAL_CONNECTION_LOSS && reason_is_maybe_too_big() &&
@@ -123,13 +127,14 @@ static void send_try(void *arg)
                          ? CORRAL_CLOSING
                          : retry->send(retry->arg, on_answer, retry);
     if (retry->refused != CORRAL_OK) {
-        retry->tries += retry->tries == 0; /* not at once again */
+        /* Count at least one attempt, so that the retry is delayed. */
+        retry->tries += retry->tries == 0;
         retry->reason = mem_copy_text(corral_reason());
         corral_post(retry->client, 0, on_refused, retry);
     }
 }
 
-/* ---- calls without a handle ---------------------------------------------- */
+/* ---- calls that have no recipe handle ------------------------------------ */
 
 int path_read(void *call, corral_done_fn *done, void *done_arg)
 {

@@ -1,49 +1,62 @@
-/* One request of a recipe, sent again after a pause for as long as the servers
- * do not answer it. The client's thread only. */
+/* Retries a recipe's request, with backoff, for as long as it fails with a
+ * transient error. Unless stated otherwise, these functions must be called on
+ * the client's thread. */
 #ifndef CORRAL_RECIPES_RETRY_H
 #define CORRAL_RECIPES_RETRY_H
 
 #include "client-lib/recipes/common.h"
 
-/* A request that breaks this many connections counts as too long for the
- * servers. */
+/* The number of connection losses after which a large request is assumed to
+ * exceed the server's size limit. */
 enum { RETRY_TOO_LONG = 3 };
 
 struct retry;
 
-/* Calls the client, with done and done_arg as they are given; returns what the
- * client returns. Called for each try, so it can send current data. */
+/* Sends one attempt of a request. Must pass done and done_arg to the client
+ * function, and return that function's result. It is called for every attempt,
+ * so it can send up-to-date data. */
 typedef int retry_send_fn(void *arg, corral_done_fn *done, void *done_arg);
 
-/* answer is called once, later, with a final code (recipe_may_retry() is
- * false), or with CONNECTION_LOSS if the request seems too long for the
- * servers; corral_reason() then says so. Until then *slot is the request, and
- * the recipe is referenced; before and after it is NULL. */
+/* Sends a request, and retries it while recipe_may_retry() is true for its
+ * result. answer is called once, asynchronously, with the final result. That
+ * result is CONNECTION_LOSS only if the request appears to exceed the server's
+ * size limit, which corral_reason() then explains.
+ *
+ * *slot must be NULL. Until answer is called, *slot points to the request, and
+ * the request holds a reference to the recipe. *slot is then reset to NULL. */
 void retry_start(struct retry **slot, struct recipe *recipe,
                  retry_send_fn *send, corral_done_fn *answer, void *arg);
-/* The same without a recipe. It cannot be stopped: arg must live until the
- * answer. */
+
+/* Like retry_start(), for a request that belongs to no recipe. The request
+ * cannot be stopped, so arg must remain valid until answer is called. */
 void retry_alone(struct corral *client, retry_send_fn *send,
                  corral_done_fn *answer, void *arg);
-/* The same, but no longer than until the session counts as lost: the answer is
- * then the last try's code. */
+
+/* Like retry_alone(), but gives up once the client's state becomes LOST, and
+ * then reports the error of the last attempt. */
 void retry_in_session(struct corral *client, retry_send_fn *send,
                       corral_done_fn *answer, void *arg);
-/* The first member of a call that has no handle. */
+
+/* The common header of a call that has no recipe handle. It must be the first
+ * member of the call's struct. */
 struct path_call {
     struct corral *client;
     const char *path;
-    enum recipe_watch_kind kind; /* for path_read() */
+    enum recipe_watch_kind kind; /* the request that path_read() sends */
 };
-/* A retry_send_fn: reads the path of a struct path_call. */
+
+/* Reads the path of a struct path_call. This function is a retry_send_fn. */
 int path_read(void *call, corral_done_fn *done, void *done_arg);
-/* Copies call, of this size, and sends its first request as retry_in_session()
- * does. answer gets the copy, which one mem_free() frees. If the code is not OK
- * (recipe_check()), nothing is sent. Any thread. */
+
+/* Copies size bytes of call, along with its path, and sends the call's first
+ * request like retry_in_session(). answer receives the copy, which must be
+ * freed with a single mem_free(). Returns the result of recipe_check(), and
+ * sends nothing unless that is OK. May be called on any thread. */
 int path_begin(const struct path_call *call, size_t size, retry_send_fn *send,
                corral_done_fn *answer);
-/* Drops the request, if there is one: it is neither sent again nor answered.
- * The servers may still execute it. */
+
+/* Stops the request in *slot, if there is one. The request is not resent and
+ * its callback is not called, but the servers may still execute it. */
 void retry_stop(struct retry **slot);
 
 #endif

@@ -1,4 +1,4 @@
-/* Waits until a recipe has come to a result. */
+/* Lets callers wait, with a timeout, until a recipe has a result. */
 #include "client-lib/recipes/settled.h"
 
 #include <stdio.h>
@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "client-lib/wait.h"
 
+/* One call that is waiting for the result. */
 struct caller {
     struct list link;
     struct settled *settled;
@@ -22,6 +23,8 @@ void settled_init(struct settled *settled, struct recipe *recipe)
     list_init(&settled->waiting);
 }
 
+/* Completes a waiting call. Frees it unless it has a timeout, in which case
+ * late() frees it. */
 static void call_back(struct caller *caller, int code)
 {
     corral_code_fn *done = caller->done;
@@ -66,7 +69,9 @@ static void begin(void *arg)
     struct recipe *recipe = caller->settled->recipe;
 
     list_push_back(&caller->settled->waiting, &caller->link);
-    if (caller->wait_ms >= 0) { /* a post cannot be taken back: it frees */
+    /* A posted callback cannot be canceled, so the timeout callback always
+     * frees the waiter. */
+    if (caller->wait_ms >= 0) {
         recipe_ref(recipe);
         corral_post(recipe->client, caller->wait_ms, late, caller);
     }

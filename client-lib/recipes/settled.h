@@ -1,5 +1,7 @@
-/* A state that a recipe reaches, and may lose again, and the calls that wait
- * for it. The client's thread, unless a comment says otherwise. */
+/* A resettable result that callers can wait for, similar to a future. A recipe
+ * uses it for conditions such as "has joined" or "is loaded", which can become
+ * false again. Unless stated otherwise, these functions must be called on the
+ * client's thread. */
 #ifndef CORRAL_RECIPES_SETTLED_H
 #define CORRAL_RECIPES_SETTLED_H
 
@@ -7,19 +9,25 @@
 
 struct settled {
     struct recipe *recipe;
-    int code;                 /* CORRAL_BUSY: none yet */
+    int code; /* the result, or CORRAL_BUSY while there is none */
     char reason[REASON_SIZE]; /* the reason that accompanies code */
     struct list waiting;
 };
 
 void settled_init(struct settled *settled, struct recipe *recipe);
-/* Callbacks may destroy the recipe: callers hold a reference. */
+
+/* Sets the result and completes all waiting calls, or resets the result if code
+ * is CORRAL_BUSY. The caller must hold a reference to the recipe, because a
+ * callback may destroy it. */
 void settled_set(struct settled *settled, int code);
-/* Waits at most wait_ms (negative: no limit); then OPERATION_TIMEOUT. Returns
- * OK. Any thread. */
+
+/* Calls done with the result once there is one, or with OPERATION_TIMEOUT after
+ * wait_ms. A negative wait_ms means no limit. Always returns OK. May be called
+ * on any thread. */
 int settled_await(struct settled *settled, int wait_ms, corral_code_fn *done,
                   void *arg);
-/* The same, blocking. */
+
+/* Like settled_await(), but blocks and returns the result. */
 int settled_wait(struct settled *settled, int wait_ms);
 
 #endif

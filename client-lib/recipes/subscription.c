@@ -1,9 +1,12 @@
-/* Drives a feed on a client: asks its questions when the server rings or a mark
- * is due, and hands its events to the user.
+/* Runs a change feed subscription on a client. It sends the feed's history
+ * queries when the server signals new changes or a bookmark is due, and
+ * delivers the resulting events to the application.
  *
- * Threads: the feed belongs to the client's thread, except while it is lent to
- * the user: during a pause, or while corral_follow_next() takes its events.
- * What happens meanwhile waits in the follower for the next step. */
+ * Threads. The client's thread owns the feed, except while the feed is "lent"
+ * to the application, which is the case while the subscription is paused and
+ * while corral_follow_next() is consuming events. Replies and notifications
+ * that arrive during that time are recorded in struct corral_follower, and
+ * processed by the next call of step(). */
 #include <errno.h>
 
 #include "base/check.h"
@@ -21,22 +24,25 @@ SIZED_IS_FULL(struct corral_follow_options, wait_ms);
 
 enum {
     MARK_MS = 15000,
-    MARK_MAX_MS = 30000, /* each mark renews the server's watch */
-    POLL_MS = 250,       /* if the server does not watch for us */
+    /* The maximum bookmark interval. The query for each bookmark renews the
+     * server's watch, which would otherwise expire. */
+    MARK_MAX_MS = 30000,
+    POLL_MS = 250, /* used if the server sends no notifications */
     CREDENTIALS_MAX = 32,
 };
 _Static_assert(MARK_MAX_MS < ZK_HISTORY_WATCH_MS, "the watch must not end");
 
 struct corral_follower {
     struct recipe recipe;
-    struct corral_follow_options options; /* without id */
+    struct corral_follow_options options; /* a copy, with id set to NULL */
     char *path;
-    struct feed *feed; /* NULL: another follower continues it */
+    struct feed *feed; /* NULL after corral_follow_continue() has taken it */
 
-    /* The client's thread. */
+    /* The following fields are used only on the client's thread. */
     struct history_bell bell;
     struct recipe_timer pause, mark;
-    struct corral_page *answer; /* that the feed has not taken yet */
+    /* A page that has not been passed to the feed yet. */
+    struct corral_page *answer;
     bool started, asking, synced;
     /* True if a sync must precede the next query. A server omits the changes of
      * znodes that are unreadable in its current state. A server that lags
@@ -44,17 +50,19 @@ struct corral_follower {
      * znodes as removed, so it must catch up first. */
     bool must_sync;
     bool answered; /* A server has sent a page. */
-    bool watched;  /* the server will ring */
+    bool watched;  /* the server will send a notification of new changes */
     bool rung, broke, mark_due;
     int tries;
 
-    /* Under the lock. */
+    /* The following fields are protected by the recipe's mutex. */
     pthread_cond_t changed;
     bool lent;
-    /* The event that corral_follow_next() gives first. */
+    /* The event that corral_follow_next() must return before reading more
+     * events from the feed. */
     const struct corral_feed_event *first;
-    struct corral_feed_event end; /* its code is OK until then */
-    char *reason;                 /* of end */
+    /* The END event; its code is OK until the feed ends. */
+    struct corral_feed_event end;
+    char *reason; /* owns the string that end.reason points to */
 };
 
 static void step(struct corral_follower *follower);
@@ -64,6 +72,7 @@ static bool is_over(const struct corral_follower *follower)
     return follower->recipe.ended || follower->end.code != CORRAL_OK;
 }
 
+/* Unregisters the subscriber's change listener and stops its timers. */
 static void let_go(void *recipe)
 {
     struct corral_follower *follower = recipe;
@@ -73,7 +82,8 @@ static void let_go(void *recipe)
     recipe_timer_stop(&follower->mark);
 }
 
-/* The caller holds a reference. The feed is not touched from here on. */
+/* Terminates the subscription with an END event. The caller must hold a
+ * reference. The client's thread does not access the feed afterward. */
 static void finish(struct corral_follower *follower, int code,
                    const char *reason)
 {
@@ -89,7 +99,7 @@ static void finish(struct corral_follower *follower, int code,
     }
 }
 
-/* ---- questions ----------------------------------------------------------- */
+/* ---- queries ------------------------------------------------------------- */
 
 static void on_page(void *arg, const struct corral_page *page)
 {
@@ -123,7 +133,8 @@ static void on_synced(void *arg, const struct corral_result *result)
     recipe_unref(&follower->recipe);
 }
 
-/* Counts a request, by what its call returned. */
+/* Handles the return code of sending a request: records the request as in
+ * flight, schedules a retry, or terminates the subscription. */
 static void asked(struct corral_follower *follower, int code)
 {
     if (code == CORRAL_OK) {
@@ -136,6 +147,7 @@ static void asked(struct corral_follower *follower, int code)
     }
 }
 
+/* Sends the feed's next query, or a sync if one is required first. */
 static void ask(struct corral_follower *follower)
 {
     struct corral_history_options options;
@@ -152,6 +164,8 @@ static void ask(struct corral_follower *follower)
                                        on_page, follower));
 }
 
+/* Passes a page to the feed. If the feed cannot use the page, syncs, retries or
+ * terminates the subscription. */
 static void take_answer(struct corral_follower *follower,
                         const struct corral_page *page)
 {
@@ -172,7 +186,9 @@ static void take_answer(struct corral_follower *follower,
             follower->answered = true;
             follower->watched = (page->notes & ZK_HISTORY_WATCHING) != 0;
             return;
-        case FEED_AHEAD: /* a new session may be on a server that lags */
+        /* The cursor is ahead of the server. A new session may be connected to
+         * a lagging server, so sync once before giving up. */
+        case FEED_AHEAD:
             if (follower->synced) {
                 finish(follower, CORRAL_HISTORY_UNKNOWN,
                        "the ensemble has not come to this zxid");
@@ -193,8 +209,9 @@ static void take_answer(struct corral_follower *follower,
     }
 }
 
-/* ---- events -------------------------------------------------------------- */
+/* ---- event delivery ------------------------------------------------------ */
 
+/* Hands the feed over to the application, and wakes corral_follow_next(). */
 static void lend(struct corral_follower *follower,
                  const struct corral_feed_event *first)
 {
@@ -215,7 +232,8 @@ static bool is_lent(struct corral_follower *follower)
     return lent;
 }
 
-/* True: the feed has no more events, and is still ours. */
+/* Delivers the feed's buffered events. Returns true if all were delivered and
+ * the client's thread still owns the feed. */
 static bool deliver(struct corral_follower *follower)
 {
     corral_feed_fn *fn = follower->options.fn;
@@ -230,7 +248,8 @@ static bool deliver(struct corral_follower *follower)
     return !is_over(follower);
 }
 
-/* The caller holds a reference. */
+/* Advances the subscription: processes any received page, delivers its events,
+ * and sends the next query if needed. The caller must hold a reference. */
 static void step(struct corral_follower *follower)
 {
     struct corral_page *answer = follower->answer;
@@ -281,7 +300,9 @@ static void on_rung(void *arg)
     step(follower);
 }
 
-/* The client goes through its bells, so the user must not run now. */
+/* Handles a change notification from the server. Defers the work, because the
+ * client is iterating over its listeners, and an application callback could
+ * modify that list. */
 static void on_bell(void *arg)
 {
     struct corral_follower *follower = arg;
@@ -298,7 +319,7 @@ static void on_mark_due(void *arg)
     step(follower);
 }
 
-/* ---- its life ------------------------------------------------------------ */
+/* ---- lifecycle ----------------------------------------------------------- */
 
 static void on_state(void *recipe, enum corral_state state)
 {
@@ -355,7 +376,7 @@ static int check_client(const struct corral *client, const char *path)
     return code == CORRAL_OK ? client_history_check_size(client) : code;
 }
 
-/* Takes feed. */
+/* Creates and starts a subscriber, which takes ownership of feed. */
 static void create(struct corral *client, const char *path,
                    const struct corral_follow_options *options,
                    struct feed *feed, bool resumes,
@@ -370,7 +391,8 @@ static void create(struct corral *client, const char *path,
     made->path = mem_copy_text(path);
     made->feed = feed;
     made->must_sync = resumes;
-    made->broke = true; /* a continued feed is no longer current */
+    /* A continued feed is no longer up to date, so it must report STALE. */
+    made->broke = true;
     made->bell =
         (struct history_bell){.path = made->path, .fn = on_bell, .arg = made};
     list_init(&made->bell.link);
@@ -446,7 +468,9 @@ static void step_call(void *follower)
     step(follower);
 }
 
-/* With the lock held. NULL: there is none yet. */
+/* Returns the next event for corral_follow_next(), or NULL if there is none
+ * yet. Hands the feed back to the client's thread once its events are consumed.
+ * Must be called with the recipe's mutex held. */
 static const struct corral_feed_event *
 take_event(struct corral_follower *follower)
 {
@@ -466,7 +490,8 @@ take_event(struct corral_follower *follower)
     return event == NULL && ended ? &follower->end : event;
 }
 
-/* Must be called with the lock held. */
+/* Waits up to wait_ms for the next event. Must be called with the recipe's
+ * mutex held. */
 static int wait_for_event(struct corral_follower *follower, int wait_ms,
                           const struct corral_feed_event **event)
 {
