@@ -150,12 +150,14 @@ cached_gcc() {
         CCACHE_NOHASHDIR=1
 }
 
-# built DIR TARGET...: one target after the other, quiet unless one fails.
+# built DIR TARGETS...: runs make for one argument after the other, and prints
+# its output only if it fails. An argument can name several targets.
 built() {
     dir=$1
     shift
-    for target in "$@"; do
-        make -C "$dir" -j"$(nproc)" "$target" >"$dir/make.log" 2>&1 || {
+    for targets in "$@"; do
+        # shellcheck disable=SC2086 # several words
+        make -C "$dir" -j"$(nproc)" $targets >"$dir/make.log" 2>&1 || {
             tail -n 60 "$dir/make.log" >&2
             die "the build failed (the log is $dir/make.log)"
         }

@@ -35,6 +35,7 @@ include $(srcdir)/tests/fuzz/local.mk
 include $(srcdir)/tests/harness/local.mk
 include $(srcdir)/tests/real/local.mk
 include $(srcdir)/tests/lint/local.mk
+include $(srcdir)/tests/runner/local.mk
 
 # Assertions take long to optimise and no time to run: what only has tests is
 # compiled as it stands. (Then gcc knows less of what snprintf() may write; clang
@@ -46,21 +47,17 @@ test_objects = $(foreach object,$(unit_objects),\
 $(test_objects): CFLAGS += -O0 -U_FORTIFY_SOURCE \
 	-Wno-unknown-warning-option -Wno-format-truncation
 
-# Everything that a test run needs, and the lists that runtests walks. A make of
-# its own, as `all` is: at the same time both would write the libraries.
+# Everything that the tests need. It starts a second make after "all", because
+# both would otherwise write the libraries at the same time.
 check-programs: all
 	$(MAKE) $(AM_MAKEFLAGS) check-programs-am
 check-programs-am: $(check_PROGRAMS) tests/shim.so
+# What the end-to-end tests need in addition to "all".
+system-programs: tests/shim.so \
+	$(filter-out tests/unit-% tests/corral-sim tests/exhaust,$(check_PROGRAMS))
 print-unit-tests:
 	@echo $(filter tests/unit-%,$(check_PROGRAMS))
-print-fuzz-targets:
-	@echo $(fuzz_programs)
-fuzz-targets: $(fuzz_programs)
-# What runs under AddressSanitizer without --long.
-sanitized-programs: corrald corral-dump tests/corral-sim \
-	tests/threads-client tests/threads-client-states tests/client-cycles \
-	$(filter tests/unit-%,$(check_PROGRAMS))
-.PHONY: check-programs check-programs-am sanitized-programs print-unit-tests print-fuzz-targets fuzz-targets
+.PHONY: check-programs check-programs-am system-programs print-unit-tests
 
 # Those who judge the chaos runs, judged.
 dist_check_SCRIPTS += tests/chaos/test_checkers.py \
@@ -73,8 +70,7 @@ TESTS += tests/mutants/test_record.py
 dist_check_SCRIPTS += tests/bench/test_builds.py
 TESTS += tests/bench/test_builds.py
 
-EXTRA_DIST += tests/seconds \
-	tests/turns.py \
+EXTRA_DIST += \
 	tests/bench/builds.py \
 	tests/bench/catchup.py \
 	tests/bench/compare.py \

@@ -1,0 +1,10 @@
+#!/bin/sh
+# Writes build-tests/coverage/report.txt, the line coverage of the tests that
+# have run in that build. "./runtests coverage" runs the tests first.
+set -eu
+root=$(cd "$(dirname "$0")/.." && pwd)
+cd "$root/build-tests/coverage"
+gcovr --root "$root" --object-directory . --exclude '.*/tests/.*' \
+    --exclude '.*pb-c.*' >report.txt
+cat report.txt
+grep '^TOTAL' report.txt

@@ -1,0 +1,367 @@
+"""The table of all jobs, with one method for each stage.
+
+A new end-to-end script, unit test program or fuzz target needs no entry here,
+because the table finds it in the source tree.
+"""
+
+import os
+import shlex
+from typing import Any, Dict, List, Sequence
+
+import sources
+from job import OUT, ROOT, TIMINGS, Job, read_timings
+
+PYTHON = '/usr/bin/python3'  # Debian's modules, such as kazoo, belong to it.
+
+# The slowest campaigns. A run without arguments omits them in order to finish
+# within 25 minutes on two cores. They run with --long, and whenever a name on
+# the command line selects them. Every feature must keep an end-to-end test
+# that is not in this list.
+SLOW = [
+    # Static analysis. Both compilers still treat warnings as errors.
+    'tidy',
+    # A further build, with link-time optimization. The same scripts run on
+    # the gcc build.
+    'release-*',
+    # The most expensive form of every operation. The other cases of the
+    # script still run.
+    'server-expensive_requests-campaign',
+    # The same programs run without sanitizers. asan-sim and the end-to-end
+    # tests of that stage still run this code with sanitizers.
+    'asan-unit-replica', 'asan-unit-scenarios', 'asan-unit-store',
+    'asan-unit-zab', 'asan-unit-znode',
+    # The same faults run against Corral's servers in recipes-corral.
+    'recipes-apache',
+]
+
+# What --quick runs: the lints, the unit tests, a short simulation, and a short
+# end-to-end test of each major component.
+QUICK = [
+    'lint', 'unit', 'sim-determinism', 'sim-findings', 'powercut-kills',
+    'server-smoke', 'ensemble-members', 'cli-corral', 'http-http',
+    'security-secure_ensemble', 'guard-guard_commands', 'interop-clients',
+    'interop-recipes',
+]
+
+# The unit test programs that use real sockets and clocks. All other programs
+# are deterministic, so a failure there is never retried.
+UNIT_TESTS_WITH_CLOCKS = {
+    'unit-client', 'unit-http', 'unit-recipes', 'unit-server-net',
+    'unit-server-net-threads', 'unit-server-peer',
+}
+
+END_TO_END = [
+    'tests/system/*/test_*.py', 'tests/interop/test_*.py',
+    'tests/harness/test_*.py',
+    'tests/packages/test_install.py', 'tests/packages/test_pod_script.py',
+    'tests/packages/test_quickstart.py',
+]
+# These scripts take long, so each runs as two jobs with half of the cases.
+HALVED = {'client-client_recipes', 'client-examples', 'interop-dropin'}
+# The case of server-expensive_requests that takes most of the script's time.
+EXPENSIVE_CAMPAIGN = 'test_servers_survive_every_operation'
+
+SMOKE = 'tests/system/server/test_smoke.py'
+LIMITS = 'tests/system/server/test_limits.py'
+HOSTILE = 'tests/system/server/test_hostile.py'
+TOOLS = 'tests/system/cli/test_tools.py'
+DIFFERENTIAL = 'tests/interop/differential.py'
+
+# Make targets.
+EVERYTHING = ['all', 'check-programs-am']
+SYSTEM_PROGRAMS = ['all', 'system-programs']
+
+SANITIZER_ENV = {
+    'asan': {
+        'ASAN_OPTIONS': 'detect_leaks=1:abort_on_error=1',
+        'UBSAN_OPTIONS': 'print_stacktrace=1',
+        # With more jobs, Criterion can leak 48 bytes of its own.
+        'CRITERION_JOBS': '1',
+    },
+    'tsan': {'TSAN_OPTIONS': 'halt_on_error=1'},
+}
+
+
+def program_variables(directory: str) -> Dict[str, str]:
+    """Returns the variables for tests that do not read CORRAL_BUILD."""
+    return {
+        'CORRALD': directory + '/corrald',
+        'CORRAL': directory + '/corral',
+        'CORRAL_BENCH': directory + '/corral-bench',
+        'CORRAL_DUMP': directory + '/corral-dump',
+        'SHIM': directory + '/tests/shim.so',
+        'CLIENT_BIN': directory + '/tests',
+    }
+
+
+def script_name(path: str) -> str:
+    """Returns "cli-find" for tests/system/cli/test_find.py."""
+    directory, file = path.split('/')[-2:]
+    return '%s-%s' % (directory, file.removeprefix('test_')[:-len('.py')])
+
+
+def build_job(build: str, targets: Sequence[str], first: bool) -> Job:
+    """Returns the job that makes the targets in build-tests/BUILD. The first
+    build of a run has the machine to itself, and later ones yield to tests."""
+    # The target "all" starts a second make, so it must finish first.
+    steps = ['all'] if 'all' in targets else []
+    rest = sorted(set(targets) - {'all'})
+    if rest:
+        steps.append(' '.join(rest))
+    return Job('build-' + build, 'build',
+               ['scripts/testbuild.sh', build, *steps], build=build,
+               alone=first, background=not first)
+
+
+class Table:
+    """The jobs of one run. They depend only on the seed and on --long."""
+
+    def __init__(self, seed: int, long: bool) -> None:
+        self.seed = seed
+        self.long = long
+        self.jobs: List[Job] = []
+        self.timings = read_timings(TIMINGS)
+        for add_jobs in (self.lint, self.unit, self.sim, self.system,
+                         self.chaos, self.sanitizers, self.threads, self.fuzz,
+                         self.release, self.distcheck, self.tidy,
+                         self.coverage):
+            self.stage = add_jobs.__name__
+            add_jobs()
+
+    def size(self, default: object, long: object) -> Any:
+        return long if self.long else default
+
+    def add(self, name: str, command: str, build: str = 'gcc',
+            env: Dict[str, str] = {}, **fields: Any) -> None:
+        """Adds a job. In the command, {build} is the build directory."""
+        directory = os.path.join(OUT, build)
+        words = [word.replace('{build}', directory)
+                 for word in shlex.split(command)]
+        fields.setdefault('files', [word for word in words
+                                    if word.startswith('tests/') and
+                                    word.endswith(('.py', '.sh'))])
+        if name in self.timings:
+            fields['timing'] = self.timings[name]
+        env = {'CORRAL_BUILD': directory, 'CORRAL_TEST_SEED': str(self.seed),
+               'PYTHONPATH': os.path.join(ROOT, 'tests'),
+               **SANITIZER_ENV.get(build, {}), **env}
+        self.jobs.append(Job(name, self.stage, words, env, build, **fields))
+
+    def program(self, name: str, program: str, arguments: str = '',
+                **fields: Any) -> None:
+        """Adds a job that runs a compiled test program."""
+        self.add(name, '{build}/%s %s' % (program, arguments),
+                 targets=[program], files=sources.sources_of(program),
+                 **fields)
+
+    def script(self, name: str, command: str, build: str = 'gcc',
+               env: Dict[str, str] = {}, **fields: Any) -> None:
+        """Adds a job that runs a Python script against the built programs."""
+        fields.setdefault('targets', SYSTEM_PROGRAMS)
+        if os.path.basename(command.split()[0]).startswith('test_'):
+            fields.setdefault('cases', 'script')
+        self.add(name, PYTHON + ' ' + command, build,
+                 {**program_variables(os.path.join(OUT, build)), **env},
+                 **fields)
+
+    def unit_programs(self, prefix: str, **fields: Any) -> None:
+        for program in sources.unit_programs():
+            name = prefix + os.path.basename(program)
+            self.program(name, program, retry=name in UNIT_TESTS_WITH_CLOCKS,
+                         cases='' if '-fuzz-' in name else 'criterion',
+                         **fields)
+
+    def client_programs(self, prefix: str, cycles: int, **fields: Any) -> None:
+        for name in 'threads-client', 'threads-client-states':
+            self.program(prefix + name, 'tests/' + name, **fields)
+        self.program(prefix + 'client-cycles', 'tests/client-cycles',
+                     str(cycles), **fields)
+
+    def lint(self) -> None:
+        self.add('lint', 'make -C {build} -s lint', targets=['all'],
+                 background=True)
+        self.add('format', 'tests/lint/format.sh .', background=True)
+        self.add('mutants-record', 'tests/mutants/test_record.py')
+        self.add('bench-builds', 'tests/bench/test_builds.py')
+        self.add('runner', PYTHON + ' tests/runner/test_runner.py')
+
+    def unit(self) -> None:
+        self.unit_programs('', env={'CRITERION_JOBS': '4'})
+        self.client_programs('unit-', self.size(2000, 1000000), retry=True)
+
+    def sim(self) -> None:
+        def simulate(name: str, options: str, **fields: Any) -> None:
+            self.program(name, 'tests/corral-sim',
+                         '--seed %d %s' % (self.seed * 1000, options),
+                         background=True, **fields)
+
+        simulate('sim-seeds', '--seeds 250 --marks-required')
+        simulate('sim-determinism', '--seeds 10 --twice')
+        simulate('sim-history', '--history ' + self.size(
+            '--seeds 10 --seconds 10', '--seeds 1000'))
+        simulate('sim-an-hour', '--minutes 60 --marks-required',
+                 long_only=True)
+        self.add('sim-findings', 'tests/sim/findings.sh', background=True,
+                 env={'builddir': os.path.join(OUT, 'gcc')},
+                 targets=['tests/corral-sim'])
+        self.program('every-order', 'tests/exhaust', self.size('', '--long'),
+                     background=True)
+        # Some deliberate bugs are found by unit tests, which have timeouts,
+        # so this is not a background job.
+        self.script('sim-mutants', 'tests/sim/mutants.py --build {build} ' +
+                    self.size('--mutations sample --any --tries 3 --limit 120',
+                              '--mutations all --tries 10 --limit 60'),
+                    targets=EVERYTHING)
+
+    def system(self) -> None:
+        def test(name: str, command: str, **variables: str) -> None:
+            # Every failure of a fault injection test is a finding.
+            self.script(name, command, env={**env, **variables},
+                        retry=not name.endswith('_faults'))
+
+        env = {'LONG': self.size('', 'yes'),
+               'SERVERS': self.size('corral', 'corral,apache')}
+        for path in sources.find(*END_TO_END):
+            name = script_name(path)
+            if name in HALVED:
+                test(name + '-1', path + ' 1/2')
+                test(name + '-2', path + ' 2/2')
+            elif name == 'server-expensive_requests':
+                cases = sources.script_cases(path)
+                cases.remove(EXPENSIVE_CAMPAIGN)
+                test(name, ' '.join([path, *cases]))
+                test(name + '-campaign', path + ' ' + EXPENSIVE_CAMPAIGN)
+            else:
+                test(name, path)
+        test('ensemble-rolling-0.3.0',
+             'tests/system/ensemble/test_rolling.py --release 0.3.0')
+        # Run these scripts again with the sockets on client threads.
+        for path in SMOKE, LIMITS:
+            test(script_name(path) + '-threads', path, CLIENT_THREADS='2')
+        test('differential', DIFFERENTIAL + self.size(
+            ' --seeds 4 --requests 1250', ' --seeds 20 --requests 5000'))
+
+        for release in 12, 13:
+            self.add('debian-%d-packages' % release,
+                     'tests/packages/test_packages.py %d' % release,
+                     retry=True, long_only=True)
+            self.add('debian-%d-commands' % release,
+                     'tests/packages/test_commands.py %d' % release,
+                     alone=True, long_only=True)
+        self.add('arm64', 'tests/packages/test_arm64.py', retry=True,
+                 long_only=True)
+        # Each of these scripts needs all cores, or starts systemd, Docker or
+        # Kubernetes.
+        for path in sources.find('tests/portable/test_*.py',
+                                 'tests/real/test_*.py'):
+            self.script(script_name(path), path, env=env, alone=True,
+                        long_only=True)
+
+    def chaos(self) -> None:
+        def test(name: str, command: str, **fields: Any) -> None:
+            self.script(name, 'tests/chaos/' + command, **fields)
+
+        def ensemble(servers: int, observers: int, **fields: Any) -> None:
+            test('chaos-%d+%d' % (servers, observers),
+                 'chaos.py --quiet %s --servers %d --observers %d --seconds %d'
+                 % (directory, servers, observers, self.size(90, 1800)),
+                 **fields)
+
+        directory = '--directory ' + shlex.quote(OUT)
+        test('powercut-kills',
+             'powercut.py kills --count %d' % self.size(20, 100))
+        for fault in 'sync-fails', 'sync-slow', 'disk-full':
+            test('powercut-' + fault, 'powercut.py ' + fault)
+        test('bitflip', 'bitflip.py --part %d' % self.size(10, 1))
+        test('history-faults',
+             'history_faults.py --rounds %d' % self.size(11, 550))
+        test('recover', 'recover.py')
+        test('chaos-network', 'netns.py', targets=[])
+        self.script('failover', 'tests/bench/failover.py --names ' +
+                    self.size('--check', ''))
+        ensemble(3, 1)
+        ensemble(3, 0, long_only=True)
+        ensemble(5, 0, long_only=True)
+        # With --long, these two jobs together cut connections at every byte.
+        recipes = 'recipes.py %s ' % directory
+        runs = ' --runs %d' % self.size(11, 500)
+        test('recipes-corral', recipes + '--kind corral' + runs)
+        test('recipes-apache', recipes + '--kind apache --first 500' + runs)
+        test('recipes-guard',
+             recipes + '--guard --runs %d' % self.size(4, 300))
+        test('recipes-guard-apache',
+             recipes + '--guard --kind apache --runs 200', long_only=True)
+
+        # The remaining jobs test the tests.
+        test('recipes-bugs', 'recipes.py --bugs --runs 60', long_only=True)
+        test('recipes-guard-bugs', 'recipes.py --guard --bugs --runs 60',
+             long_only=True)
+        test('recipes-checker', 'test_recipes_check.py', targets=[], cases='')
+        test('chaos-checkers', 'test_checkers.py ' + self.size('', '--long'),
+             targets=[], cases='', background=True)
+        test('store-mutants', 'store_mutants.py --build {build} ' + self.size(
+            '--mutations sample --tries 1 --limit 120',
+            '--mutations all --tries 10 --limit 60'))
+
+    def sanitizers(self) -> None:
+        step = {'TEST_STEP': self.size('5', '1')}
+        self.unit_programs('asan-', build='asan', env=step)
+        self.client_programs('asan-', 2000, build='asan')
+        self.program('asan-sim', 'tests/corral-sim', '--seed %d --seeds %d' % (
+            self.seed * 1000 + 500, self.size(15, 250)), build='asan',
+            background=True)
+        targets = self.size(['corrald', 'corral-dump'], SYSTEM_PROGRAMS)
+        for path in sources.find(*END_TO_END):
+            self.script('asan-' + script_name(path), path, 'asan',
+                        targets=targets,
+                        long_only=path not in (SMOKE, HOSTILE))
+        self.script('asan-differential', DIFFERENTIAL + ' --first 101' +
+                    self.size(' --seeds 1 --requests 1000',
+                              ' --seeds 20 --requests 5000'),
+                    'asan', targets=targets)
+
+    def threads(self) -> None:
+        self.script('tsan-load',
+                    'tests/chaos/load.py --seconds %d' % self.size(30, 600),
+                    'tsan', targets=['corrald', 'corral-bench'])
+        for name in 'disk', 'watchdog', 'sasl', 'handover':
+            self.program('tsan-' + name, 'tests/threads-' + name, build='tsan')
+        self.client_programs('tsan-', 2000, build='tsan')
+
+    def fuzz(self) -> None:
+        for program in sources.fuzz_programs():
+            self.add(os.path.basename(program),
+                     'tests/fuzz/run.sh {build}/%s %s' % (
+                         program, self.size('5', '3600 --keep-corpus')),
+                     'fuzz', targets=[program],
+                     files=sources.sources_of(program))
+
+    def release(self) -> None:
+        """Tests what quickstart and the packages build."""
+        targets = ['corrald', 'corral', 'corral-bench', 'corral-dump']
+        for path in SMOKE, LIMITS, TOOLS:
+            self.script('release-' + script_name(path), path, 'release',
+                        targets=targets)
+        self.script('release-differential',
+                    DIFFERENTIAL + ' --seeds 2 --requests 1250', 'release',
+                    targets=targets)
+
+    def distcheck(self) -> None:
+        self.add('distcheck', 'scripts/distcheck.sh', targets=['all'],
+                 alone=True)
+
+    def tidy(self) -> None:
+        self.add('tidy', 'tests/lint/tidy.sh . {build} ' +
+                 self.size('short', 'long'), targets=['all'], background=True)
+
+    def coverage(self) -> None:
+        """Writes the line coverage to build-tests/coverage/report.txt."""
+        first = len(self.jobs)
+        self.unit_programs('coverage-', build='coverage')
+        for path in (SMOKE, HOSTILE, TOOLS,
+                     'tests/system/server/test_words.py',
+                     'tests/system/server/test_config.py',
+                     'tests/interop/test_clients.py'):
+            self.script('coverage-' + script_name(path), path, 'coverage')
+        self.add('coverage-report', 'scripts/coverage.sh', 'coverage',
+                 needs=[job.name for job in self.jobs[first:]])

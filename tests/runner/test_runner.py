@@ -1,0 +1,333 @@
+#!/usr/bin/python3
+"""Tests of the runner. They need no build and start no servers."""
+
+import contextlib
+import fnmatch
+import io
+import os
+import select as polling
+import subprocess
+import sys
+import tempfile
+import unittest
+from typing import Any, Dict, List
+from unittest import mock
+
+import execution
+import jobs
+import main
+import schedule
+import sources
+from job import ROOT, TIMINGS, Job, Timing, read_timings
+from selection import SelectionError, select
+
+FIND = 'tests/system/cli/test_find.py'
+FOLLOWER = 'tests/unit/zab/test_follower.c'
+
+
+def selected(*names: str, long: bool = False) -> Dict[str, Job]:
+    return {job.name: job for job in select(jobs.Table(7, long), names)}
+
+
+def shell_job(name: str, script: str = 'true', **fields: Any) -> Job:
+    return Job(name, 'test', ['sh', '-c', script], **fields)
+
+
+class TableTest(unittest.TestCase):
+    def test_every_test_script_belongs_to_a_job(self) -> None:
+        run = {word for job in selected(long=True).values()
+               for word in job.command}
+        scripts = sources.find(*(
+            directory + '**/test_*.py' for directory in sources.find('*/')
+            if not directory.startswith(('build', 'debian'))))
+        self.assertIn(FIND, scripts)
+        self.assertEqual(set(scripts) - run, set())
+
+    def test_every_criterion_file_belongs_to_a_job(self) -> None:
+        run = {file for job in selected().values() for file in job.files}
+        self.assertEqual(set(sources.find('tests/unit/**/test_*.c')) - run,
+                         set())
+
+    def test_names_are_unique_and_files_exist(self) -> None:
+        table = jobs.Table(7, long=True).jobs
+        self.assertEqual(len({job.name for job in table}), len(table))
+        for job in table:
+            for file in job.files:
+                self.assertTrue(os.path.exists(os.path.join(ROOT, file)), file)
+
+    def test_the_fixed_lists_name_existing_jobs(self) -> None:
+        names = [job.name for job in jobs.Table(7, long=False).jobs]
+        for pattern in (*jobs.SLOW, *jobs.UNIT_TESTS_WITH_CLOCKS,
+                        *(name + '-2' for name in jobs.HALVED)):
+            self.assertTrue(fnmatch.filter(names, pattern), pattern)
+        self.assertEqual(
+            {job.build for job in selected(*jobs.QUICK).values()}, {'gcc'})
+
+    def test_every_job_gets_the_build_directory_and_the_seed(self) -> None:
+        for job in jobs.Table(7, long=True).jobs:
+            self.assertEqual(job.env['CORRAL_TEST_SEED'], '7')
+            self.assertEqual(job.env['CORRAL_BUILD'],
+                             os.path.join(ROOT, 'build-tests', job.build))
+
+    def test_only_tests_with_real_clocks_are_retried(self) -> None:
+        table = selected(long=True)
+        self.assertEqual({job.stage for job in table.values() if job.retry},
+                         {'unit', 'system'})
+        for name in ('unit-base', 'unit-proto', 'unit-zab', 'unit-znode',
+                     'unit-session', 'unit-replica', 'unit-scenarios',
+                     'unit-store', 'server-history_faults'):
+            self.assertFalse(table[name].retry, name)
+
+    def test_the_timings_can_be_read(self) -> None:
+        self.assertEqual(selected('unit-zab')['unit-zab'].timing,
+                         read_timings(TIMINGS)['unit-zab'])
+
+
+class SelectionTest(unittest.TestCase):
+    def error(self, *names: str) -> str:
+        with self.assertRaises(SelectionError) as caught:
+            selected(*names)
+        return str(caught.exception)
+
+    def test_the_default_run_omits_only_the_slow_list(self) -> None:
+        default = selected()
+        for job in jobs.Table(7, long=False).jobs:
+            slow = any(fnmatch.fnmatch(job.name, name) for name in jobs.SLOW)
+            omitted = slow or job.long_only or job.stage == 'coverage'
+            self.assertEqual(job.name not in default, omitted, job.name)
+        self.assertLess(set(default), set(selected(long=True)))
+
+    def test_a_stage_includes_its_slow_jobs(self) -> None:
+        self.assertEqual(list(selected('tidy')), ['build-gcc', 'tidy'])
+        self.assertEqual(selected('interop'), selected('system'))
+        self.assertEqual(list(selected('build')), ['build-gcc'])
+
+    def test_a_job_builds_only_what_it_needs(self) -> None:
+        found = selected('asan-unit-base')
+        self.assertEqual(list(found), ['build-asan', 'asan-unit-base'])
+        self.assertEqual(found['build-asan'].command[1:],
+                         ['asan', 'tests/unit-base'])
+        self.assertEqual(found['asan-unit-base'].needs, ['build-asan'])
+        self.assertEqual(list(selected('format')), ['format'])
+
+    def test_only_a_run_with_several_builds_has_background_jobs(self) -> None:
+        self.assertTrue(selected()['sim-seeds'].background)
+        self.assertFalse(selected('sim')['sim-seeds'].background)
+
+    def test_a_job_that_two_names_select_runs_once(self) -> None:
+        table = jobs.Table(7, long=False)
+        self.assertEqual(select(table, ['powercut-*', 'powercut-kills']),
+                         select(table, ['powercut-*']))
+
+    def test_a_path_selects_the_jobs_of_the_gcc_build(self) -> None:
+        self.assertEqual(
+            list(selected(os.path.join(ROOT, jobs.SMOKE))),
+            ['build-gcc', 'server-smoke', 'server-smoke-threads'])
+        self.assertEqual(selected('tests/system/cli/'), selected('cli-*'))
+
+    def test_a_c_file_selects_its_suites(self) -> None:
+        _, job = selected(FOLLOWER).values()
+        suite = sources.criterion_cases(FOLLOWER)[0].split('/')[0]
+        self.assertTrue(job.command[0].endswith('/gcc/tests/unit-zab'))
+        self.assertEqual(job.command[1:], ['--filter', '@(%s/*)' % suite])
+
+    def test_a_single_case(self) -> None:
+        case = sources.criterion_cases(FOLLOWER)[0]
+        for name in (FOLLOWER + '::' + case.split('/')[1],
+                     'unit-zab::' + case):
+            _, job = selected(name).values()
+            self.assertEqual(job.command[1:], ['--filter', '@(%s)' % case])
+        case = sources.script_cases(FIND)[0]
+        _, job = selected(FIND + '::' + case).values()
+        self.assertEqual(job.command[1:], [FIND, case])
+
+    def test_unknown_names_are_refused_with_suggestions(self) -> None:
+        self.assertIn('did you mean unit-zab', self.error('unit', 'unit-zap'))
+        self.assertIn('server-smoke', self.error('smoke'))
+        case = sources.script_cases(FIND)[0]
+        self.assertIn('did you mean ' + case,
+                      self.error(FIND + '::' + case + 'x'))
+        self.assertIn('has no case', self.error(FOLLOWER + '::nothing'))
+        self.assertIn('several tests', self.error('unit::nothing'))
+        self.assertIn('no named cases', self.error('format::nothing'))
+        self.assertIn('only with --long', self.error('arm64'))
+
+
+class CommandLineTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.enterContext(mock.patch.dict(os.environ, CORRAL_TEST_SEED=''))
+
+    def listing(self, *arguments: str) -> str:
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            self.assertEqual(main.main(['--list', *arguments]), 0)
+        return output.getvalue()
+
+    def test_the_commands_are_the_same_on_different_dates(self) -> None:
+        program = ('import sys, time\n'
+                   'time.time = lambda: float(sys.argv[1])\n'
+                   'import main\n'
+                   'main.main(["--list"])')
+        for day in 20000, 20001, 20404:
+            self.assertEqual(self.listing(), subprocess.check_output(
+                [sys.executable, '-B', '-c', program, str(day * 24 * 3600)],
+                cwd=os.path.join(ROOT, 'tests', 'runner'), text=True))
+
+    def test_part_is_ignored(self) -> None:
+        self.assertEqual(self.listing('--part', '3'), self.listing())
+
+    def test_only_long_uses_a_fresh_seed(self) -> None:
+        self.assertGreater(
+            len({self.listing('--long', 'sim') for _ in range(3)}), 1)
+        self.assertIn('corral-sim --seed 42000 ',
+                      self.listing('--long', '--seed', '42', 'sim'))
+
+    def test_an_invalid_seed_is_refused(self) -> None:
+        for seed in '0', 'x', '9' * 10:
+            with contextlib.redirect_stderr(io.StringIO()) as output, \
+                    self.assertRaises(SystemExit):
+                main.parse_arguments(['--seed', seed])
+            self.assertIn('invalid seed', output.getvalue())
+
+    def test_the_seed_follows_the_commit_or_else_the_version(self) -> None:
+        root = self.enterContext(tempfile.TemporaryDirectory())
+        options = main.parse_arguments([])
+        with open(os.path.join(root, 'configure.ac'), 'w') as file:
+            file.write('AC_INIT([corral], [1.2.3], [], [corral])\n')
+        seed, origin = main.choose_seed(options, root)
+        self.assertEqual(origin, 'from version 1.2.3')
+        seeds = {seed}
+        git = ['git', '-C', root, '-c', 'user.name=a', '-c', 'user.email=a@b',
+               '-c', 'commit.gpgsign=false']
+        subprocess.run([*git, 'init', '-q'], check=True)
+        for message in 'one', 'two':
+            subprocess.run([*git, 'commit', '-q', '--allow-empty', '-m',
+                            message], check=True)
+            seeds.add(main.choose_seed(options, root)[0])
+        self.assertEqual(len(seeds), 3)
+
+
+class AdmissionTest(unittest.TestCase):
+    def count_that_fit(self, **fields: Any) -> int:
+        running: List[Job] = []
+        while schedule.fits(shell_job('job', **fields), running, cores=2):
+            running.append(shell_job('job', **fields))
+        return len(running)
+
+    def test_jobs_are_admitted_by_their_cpu_use(self) -> None:
+        self.assertEqual(self.count_that_fit(timing=Timing(100, 1)), 6)
+        self.assertEqual(self.count_that_fit(timing=Timing(100, 200)), 2)
+        self.assertEqual(self.count_that_fit(background=True), 2)
+        self.assertEqual(self.count_that_fit(alone=True), 1)
+
+    def test_builds_never_overlap(self) -> None:
+        self.assertFalse(schedule.fits(
+            jobs.build_job('asan', [], first=False),
+            [jobs.build_job('gcc', [], first=True)], cores=8))
+
+    def test_the_longest_job_starts_first(self) -> None:
+        order = schedule.start_order([shell_job('a', timing=Timing(1, 1)),
+                                      shell_job('b', timing=Timing(9, 1))])
+        self.assertEqual([job.name for job in order], ['b', 'a'])
+
+
+class PoolTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.logs = self.enterContext(tempfile.TemporaryDirectory())
+        self.enterContext(mock.patch.dict(os.environ, LOGS=self.logs))
+        self.output = self.enterContext(
+            contextlib.redirect_stdout(io.StringIO()))
+
+    def run_jobs(self, *job_list: Job) -> schedule.Pool:
+        pool = schedule.Pool(list(job_list), self.logs, cores=2)
+        pool.run()
+        return pool
+
+    def log(self, name: str) -> str:
+        with open(os.path.join(self.logs, name)) as file:
+            return file.read()
+
+    def assert_exits(self, pid: int) -> None:
+        with contextlib.suppress(ProcessLookupError):
+            process = os.pidfd_open(pid)
+            self.addCleanup(os.close, process)
+            self.assertTrue(polling.select([process], [], [], 60)[0])
+
+    def test_the_summary(self) -> None:
+        pool = self.run_jobs(shell_job('good'),
+                             shell_job('bad', 'echo the cause; exit 3'),
+                             shell_job('skip', 'echo the reason; exit 77'))
+        self.assertEqual(pool.summary(),
+                         '0 retried, 1 skipped (skip)\n1 passed, 1 failed')
+        self.assertFalse(pool.succeeded())
+        self.assertIn('the cause', self.output.getvalue())
+        self.assertIn('the reason', self.output.getvalue())
+
+    def test_a_retry_is_reported(self) -> None:
+        flaky = 'echo attempt; test -e "$LOGS/flaky.first"'
+        pool = self.run_jobs(shell_job('flaky', flaky, retry=True))
+        self.assertEqual(pool.summary(),
+                         '1 retried (flaky), 0 skipped\n1 passed, 0 failed')
+        self.assertTrue(pool.succeeded())
+        self.assertEqual(self.log('flaky.first'), 'attempt\n')
+
+    def test_a_job_is_retried_once_at_most(self) -> None:
+        pool = self.run_jobs(
+            shell_job('pure', 'echo >>"$LOGS/pure.runs"; false'),
+            shell_job('timed', 'echo >>"$LOGS/timed.runs"; false', retry=True))
+        self.assertEqual(sorted(pool.failed), ['pure', 'timed'])
+        self.assertEqual(self.log('pure.runs'), '\n')
+        self.assertEqual(self.log('timed.runs'), '\n\n')
+
+    def test_a_failed_build_blocks_only_its_own_tests(self) -> None:
+        pool = self.run_jobs(shell_job('build-a', 'false'),
+                             shell_job('build-b'),
+                             shell_job('a', needs=['build-a']),
+                             shell_job('b', needs=['build-b']))
+        self.assertEqual(pool.summary(), '0 retried, 0 skipped, 1 not run\n'
+                         '2 passed, 1 failed')
+
+    def test_a_missing_program_is_a_failure(self) -> None:
+        pool = self.run_jobs(Job('gone', 'test', [self.logs + '/nothing']))
+        self.assertEqual(pool.failed, ['gone'])
+        self.assertIn('/nothing', self.log('gone'))
+
+    def test_a_background_job_yields_to_a_foreground_job(self) -> None:
+        self.run_jobs(shell_job('back', 'chrt -p $$', background=True),
+                      shell_job('fore'))
+        self.assertIn('SCHED_IDLE', self.log('back'))
+
+    def test_leftover_processes_are_killed(self) -> None:
+        pool = self.run_jobs(shell_job('job', 'sleep 600 & echo $!'))
+        self.assertTrue(pool.succeeded())
+        self.assert_exits(int(self.log('job')))
+
+    def test_a_job_that_hangs_is_listed_and_killed(self) -> None:
+        self.enterContext(mock.patch.object(execution, 'GRACE_SECONDS', 0))
+        pool = schedule.Pool(
+            [shell_job('hangs', 'trap "" ABRT; sleep 600 & echo $!; wait')],
+            self.logs, cores=2)
+        pool.start_jobs()
+        hanging, = pool.running
+        while not self.log('hangs'):
+            self.assertIsNone(hanging.poll())
+        hanging.limit = 0
+        pool.run()
+        self.assertEqual(pool.failed, ['hangs'])
+        pid, report = self.log('hangs').split('\n', 1)
+        self.assertIn('timed out', report)
+        self.assertIn('sleep 600', report)
+        self.assert_exits(int(pid))
+
+    def test_an_interrupt_stops_the_jobs_without_a_retry(self) -> None:
+        pool = schedule.Pool([shell_job('job', 'sleep 600', retry=True)],
+                             self.logs, cores=2)
+        pool.start_jobs()
+        with mock.patch.object(pool, 'start_jobs',
+                               side_effect=KeyboardInterrupt), \
+                self.assertRaises(KeyboardInterrupt):
+            pool.run()
+        self.assertEqual((pool.failed, pool.retried), (['job'], []))
+
+
+if __name__ == '__main__':
+    unittest.main()
