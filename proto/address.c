@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/parse.h"
 
-#define BITS_DIGITS_MAX 3 /* in a prefix length */
+#define BITS_DIGITS_MAX 3 /* the maximum digits in a prefix length */
 
 static const uint8_t v4_prefix[12] = {[10] = 0xff, [11] = 0xff};
 
@@ -77,7 +77,8 @@ bool address_is_local(const uint8_t bytes[16])
     return memcmp(bytes, zeros, 15) == 0 && bytes[15] <= 1;
 }
 
-/* RFC 6761, 6.3; and the long name in Red Hat's /etc/hosts. */
+/* Returns true for "localhost" and its subdomains (RFC 6761, section 6.3), and
+ * for "localhost.localdomain", which Red Hat puts in /etc/hosts. */
 static bool is_localhost(const char *host)
 {
     static const char name[] = "localhost", whole[] = "localhost.localdomain";
@@ -97,7 +98,9 @@ bool address_host_is_local(const char *host)
     struct address_prefix address;
     struct in_addr four;
 
-    if (inet_aton(host, &four) != 0) { /* also accepts 127.1 and 0 */
+    /* Use inet_aton() because it also accepts short forms such as "127.1" and
+     * "0". */
+    if (inet_aton(host, &four) != 0) {
         memcpy(address.bytes, v4_prefix, sizeof(v4_prefix));
         memcpy(address.bytes + sizeof(v4_prefix), &four, 4);
         return address_is_local(address.bytes);
@@ -116,6 +119,8 @@ struct slice address_format(const struct address_prefix *address,
                         ADDRESS_TEXT_MAX)
             : inet_ntop(AF_INET6, address->bytes, text, ADDRESS_TEXT_MAX);
 
-    CHECK(done != NULL); /* the text has room for every address */
+    /* inet_ntop() cannot fail, because the buffer is large enough for any
+     * address. */
+    CHECK(done != NULL);
     return slice_from_text(text);
 }

@@ -1,4 +1,5 @@
-/* Parses and prints members in ZooKeeper's format. */
+/* Parses and prints the ensemble's membership in ZooKeeper's configuration
+ * format. */
 #include "proto/members_text.h"
 
 #include <inttypes.h>
@@ -12,9 +13,9 @@
 
 struct reading {
     struct arena *arena;
-    struct member *items; /* room for MEMBERS_MAX */
+    struct member *items; /* an array with a capacity of MEMBERS_MAX */
     size_t count;
-    bool groups; /* weights are given by group.N and weight.N */
+    bool groups; /* true once a group.N or weight.N line has been seen */
 };
 
 static bool is_blank(uint8_t c)
@@ -33,7 +34,8 @@ static struct slice trim(struct slice text)
     return text;
 }
 
-/* Takes the text up to one of the stop characters, and trims it. */
+/* Consumes the text up to and including the first character in stops. Returns
+ * the text before that character, with whitespace trimmed. */
 static struct slice take_until(struct slice *text, const char *stops)
 {
     size_t len = 0;
@@ -132,7 +134,8 @@ static const char *add_server(struct reading *reading, struct slice line)
     return NULL;
 }
 
-/* group.N=ID:ID:... */
+/* Parses a line of the form group.N=ID:ID:..., where key is N. Returns NULL on
+ * success, or an error message. */
 static const char *set_group(struct reading *reading, struct slice key,
                              struct slice value)
 {
@@ -175,14 +178,17 @@ static const char *set_weight(struct reading *reading, struct slice key,
     if (member == NULL) {
         return "a weight is that of a server that is not there";
     }
-    if (member->weight != 0) { /* observers have none */
+    /* Ignore the weight of an observer, which must remain 0. */
+    if (member->weight != 0) {
         member->weight = (uint32_t)weight;
     }
     reading->groups = true;
     return NULL;
 }
 
-/* Servers must precede groups and weights, which refer to them. */
+/* Parses one line, and returns NULL or an error message. The first pass
+ * (servers is true) handles only server lines, because the group and weight
+ * lines of the second pass refer to the servers. */
 static const char *take_line(struct reading *reading, struct slice line,
                              bool servers)
 {
@@ -292,7 +298,7 @@ zxid_t members_text_version(struct slice text)
     return 0;
 }
 
-/* ---- printing ---- */
+/* ---- Printing. */
 
 bool members_have_groups(const struct member_list *list)
 {
@@ -313,7 +319,8 @@ const struct member *members_find_hidden(const struct member_list *list)
         struct server_line line = {0};
 
         if (server_line_parse(list->items[i].address, &line) != NULL) {
-            /* a single server does not know its own address */
+            /* Skip servers without an address. A standalone server does not
+             * know its own address. */
         } else if (!address_host_is_local(line.host)) {
             others = true;
         } else if (hidden == NULL) {
@@ -324,7 +331,8 @@ const struct member *members_find_hidden(const struct member_list *list)
     return others ? hidden : NULL;
 }
 
-/* Server 0 has the highest id, but is listed first. */
+/* Returns the server at the given index in display order. Server 0 has the
+ * highest internal ID but is listed first. */
 static const struct member *shown(const struct member_list *list, size_t index)
 {
     bool zero = list->items[list->count - 1].id == SERVER_ID_MAX;
@@ -375,7 +383,8 @@ void members_text_print(const struct member_list *list, zxid_t version,
 {
     for (size_t i = 0; i < list->count; i++) {
         if (shown(list, i)->address.len == 0) {
-            continue; /* a single server does not know its own address */
+            /* Skip a standalone server, which does not know its own address. */
+            continue;
         }
         buf_printf(out, "server.%" PRIu64 "=",
                    server_number(shown(list, i)->id));
@@ -388,7 +397,7 @@ void members_text_print(const struct member_list *list, zxid_t version,
     buf_printf(out, "version=%" PRIx64, (uint64_t)version);
 }
 
-/* ---- lists ---- */
+/* ---- Operations on lists of servers. */
 
 static bool same_address(const char *a, uint16_t port_a, const char *b,
                          uint16_t port_b)

@@ -1,4 +1,4 @@
-/* Parses and prints the line of one server. */
+/* Parses and prints the value of a server.N configuration line. */
 #include "proto/server_line.h"
 
 #include <string.h>
@@ -34,8 +34,9 @@ bool server_line_is_host(struct slice text)
     return true;
 }
 
-/* Takes a name, an IPv4 address or an IPv6 address in brackets, which must end
- * at ':' or the end of the text. */
+/* Consumes a host name, an IPv4 address or a bracketed IPv6 address, which must
+ * be followed by ':' or the end of the text. Returns false if the host is
+ * invalid. */
 static bool take_host(struct slice *s, struct slice *host)
 {
     if (s->len > 0 && *s->ptr == '[') {
@@ -54,7 +55,8 @@ static bool take_host(struct slice *s, struct slice *host)
     return server_line_is_host(*host);
 }
 
-/* Parses [CLIENT_HOST:]CLIENT_PORT. Returns an error text or NULL. */
+/* Parses [CLIENT_HOST:]CLIENT_PORT. Returns NULL on success, or an error
+ * message. */
 static const char *take_client(struct slice part, struct server_line *line)
 {
     struct slice name;
@@ -72,7 +74,8 @@ static const char *take_client(struct slice part, struct server_line *line)
     return NULL;
 }
 
-/* As in ZooKeeper, case and blanks around the role do not matter. */
+/* Returns true if the text names the given role. As in ZooKeeper, case and
+ * surrounding whitespace are ignored. */
 static bool is_role(struct slice text, const char *role)
 {
     while (text.len > 0 && (*text.ptr == ' ' || *text.ptr == '\t')) {
@@ -93,8 +96,8 @@ static bool is_role(struct slice text, const char *role)
     return true;
 }
 
-/* Parses HOST:QUORUM_PORT:ELECTION_PORT[:ROLE]. Returns an error text or
- * NULL. */
+/* Parses HOST:QUORUM_PORT:ELECTION_PORT[:ROLE]. Returns NULL on success, or an
+ * error message. */
 static const char *take_peer(struct slice part, struct server_line *line)
 {
     struct slice host, role;

@@ -1,4 +1,4 @@
-/* Reads and writes the text of a file of sessions. */
+/* Parses and formats session files. */
 #include "proto/session_file.h"
 
 #include <inttypes.h>
@@ -77,7 +77,7 @@ void session_file_set_command(struct session_file *file, char *const *words)
     file->command[len] = '\0';
 }
 
-/* ---- the text ------------------------------------------------------------ */
+/* ---- The text format. */
 
 static bool parse_password(const char *text,
                            uint8_t password[SESSION_PASSWORD_SIZE])
@@ -134,8 +134,9 @@ static void parse_line(const char *line, struct session_file *file)
     }
 }
 
-/* What follows "end" may be the rest of an older and longer text, and a last
- * line without its end may not have been written whole. */
+/* Ignores the text after "end", which may be left over from a longer previous
+ * version of the file. Does not accept a final line without a newline, because
+ * that line may be only partially written. */
 int session_file_parse(struct slice text, struct session_file *file)
 {
     const struct slice mark = SLICE_LITERAL("\xef\xbb\xbf");

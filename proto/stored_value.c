@@ -1,9 +1,9 @@
-/* Finds the field with a znode's data in an encoded message. */
+/* Finds the field that holds a znode's data in an encoded protobuf message. */
 #include "proto/stored_value.h"
 
 #include "base/parse.h"
 
-/* Numbers of fields in record.proto. */
+/* The field numbers from record.proto. */
 enum {
     TXN_CHANGE = 6,
     TXN_PARTS = 7,
@@ -11,7 +11,7 @@ enum {
     ZNODE_DATA = 3,
     ERASED = 15
 };
-/* Wire types: the lower three bits of a tag. */
+/* The protobuf wire types, which are stored in the low three bits of a tag. */
 enum { NUMBER = 0, FIXED64 = 1, BYTES = 2 };
 
 /* Reads a varint. A malformed varint yields the bits that were read. */
@@ -23,7 +23,9 @@ static uint64_t take_number(struct slice *rest)
     return number;
 }
 
-/* The next field of bytes that has one of two numbers; erased: the second. */
+/* Consumes fields up to and including the next length-delimited field whose
+ * number is first or second, and returns that field. Sets `erased` in the
+ * result if the number is second. */
 static struct stored_value take_field(struct slice *rest, unsigned first,
                                       unsigned second)
 {
@@ -34,7 +36,7 @@ static struct stored_value take_field(struct slice *rest, unsigned first,
         struct slice bytes;
 
         if ((tag & 7) == NUMBER) {
-            (void)take_number(rest); /* skipped */
+            (void)take_number(rest); /* Skip the value of a varint field. */
             continue;
         }
         size = (tag & 7) == BYTES ? take_number(rest) : size;
