@@ -1,4 +1,5 @@
-/* Acts as the owner of a directory. */
+/* Temporarily switches the effective user and group to the owner of a
+ * directory. */
 #include "server/import/as_owner.h"
 
 #include <sys/stat.h>

@@ -1,4 +1,5 @@
-/* Reads our checkpoint, then the log behind it. */
+/* Loads a Corral data directory into memory by reading the checkpoint and
+ * replaying the log after it. */
 #include "server/import/corral_data.h"
 
 #include <inttypes.h>
@@ -10,7 +11,7 @@
 
 enum { READ_SIZE = 1024 * 1024, ARENA_CHUNK = 65536, BUCKET_MS = 2000 };
 #define UNUSED_MAX \
-    (UINT64_C(1) << 20) /* bytes of a checkpoint without znodes */
+    (UINT64_C(1) << 20) /* largest store that may have no znodes */
 
 struct reading {
     struct store *store;
@@ -49,7 +50,7 @@ static int load_entry(struct reading *reading, const struct record_entry *entry)
     if (entry->key.len > 0 && entry->key.ptr[0] == 'm') {
         return record_get_marker(entry, &reading->marker);
     }
-    return 0; /* what has no place in ZooKeeper */
+    return 0; /* ZooKeeper has no equivalent of the other records */
 }
 
 static int load_records(struct reading *reading, struct slice list)

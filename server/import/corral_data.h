@@ -1,4 +1,4 @@
-/* Loads a data directory of ours, whose server is stopped. */
+/* Loads the data directory of a stopped Corral server into memory. */
 #ifndef CORRAL_SERVER_IMPORT_CORRAL_DATA_H
 #define CORRAL_SERVER_IMPORT_CORRAL_DATA_H
 
@@ -7,12 +7,14 @@
 
 struct store;
 
-/* Checks and repairs it as a start does. ERR_NOT_FOUND: there are no data.
- * ERR_BUSY: a server has it. Otherwise as store_open(). text has the reason. */
+/* Loads the data, checking and repairing it as a normal start does. Returns
+ * ERR_NOT_FOUND if there is no data, ERR_BUSY if a server is using it, or
+ * another error from store_open(), and writes the reason to text. The caller
+ * must release loaded with load_finish(). */
 int load_corral_data(const struct import_place *place, struct loaded *loaded,
                      char text[APACHE_TEXT_SIZE]);
-/* Has an open store, which does nothing else meanwhile, any znode that somebody
- * made? */
+/* Returns true if the open store contains any user-created znode. No other
+ * operation may run on the store during the call. */
 bool corral_data_is_used(struct store *store, const char *data_dir);
 
 #endif

@@ -1,4 +1,5 @@
-/* corrald --export. */
+/* Implements corrald --export, which writes a stopped server's data as a
+ * ZooKeeper snapshot, with one data directory for each voter. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -21,7 +22,7 @@
 #include "server/import/progress.h"
 
 #define WRITE_SIZE ((size_t)1024 * 1024)
-/* What ZooKeeper reads where jute.maxbuffer is not set. */
+/* The largest znode that ZooKeeper accepts with the default jute.maxbuffer. */
 #define DATA_MAX 1048575
 
 struct exporting {
@@ -30,8 +31,9 @@ struct exporting {
     struct apache_writer *writer;
     struct buf out;
     struct progress progress;
-    struct buf made;      /* paths, each ended by a NUL */
-    size_t ttls, largest; /* nodes, bytes of data */
+    struct buf made; /* the paths created so far, each NUL-terminated */
+    /* number of TTL znodes, and size of the largest znode */
+    size_t ttls, largest;
     char text[APACHE_TEXT_SIZE];
 };
 
@@ -42,13 +44,15 @@ static int fail(struct exporting *exporting, const char *path)
     return ERR_IO;
 }
 
-/* There is a new file or directory, which an export that fails removes. */
+/* Records a newly created file or directory, so that it can be removed if the
+ * export fails. */
 static void note_made(struct exporting *exporting, const char *path)
 {
     buf_append(&exporting->made, slice_make(path, strlen(path) + 1));
 }
 
-/* All ACLs and sessions stand before the nodes. */
+/* Encodes the start of the snapshot, because all ACLs and sessions must precede
+ * the znodes. */
 static void put_head(struct exporting *exporting)
 {
     const struct loaded *loaded = &exporting->loaded;
@@ -110,7 +114,7 @@ static int write_nodes(struct exporting *exporting, FILE *file)
     return err;
 }
 
-/* -1: errno says why. */
+/* Writes and syncs the entire snapshot. Returns 0, or -1 with errno set. */
 static int write_file(struct exporting *exporting, FILE *file)
 {
     int err;
@@ -129,7 +133,8 @@ static int write_file(struct exporting *exporting, FILE *file)
     return err;
 }
 
-/* As a link to a whole one, if there is one and links are possible. */
+/* Creates a snapshot at path. If a complete snapshot has been written already,
+ * tries a hard link to it first. */
 static int make_snapshot(struct exporting *exporting, const char *path,
                          const char *whole)
 {
@@ -193,7 +198,7 @@ static int write_id(struct exporting *exporting, const char *dir,
         err = fail(exporting, path);
     }
     if (file != NULL) {
-        (void)fclose(file); /* synced, or failed already */
+        (void)fclose(file); /* the file is synced, or an error was reported */
     }
     mem_free(path);
     return err;
@@ -214,14 +219,15 @@ static int sync_dir(struct exporting *exporting, const char *dir)
     int err = fd < 0 || fsync(fd) != 0 ? fail(exporting, dir) : 0;
 
     if (fd >= 0) {
-        (void)close(fd); /* synced, or failed already */
+        (void)close(fd); /* it is synced, or an error was reported */
     }
     return err;
 }
 
-/* Writes one server's dataDir. A version-2 that is there has another history,
- * from which ZooKeeper could go on. Ours begins when its snapshot is whole: an
- * export that was killed can be done again. */
+/* Writes the dataDir of one ZooKeeper server. Refuses an existing version-2
+ * directory, because ZooKeeper could continue from the different history in it.
+ * Creates version-2 only after the snapshot is complete, so that a killed
+ * export can be repeated. */
 static int write_place(struct exporting *exporting, const char *dir,
                        uint32_t server, char **snapshot)
 {
@@ -272,7 +278,8 @@ static int write_place(struct exporting *exporting, const char *dir,
 static int write_all(struct exporting *exporting)
 {
     const struct export_options *options = exporting->options;
-    char *snapshot = NULL; /* the first one: the others are links to it */
+    /* the first snapshot, to which the later ones link */
+    char *snapshot = NULL;
     int err = make_dir(exporting, options->to);
 
     if (err == 0 && options->voters_count == 0) {
@@ -294,7 +301,8 @@ static int write_all(struct exporting *exporting)
     return err != 0 ? err : sync_dir(exporting, options->to);
 }
 
-/* The last ones first, so that directories are empty. */
+/* Removes everything that the export created. Works in reverse order, so that
+ * each directory is empty when it is removed. */
 static void remove_made(struct exporting *exporting)
 {
     struct buf *made = &exporting->made;
@@ -302,7 +310,7 @@ static void remove_made(struct exporting *exporting)
     while (made->len > 0) {
         const char *path;
 
-        made->len--; /* its NUL */
+        made->len--; /* skip the path's terminating NUL */
         while (made->len > 0 && made->data[made->len - 1] != '\0') {
             made->len--;
         }
@@ -314,7 +322,8 @@ static void remove_made(struct exporting *exporting)
     }
 }
 
-/* A client of ZooKeeper's is known by a password that follows from its id. */
+/* Counts the sessions that ZooKeeper cannot resume. ZooKeeper derives a
+ * session's password from its id, so it rejects any other password. */
 static size_t foreign_sessions(const struct loaded *loaded)
 {
     size_t count = 0;

@@ -1,4 +1,4 @@
-/* Names the fenced subtrees. */
+/* Prints the subtrees that are protected by subtree ACLs (fences). */
 #include "server/import/fences.h"
 
 #include <stdio.h>

@@ -1,4 +1,5 @@
-/* Warns before fenced data go to a server that has no fences. */
+/* Warns the operator before data with subtree ACLs (fences) is moved to a
+ * server that does not enforce them. */
 #ifndef CORRAL_SERVER_IMPORT_FENCES_H
 #define CORRAL_SERVER_IMPORT_FENCES_H
 
@@ -6,10 +7,12 @@
 
 struct tree;
 
-/* Prints that the tree's fenced subtrees are open in the server that is named,
- * as "ZooKeeper". Nothing if there are none. */
+/* Prints a warning that lists the subtrees that will be unprotected on the
+ * named server, such as "ZooKeeper". Prints nothing if the tree has no enforced
+ * subtree ACLs. */
 void import_print_fences(const struct tree *tree, const char *server);
-/* The same for the data of a stopped server. Nothing if they cannot be read. */
+/* Works like import_print_fences() on the data of a stopped server. Prints
+ * nothing if the data cannot be read. */
 void import_print_fences_of(const struct import_place *place,
                             const char *server);
 

@@ -1,4 +1,5 @@
-/* corrald --import. */
+/* Implements corrald --import, which loads a ZooKeeper data directory,
+ * validates it and saves it in Corral's format. */
 #include "server/import/import.h"
 
 #include <inttypes.h>
@@ -48,7 +49,9 @@ static bool same_file(const char *left, const char *right)
            a.st_dev == b.st_dev && a.st_ino == b.st_ino;
 }
 
-/* ZooKeeper's zoo.cfg often serves Corral, too: its dataLogDir has the logs. */
+/* Looks for ZooKeeper's transaction logs in the configured dataLogDir, because
+ * Corral often reuses ZooKeeper's zoo.cfg. Fails if both directories contain
+ * different logs. */
 static int find_log_dir_data(const struct import_options *options,
                              struct apache_directory *directory,
                              char text[APACHE_TEXT_SIZE])
@@ -61,7 +64,7 @@ static int find_log_dir_data(const struct import_options *options,
         if (err == 0) {
             apache_directory_finish(&other);
         }
-        return 0; /* it need not be there */
+        return 0; /* the directory need not exist */
     }
     if (directory->logs_count > 0 &&
         !same_file(directory->logs[0].path, other.logs[0].path)) {
@@ -78,7 +81,8 @@ static int find_log_dir_data(const struct import_options *options,
     return 0;
 }
 
-/* On failure nothing is left to be finished. */
+/* Lists ZooKeeper's snapshots and logs. The caller must release directory only
+ * if this function succeeds. */
 static int read_directory(const struct import_options *options,
                           struct apache_directory *directory,
                           char text[APACHE_TEXT_SIZE])
@@ -112,7 +116,8 @@ static int read_directory(const struct import_options *options,
     return err;
 }
 
-/* No client could read or back up such a znode. */
+/* Fails if any znode is larger than data_max, because no client could read it
+ * or back it up. */
 static int check_sizes(const struct import_options *options,
                        const struct loaded *loaded, char text[APACHE_TEXT_SIZE])
 {
@@ -200,8 +205,9 @@ static void print_loaded(const struct loaded *loaded)
                  loaded->notes.len > 0 ? (const char *)loaded->notes.data : "");
 }
 
-/* A standalone server of ZooKeeper's is in epoch 0, which ours do not have:
- * the same place in epoch 1 is behind it. The znodes' zxids stay. */
+/* Returns the options for saving the imported data. A standalone ZooKeeper
+ * server uses epoch 0, which Corral does not have, so its last zxid is mapped
+ * to the same counter in epoch 1. The znodes keep their zxids. */
 static struct save_options
 save_options_of(const struct import_options *options,
                 const struct apache_directory *directory, zxid_t zxid)
@@ -274,7 +280,7 @@ int import_run(const struct import_options *options)
         return fail(text);
     }
     err = import_all(options, &directory, &loaded, text);
-    if (err != 0) { /* what was left out before may be why */
+    if (err != 0) { /* the notes about skipped data may explain the failure */
         (void)fprintf(stderr, "%.*s", (int)loaded.notes.len,
                       loaded.notes.len > 0 ? (const char *)loaded.notes.data
                                            : "");

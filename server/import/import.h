@@ -1,6 +1,6 @@
-/* Commands of corrald that take over the data of a ZooKeeper server, and give
- * them back. They print to standard output and error, block, and need as much
- * memory as a server with that tree. */
+/* The corrald commands that import the data of a ZooKeeper server and export it
+ * again. They block, print to standard output and standard error, and need as
+ * much memory as a server with the same tree. */
 #ifndef CORRAL_SERVER_IMPORT_IMPORT_H
 #define CORRAL_SERVER_IMPORT_IMPORT_H
 
@@ -8,40 +8,47 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Ours. */
+/* The location of a Corral server's data. */
 struct import_place {
     const char *data_dir, *log_dir;
-    uint64_t server_id; /* of an ensemble's member; 0: standalone */
+    uint64_t server_id; /* the server's id, or 0 if it is standalone */
 };
 
 struct import_options {
-    const char *from;     /* ZooKeeper's dataDir, or its version-2 */
-    const char *from_log; /* its dataLogDir; NULL: look for it; "none": the
-                           * snapshot is all there is */
+    const char *from; /* ZooKeeper's dataDir or its version-2 subdirectory */
+    /* ZooKeeper's dataLogDir. NULL searches for the logs, and "none" imports
+     * only a snapshot. */
+    const char *from_log;
     struct import_place to;
-    uint64_t data_max; /* of a znode: clients cannot read more */
-    bool check;        /* writes nothing */
+    uint64_t data_max; /* size of the largest znode that clients can read */
+    bool check;        /* only validate the data, and write nothing */
 };
 
-/* Where the files are until all of them are durable, in data_dir. */
+/* The subdirectory of data_dir that holds the imported files until all of them
+ * are durable. */
 #define IMPORT_DIR "importing"
 
-/* Returns the exit status. */
+/* Runs the import and returns the process's exit status. */
 int import_run(const struct import_options *options);
 
 struct export_options {
-    struct import_place from; /* its server is stopped */
-    const char *to;           /* created; may not have ZooKeeper's data yet */
-    /* The voters, each of which gets a directory TO/NUMBER; 0: none, and TO is
-     * the dataDir of a standalone server. */
+    struct import_place from; /* the server must be stopped */
+    /* The target directory. It is created if necessary and must not contain
+     * ZooKeeper data. */
+    const char *to;
+    /* The ids of the voters, each of which gets a directory TO/ID. If
+     * voters_count is 0, TO itself becomes the dataDir of a standalone
+     * server. */
     const uint32_t *voters;
     size_t voters_count;
 };
 
+/* Runs the export and returns the process's exit status. */
 int export_run(const struct export_options *options);
-/* Prints "BEFORE... UTC"; 0: nothing, as the time is not known. */
+/* Prints before, followed by the time in UTC. Prints nothing if time_ms is 0,
+ * which means that the time is unknown. */
 void import_print_time(const char *before, int64_t time_ms);
-/* Is data_dir without data because an import did not come to its end? */
+/* Returns true if data_dir has no data because an import was interrupted. */
 bool import_was_interrupted(const char *data_dir);
 
 #endif

@@ -1,4 +1,5 @@
-/* Loads a snapshot, replays the logs, and compares the digests. */
+/* Loads a ZooKeeper snapshot, replays the transaction logs, and verifies the
+ * result against ZooKeeper's digest. */
 #include "server/import/load.h"
 
 #include <inttypes.h>
@@ -16,7 +17,8 @@ struct loading {
     struct loaded *loaded;
     struct arena *arena;
     struct progress progress;
-    /* The tree's digest at a zxid; version 0: none. */
+    /* ZooKeeper's digest of the tree as of digest_zxid. digest_version is 0 if
+     * no digest is known. */
     int32_t digest_version;
     zxid_t digest_zxid;
     uint64_t digest;
@@ -39,7 +41,7 @@ static int take_item(struct loading *loading, const struct apache_item *item)
             struct znode_record node = item->node;
 
             if (zk_owner_kind(node.ephemeral_owner) == ZK_NODE_EPHEMERAL) {
-                node.sequence = 0; /* it has no children */
+                node.sequence = 0; /* an ephemeral znode cannot have children */
             }
             return tree_load(loaded->tree, &node);
         }
@@ -99,7 +101,8 @@ static int load_snapshot(struct loading *loading,
     return err;
 }
 
-/* The newest snapshot is often torn: it was being written at the end. */
+/* Loads the newest valid snapshot. The very newest is often incomplete, because
+ * ZooKeeper was still writing it when it stopped. */
 static int load_newest(struct loading *loading,
                        const struct apache_directory *directory,
                        char text[APACHE_TEXT_SIZE])
@@ -128,7 +131,8 @@ static int load_newest(struct loading *loading,
     return 0;
 }
 
-/* The snapshot may already have later changes: sessions, too. */
+/* Replays one transaction. The snapshot is fuzzy, so it may already contain the
+ * transaction's changes, including those to sessions. */
 static void replay(struct loading *loading, const struct apache_txn *txn)
 {
     struct session_table *sessions = loading->loaded->sessions;
@@ -190,8 +194,9 @@ static int replay_logs(struct loading *loading,
     return err == ERR_NOT_FOUND ? 0 : err;
 }
 
-/* If a snapshot was left out, the logs must reach to where it was. That of a
- * new leader can be named after an epoch that has no transaction yet. */
+/* Checks that the logs reach the zxid of the newest snapshot, in case that
+ * snapshot was skipped as corrupt. The exception is a new leader's snapshot,
+ * which can be named after an epoch that has no transactions yet. */
 static int check_end(const struct loaded *loaded,
                      const struct apache_directory *directory,
                      char text[APACHE_TEXT_SIZE])
@@ -216,8 +221,9 @@ static int check_end(const struct loaded *loaded,
     return ERR_MALFORMED;
 }
 
-/* A snapshot has changes that were made while it was written: without their
- * transactions the tree is of no one moment. */
+/* Returns true if the znode was modified after zxid. A fuzzy snapshot includes
+ * changes made while it was written, and without their transactions the tree
+ * does not correspond to any single point in time. */
 static bool is_later(const struct znode_record *node, zxid_t zxid)
 {
     return (node->mzxid > zxid || node->pzxid > zxid) &&
@@ -230,7 +236,8 @@ static bool is_missing(const struct znode_record *node)
            slice_equal(node->acl->id.scheme, apache_missing_acl->id.scheme);
 }
 
-/* Looks at every node: its ACL, and the sum of ZooKeeper's digests. */
+/* Checks every znode for signs of a missing log, and compares the tree's digest
+ * with ZooKeeper's. */
 static int check_tree(struct loading *loading, char text[APACHE_TEXT_SIZE])
 {
     struct loaded *loaded = loading->loaded;
@@ -260,7 +267,8 @@ static int check_tree(struct loading *loading, char text[APACHE_TEXT_SIZE])
     return err;
 }
 
-/* As ZooKeeper does when it starts. */
+/* Deletes the ephemeral znodes of sessions that no longer exist, as ZooKeeper
+ * does at startup. */
 static void close_dead_sessions(struct loading *loading)
 {
     struct loaded *loaded = loading->loaded;

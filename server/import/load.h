@@ -1,4 +1,4 @@
-/* All that a data directory of ZooKeeper's says, in memory. */
+/* Loads the contents of a ZooKeeper data directory into memory. */
 #ifndef CORRAL_SERVER_IMPORT_LOAD_H
 #define CORRAL_SERVER_IMPORT_LOAD_H
 
@@ -9,19 +9,24 @@
 struct loaded {
     struct tree *tree;
     struct session_table *sessions;
-    zxid_t zxid;            /* of the last transaction */
-    int64_t time_ms;        /* its time; 0: no log was read */
-    const char *snapshot;   /* path of the one that was used; NULL: none */
-    uint64_t txns;          /* of the logs */
-    uint64_t dead_sessions; /* whose ephemerals were deleted, as nobody would */
-    bool digest_known, digest_equal; /* ZooKeeper's own, of the whole tree */
-    struct buf notes;                /* lines about what was left out; no NUL */
+    zxid_t zxid;     /* zxid of the last transaction */
+    int64_t time_ms; /* time of the last transaction, or 0 if no log was read */
+    const char *snapshot; /* path of the snapshot that was loaded, or NULL */
+    uint64_t txns;        /* number of transactions replayed from the logs */
+    /* Closed sessions whose leftover ephemeral znodes were deleted. */
+    uint64_t dead_sessions;
+    /* Whether ZooKeeper recorded a digest of the tree, and whether it
+     * matches. */
+    bool digest_known, digest_equal;
+    /* Lines that describe skipped data, without a terminating NUL. */
+    struct buf notes;
 };
 
-/* Takes the newest snapshot that is whole, and the transactions behind it.
- * ERR_IO, ERR_MALFORMED: text has the reason. */
+/* Loads the newest valid snapshot and replays the transactions after it. On
+ * failure, returns ERR_IO or ERR_MALFORMED and writes the reason to text. The
+ * caller must always release loaded with load_finish(). */
 int load_directory(const struct apache_directory *directory,
                    struct loaded *loaded, char text[APACHE_TEXT_SIZE]);
-void load_finish(struct loaded *loaded); /* zeroed is fine */
+void load_finish(struct loaded *loaded); /* accepts a zeroed structure */
 
 #endif

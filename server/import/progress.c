@@ -1,4 +1,4 @@
-/* Prints progress. */
+/* Prints rate-limited progress messages to standard error. */
 #include "server/import/progress.h"
 
 #include <inttypes.h>

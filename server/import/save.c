@@ -1,4 +1,4 @@
-/* Writes a data directory. */
+/* Writes a loaded tree and its sessions as a new Corral data directory. */
 #include "server/import/save.h"
 
 #include <errno.h>
@@ -27,7 +27,7 @@ struct saving {
     struct store *store;
     struct buf list;
     struct progress progress;
-    char *dir; /* where the files are written */
+    char *dir; /* the staging directory, IMPORT_DIR */
     char *text;
 };
 
@@ -43,7 +43,7 @@ static int open_store(struct saving *saving)
     const struct store_options options = {
         .data_dir = saving->dir,
         .log_dir = saving->dir,
-        .segment_size = (uint64_t)1024 * 1024, /* none is written */
+        .segment_size = (uint64_t)1024 * 1024, /* no segment is written */
         .sync = true,
         .server_id = saving->options->server_id,
     };
@@ -65,7 +65,8 @@ static int run(struct saving *saving, struct store_op *op)
     return result.err;
 }
 
-/* Writes the list if it has that many bytes. */
+/* Writes the buffered records to the checkpoint if they amount to at least the
+ * given number of bytes. */
 static int flush(struct saving *saving, size_t least)
 {
     struct store_op chunk = {.type = STORE_SNAP_CHUNK};
@@ -130,19 +131,20 @@ static void put_marker(struct saving *saving)
 {
     const struct loaded *loaded = saving->loaded;
     const struct marker_record marker = {
+        /* tree_count() includes the root twice */
         .zxid = saving->options->zxid,
         .tree_digest = tree_digest(loaded->tree),
         .session_digest = session_digest(loaded->sessions),
-        .znode_count = tree_count(loaded->tree) - 1, /* the root counts twice */
+        .znode_count = tree_count(loaded->tree) - 1,
         .session_count = session_count(loaded->sessions),
     };
 
     record_put_marker(&saving->list, &marker);
 }
 
-/* The servers of an ensemble are imported one by one, each perhaps a few
- * transactions ahead of another, and must recognize one another: by the oldest
- * node that no session owns. */
+/* Derives the cluster id from the oldest persistent znode. The servers of an
+ * ensemble are imported separately and may differ by a few transactions, but
+ * they must all compute the same id. */
 static void make_cluster_id(const struct loaded *loaded, uint8_t id[16])
 {
     const struct znode *root = tree_find(loaded->tree, SLICE_LITERAL("/"));
@@ -210,7 +212,7 @@ static int move(struct saving *saving, const char *name)
     char *to = text_printf("%s/%s", saving->options->data_dir, name);
     int err;
 
-    remove_tree(to); /* of an interrupted import */
+    remove_tree(to); /* an interrupted import may have left one */
     err = rename(from, to) == 0 ? 0 : fail(saving, to);
     mem_free(from);
     mem_free(to);
@@ -223,12 +225,13 @@ static int sync_dir(struct saving *saving, const char *dir)
     int err = fd < 0 || fsync(fd) != 0 ? fail(saving, dir) : 0;
 
     if (fd >= 0) {
-        (void)close(fd); /* synced, or failed already */
+        (void)close(fd); /* it is synced, or an error was reported */
     }
     return err;
 }
 
-/* The checkpoint goes first. It counts with the state file that names it. */
+/* Moves the staged files into the data directory. The checkpoint moves first,
+ * because it takes effect only once a state file refers to it. */
 static int go_live(struct saving *saving)
 {
     static const char *const names[] = {"checkpoint.2", "state.0", "state.1"};
@@ -245,7 +248,8 @@ static int go_live(struct saving *saving)
             err = sync_dir(saving, data_dir);
         }
     }
-    for (size_t i = 3; i > 0 && err != 0; i--) { /* the state files first */
+    /* roll back, state files first */
+    for (size_t i = 3; i > 0 && err != 0; i--) {
         char *path = text_printf("%s/%s", data_dir, names[i - 1]);
 
         remove_tree(path);
@@ -276,7 +280,7 @@ static int check_foreign(struct saving *saving)
     return found ? ERR_IO : 0;
 }
 
-/* fail() writes into text. */
+/* text is not const, because fail() writes to it. */
 int save(const struct loaded *loaded, const struct save_options *options,
          /* NOLINTNEXTLINE(readability-non-const-parameter) */
          char text[APACHE_TEXT_SIZE])
@@ -292,7 +296,8 @@ int save(const struct loaded *loaded, const struct save_options *options,
         mem_free(saving.dir);
         return ERR_IO;
     }
-    /* Another import has it locked. */
+    /* Opening an existing staging directory fails with ERR_BUSY if another
+     * import holds its lock. */
     err = access(saving.dir, F_OK) == 0 ? open_store(&saving) : 0;
     store_close(saving.store);
     if (err != ERR_BUSY) {

@@ -1,5 +1,6 @@
-/* Writes a loaded tree as a data directory of ours: in a directory beside it,
- * which becomes the real one by a single rename. */
+/* Writes a loaded tree as a Corral data directory. The files are written to a
+ * staging directory first, and the import takes effect atomically when the
+ * first state file is renamed into place. */
 #ifndef CORRAL_SERVER_IMPORT_SAVE_H
 #define CORRAL_SERVER_IMPORT_SAVE_H
 
@@ -8,13 +9,14 @@
 
 struct save_options {
     const char *data_dir, *log_dir;
-    uint64_t server_id; /* of an ensemble's member; 0: standalone */
-    zxid_t zxid;        /* of the whole; its epoch is at least 1 */
+    uint64_t server_id; /* the server's id, or 0 if it is standalone */
+    zxid_t zxid; /* zxid of the saved state; its epoch must be at least 1 */
     uint32_t epoch_accepted, epoch_current;
 };
 
-/* ERR_IO, ERR_BUSY (another import runs): text has the reason, and nothing is
- * left. What an interrupted import left is removed first. */
+/* Writes the data directory, after removing any files left by an interrupted
+ * import. On failure, leaves no new files, writes the reason to text, and
+ * returns ERR_IO, or ERR_BUSY if another import is running. */
 int save(const struct loaded *loaded, const struct save_options *options,
          char text[APACHE_TEXT_SIZE]);
 

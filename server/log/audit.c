@@ -1,4 +1,4 @@
-/* Writes the audit log. */
+/* Writes the audit log, either to its own file or to the server log. */
 #include "server/log/audit.h"
 
 #include <pwd.h>
@@ -21,7 +21,7 @@ static struct line_writer writer = {.fd = -1,
                                     .lost_line = lost_line,
                                     .what = "audit",
                                     .failed = "audit_not_reopened"};
-static char user[USER_SIZE]; /* empty: there is no audit log */
+static char user[USER_SIZE]; /* empty if auditing is disabled */
 
 static void find_user(void)
 {
@@ -31,7 +31,7 @@ static void find_user(void)
     if (getpwuid_r(geteuid(), &entry, strings, sizeof(strings), &found) == 0 &&
         found != NULL) {
         (void)snprintf(user, sizeof(user), "%s", entry.pw_name);
-    } else { /* as in many containers */
+    } else { /* the uid has no name, which is common in containers */
         (void)snprintf(user, sizeof(user), "%u", geteuid());
     }
 }
@@ -53,14 +53,15 @@ struct slice audit_user(void)
     return user[0] != '\0' ? slice_from_text(user) : (struct slice){NULL, 0};
 }
 
-/* "ts=2026-01-31T12:00:00.000Z", as in the log. */
+/* Appends the current time in the server log's format, for example
+ * "ts=2026-01-31T12:00:00.000Z". */
 static void append_time(struct buf *line)
 {
     struct timespec now;
     struct tm utc;
     char text[32];
 
-    (void)clock_gettime(CLOCK_REALTIME, &now); /* it cannot fail */
+    (void)clock_gettime(CLOCK_REALTIME, &now); /* cannot fail */
     (void)gmtime_r(&now.tv_sec, &utc);
     (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &utc);
     buf_printf(line, "ts=%s.%03ldZ", text, now.tv_nsec / 1000000);
@@ -113,7 +114,8 @@ uint64_t audit_lost(void)
     return line_writer_lost(&writer);
 }
 
-/* An operator has to make room: the log says it, too. */
+/* Formats the audit record that reports lost lines. Also logs an error to the
+ * server log, because an operator must free disk space. */
 static size_t lost_line(char *text, uint64_t lines)
 {
     struct buf line = {0};

@@ -1,6 +1,7 @@
-/* The audit log: a line for each change that a client asked for, and for the
- * start and end of the server. Lines go to a file with a thread of its own, so
- * that a slow or full disk delays no request, or to the log. */
+/* The audit log, which has one line for each change that a client requested and
+ * for each start and stop of the server. The lines go to the server log or to a
+ * separate file. A dedicated thread writes that file, so that a slow or full
+ * disk does not delay requests. */
 #ifndef CORRAL_SERVER_LOG_AUDIT_H
 #define CORRAL_SERVER_LOG_AUDIT_H
 
@@ -8,18 +9,21 @@
 
 #include "base/slice.h"
 
-/* Once, when audit.enable is set, after log_writer_start(). file: NULL for the
- * log. 0, or -1 and errno when the file cannot be opened. */
+/* Starts the audit log. Call this function once, after log_writer_start(), if
+ * audit.enable is set. If file is NULL, the records go to the server log.
+ * Returns 0, or -1 with errno set if the file cannot be opened. */
 int audit_start(const char *file);
-/* The user of this process, as whom the server is named in lines. Absent: there
- * is no audit log. */
+/* Returns the name of the user that runs this process, which identifies the
+ * server in audit records. The slice's ptr is NULL if auditing is disabled. */
 struct slice audit_user(void);
-/* A line's fields, escaped, without time and newline. */
+/* Writes an audit record. fields must already be escaped. The timestamp and the
+ * newline are added here. */
 void audit_put(struct slice fields);
-/* The server's own: "serverStart" and so on. Nothing without an audit log. */
+/* Writes a record for one of the server's own operations, such as
+ * "serverStart". Does nothing if auditing is disabled. */
 void audit_server(const char *operation, const char *result);
 void audit_reopen(void);
-void audit_flush(void);    /* before the process ends */
-uint64_t audit_lost(void); /* lines that are missing in the file */
+void audit_flush(void);    /* call before the process exits */
+uint64_t audit_lost(void); /* counts the lines missing from the file */
 
 #endif

@@ -1,6 +1,5 @@
-/* Messages of libevent, its fatal errors, and those of the replica go into our
- * log.
- */
+/* Forwards the messages and fatal errors of libevent, and the messages of the
+ * replica, to the server log. */
 #include "server/log/event_log.h"
 
 #include <event2/event.h>
@@ -16,10 +15,11 @@ static void on_line(int severity, const char *text)
             "libevent", "text", text);
 }
 
-/* libevent would call exit() while other threads run. */
+/* Aborts on a fatal libevent error. By default libevent would call exit(),
+ * which is unsafe while other threads run. */
 static void on_fatal(int err)
 {
-    (void)err; /* already logged */
+    (void)err; /* libevent has already logged the error */
     log_flush();
     abort();
 }

@@ -1,12 +1,12 @@
-/* Messages of libevent and of the replica go into our log. */
+/* Forwards the messages of libevent and of the replica to the server log. */
 #ifndef CORRAL_SERVER_LOG_EVENT_LOG_H
 #define CORRAL_SERVER_LOG_EVENT_LOG_H
 
 #include "replica/replica.h"
 
-void event_log_install(void); /* before any other call of libevent */
-void event_log_effect(const struct replica_effect *e); /* REPLICA_LOG */
-/* What kind of input a step took, for the log. */
+void event_log_install(void); /* call before any libevent function */
+void event_log_effect(const struct replica_effect *e);
+/* Returns the name of a replica input type, for log messages. */
 const char *event_log_input_name(enum replica_input_type type);
 
 #endif

@@ -1,5 +1,6 @@
-/* Gives log lines their priority in systemd's journal, which reads it from a
- * prefix such as "<4>" and removes the prefix (see sd-daemon(3)). */
+/* Sets the priority of log lines in systemd's journal. The journal reads the
+ * priority from a prefix such as "<4>" and removes the prefix (see
+ * sd-daemon(3)). */
 #ifndef CORRAL_SERVER_LOG_JOURNAL_H
 #define CORRAL_SERVER_LOG_JOURNAL_H
 

@@ -1,4 +1,6 @@
-/* The thread that writes lines, and the queue before it. */
+/* Implements the line writer's thread and its queue. The queue is
+ * double-buffered: other threads fill one buffer while the writer thread writes
+ * the other. */
 #include "server/log/line_writer.h"
 
 #include <errno.h>
@@ -17,12 +19,13 @@
 #include "store/owner.h"
 
 #define QUEUE_SIZE ((size_t)1 << 20)
-#define LOOK_MS 1000 /* how often it checks for dropped lines */
-#define LAST_MS 2000 /* without progress for this time: give up */
+#define LOOK_MS 1000 /* polling interval for reporting dropped lines */
+#define LAST_MS 2000 /* a flush fails after this long without progress */
 #define FILE_MODE 0640
 
-/* Opens without blocking, so that a pipe without a reader is an error and not a
- * wait. write_all() waits where it must. */
+/* Opens or reopens the file. The open is non-blocking, so that a named pipe
+ * without a reader fails instead of hanging. write_all() waits when
+ * necessary. */
 static int open_file(struct line_writer *writer)
 {
     int fd =
@@ -42,13 +45,14 @@ static int open_file(struct line_writer *writer)
     if (dup2(fd, writer->fd) < 0) {
         err = errno;
     }
-    (void)close(fd); /* nothing was written through it */
+    (void)close(fd); /* writer->fd now refers to the file */
     errno = err;
     return err == 0 ? 0 : -1;
 }
 
-/* Gives how much was written: less than len when more cannot be. Another
- * process that shares the descriptor may have made it non-blocking. */
+/* Writes text and returns the number of bytes written, which is less than len
+ * after an error. Handles EAGAIN, because another process that shares the
+ * descriptor may have made it non-blocking. */
 static size_t write_all(struct line_writer *writer, const char *text,
                         size_t len)
 {
@@ -71,7 +75,8 @@ static size_t write_all(struct line_writer *writer, const char *text,
     return done;
 }
 
-/* If it fails, the old file is used on. */
+/* Reopens the file and logs the outcome. On failure, the old file stays in
+ * use. */
 static void open_again(struct line_writer *writer)
 {
     struct log_line line;
@@ -96,8 +101,8 @@ static uint64_t count_lines(const char *text, size_t len)
     return lines;
 }
 
-/* As many whole lines as a pipe takes atomically: others may write into the
- * same pipe. */
+/* Returns the length of as many complete lines as fit into one atomic pipe
+ * write, because other processes may write to the same pipe. */
 static size_t piece(const char *text, size_t len)
 {
     size_t end = min_size(len, PIPE_BUF);
@@ -108,8 +113,8 @@ static size_t piece(const char *text, size_t len)
     return end > 0 ? end : len;
 }
 
-/* The number of lines lost. On a full disk a line may be cut: the next one
- * begins on a line of its own. */
+/* Writes the lines and returns how many of them were lost. If a full disk
+ * truncated a line, the next write starts with a newline. */
 static uint64_t write_lines(struct line_writer *writer, const char *text,
                             size_t len)
 {
@@ -132,7 +137,8 @@ static uint64_t write_lines(struct line_writer *writer, const char *text,
     return lost;
 }
 
-/* Writes how many lines were lost. Gives the number still to be written. */
+/* Writes a line that reports the number of lost lines. Returns the number that
+ * remains unreported. */
 static uint64_t write_lost_line(struct line_writer *writer, uint64_t lost)
 {
     char line[LINE_WRITER_LINE_MAX];
@@ -141,7 +147,8 @@ static uint64_t write_lost_line(struct line_writer *writer, uint64_t lost)
     return len == 0 || write_lines(writer, line, len) == 0 ? 0 : lost;
 }
 
-/* Writes the queue, then how many lines had no room in it. */
+/* Writes the queued lines, followed by a report of any lines that were dropped.
+ * Returns the number of lost lines that remain unreported. */
 static uint64_t write_queue(struct line_writer *writer, uint64_t lost)
 {
     char *taken;
@@ -175,7 +182,7 @@ static void *run(void *arg)
         struct timespec until = clock_after(LOOK_MS);
         uint64_t asked;
 
-        /* an early or late wake-up does no harm */
+        /* An early or late wake-up is harmless, so ignore the result. */
         (void)portable_sem_wait_until(&writer->wake, &until);
         if (writer->turn != NULL) {
             writer->turn();
@@ -208,12 +215,13 @@ int line_writer_start(struct line_writer *writer)
     CHECK(sem_init(&writer->wake, 0, 0) == 0);
     atomic_store(&writer->started, true);
     thread_start(&thread, run, writer);
-    CHECK(pthread_detach(thread) == 0); /* it may block in write() for ever */
+    CHECK(pthread_detach(thread) == 0); /* it may block in write() forever */
     return 0;
 }
 
-/* After one dropped line all are dropped until the thread has taken the queue:
- * so the count stands where lines are missing. */
+/* Once a line has been dropped, drops all further lines until the writer thread
+ * has emptied the queue. The report of lost lines then appears exactly at the
+ * gap. */
 void line_writer_put(struct line_writer *writer, struct slice lines)
 {
     bool wake;
@@ -241,7 +249,7 @@ void line_writer_put(struct line_writer *writer, struct slice lines)
 void line_writer_reopen(struct line_writer *writer)
 {
     atomic_store(&writer->reopen, true);
-    (void)sem_post(&writer->wake); /* it cannot fail */
+    (void)sem_post(&writer->wake); /* cannot fail */
 }
 
 uint64_t line_writer_lost(const struct line_writer *writer)
@@ -253,11 +261,11 @@ static int64_t now_ms(void)
 {
     struct timespec now;
 
-    (void)clock_gettime(CLOCK_MONOTONIC, &now); /* it cannot fail */
+    (void)clock_gettime(CLOCK_MONOTONIC, &now); /* cannot fail */
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-/* Calls only what a signal handler may call. */
+/* Uses only async-signal-safe functions, because signal handlers call it. */
 void line_writer_last(struct line_writer *writer, const char *text, size_t len)
 {
     static const struct timespec some = {0, 1000000};
@@ -267,7 +275,7 @@ void line_writer_last(struct line_writer *writer, const char *text, size_t len)
 
     if (!atomic_load(&writer->started) ||
         atomic_load(&writer->tid) == portable_gettid()) {
-        (void)!write(writer->fd, text, len); /* no thread does */
+        (void)!write(writer->fd, text, len); /* no other thread can write it */
         return;
     }
     if (len > 0 && !atomic_flag_test_and_set(&writer->has_last)) {
@@ -275,9 +283,9 @@ void line_writer_last(struct line_writer *writer, const char *text, size_t len)
         atomic_store(&writer->last_len, len);
     }
     round = atomic_fetch_add(&writer->asked, 1) + 1;
-    (void)sem_post(&writer->wake); /* it cannot fail */
+    (void)sem_post(&writer->wake); /* cannot fail */
     while (atomic_load(&writer->done) < round && now_ms() < until_ms) {
-        (void)nanosleep(&some, NULL); /* shorter is fine, too */
+        (void)nanosleep(&some, NULL); /* a shorter sleep is harmless */
         if (atomic_load(&writer->progress) != progress) {
             progress = atomic_load(&writer->progress);
             until_ms = now_ms() + LAST_MS;

@@ -1,7 +1,8 @@
-/* A thread that writes lines to a descriptor which may be slow: a pipe whose
- * reader has stopped, a full disk. Only this thread waits then. The others put
- * their lines into memory; lines that have no room there, or cannot be written,
- * are dropped and counted, and a line in their place says how many. */
+/* A thread that writes lines to a descriptor that may block, such as a pipe
+ * whose reader has stopped or a file on a full disk. Other threads only add
+ * their lines to an in-memory queue, so they never wait for I/O. Lines that do
+ * not fit into the queue or cannot be written are dropped, and a line in their
+ * place reports how many were lost. */
 #ifndef CORRAL_SERVER_LOG_LINE_WRITER_H
 #define CORRAL_SERVER_LOG_LINE_WRITER_H
 
@@ -16,46 +17,53 @@
 #define LINE_WRITER_LINE_MAX 1024
 
 struct line_writer {
-    /* Set before the start; static memory, for signal handlers. */
-    const char *file; /* is opened as fd; NULL: fd as it is */
-    int fd;           /* -1: any, chosen at the start */
-    /* Makes the line that says how many are missing, of at most
-     * LINE_WRITER_LINE_MAX bytes with its newline, and gives its length; 0:
-     * without such a line. */
+    /* The caller sets the first group of fields before line_writer_start(). The
+     * structure must be static, because signal handlers use it. */
+    const char *file; /* the file to open as fd, or NULL to use fd as is */
+    int fd;           /* the output descriptor, or -1 to allocate a new one */
+    /* Formats the line that reports the number of lost lines, in at most
+     * LINE_WRITER_LINE_MAX bytes including the newline. Returns its length, or
+     * 0 to omit the report. */
     size_t (*lost_line)(char *text, uint64_t lines);
-    void (*turn)(void); /* each second, and before lines; or NULL */
-    const char *what;   /* "log": for the line when the file was opened again */
-    const char *failed; /* event of a file that could not be */
+    /* Optional callback that runs every second and before each write. */
+    void (*turn)(void);
+    /* The name that is logged when the file is reopened, such as "log". */
+    const char *what;
+    const char *failed; /* The event that is logged if reopening fails. */
 
-    /* line_writer.c's. */
+    /* The remaining fields are private to line_writer.c. */
     pthread_mutex_t mutex;
-    char *queue; /* under the mutex, as the next two */
+    char *queue; /* the mutex protects queue, len and dropped */
     size_t len;
     uint64_t dropped;
-    char *writing; /* the thread's own, as the next */
-    bool torn;     /* the last line was written in part */
+    char *writing; /* only the writer thread uses writing and torn */
+    bool torn;     /* the last line was only partially written */
     sem_t wake;
     atomic_bool started;
     atomic_int tid;
     atomic_bool reopen;
-    atomic_uint_fast64_t asked, done; /* by line_writer_last() */
+    atomic_uint_fast64_t asked, done; /* sequence numbers of flush requests */
     atomic_uint_fast64_t progress, lost;
-    atomic_flag has_last; /* its setter may write the next two */
+    /* the thread that sets this flag owns last and last_len */
+    atomic_flag has_last;
     const char *last;
     atomic_size_t last_len;
 };
 
-/* Once. 0, or -1 and errno when the file cannot be opened. */
+/* Starts the writer thread. Call this function only once. Returns 0, or -1 with
+ * errno set if the file cannot be opened. */
 int line_writer_start(struct line_writer *writer);
-/* Whole lines, ready to write. */
+/* Queues complete lines, each ending in a newline. */
 void line_writer_put(struct line_writer *writer, struct slice lines);
-/* Opens the file again, after the old one was moved. On any thread and in
- * signal handlers. */
+/* Asks the writer thread to reopen the file after log rotation. Any thread or
+ * signal handler may call this function. */
 void line_writer_reopen(struct line_writer *writer);
-/* Waits until all earlier lines and then text are written, but at most two
- * seconds without progress. On any thread and in signal handlers. */
+/* Waits until all queued lines and then text have been written, giving up after
+ * two seconds without progress. Any thread or signal handler may call this
+ * function. */
 void line_writer_last(struct line_writer *writer, const char *text, size_t len);
-/* Lines that are missing in the file, since the start. Any thread. */
+/* Returns the number of lines lost since the start. Any thread may call this
+ * function. */
 uint64_t line_writer_lost(const struct line_writer *writer);
 
 #endif

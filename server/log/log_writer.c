@@ -1,4 +1,5 @@
-/* The log's lines go to standard error, or to a file in its place. */
+/* Connects base/log.h to a line writer for standard error, or for the log file
+ * that replaces it. */
 #include "server/log/log_writer.h"
 
 #include <errno.h>
@@ -11,7 +12,7 @@
 #include "server/log/journal.h"
 #include "server/log/line_writer.h"
 
-#define LAST_TEXT_MAX 20000 /* enough for a backtrace */
+#define LAST_TEXT_MAX 20000 /* large enough for a backtrace */
 
 static bool to_journal; /* set before other threads start */
 
@@ -22,7 +23,7 @@ static size_t lost_line(char *text, uint64_t lines)
 
     log_begin(&line, LOG_WARN, "log_lines_lost");
     log_int(&line, "lines", (int64_t)lines);
-    if (line.len == 0) { /* warnings are off */
+    if (line.len == 0) { /* the log level suppresses warnings */
         return 0;
     }
     line.text[line.len++] = '\n';
@@ -31,7 +32,7 @@ static size_t lost_line(char *text, uint64_t lines)
     return prefix + line.len;
 }
 
-/* One writer, as base/log.h has one sink. */
+/* A single writer suffices, because base/log.h has only one sink. */
 static struct line_writer writer = {.fd = STDERR_FILENO,
                                     .lost_line = lost_line,
                                     .turn = log_sweep,

@@ -1,28 +1,30 @@
-/* The thread that writes the log, to standard error or to a file.
+/* The thread that writes the server log to standard error or to a file.
  *
- * The reader of the log may stop: a pipe, a terminal, journald. Then only this
- * thread waits. The others put their lines into memory; lines that have no room
- * there are dropped and counted (event=log_lines_lost).
+ * The log's reader, such as a pipe, a terminal or journald, may stop reading.
+ * Only this thread blocks in that case, because other threads add their lines
+ * to an in-memory queue. Lines that do not fit are dropped and counted
+ * (event=log_lines_lost).
  *
- * With a file, standard error itself becomes that file, so that it gets
- * everything that is ever printed there. */
+ * If a log file is configured, standard error is redirected to it, so that the
+ * file receives everything that is printed there. */
 #ifndef CORRAL_SERVER_LOG_LOG_WRITER_H
 #define CORRAL_SERVER_LOG_LOG_WRITER_H
 
 #include "base/slice.h"
 
-/* Once, before other threads start: from now on base/log.h and a failed CHECK
- * write through it. file: NULL for standard error as it is. 0, or -1 and errno
- * when the file cannot be opened. */
+/* Starts the writer and routes base/log.h and failed CHECKs through it. Call
+ * this function once, before other threads start. If file is NULL, the log goes
+ * to standard error. Returns 0, or -1 with errno set if the file cannot be
+ * opened. */
 int log_writer_start(const char *file);
-/* Whole lines, ready to write. */
+/* Queues complete lines, each ending in a newline. */
 void log_writer_put(struct slice lines);
-/* Opens the file again, after the old one was moved. On any thread and in
- * signal handlers. */
+/* Reopens the log file after log rotation. Any thread or signal handler may
+ * call this function. */
 void log_writer_reopen(void);
-/* Waits until all earlier lines and then text are written, but at most two
- * seconds without progress. Then the process may end. On any thread and in
- * signal handlers. */
+/* Waits until all queued lines and then text have been written, so that the
+ * process can exit. Gives up after two seconds without progress. Any thread or
+ * signal handler may call this function. */
 void log_writer_last(const char *text, size_t len);
 
 #endif

@@ -1,10 +1,11 @@
-/* Logs steps of the loop that took too long. */
+/* Measures the steps of the event loop and logs those that use too much CPU
+ * time. */
 #include "server/log/slow_steps.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 
-/* Sanitizers make everything slower. */
+/* Sanitized builds are much slower, so they need a higher threshold. */
 #if defined(__has_feature)
 #if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
 #define SANITIZED
@@ -16,8 +17,9 @@
 #else
 #define SLOW_US 20000
 #endif
-/* CPU time is read again after so much time in sections, or in all, as it costs
- * a system call. */
+/* The CPU time baseline is refreshed after this much measured work or this much
+ * elapsed time, respectively. It is not read for every section, because that
+ * costs a system call. */
 #define CPU_BASE_WORK_US 1000
 #define CPU_BASE_MAX_US 100000
 
@@ -33,9 +35,10 @@ void steps_begin(struct steps *steps, const char *what, int64_t now_us)
     }
 }
 
-/* CPU time never exceeds wall time, so it is read only after a long section. It
- * is measured from an earlier moment; the wall time of the sections since then
- * is the most that they can have used. */
+/* Reads the CPU time only after a section that was slow in wall time, because
+ * CPU time cannot exceed wall time. The baseline predates the section, so the
+ * wall time of the intervening sections is subtracted as an upper bound on
+ * their CPU time. */
 int64_t steps_next(struct steps *steps)
 {
     int64_t now_us = clock_monotonic_us();

@@ -1,4 +1,5 @@
-/* Opens the data as a start would, and writes them by store/. */
+/* Implements corrald --downgrade, which opens the store as a normal start would
+ * and then has the store rewrite it in an older format. */
 #include "server/maintenance/downgrade.h"
 
 #include <inttypes.h>
@@ -29,7 +30,8 @@ int downgrade_run(const struct config *config)
 
     as_owner_begin(config->data_dir);
     if (store_is_in(config->data_dir)) {
-        /* First: to read the data afterwards would upgrade them again. */
+        /* Print the warning about subtree ACLs first, because reading the data
+         * after the downgrade would upgrade it again. */
         import_print_fences_of(&(struct import_place){config->data_dir,
                                                       config->log_dir,
                                                       options.server_id},

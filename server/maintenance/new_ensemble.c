@@ -1,7 +1,9 @@
-/* The data get a new cluster id, and a record of members in which this server
- * alone votes. The others stay in it as observers: so links to them are dialled
- * as ever, and one that is switched on hears that its place is taken
- * (server/peers/hello.c).
+/* Implements corrald --new-ensemble.
+ *
+ * The data gets a new cluster id and a membership record in which this server
+ * is the only voter. The other servers remain in the record as observers. This
+ * server therefore keeps connecting to them, and any that comes back learns
+ * that its ensemble has been replaced (server/peers/hello.c).
  *
  * All sessions are closed, because any session may have lost an ephemeral
  * znode, and its client would otherwise still believe that it holds a lock. */
@@ -41,7 +43,7 @@ struct making {
     struct store *store;
     const struct durable_state *durable;
     struct arena *arena;
-    struct member_list members; /* as they were */
+    struct member_list members; /* the members before the recovery */
     size_t answering;
     zxid_t last; /* the last zxid, including appended transactions */
 };
@@ -53,7 +55,7 @@ static int fail(const char *why)
     return ERR_INVALID;
 }
 
-/* ---- what there is ---- */
+/* ---- reading the existing data ---- */
 
 static int open_data(struct making *making)
 {
@@ -153,8 +155,9 @@ static int add_removed_self(struct making *making)
     return 0;
 }
 
-/* Of the last record, or of zoo.cfg. In the middle of a change both lists
- * count. */
+/* Reads the members from the last membership record, or from zoo.cfg if there
+ * is no record. If a reconfiguration was in progress, both the old and the new
+ * members are included. */
 static int find_members(struct making *making)
 {
     const struct durable_state *durable = making->durable;
@@ -183,7 +186,8 @@ static int find_members(struct making *making)
                : add_removed_self(making);
 }
 
-/* 0: not known. */
+/* Returns the time of the last transaction in the log, or 0 if it is
+ * unknown. */
 static int64_t last_time_ms(const struct making *making)
 {
     struct store_op op = {.type = STORE_READ_LOG,
@@ -210,9 +214,9 @@ static int64_t last_time_ms(const struct making *making)
     return time_ms;
 }
 
-/* ---- what is said ---- */
+/* ---- informing the operator ---- */
 
-/* Does anybody listen for elections at the server's address? */
+/* Returns true if the server's election port accepts connections. */
 static bool answers(const struct server_line *line)
 {
     struct addrinfo *found;
@@ -294,6 +298,8 @@ static void print_promotions(const struct making *making, const char *head)
     }
 }
 
+/* Asks the operator for confirmation. With --yes, fails instead if any other
+ * server is still running. */
 static int ask(const struct making *making)
 {
     char answer[16] = "";
@@ -313,7 +319,7 @@ static int ask(const struct making *making)
     return 0;
 }
 
-/* ---- what is written ---- */
+/* ---- writing the changes ---- */
 
 static int run(struct making *making, const struct store_op *op)
 {
@@ -323,7 +329,8 @@ static int run(struct making *making, const struct store_op *op)
     return result.err == 0 ? 0 : fail(store_failure(making->store));
 }
 
-/* The server's next epoch is above this one. */
+/* Returns the accepted epoch to store. The server's next epoch will be higher
+ * than this one. */
 static uint32_t epoch_to_accept(const struct making *making)
 {
     uint32_t accepted = making->durable->epoch_accepted;
@@ -334,7 +341,8 @@ static uint32_t epoch_to_accept(const struct making *making)
                : accepted;
 }
 
-/* First the id: with the old one, the others could still be followed. */
+/* Writes the new cluster id and epochs. This must be the first change, because
+ * with the old id the server could still follow one of the other servers. */
 static int write_id(struct making *making)
 {
     const struct durable_state *durable = making->durable;
@@ -370,8 +378,10 @@ static int close_sessions(struct making *making)
     return 0;
 }
 
-/* A change that is begun, from us alone to us alone: the server ends it when
- * it leads, and shows the members in /zookeeper/config. */
+/* Appends a membership record in which this server is the only voter. The
+ * record describes a reconfiguration in progress, with identical old and new
+ * members. The server completes it after becoming the leader, which publishes
+ * the members in /zookeeper/config. */
 static int write_members(struct making *making)
 {
     struct member *all =

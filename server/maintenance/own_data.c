@@ -1,4 +1,5 @@
-/* Moves a server's data away, so that it takes those of the others. */
+/* Removes or quarantines a server's local data, so that the server
+ * resynchronizes from the other servers. */
 #include "server/maintenance/own_data.h"
 
 #include <inttypes.h>

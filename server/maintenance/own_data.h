@@ -1,5 +1,6 @@
-/* Data that a server wrote before it became a member of an ensemble, as the one
- * of a package does, which serves from its installation on. */
+/* Handles data that a server wrote in standalone mode before it joined an
+ * ensemble. Such data is common, because a packaged server starts serving as
+ * soon as it is installed. */
 #ifndef CORRAL_SERVER_MAINTENANCE_OWN_DATA_H
 #define CORRAL_SERVER_MAINTENANCE_OWN_DATA_H
 
@@ -9,14 +10,15 @@ struct config;
 struct store;
 struct store_options;
 
-/* Called when a member has opened its store. If there is no znode in such data,
- * they are deleted, and the store is opened again, empty. ERR_*, and
- * the reason in error (at least 512 bytes). */
+/* Deletes data that was written in standalone mode if it contains no
+ * user-created znodes, and reopens the empty store. Call this function after a
+ * server in an ensemble has opened its store. On failure, returns an ERR_*
+ * value and writes the reason to error, which must hold at least 512 bytes. */
 int own_data_leave(const struct store_options *options, struct store **store,
                    char *error, size_t error_size);
-/* corrald --set-aside: moves the data of a stopped member away, so that it
- * takes a copy of the others' at its next start. Gives the process's exit
- * status. */
+/* Implements corrald --set-aside, which quarantines a stopped server's data so
+ * that the server resynchronizes from a snapshot at its next start. Returns the
+ * process's exit status. */
 int own_data_set_aside(const struct config *config);
 
 #endif

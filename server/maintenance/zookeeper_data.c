@@ -1,4 +1,5 @@
-/* Finds ZooKeeper's data in directories without Corral's, and half imports. */
+/* Detects ZooKeeper's files in directories that hold no Corral data, and
+ * detects interrupted imports. */
 #include "server/maintenance/zookeeper_data.h"
 
 #include <dirent.h>
@@ -22,7 +23,8 @@ static bool begins(const char *name, const char *prefix)
     return strncmp(name, prefix, strlen(prefix)) == 0;
 }
 
-/* True: text is a hexadecimal zxid, then one of ends. */
+/* Returns true if text is a hexadecimal zxid followed by one of the given
+ * suffixes. */
 static bool is_zxid(const char *text, const char *const *ends)
 {
     size_t digits = strspn(text, "0123456789abcdefABCDEF");
@@ -35,8 +37,9 @@ static bool is_zxid(const char *text, const char *const *ends)
     return false;
 }
 
-/* ZooKeeper's logs and snapshots begin with a magic number. A file that we may
- * not read counts, too: ZooKeeper often runs as its own user. */
+/* Returns true if the file starts with the magic number of a ZooKeeper log or
+ * snapshot. An unreadable file also matches, because ZooKeeper often runs as a
+ * different user. */
 static bool has_magic(const char *path, const char *magic)
 {
     FILE *file = fopen(path, "re");
@@ -48,7 +51,7 @@ static bool has_magic(const char *path, const char *magic)
     }
     same = fread(start, 1, sizeof(start), file) == sizeof(start) &&
            memcmp(start, magic, sizeof(start)) == 0;
-    (void)fclose(file); /* read only */
+    (void)fclose(file); /* the file was only read */
     return same;
 }
 
@@ -66,7 +69,8 @@ static bool is_zookeepers(const char *path, const char *name)
             (is_zxid(name + 9, plain) && has_magic(path, "ZKSN")));
 }
 
-/* When these data were given up; 0: never. */
+/* Returns the time at which ZooKeeper's files in data_dir were marked as
+ * obsolete, or 0 if they never were. */
 static time_t given_up(const char *data_dir)
 {
     char *path = text_printf("%s/" GIVEN_UP, data_dir);
@@ -86,10 +90,11 @@ static bool is_newer(const char *path, time_t when)
 
 struct search {
     time_t newer_than;
-    bool used; /* leaves out what ZooKeeper writes before its first client */
+    bool used; /* ignore snapshot.0, which exists before any client connects */
 };
 
-/* True: path names the first of ZooKeeper's files there. */
+/* Searches one directory for a matching ZooKeeper file. Returns true and stores
+ * the name in path if it finds one. */
 static bool find_in_directory(const char *directory, struct search search,
                               struct buf *path)
 {
@@ -158,7 +163,7 @@ int zookeeper_data_give_up(const char *data_dir)
     FILE *file;
     int err = 0;
 
-    (void)unlink(path); /* for another time */
+    (void)unlink(path); /* recreate the marker to update its time */
     file = fopen(path, "we");
     if (file == NULL || fclose(file) != 0) {
         err = ERR_IO;
@@ -179,7 +184,8 @@ bool zookeeper_data_is_new(const char *data_dir, const char *log_dir)
     return new;
 }
 
-/* When a server of ours last wrote there; 0: never. */
+/* Returns the time at which Corral last wrote to the directories, or 0 if it
+ * never did. */
 static time_t last_written(const char *data_dir, const char *log_dir)
 {
     char *path = text_printf("%s/lock", data_dir);

@@ -1,6 +1,6 @@
-/* Finds ZooKeeper's snapshots and logs in directories that have no data of
- * Corral's. If corrald started there on ZooKeeper's zoo.cfg, clients would see
- * an empty tree. The same after an import that was interrupted. */
+/* Detects ZooKeeper's snapshots and logs in directories that hold no Corral
+ * data. If corrald started there with ZooKeeper's zoo.cfg, clients would see an
+ * empty tree. An interrupted import has the same effect and is detected too. */
 #ifndef CORRAL_SERVER_MAINTENANCE_ZOOKEEPER_DATA_H
 #define CORRAL_SERVER_MAINTENANCE_ZOOKEEPER_DATA_H
 
@@ -8,24 +8,28 @@
 
 struct buf;
 
-/* True: found; what names one file and says what to do.
- * The directories need not exist, and may be the same. Blocks. */
+/* Returns true if the directories hold such files, and appends to what a
+ * message that names one file and the remedy. The directories may be identical
+ * and need not exist. This function blocks. */
 bool zookeeper_data_find(const char *data_dir, const char *log_dir,
                          struct buf *what);
-/* ZooKeeper's files there count no more, unless ZooKeeper changes them: a
- * member whose own data are gone takes a copy of the others', and with the old
- * data it would vote as if it had kept its promises. ERR_IO: see errno. */
+/* Marks ZooKeeper's files in data_dir as obsolete until ZooKeeper modifies
+ * them. A server that has lost its data must resynchronize from the other
+ * servers. If it imported the old files instead, it would vote as if it had
+ * kept its promises. Returns ERR_IO with errno set on failure. */
 int zookeeper_data_give_up(const char *data_dir);
 
-/* As zookeeper_data_find(), but only if no server of ours has ever run here:
- * afterwards ZooKeeper's data are old, and lack what ours acknowledged. */
+/* Works like zookeeper_data_find(), but returns true only if Corral has never
+ * run in data_dir. After that, ZooKeeper's files are stale and lack the writes
+ * that Corral acknowledged. */
 bool zookeeper_data_is_new(const char *data_dir, const char *log_dir);
-/* True: ZooKeeper has run here after Corral, as when somebody went back to it
- * for a while. Each has changes that the other lacks; what says what to do. */
+/* Returns true if ZooKeeper has run in the directories more recently than
+ * Corral, for example after a temporary rollback. Each then has changes that
+ * the other lacks. Appends a message with the remedy to what. */
 bool zookeeper_data_is_newer(const char *data_dir, const char *log_dir,
                              struct buf *what);
-/* False: no client has ever connected to the ZooKeeper that wrote there, which
- * has no log yet. */
+/* Returns false if no client ever connected to the ZooKeeper server that used
+ * the directories, in which case there is no transaction log yet. */
 bool zookeeper_data_is_used(const char *data_dir, const char *log_dir);
 
 #endif

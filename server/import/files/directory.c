@@ -1,4 +1,5 @@
-/* Lists the files of a data directory. */
+/* Lists the snapshots and logs in a ZooKeeper data directory and reads its
+ * epoch files. */
 #include "server/import/files/directory.h"
 
 #include <dirent.h>
@@ -13,7 +14,8 @@
 #include "base/mem.h"
 #include "base/portable.h"
 
-/* Gives DIR/version-2, or DIR if there is none. */
+/* Returns the path DIR/version-2 if it exists, and otherwise DIR. The caller
+ * must free the result. */
 static char *find_version(const char *dir)
 {
     char *below = text_printf("%s/version-2", dir);
@@ -40,7 +42,8 @@ void apache_directory_finish(struct apache_directory *directory)
     *directory = (struct apache_directory){0};
 }
 
-/* PREFIX HEX, for snapshots also with .gz or .snappy. */
+/* Parses a file name that consists of prefix and a hexadecimal zxid. A
+ * snapshot's name may also end in .gz or .snappy. */
 static bool take_zxid(const char *name, const char *prefix, zxid_t *zxid)
 {
     char *end;
@@ -117,7 +120,7 @@ static uint32_t read_epoch(const char *dir, const char *name)
     if (file == NULL) {
         return 0;
     }
-    (void)!fgets(text, sizeof(text), file); /* empty: 0 */
+    (void)!fgets(text, sizeof(text), file); /* an empty file means epoch 0 */
     (void)fclose(file);
     epoch = strtoul(text, NULL, 10);
     return epoch > INT32_MAX ? 0 : (uint32_t)epoch;

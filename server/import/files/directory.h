@@ -1,4 +1,5 @@
-/* What a ZooKeeper server's data directory has. */
+/* Lists the snapshots, transaction logs and epochs in a ZooKeeper data
+ * directory. */
 #ifndef CORRAL_APACHE_DIRECTORY_H
 #define CORRAL_APACHE_DIRECTORY_H
 
@@ -9,21 +10,24 @@
 
 struct apache_name {
     char *path;
-    zxid_t zxid; /* snapshot: what it has for certain; log: its first one */
+    /* The last zxid that a snapshot is guaranteed to include, or the first zxid
+     * of a log. */
+    zxid_t zxid;
 };
 
 struct apache_directory {
-    struct apache_name *snapshots; /* newest first */
+    struct apache_name *snapshots; /* sorted newest first */
     size_t snapshots_count;
-    struct apache_name *logs; /* oldest first */
+    struct apache_name *logs; /* sorted oldest first */
     size_t logs_count;
-    uint32_t epoch_accepted, epoch_current; /* 0: not there, as in a standalone
-                                             * server's */
+    /* Each epoch is 0 if its file is missing, as on a standalone server. */
+    uint32_t epoch_accepted, epoch_current;
 };
 
-/* data_dir is dataDir or its version-2, log_dir the same of dataLogDir; NULL:
- * the same one. Files of other names are ignored. ERR_IO: text has the reason.
- */
+/* Lists ZooKeeper's files and ignores files with other names. data_dir and
+ * log_dir are ZooKeeper's dataDir and dataLogDir, or their version-2
+ * subdirectories. If log_dir is NULL, data_dir is used. On failure, returns
+ * ERR_IO and writes the reason to text. */
 int apache_directory_read(const char *data_dir, const char *log_dir,
                           struct apache_directory *directory,
                           char text[APACHE_TEXT_SIZE]);

@@ -1,4 +1,4 @@
-/* Reads files, compressed or not. */
+/* Reads plain, gzip-compressed and snappy-compressed files in chunks. */
 #include "server/import/files/file.h"
 
 #include <errno.h>
@@ -17,7 +17,7 @@
 
 enum {
     PIECE_SIZE = 256 * 1024,
-    SNAPPY_HEADER_SIZE = 16, /* magic, version, compatible version */
+    SNAPPY_HEADER_SIZE = 16, /* magic number and two version fields */
 };
 #define SNAPPY_BLOCK_MAX ((size_t)64 * 1024 * 1024)
 
@@ -30,7 +30,7 @@ struct apache_file {
     char *path;
     FILE *stream;
     gzFile gzip;
-    uint64_t size, at; /* bytes on disk */
+    uint64_t size, at; /* file size and read offset, before decompression */
     struct buf packed, piece;
 };
 
@@ -70,7 +70,8 @@ static int open_stream(struct apache_file *file, char text[APACHE_TEXT_SIZE])
         if (file->gzip == NULL) {
             return fail(file, text);
         }
-        (void)gzbuffer(file->gzip, PIECE_SIZE); /* else a smaller one */
+        /* on failure, zlib uses a smaller buffer */
+        (void)gzbuffer(file->gzip, PIECE_SIZE);
     }
     return 0;
 }
@@ -81,7 +82,7 @@ void apache_file_close(struct apache_file *file)
         return;
     }
     if (file->gzip != NULL) {
-        (void)gzclose(file->gzip); /* only read */
+        (void)gzclose(file->gzip); /* the file was only read */
     }
     if (file->stream != NULL) {
         (void)fclose(file->stream);
@@ -111,7 +112,7 @@ int apache_file_open(const char *path, struct apache_file **file,
     return err;
 }
 
-/* Reads up to len bytes into out; fewer only at the end. */
+/* Reads len bytes into out, or fewer at the end of the file. */
 static int read_bytes(struct apache_file *file, struct buf *out, size_t len,
                       char text[APACHE_TEXT_SIZE])
 {
@@ -133,7 +134,8 @@ static int read_gzip(struct apache_file *file, char text[APACHE_TEXT_SIZE])
     got = gzread(file->gzip, buf_extend(&file->piece, PIECE_SIZE), PIECE_SIZE);
     file->piece.len = got > 0 ? (size_t)got : 0;
     file->at = (uint64_t)gzoffset(file->gzip);
-    if (got < PIECE_SIZE) { /* a cut file is an error of its last piece */
+    /* a short read may mean that the file is truncated */
+    if (got < PIECE_SIZE) {
         (void)gzerror(file->gzip, &code);
     }
     if (code == Z_ERRNO) {
@@ -144,8 +146,8 @@ static int read_gzip(struct apache_file *file, char text[APACHE_TEXT_SIZE])
                : 0;
 }
 
-/* Skips the rest of a header whose first four bytes were read, and reads the
- * four behind it. */
+/* Skips the rest of a snappy header whose first four bytes have been read, and
+ * reads the four bytes that follow the header. */
 static int skip_header(struct apache_file *file, char text[APACHE_TEXT_SIZE])
 {
     int err = read_bytes(file, &file->packed, SNAPPY_HEADER_SIZE - 4, text);
@@ -160,8 +162,9 @@ static int skip_header(struct apache_file *file, char text[APACHE_TEXT_SIZE])
     return read_bytes(file, &file->packed, 4, text);
 }
 
-/* A header, then blocks behind their length; a file that was appended to has
- * more headers. */
+/* Reads and decompresses the next snappy block. The file consists of a header
+ * and length-prefixed blocks. A file that was appended to contains further
+ * headers. */
 static int read_snappy(struct apache_file *file, char text[APACHE_TEXT_SIZE])
 {
     size_t len = 0;

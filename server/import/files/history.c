@@ -1,4 +1,5 @@
-/* Reads the logs one after the other. */
+/* Reads ZooKeeper's transaction logs in order and checks that no transaction is
+ * missing. */
 #include "server/import/files/history.h"
 
 #include <inttypes.h>
@@ -13,10 +14,10 @@ enum { ARENA_CHUNK = 65536 };
 
 struct apache_history {
     const struct apache_directory *directory;
-    size_t next; /* the log to open next */
+    size_t next; /* index of the next log to open */
     struct apache_file *file;
     struct apache_log *log;
-    const char *path; /* of the open file */
+    const char *path; /* path of the open log */
     zxid_t last;
     struct arena *arena;
     struct buf torn;
@@ -30,7 +31,7 @@ apache_history_create(const struct apache_directory *directory, zxid_t after)
     history->directory = directory;
     history->last = after;
     history->arena = arena_create(ARENA_CHUNK);
-    /* Begins with the last log that may have the next transaction. */
+    /* Start with the last log that can contain the next transaction. */
     while (history->next + 1 < directory->logs_count &&
            directory->logs[history->next + 1].zxid <= after + 1) {
         history->next++;
@@ -126,8 +127,9 @@ static int next_record(struct apache_history *history,
     return ERR_NOT_FOUND;
 }
 
-/* Each epoch counts from 1. Without a snapshot the first transaction of all
- * must be there. */
+/* Returns true if zxid can directly follow before. The counter restarts at 1 in
+ * each epoch. Without a snapshot, the logs must start with the very first
+ * transaction. */
 static bool follows(zxid_t before, zxid_t zxid)
 {
     if (zxid_epoch(before) == zxid_epoch(zxid)) {
@@ -165,7 +167,7 @@ int apache_history_next(struct apache_history *history, struct apache_txn *txn,
             return damaged(history, &error, text);
         }
         if (txn->zxid <= history->last) {
-            continue; /* in the snapshot, or logged twice */
+            continue; /* already in the snapshot, or logged twice */
         }
         if (!follows(history->last, txn->zxid)) {
             return damaged(

@@ -1,8 +1,9 @@
-/* All transactions behind a zxid, in order, from a directory's logs.
+/* Iterates over all transactions after a given zxid in the logs of a ZooKeeper
+ * data directory.
  *
- * None may be missing between two of them: a later log begins where the one
- * before it ended, or with a new epoch. What was being written when the machine
- * failed is left out. */
+ * The sequence must have no gaps: each log must continue where the previous one
+ * ended, or start a new epoch. A record that was only partially written when
+ * the machine failed is skipped. */
 #ifndef CORRAL_APACHE_HISTORY_H
 #define CORRAL_APACHE_HISTORY_H
 
@@ -11,15 +12,18 @@
 
 struct apache_history;
 
-/* The directory must outlive it. */
+/* Creates an iterator over the transactions that follow the zxid after. The
+ * directory must outlive the iterator. */
 struct apache_history *
 apache_history_create(const struct apache_directory *directory, zxid_t after);
-void apache_history_destroy(struct apache_history *history); /* NULL: fine */
-/* *txn is valid until the next call. ERR_NOT_FOUND: the end. ERR_IO,
- * ERR_MALFORMED: text has the reason, with file and offset. */
+void apache_history_destroy(struct apache_history *history); /* accepts NULL */
+/* Reads the next transaction, which stays valid until the next call. Returns
+ * ERR_NOT_FOUND after the last one. On failure, returns ERR_IO or ERR_MALFORMED
+ * and writes the file, offset and reason to text. */
 int apache_history_next(struct apache_history *history, struct apache_txn *txn,
                         char text[APACHE_TEXT_SIZE]);
-/* Files and offsets of torn tails so far, one a line; empty: none. */
+/* Returns the file name and offset of each partially written record found so
+ * far, one per line, or "" if there were none. */
 const char *apache_history_torn(struct apache_history *history);
 
 #endif
