@@ -3,9 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/admin/session_list.h"
+#include "client-lib/admin/find_conditions.h"
 #include "http/gateway/gateway_internal.h"
 
 enum { TRIES = 4 };
@@ -25,64 +24,33 @@ static void go_on(void *arg);
 
 /* ---- parameters ---------------------------------------------------------- */
 
-/* Reads a number of milliseconds, and sets *when to that long ago. */
-static bool take_age(struct call *call, const char *name, int64_t *when)
-{
-    int64_t ms = -1;
-
-    if (!call_number(call, name, 0, INT64_MAX / 2, &ms)) {
-        return false;
-    }
-    if (ms >= 0) {
-        *when = clock_wall_ms() - ms;
-    }
-    return true;
-}
-
-static bool take_texts(struct call *call, struct zk_find_request *find)
-{
-    const char *name = http_query(call->request, "name");
-    const char *text = http_query(call->request, "text");
-    const char *kind = http_query(call->request, "kind");
-    const char *owner = http_query(call->request, "owner");
-    const char *wrong = NULL;
-
-    find->name = slice_from_text(name == NULL ? "" : name);
-    find->text = slice_from_text(text == NULL ? "" : text);
-    if (name != NULL && *name == '\0') {
-        wrong = "name is empty: leave it out for any";
-    } else if (text != NULL && *text == '\0') {
-        wrong = "text is empty: leave it out for any";
-    } else if (find->name.len > FIND_PATTERN_MAX) {
-        wrong = "name is too long";
-    } else if (kind != NULL && !found_kinds_parse(kind, &find->kinds)) {
-        wrong = "kind is a list of persistent, ephemeral, container, ttl and "
-                "sequential";
-    } else if (owner != NULL && !session_id_parse(owner, &find->owner)) {
-        wrong = "owner is a session's id, in hexadecimal";
-    }
-    if (wrong != NULL) {
-        call_refuse(call, 400, "BAD_ARGUMENTS", wrong);
-    }
-    return wrong == NULL;
-}
-
-/* False: refused. */
+/* Parses the query parameters. Returns false after rejecting the call. */
 static bool take_parameters(struct call *call, struct search_request *asked)
 {
-    struct zk_find_request *find = &asked->find;
-
-    find_request_init(find, (struct slice){0});
+    find_request_init(&asked->find, (struct slice){0});
     asked->limit = INT64_MAX;
-    return take_texts(call, find) &&
-           call_number(call, "larger", 0, INT64_MAX, &find->size_min) &&
-           call_number(call, "smaller", 0, INT64_MAX, &find->size_max) &&
-           call_number(call, "children", 0, INT64_MAX, &find->children_min) &&
-           take_age(call, "older", &find->created_to) &&
-           take_age(call, "newer", &find->created_from) &&
-           take_age(call, "unchanged", &find->changed_to) &&
-           take_age(call, "changed_within", &find->changed_from) &&
-           call_number(call, "limit", 1, INT64_MAX, &asked->limit);
+    for (size_t i = 0; i < FIND_CONDITIONS; i++) {
+        const struct find_condition *condition = &find_conditions[i];
+        bool is_age = condition->type == FIND_AGE;
+        int64_t number = 0;
+        const char *problem;
+
+        if ((is_age || condition->type == FIND_NUMBER) &&
+            !call_number(call, condition->name, 0,
+                         is_age ? FIND_AGE_MAX_MS : INT64_MAX, &number)) {
+            return false;
+        }
+        problem = find_condition_set(condition, &asked->find,
+                                     http_query(call->request, condition->name),
+                                     number);
+        if (problem != NULL) {
+            http_error(call->request, 400, "BAD_ARGUMENTS", "%s %s",
+                       condition->name, problem);
+            call_free(call);
+            return false;
+        }
+    }
+    return call_number(call, "limit", 1, INT64_MAX, &asked->limit);
 }
 
 /* ---- the answer ---------------------------------------------------------- */

@@ -1,4 +1,5 @@
 /* Parses the options and arguments of a command. */
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -16,19 +17,122 @@ struct parser {
     int count, at;
 };
 
-/* Other options overrule what came before them; of two lists one would be
- * lost. */
-static bool is_list(const struct cli_option *option)
+/* Returns the index of an option that was given, or -1. */
+static int find_given(const struct cli_args *args, int id)
 {
-    return option->id == CLI_OPTION_ADD || option->id == CLI_OPTION_REMOVE ||
-           option->id == CLI_OPTION_USERS;
+    for (int i = 0; args->options != NULL && args->options[i].id != 0; i++) {
+        if (args->options[i].id == id && args->values[i] != NULL) {
+            return i;
+        }
+    }
+    return -1;
 }
 
-/* The second of two may have been meant as the end of a span. */
-static bool is_moment(const struct cli_option *option)
+bool cli_has(const struct cli_args *args, int id)
 {
-    return option->value != NULL && (strcmp(option->value, "TIME|ZXID") == 0 ||
-                                     strcmp(option->value, "PLACE") == 0);
+    return find_given(args, id) >= 0;
+}
+
+const char *cli_value(const struct cli_args *args, int id)
+{
+    int index = find_given(args, id);
+
+    return index < 0 ? NULL : args->values[index];
+}
+
+int64_t cli_number(const struct cli_args *args, int id, int64_t fallback)
+{
+    int index = find_given(args, id);
+
+    return index < 0 ? fallback : args->numbers[index];
+}
+
+/* Parses text as the option's type. If text is invalid, returns false, and
+ * expected describes the valid values. */
+static bool parse_value(const struct cli_option *option, const char *text,
+                        int64_t *number, struct buf *expected)
+{
+    int64_t min = option->min, max = option->max == 0 ? INT_MAX : option->max;
+
+    switch (option->type) {
+        case CLI_INT:
+            buf_printf(expected, "an integer from %" PRId64 " to %" PRId64, min,
+                       max);
+            return cli_parse_int(text, min, max, number);
+        case CLI_TIME:
+            buf_printf(
+                expected,
+                "a duration such as 500ms, 10s, 5m, 2h or 1d, from %" PRId64
+                "ms to %" PRId64 "d",
+                min, max / 86400000);
+            return cli_parse_time(text, max, number) && *number >= min;
+        case CLI_SIZE:
+        case CLI_SIZE_LIMIT:
+            buf_append_text(expected, "a size such as 1000, 100k or 1M");
+            return cli_parse_size(text, number) ||
+                   (option->type == CLI_SIZE_LIMIT &&
+                    cli_parse_int(text, min, max, number));
+        case CLI_CHOICE:
+            for (*number = 0; option->choices[*number] != NULL; ++*number) {
+                if (strcmp(text, option->choices[*number]) == 0) {
+                    return true;
+                }
+                buf_printf(expected, "%s%s", *number == 0 ? "one of " : ", ",
+                           option->choices[*number]);
+            }
+            return false;
+        default:
+            return true;
+    }
+}
+
+/* Validates the value of a given option and stores its parsed form. */
+static int check_value(struct cli *cli, struct cli_args *args, size_t index)
+{
+    const struct cli_option *option = &args->options[index];
+    const char *text = args->values[index];
+    struct buf message = {0};
+    int status = CLI_OK;
+
+    if (option->type == CLI_FILTER && text[0] == '\0') {
+        return cli_error(cli, CLI_USAGE, "--%s is empty: leave it out for any",
+                         option->name);
+    }
+    buf_printf(&message, "%s: --%s expects ", args->name,
+               option->name != NULL ? option->name : "");
+    if (!parse_value(option, text, &args->numbers[index], &message)) {
+        status = cli_error_about(cli, CLI_USAGE, buf_text(&message), text);
+    }
+    buf_finish(&message);
+    return status;
+}
+
+/* Validates the last value of each option, and rejects conflicting options. */
+static int check_options(struct cli *cli, struct cli_args *args)
+{
+    for (size_t i = 0; i < CLI_OPTIONS_MAX; i++) {
+        const struct cli_option *option;
+
+        if (args->values[i] == NULL) {
+            continue;
+        }
+        if (check_value(cli, args, i) != CLI_OK) {
+            return CLI_USAGE;
+        }
+        option = &args->options[i];
+        for (size_t k = 0; k < sizeof(option->excludes) / sizeof(int); k++) {
+            int other = find_given(args, option->excludes[k]);
+
+            if (other >= 0) {
+                return cli_error(
+                    cli, CLI_USAGE, "%s: --%s cannot be used with --%s",
+                    args->name, option->name, args->options[other].name);
+            }
+        }
+    }
+    args->wait_ms = (int)cli_number(args, CLI_OPTION_WAIT, -1);
+    args->delay_ms = (int)cli_number(args, CLI_OPTION_DELAY, 0);
+    return CLI_OK;
 }
 
 static int usage_error(struct parser *parser, const char *text,
@@ -57,7 +161,7 @@ static int take(struct parser *parser, const struct cli_option *option,
                 char *value)
 {
     const char **given;
-    int64_t ms;
+    size_t index;
 
     if (option->id == CLI_OPTION_GLOBAL + 'h' && parser->command != NULL) {
         cli_help(parser->cli, parser->command);
@@ -67,25 +171,23 @@ static int take(struct parser *parser, const struct cli_option *option,
         return cli_global_option(parser->cli, option->id, value);
     }
     CHECK(parser->command != NULL); /* only a command has others */
-    CHECK(option - parser->command->options < CLI_OPTIONS_MAX);
-    given = &parser->args->values[option - parser->command->options];
-    if (*given != NULL && is_list(option)) {
+    index = (size_t)(option - parser->command->options);
+    CHECK(index < CLI_OPTIONS_MAX);
+    given = &parser->args->values[index];
+    /* A repeated option normally replaces the earlier value. That would lose
+     * the first of two lists, or the start of an intended time range. */
+    if (*given != NULL && option->type == CLI_LIST) {
         return usage_error(parser, "given twice, make it one list with commas",
                            option->name);
     }
-    if (*given != NULL && is_moment(option)) {
+    if (*given != NULL && option->type == CLI_MOMENT) {
         return usage_error(parser, "given twice, name one moment",
                            option->name);
     }
     *given = value == NULL ? "" : value;
+    /* These options must be valid even if a later value replaces them. */
     if (option->id == CLI_OPTION_WAIT || option->id == CLI_OPTION_DELAY) {
-        if (!cli_parse_time(value, INT_MAX, &ms)) {
-            return cli_error_about(parser->cli, CLI_USAGE,
-                                   "not a time (10s, 500ms, 5m, 2h, 1d)",
-                                   value);
-        }
-        *(option->id == CLI_OPTION_WAIT ? &parser->args->wait_ms
-                                        : &parser->args->delay_ms) = (int)ms;
+        return check_value(parser->cli, parser->args, index);
     }
     return CLI_OK;
 }
@@ -272,10 +374,8 @@ int cli_args_parse(struct cli *cli, const struct cli_command *command,
     struct parser parser = {cli, command, args, words, count, 0};
     bool only_words = false, follows_s = false;
 
-    *args = (struct cli_args){.options = command->options,
-                              .name = command->name,
-                              .words = words,
-                              .wait_ms = -1};
+    *args = (struct cli_args){
+        .options = command->options, .name = command->name, .words = words};
     while (parser.at < count) {
         char *word = words[parser.at++];
         int status = CLI_OK;
@@ -298,48 +398,6 @@ int cli_args_parse(struct cli *cli, const struct cli_command *command,
         }
         follows_s = !only_words && ends_with_own_s(&parser, word);
     }
-    return check_counts(&parser);
-}
-
-const char *cli_value(const struct cli_args *args, int id)
-{
-    for (size_t i = 0; args->options != NULL && args->options[i].id != 0; i++) {
-        if (args->options[i].id == id) {
-            return args->values[i];
-        }
-    }
-    return NULL;
-}
-
-bool cli_has(const struct cli_args *args, int id)
-{
-    return cli_value(args, id) != NULL;
-}
-
-int cli_int_option(struct cli *cli, const struct cli_args *args, int id,
-                   int64_t min, int64_t *value)
-{
-    const char *text = cli_value(args, id);
-
-    if (text == NULL || cli_parse_int(text, min, INT_MAX, value)) {
-        return CLI_OK;
-    }
-    return cli_error_about(cli, CLI_USAGE, "not a number that fits here", text);
-}
-
-int cli_text_option(struct cli *cli, const struct cli_args *args, int id,
-                    const char **text)
-{
-    *text = cli_value(args, id);
-    if (*text == NULL || **text != '\0') {
-        return CLI_OK;
-    }
-    for (size_t i = 0; args->options[i].id != 0; i++) {
-        if (args->options[i].id == id) {
-            return cli_error(cli, CLI_USAGE,
-                             "--%s is empty: leave it out for any",
-                             args->options[i].name);
-        }
-    }
-    return CLI_USAGE;
+    return check_counts(&parser) == CLI_OK ? check_options(cli, args)
+                                           : CLI_USAGE;
 }

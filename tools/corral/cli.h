@@ -127,10 +127,34 @@ void cli_client_close(struct cli *cli);
 
 /* ---- commands ------------------------------------------------------------ */
 
+/* Selects how the parser validates the value of an option. */
+enum cli_type {
+    CLI_TEXT, /* any text; also used for flags */
+    /* Text that must not be empty, so that an unset shell variable does not
+     * select everything. */
+    CLI_FILTER,
+    CLI_LIST,       /* a comma-separated list; must not be repeated */
+    CLI_MOMENT,     /* a point in time; must not be repeated */
+    CLI_INT,        /* an integer from min to max */
+    CLI_TIME,       /* a duration from min to max milliseconds */
+    CLI_SIZE,       /* a number of bytes with an optional unit */
+    CLI_SIZE_LIMIT, /* a size, or an integer from min to max */
+    CLI_CHOICE      /* one of choices; its number is the index */
+};
+
+/* Defines an option for parsing, validation, help and completion. A table of
+ * options ends with a zeroed row, and help lists the rows in order. */
 struct cli_option {
-    int id;           /* a letter, or a number from 256 on */
-    const char *name; /* of --name; NULL: only a letter */
-    const char *value;
+    int id;            /* a letter, or a number from 256 on */
+    const char *name;  /* the long name without "--", or NULL */
+    const char *value; /* the placeholder in help, or NULL for a flag */
+    enum cli_type type;
+    int64_t min, max;           /* a max of 0 means INT_MAX */
+    const char *const *choices; /* ends with NULL */
+    int excludes[6];            /* options that must not be used with it */
+    /* The description, which may span lines. NULL hides the option, and ""
+     * lists the option together with the next one. */
+    const char *help;
 };
 
 enum {
@@ -165,6 +189,7 @@ enum {
 struct cli_args {
     const struct cli_option *options;
     const char *values[CLI_OPTIONS_MAX]; /* "" for a flag; NULL: not given */
+    int64_t numbers[CLI_OPTIONS_MAX];    /* parsed values; see cli_number() */
     const char *name;                    /* of the command */
     char **words;
     int count;
@@ -177,15 +202,44 @@ struct cli_args {
     bool dash_is_stdin; /* "-" as data is stdin: not in the shell */
 };
 
-#define CLI_DELAY_OPTION                          \
-    {                                             \
-        CLI_OPTION_DELAY, "release-delay", "TIME" \
+/* Rows and text that the commands of several files share. */
+#define CLI_ROW(...) \
+    {                \
+        __VA_ARGS__  \
     }
-
-#define CLI_AT_OPTION                    \
-    {                                    \
-        CLI_OPTION_AT, "at", "TIME|ZXID" \
-    }
+#define CLI_STAT_OPTION CLI_ROW('s', "stat", .help = "prints the stat, too")
+#define CLI_WATCH_OPTION \
+    CLI_ROW('w', "watch", .help = "then waits for a change")
+#define CLI_VERSION_OPTION(what)                     \
+    CLI_ROW('v', "version", "N", CLI_INT, .min = -1, \
+            .help = "only if the " what " still has this version")
+#define CLI_WAIT_OPTION(more)                          \
+    CLI_ROW(CLI_OPTION_WAIT, "wait", "TIME", CLI_TIME, \
+            .help = "gives up after this time" more)
+#define CLI_DELAY_OPTION                                         \
+    CLI_ROW(CLI_OPTION_DELAY, "release-delay", "TIME", CLI_TIME, \
+            .help = "if corral is killed, its session ends so much later")
+#define CLI_AT_OPTION_WITH(text) \
+    CLI_ROW(CLI_OPTION_AT, "at", "TIME|ZXID", CLI_MOMENT, .help = (text))
+#define CLI_AT_OPTION \
+    CLI_AT_OPTION_WITH("as it was then: 10m, 14:30, 2026-01-31T14:30Z, 0x...")
+#define CLI_DATA_OPTIONS                                            \
+    CLI_ROW('f', "file", "FILE",                                    \
+            .help = "the data are the file's (-: standard input)"), \
+        CLI_ROW(CLI_OPTION_HEX, "hex", .help = ""),                 \
+        CLI_ROW(CLI_OPTION_BASE64, "base64",                        \
+                .help = "the data are written so")
+#define CLI_CREATE_OPTIONS                                                     \
+    CLI_ROW('e', "ephemeral", .excludes = {'c', 't'},                          \
+            .help = "deleted when the session ends: here at once, in the "     \
+                    "shell\nwith the shell"),                                  \
+        CLI_ROW('s', "sequential", .help = "adds a number to the name"),       \
+        CLI_ROW('c', "container", .excludes = {'s', 't'},                      \
+                .help = "deleted when its last child is gone"),                \
+        CLI_ROW('t', "ttl", "TIME", CLI_TIME, .min = 1, .max = CLI_TTL_MAX_MS, \
+                .help = "deleted after this time without a change")
+#define CLI_TTL_MAX_MS INT64_C(0xffffffffff)
+#define CLI_OPERATOR_AUTH "--auth-file /var/lib/corral/operator.auth "
 
 enum cli_flags {
     CLI_RUNS = 1,       /* may end in "-- COMMAND..." */
@@ -204,6 +258,9 @@ struct cli_command {
     int words_min, words_max; /* -1: any number */
     int (*run)(struct cli *cli, const struct cli_args *args);
     int flags;
+    const char *example; /* follows "corral " in help; may be NULL */
+    const char *notes; /* lines that follow the options in help; may be NULL */
+    int help_column;   /* where option descriptions begin; 0 for the default */
 };
 
 /* The tables, each ended by a command without a name. */
@@ -251,22 +308,18 @@ void cli_help(const struct cli *cli, const struct cli_command *command);
 void cli_put_version(const struct cli *cli);
 int cli_shell(struct cli *cli);
 
-/* Takes options out of words (those after the command's name), in any order, up
- * to "--". Reorders words. CLI_USAGE: the error was reported. */
+/* Parses and validates the words that follow the name of a command. Options and
+ * arguments may appear in any order up to "--". Reorders words. Returns
+ * CLI_USAGE after reporting an error. */
 int cli_args_parse(struct cli *cli, const struct cli_command *command,
                    char **words, int count, struct cli_args *args);
 /* Takes the global options before the command; *used: their number of words. */
 int cli_globals_parse(struct cli *cli, char **words, int count, int *used);
 bool cli_has(const struct cli_args *args, int id);
 const char *cli_value(const struct cli_args *args, int id); /* NULL: none */
-/* Reads an option with a number; *value is unchanged without it. CLI_USAGE: the
- * error was reported. */
-int cli_int_option(struct cli *cli, const struct cli_args *args, int id,
-                   int64_t min, int64_t *value);
-/* Reads an option that chooses what has this text; NULL without it. An unset
- * variable of a script must not choose all. */
-int cli_text_option(struct cli *cli, const struct cli_args *args, int id,
-                    const char **text);
+/* Returns the parsed value of a numeric option or the index of a choice, or
+ * fallback if the option was not given. */
+int64_t cli_number(const struct cli_args *args, int id, int64_t fallback);
 
 /* Reads a command's data: word itself, stdin for "-", decoded with --hex and
  * --base64, or --file's content. NULL and no file: absent data. The caller
@@ -286,9 +339,8 @@ int cli_read_acl(const struct cli *cli, const char *text, struct cli_acl *acl);
  * password. */
 int cli_read_fence_acl(const struct cli *cli, const char *text,
                        struct cli_acl *acl);
-/* The kind of node by -e, -s, -c and -t. CLI_USAGE: the error was reported. */
-int cli_create_kind(struct cli *cli, const struct cli_args *args,
-                    struct corral_create_options *options);
+/* Returns the kind of znode that CLI_CREATE_OPTIONS select. */
+struct corral_create_options cli_create_kind(const struct cli_args *args);
 /* Creates the parents of path. Gives the exit status. */
 int cli_make_parents(struct cli *cli, struct corral *client, const char *path,
                      const char *what);
@@ -303,11 +355,6 @@ struct cli_lines;
 /* Ends the reading of a text file and reports an error. CLI_USAGE, or CLI_OK if
  * all was read. */
 int cli_lines_end(struct cli *cli, const char *name, struct cli_lines *lines);
-#define CLI_DATA_OPTIONS                                  \
-    {'f', "file", "FILE"}, {CLI_OPTION_HEX, "hex", NULL}, \
-    {                                                     \
-        CLI_OPTION_BASE64, "base64", NULL                 \
-    }
 
 /* A watch whose events become MAIL_EVENT. */
 struct corral_watch cli_watch(struct cli *cli);

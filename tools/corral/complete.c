@@ -40,7 +40,7 @@ static void add_commands(const struct cli *cli, const char *first,
     }
 }
 
-static const struct cli_option help_option[] = {{'h', "help", NULL}, {0}};
+static const struct cli_option help_option[] = {{'h', .name = "help"}, {0}};
 
 static void add_options(const struct cli_option *options, const char *partial,
                         struct cli_paths *to)

@@ -1,4 +1,4 @@
-/* The options before a command, and help. */
+/* Handles the global options, which are valid before and after any command. */
 #include "config.h"
 
 #include <inttypes.h>
@@ -9,7 +9,6 @@
 
 #include "base/mem.h"
 #include "base/text_file.h"
-#include "tools/corral/help.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
@@ -29,38 +28,23 @@ enum {
 };
 
 const struct cli_option cli_global_options[] = {
-    {GLOBAL_SERVER, "server", "HOSTS"},
-    {GLOBAL_SERVER, "servers", "HOSTS"}, /* like the variable CORRAL_SERVERS */
-    {GLOBAL_TIMEOUT, "timeout", "TIME"},
-    {GLOBAL_READ_ONLY, "read-only", NULL},
-    {GLOBAL_AUTH, "auth", "SCHEME:CRED"},
-    {GLOBAL_AUTH_FILE, "auth-file", "FILE"},
-#define X(id, name, value) {CLI_OPTION_ACCESS + (id), name, value},
+    {GLOBAL_SERVER, "server", .value = "HOSTS"},
+    {GLOBAL_SERVER, "servers",
+     .value = "HOSTS"}, /* like the variable CORRAL_SERVERS */
+    {GLOBAL_TIMEOUT, "timeout", .value = "TIME"},
+    {GLOBAL_READ_ONLY, "read-only", .value = NULL},
+    {GLOBAL_AUTH, "auth", .value = "SCHEME:CRED"},
+    {GLOBAL_AUTH_FILE, "auth-file", .value = "FILE"},
+#define X(id, name, text) {CLI_OPTION_ACCESS + (id), name, .value = (text)},
     ACCESS_MAP(X)
 #undef X
-        {GLOBAL_JSON, "json", NULL},
-    {GLOBAL_NO_COLOR, "no-color", NULL},
-    {GLOBAL_QUIET, "quiet", NULL},
-    {GLOBAL_HELP, "help", NULL},
-    {GLOBAL_VERSION, "version", NULL},
+        {GLOBAL_JSON, "json", .value = NULL},
+    {GLOBAL_NO_COLOR, "no-color", .value = NULL},
+    {GLOBAL_QUIET, "quiet", .value = NULL},
+    {GLOBAL_HELP, "help", .value = NULL},
+    {GLOBAL_VERSION, "version", .value = NULL},
     {0},
 };
-
-static const char usage_text[] =
-    "Usage: corral [options] [COMMAND [arguments]]\n"
-    "Without a command: a shell; commands from stdin when it is no terminal.\n"
-    "  -s, --servers HOSTS     host:port,.../chroot (127.0.0.1:2181, or the\n"
-    "                          environment's CORRAL_SERVERS)\n"
-    "  -t, --timeout TIME      of the session, and to wait for a server (10s)\n"
-    "  -r, --read-only         a server without a quorum will do for reading,\n"
-    "                          if it has readonlymode.enabled=true\n"
-    "  -a, --auth SCHEME:CRED  credentials; also lines of --auth-file FILE,\n"
-    "                          or of CORRAL_AUTH, which ps does not show\n"
-    "  -j, --json              for programs: one line of JSON per result\n"
-    "      --no-color          no colours (also with NO_COLOR set)\n"
-    "  -q, --quiet             no notices, no progress\n"
-    "  -h, --help, -V, --version\n" ACCESS_USAGE
-    "Times: 10s, 500ms, 5m, 2h, 1d; a bare number is seconds.\n";
 
 static int take_auth(struct cli *cli, const char *text)
 {
@@ -194,79 +178,5 @@ int cli_global_option(struct cli *cli, int id, char *value)
         default:
             cli_put_version(cli);
             return CLI_ANSWERED;
-    }
-}
-
-/* ---- help ---------------------------------------------------------------- */
-
-static void explain(const char *program, const struct cli_command *command)
-{
-    const struct cli_details *details = cli_details_find(command->name);
-
-    (void)printf("Usage: %s%s%s%s\n%s\n", program, command->name,
-                 command->usage[0] == '\0' ? "" : " ", command->usage,
-                 command->help);
-    if (details != NULL) {
-        (void)printf("%sExample: %s%s\n", details->options, program,
-                     details->example);
-    }
-}
-
-static void explain_as_json(const struct cli_command *command)
-{
-    const struct cli_details *details = cli_details_find(command->name);
-    struct json json = cli_json_begin("command", command->name);
-
-    json_text(&json, "usage", command->usage);
-    json_text(&json, "description", command->help);
-    json_text(&json, "options", details != NULL ? details->options : NULL);
-    json_text(&json, "example", details != NULL ? details->example : NULL);
-    cli_put_json(&json);
-}
-
-static void list_as_json(const struct cli *cli)
-{
-    const struct cli_command *command;
-
-    for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        if (cli_command_is_shown(cli, command)) {
-            explain_as_json(command);
-        }
-    }
-}
-
-void cli_help(const struct cli *cli, const struct cli_command *command)
-{
-    const char *program = cli->shell ? "" : "corral ";
-
-    cli_end_data();
-    if (command != NULL) {
-        if (cli_wants_json(cli)) {
-            explain_as_json(command);
-        } else {
-            explain(program, command);
-        }
-        (void)cli_help_group(cli, command->name); /* "backup verify" */
-        return;
-    }
-    if (cli_wants_json(cli)) {
-        list_as_json(cli);
-        return;
-    }
-    if (!cli->shell) {
-        (void)fputs(usage_text, stdout);
-    }
-    (void)puts("Commands (each with --help):");
-    for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        if (cli_command_is_shown(cli, command)) {
-            (void)printf("  %-15s %s\n", command->name, command->help);
-        }
-    }
-    if (!cli->shell) {
-        (void)puts("Exit status:");
-#define X(name, number, text) (void)printf("  %3d  %s\n", number, text);
-        CLI_EXIT_MAP(X)
-#undef X
-        (void)puts("  128+N  the command was ended by signal N");
     }
 }

@@ -26,7 +26,7 @@ corral_SOURCES = \
 	tools/corral/history/follow.c \
 	tools/corral/globals.c \
 	tools/corral/recipes/guard.c \
-	tools/corral/help.c tools/corral/help.h \
+	tools/corral/help.c \
 	tools/corral/backup/import.c \
 	tools/corral/backup/import.h \
 	tools/corral/backup/import_nodes.c \

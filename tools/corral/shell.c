@@ -452,12 +452,12 @@ static int run_complete(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_shell_commands[] = {
     {"help", "[COMMAND]", "Lists the commands, or explains one.", NULL, 0, 2,
-     run_help, 0},
+     run_help, .example = "help lock"},
     {"addauth", "SCHEME [CRED]",
      "Adds credentials; asks for them at a terminal.", NULL, 1, 2, run_addauth,
-     CLI_SHELL},
-    {"quit", "", "Ends the shell.", NULL, 0, 0, run_quit, CLI_SHELL},
-    {"exit", "", "Ends the shell.", NULL, 0, 0, run_quit, CLI_SHELL},
+     .flags = CLI_SHELL},
+    {"quit", "", "Ends the shell.", NULL, 0, 0, run_quit, .flags = CLI_SHELL},
+    {"exit", "", "Ends the shell.", NULL, 0, 0, run_quit, .flags = CLI_SHELL},
     {"_complete", "WORDS", "For completion by other shells.", NULL, 0, -1,
-     run_complete, CLI_HIDDEN | CLI_OWN_WORDS},
+     run_complete, .flags = CLI_HIDDEN | CLI_OWN_WORDS},
     {0}};

@@ -226,7 +226,7 @@ def test_wrong_words_are_explained() -> None:
                 ('log --user=', 'empty'), ('log app', 'not a path'),
                 ('log --forget', 'needs a path'),
                 ('log --forget app', 'absolute'),
-                ('log --forget / --since 1h', '--since not'),
+                ('log --forget / --since 1h', 'used with --since'),
                 ('undo 17', 'not a zxid'), ('undo 0x0', 'zxid'),
                 ('revert /a --at 1h --at 2h', 'given twice'),
                 ('log --since 1h --since 2h', 'given twice'),

@@ -27,8 +27,10 @@ struct backup {
     uint64_t bytes;
 };
 
-const struct cli_option cli_backup_options[] = {{OPTION_RATE, "rate", "MB"},
-                                                {0}};
+const struct cli_option cli_backup_options[] = {
+    {OPTION_RATE, "rate", "MB", CLI_INT,
+     .help = "reads so much a second (20); 0: no limit"},
+    {0}};
 
 static void slow_down(const struct backup *backup, int64_t began_ms)
 {
@@ -143,17 +145,12 @@ static int copy(struct cli *cli, struct backup *backup, bool again)
 
 int cli_backup(struct cli *cli, const struct cli_args *args)
 {
-    struct backup backup = {.rate = RATE_DEFAULT};
+    struct backup backup = {
+        .client = cli->client,
+        .rate = cli_number(args, OPTION_RATE, RATE_DEFAULT) * MEGABYTE};
     struct whole_file file;
-    int status = cli_int_option(cli, args, OPTION_RATE, 0, &backup.rate);
+    int status;
 
-    backup.rate *= MEGABYTE;
-    if (status == CLI_OK) {
-        backup.client = cli_client(cli, &status);
-    }
-    if (status != CLI_OK) {
-        return status;
-    }
     /* Its owner's alone: passwords are in it. */
     status = whole_file_begin(cli, args->words[0], 0600, &file);
     if (status != CLI_OK) {

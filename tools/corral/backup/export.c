@@ -32,10 +32,12 @@ struct export
     char *masked; /* the first node whose ACL is incomplete, or NULL */
 };
 
+#define NO_ACL_OPTION \
+    CLI_ROW(CLI_OPTION_NO_ACL, "no-acl", .help = "leaves ACLs out")
+
 static const struct cli_option export_options[] = {
-    {CLI_OPTION_NO_ACL, "no-acl", NULL}, CLI_AT_OPTION, {0}};
-static const struct cli_option backup_export_options[] = {
-    {CLI_OPTION_NO_ACL, "no-acl", NULL}, {0}};
+    NO_ACL_OPTION, CLI_AT_OPTION, {0}};
+static const struct cli_option backup_export_options[] = {NO_ACL_OPTION, {0}};
 
 /* A line of the file. */
 struct line {
@@ -387,22 +389,26 @@ static int run_backup_export(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_copy_commands[] = {
     {"export", "[--no-acl] [--at TIME|ZXID] PATH [FILE]",
      "Writes a node and all below it as lines of JSON.", export_options, 1, 2,
-     run_export, CLI_CLIENT},
+     run_export, CLI_CLIENT, .example = "export /app app.jsonl"},
     {"import",
      "[--to PATH] [--skip-existing | --overwrite] [--no-acl]\n"
      "       [--keep-numbers | --renumber] [FILE]",
      "Makes the nodes of an export; --to: elsewhere.", cli_import_options, 0, 1,
-     cli_import, 0},
+     cli_import, .example = "import --to /copy app.jsonl"},
     {"backup verify", "FILE", "Checks a backup, and prints what it has.", NULL,
-     1, 1, cli_backup_verify, 0},
+     1, 1, cli_backup_verify, .example = "backup verify corral.backup"},
     {"backup export", "[--no-acl] BACKUP PATH [FILE]",
      "Writes a node of a backup and all below it as lines of JSON, for import.",
-     backup_export_options, 2, 3, run_backup_export, 0},
+     backup_export_options, 2, 3, run_backup_export,
+     .example =
+         "backup export corral.backup /app | corral import --skip-existing"},
     {"backup", "[--rate MB] FILE",
      "Copies all znodes as they are at one moment; --rate: MB a second (20; 0: "
      "any).",
-     cli_backup_options, 1, 1, cli_backup, 0},
+     cli_backup_options, 1, 1, cli_backup, CLI_CLIENT,
+     .example = CLI_OPERATOR_AUTH "backup corral.backup"},
     {"restore", "[--yes] [--at TIME|ZXID --archive DIR] FILE",
      "Puts a backup in the place of all znodes, and ends all sessions.",
-     cli_restore_options, 1, 1, cli_restore, 0},
+     cli_restore_options, 1, 1, cli_restore,
+     .example = CLI_OPERATOR_AUTH "restore corral.backup"},
     {0}};

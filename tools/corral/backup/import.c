@@ -14,12 +14,16 @@
 #include "tools/corral/text_file.h"
 
 const struct cli_option cli_import_options[] = {
-    {CLI_OPTION_TO, "to", "PATH"},
-    {CLI_OPTION_SKIP, "skip-existing", NULL},
-    {CLI_OPTION_OVERWRITE, "overwrite", NULL},
-    {CLI_OPTION_NO_ACL, "no-acl", NULL},
-    {CLI_OPTION_KEEP_NUMBERS, "keep-numbers", NULL},
-    {CLI_OPTION_RENUMBER, "renumber", NULL},
+    {CLI_OPTION_TO, "to", "PATH", .help = "there, not where the nodes were"},
+    {CLI_OPTION_SKIP, "skip-existing", .excludes = {CLI_OPTION_OVERWRITE},
+     .help = "leaves nodes that exist as they are"},
+    {CLI_OPTION_OVERWRITE, "overwrite", .help = "sets their data and ACLs"},
+    {CLI_OPTION_NO_ACL, "no-acl", .help = "new nodes are open to all"},
+    {CLI_OPTION_KEEP_NUMBERS, "keep-numbers", .excludes = {CLI_OPTION_RENUMBER},
+     .help =
+         "continues the numbers of sequential nodes, however long it\ntakes"},
+    {CLI_OPTION_RENUMBER, "renumber",
+     .help = "gives sequential nodes new numbers, from 0"},
     {0}};
 
 typedef int line_fn(struct import *import, struct copy_node *line);
@@ -297,14 +301,6 @@ int cli_import(struct cli *cli, const struct cli_args *args)
     FILE *file;
     int status;
 
-    if (import.skip && import.overwrite) {
-        return cli_error(cli, CLI_USAGE,
-                         "import: --skip-existing or --overwrite");
-    }
-    if (import.renumber && import.keep_numbers) {
-        return cli_error(cli, CLI_USAGE,
-                         "import: --keep-numbers or --renumber");
-    }
     if (import.to != NULL && import.to[0] != '/') {
         return cli_error_about(cli, CLI_USAGE, "not a path", import.to);
     }

@@ -49,10 +49,12 @@ struct restore {
 enum { OPTION_ARCHIVE = CLI_OPTION_LAST, OPTION_MIN_ZXID };
 
 const struct cli_option cli_restore_options[] = {
-    {'y', "yes", NULL},
-    CLI_AT_OPTION,
-    {OPTION_ARCHIVE, "archive", "DIR"},
-    {OPTION_MIN_ZXID, "min-zxid", "ZXID"},
+    {'y', "yes", .help = "does not ask"},
+    CLI_AT_OPTION_WITH("as it was then: 2026-01-31T12:00:00Z, or 0x..."),
+    {OPTION_ARCHIVE, "archive", "DIR",
+     .help = "the servers' archiveDir, for --at"},
+    {OPTION_MIN_ZXID, "min-zxid", "ZXID",
+     .help = "makes new zxids and fencing tokens exceed ZXID"},
     {0}};
 
 /* Appends a record that tells the leader the last zxid that the old ensemble is

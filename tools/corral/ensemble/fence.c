@@ -16,7 +16,7 @@
 enum { OPTION_TRIAL = CLI_OPTION_LAST };
 
 static const struct cli_option remove_options[] = {
-    {OPTION_TRIAL, "trial", NULL}, {0}};
+    {OPTION_TRIAL, "trial", .help = "only the trial"}, {0}};
 
 /* The path as the servers know it. Gives. */
 static char *with_chroot(const struct cli *cli, const char *path)
@@ -315,15 +315,26 @@ static int run_list(struct cli *cli, const struct cli_args *args)
     return status;
 }
 
+#define ACL_NOTES                                    \
+    "ACL: scheme:id:perms of the letters cdrwa, as " \
+    "digest:USER:PASSWORD:cdrwa,\n"                  \
+    "sasl:USER:cdrwa, x509:CN=NAME:cdrwa, ip:10.0.1.0/24:r, world:anyone:r\n"
+
 const struct cli_command cli_fence_commands[] = {
     {"fence set", "PATH [ACL...]",
      "Closes a subtree to all whom the ACL does not name.", NULL, 1, -1,
-     run_set, 0},
+     run_set,
+     .example = CLI_OPERATOR_AUTH "fence set /shop digest:shop:secret:cdrwa",
+     .notes = ACL_NOTES "Without an ACL the path's trial becomes its fence.\n"},
     {"fence try", "PATH ACL...",
      "Counts whom such a fence would refuse, and refuses nobody.", NULL, 2, -1,
-     run_try, 0},
+     run_try,
+     .example = CLI_OPERATOR_AUTH "fence try /shop ip:10.0.1.0/24:cdrwa",
+     .notes = ACL_NOTES},
     {"fence list", "[PATH]", "Lists fences and trials, and whom they refuse.",
-     NULL, 0, 1, run_list, 0},
+     NULL, 0, 1, run_list, .example = CLI_OPERATOR_AUTH "fence list",
+     .notes = "With a path: those above, at and below it.\n"},
     {"fence remove", "[--trial] PATH", "Takes a path's fence and trial away.",
-     remove_options, 1, 1, run_remove, 0},
+     remove_options, 1, 1, run_remove,
+     .example = CLI_OPERATOR_AUTH "fence remove /shop"},
     {0}};

@@ -16,7 +16,6 @@
 #include "proto/members_text.h"
 #include "proto/server_id.h"
 #include "tools/corral/output.h"
-#include "tools/corral/recipes/recipes.h"
 #include "tools/corral/text.h"
 
 #define CONFIG_PATH "/zookeeper/config"
@@ -703,25 +702,32 @@ static int run_upgrade_finish(struct cli *cli, const struct cli_args *args)
     return end(&change, status);
 }
 
+static const struct cli_option wait_options[] = {
+    CLI_WAIT_OPTION("; without it, never"), {0}};
+
 const struct cli_command cli_member_commands[] = {
     {"member add", "[--wait TIME] N=HOST:2888:3888[:observer][;PORT]...",
      "Adds servers to the ensemble: each gets its copy, then its vote.",
-     cli_wait_options, 1, -1, run_add, 0},
+     wait_options, 1, -1, run_add,
+     .example = CLI_OPERATOR_AUTH "member add '4=delta:2888:3888;2181'"},
     {"member remove", "[--wait TIME] N...",
-     "Takes servers out of the ensemble.", cli_wait_options, 1, -1, run_remove,
-     0},
+     "Takes servers out of the ensemble.", wait_options, 1, -1, run_remove,
+     .example = CLI_OPERATOR_AUTH "member remove 4"},
     {"member promote", "[--wait TIME] N", "Gives an observer a vote.",
-     cli_wait_options, 1, 1, run_role, 0},
+     wait_options, 1, 1, run_role,
+     .example = CLI_OPERATOR_AUTH "member promote 4"},
     {"member demote", "[--wait TIME] N", "Makes a voter an observer.",
-     cli_wait_options, 1, 1, run_role, 0},
+     wait_options, 1, 1, run_role,
+     .example = CLI_OPERATOR_AUTH "member demote 4"},
     {"member replace", "[--wait TIME] N[=HOST:2888:3888[;PORT]]",
-     "A new machine takes the place of server N.", cli_wait_options, 1, 1,
-     run_replace, 0},
+     "A new machine takes the place of server N.", wait_options, 1, 1,
+     run_replace, .example = CLI_OPERATOR_AUTH "member replace 3"},
     {"leader move", "[--wait TIME] N", "Hands leadership over to server N.",
-     cli_wait_options, 1, 1, run_lead, 0},
+     wait_options, 1, 1, run_lead,
+     .example = CLI_OPERATOR_AUTH "leader move 2"},
     {"upgrade status", "", "Prints whether release 0.1.0 may come back.", NULL,
-     0, 0, run_upgrade_status, 0},
+     0, 0, run_upgrade_status, .example = CLI_OPERATOR_AUTH "upgrade status"},
     {"upgrade finish", "[--wait TIME]",
-     "Closes the way back to release 0.1.0: members may change.",
-     cli_wait_options, 0, 0, run_upgrade_finish, 0},
+     "Closes the way back to release 0.1.0: members may change.", wait_options,
+     0, 0, run_upgrade_finish, .example = CLI_OPERATOR_AUTH "upgrade finish"},
     {0}};

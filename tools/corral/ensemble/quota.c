@@ -9,18 +9,25 @@
 #include "tools/corral/pipeline.h"
 #include "tools/corral/text.h"
 
-const struct cli_option cli_quota_options[] = {{'n', "count", "COUNT"},
-                                               {'b', "bytes", "BYTES"},
-                                               {'N', "hard-count", "COUNT"},
-                                               {'B', "hard-bytes", "BYTES"},
-                                               {0}};
+/* Defines an option that sets a limit. The value -1 removes the limit. */
+#define LIMIT(id, name, value, type, text) \
+    CLI_ROW(id, name, value, type, .min = -1, .max = INT64_MAX, .help = (text))
 
-/* The same in the same order: which limits to delete. */
-const struct cli_option cli_quota_delete_options[] = {{'n', "count", NULL},
-                                                      {'b', "bytes", NULL},
-                                                      {'N', "hard-count", NULL},
-                                                      {'B', "hard-bytes", NULL},
-                                                      {0}};
+const struct cli_option cli_quota_options[] = {
+    LIMIT('n', "count", "COUNT", CLI_INT,
+          "more nodes cause a warning in the log"),
+    LIMIT('b', "bytes", "BYTES", CLI_SIZE_LIMIT,
+          "more bytes of data do the same"),
+    LIMIT('N', "hard-count", "COUNT", CLI_INT, "more nodes are refused"),
+    LIMIT('B', "hard-bytes", "BYTES", CLI_SIZE_LIMIT, "more bytes are refused"),
+    {0}};
+
+const struct cli_option cli_quota_delete_options[] = {
+    {'n', "count", .help = ""},
+    {'b', "bytes", .help = ""},
+    {'N', "hard-count", .help = ""},
+    {'B', "hard-bytes", .help = "only these limits; without any, all"},
+    {0}};
 
 /* The node with path's quota, including the chroot. Gives; NULL: the error was
  * reported. */
@@ -144,32 +151,11 @@ static int check_line(struct cli *cli, struct corral *client, const char *node)
     return status;
 }
 
-static int read_options(struct cli *cli, const struct cli_args *args,
-                        struct quota *quota)
+/* Returns true if the command line names at least one limit. */
+static bool names_limit(const struct cli_args *args)
 {
-    struct {
-        int id;
-        bool is_size;
-        int64_t *value;
-    } fields[] = {{'n', false, &quota->count},
-                  {'b', true, &quota->bytes},
-                  {'N', false, &quota->hard_count},
-                  {'B', true, &quota->hard_bytes}};
-    bool any = false;
-
-    for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
-        const char *text = cli_value(args, fields[i].id);
-
-        any = any || text != NULL;
-        if (text != NULL &&
-            !cli_parse_int(text, -1, INT64_MAX, fields[i].value) &&
-            !(fields[i].is_size && cli_parse_size(text, fields[i].value))) {
-            return cli_error_about(cli, CLI_USAGE, "not a limit", text);
-        }
-    }
-    return any ? CLI_OK
-               : cli_error(cli, CLI_USAGE,
-                           "quota set: one of -n, -b, -N and -B (-1: none)");
+    return cli_has(args, 'n') || cli_has(args, 'b') || cli_has(args, 'N') ||
+           cli_has(args, 'B');
 }
 
 /* Creates the limits and the usage node in one multi: servers count as soon as
@@ -206,32 +192,35 @@ static int set_limits(struct cli *cli, struct corral *client, const char *node,
     struct quota quota = {-1, -1, -1, -1};
     int code = read_quota(cli, client, node, QUOTA_LIMITS, &quota);
     int32_t version = code == CORRAL_OK ? cli->answer->stat->version : -1;
-    int status = read_options(cli, args, &quota);
     char *path = text_printf("%s" QUOTA_LIMITS, node);
     struct buf text = {0};
 
-    if (status == CLI_OK) {
-        quota_format(&quota, &text);
-        if (code == CORRAL_OK) {
-            code = corral_set_wait(client, path, text.data, text.len, version,
-                                   NULL);
-        } else if (code == CORRAL_NO_NODE) {
-            code = create_limits(client, node, buf_bytes(&text));
-        }
-        status = fail_change(cli, args, code);
+    quota.count = cli_number(args, 'n', quota.count);
+    quota.bytes = cli_number(args, 'b', quota.bytes);
+    quota.hard_count = cli_number(args, 'N', quota.hard_count);
+    quota.hard_bytes = cli_number(args, 'B', quota.hard_bytes);
+    quota_format(&quota, &text);
+    if (code == CORRAL_OK) {
+        code =
+            corral_set_wait(client, path, text.data, text.len, version, NULL);
+    } else if (code == CORRAL_NO_NODE) {
+        code = create_limits(client, node, buf_bytes(&text));
     }
     buf_finish(&text);
     mem_free(path);
-    return status;
+    return fail_change(cli, args, code);
 }
 
 int cli_quota_set(struct cli *cli, const struct cli_args *args)
 {
     char *node = quota_node(cli, args->words[0]);
-    struct quota wanted;
     struct corral *client = NULL;
-    int status = node == NULL ? CLI_USAGE : read_options(cli, args, &wanted);
+    int status = node == NULL ? CLI_USAGE : CLI_OK;
 
+    if (status == CLI_OK && !names_limit(args)) {
+        status = cli_error(cli, CLI_USAGE,
+                           "quota set: one of -n, -b, -N and -B (-1: none)");
+    }
     if (status == CLI_OK) {
         client = cli_root_client(cli, &status);
     }
@@ -375,9 +364,8 @@ static int delete_some(struct cli *cli, const struct cli_args *args)
 {
     struct cli_args set = *args;
 
-    set.options = cli_quota_options;
-    for (size_t i = 0; cli_quota_options[i].id != 0; i++) {
-        set.values[i] = args->values[i] == NULL ? NULL : "-1";
+    for (size_t i = 0; i < CLI_OPTIONS_MAX; i++) {
+        set.numbers[i] = -1;
     }
     return cli_quota_set(cli, &set);
 }
@@ -419,10 +407,5 @@ static int delete_all(struct cli *cli, const struct cli_args *args)
 
 int cli_quota_delete(struct cli *cli, const struct cli_args *args)
 {
-    for (size_t i = 0; cli_quota_delete_options[i].id != 0; i++) {
-        if (args->values[i] != NULL) {
-            return delete_some(cli, args);
-        }
-    }
-    return delete_all(cli, args);
+    return names_limit(args) ? delete_some(cli, args) : delete_all(cli, args);
 }

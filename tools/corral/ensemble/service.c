@@ -61,13 +61,18 @@ static int run_version(struct cli *cli, const struct cli_args *args)
 /* ---- config, reconfig ---------------------------------------------------- */
 
 static const struct cli_option config_options[] = {
-    {'c', NULL, NULL}, {'s', "stat", NULL}, {'w', "watch", NULL}, {0}};
+    {'c', .help = "only where clients connect"},
+    CLI_STAT_OPTION,
+    CLI_WATCH_OPTION,
+    {0}};
 static const struct cli_option reconfig_options[] = {
-    {CLI_OPTION_ADD, "add", "SERVERS"},
-    {CLI_OPTION_REMOVE, "remove", "IDS"},
-    {CLI_OPTION_MEMBERS, "members", "SERVERS"},
-    {'f', "file", "FILE"},
-    {'v', "version", "CONFIG-VERSION"},
+    {CLI_OPTION_ADD, "add", "SERVERS", CLI_LIST,
+     .help = "adds them, or changes their addresses"},
+    {CLI_OPTION_REMOVE, "remove", "IDS", CLI_LIST, .help = "takes these out"},
+    {CLI_OPTION_MEMBERS, "members", "SERVERS", .help = "the whole new list"},
+    {'f', "file", "FILE", .help = "has the whole new list"},
+    {'v', "version", "N", CLI_INT, .min = -1, .max = INT64_MAX,
+     .help = "only if the members still have this version"},
     {0}};
 
 /* Prints the lines "server.1=..." and "version=...". */
@@ -189,12 +194,11 @@ static bool names_nobody(const char *servers)
 static int run_reconfig(struct cli *cli, const struct cli_args *args)
 {
     const char *file = cli_value(args, 'f');
-    const char *version = cli_value(args, 'v');
     struct corral_reconfig change = {
         .joining = cli_value(args, CLI_OPTION_ADD),
         .leaving = cli_value(args, CLI_OPTION_REMOVE),
         .members = cli_value(args, CLI_OPTION_MEMBERS),
-        .from_config = -1,
+        .from_config = cli_number(args, 'v', -1),
     };
     bool all = file != NULL || change.members != NULL;
     bool some = change.joining != NULL || change.leaving != NULL;
@@ -205,10 +209,6 @@ static int run_reconfig(struct cli *cli, const struct cli_args *args)
     if (all == some || (file != NULL && change.members != NULL)) {
         return cli_error(cli, CLI_USAGE,
                          "reconfig: --add and --remove, or --members, or -f");
-    }
-    if (version != NULL &&
-        !cli_parse_int(version, -1, INT64_MAX, &change.from_config)) {
-        return cli_error_about(cli, CLI_USAGE, "not a version", version);
     }
     if (file != NULL) {
         status = cli_read_text(cli, file, &text);
@@ -351,7 +351,10 @@ static int run_status(struct cli *cli, const struct cli_args *args)
 }
 
 static const struct cli_option web_options[] = {
-    {'l', "listen", "ADDRESS:PORT"}, {'N', "names", "NAMES"}, {0}};
+    {'l', "listen", "ADDRESS:PORT", .help = "where (127.0.0.1:8080)"},
+    {'N', "names", "NAMES",
+     .help = "browsers may reach it by these names, too: a.example,b.example"},
+    {0}};
 
 static int run_web(struct cli *cli, const struct cli_args *args)
 {
@@ -362,33 +365,37 @@ static int run_web(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_admin_commands[] = {
     {"quota set", "PATH [-n COUNT] [-b BYTES] [-N COUNT] [-B BYTES]",
      "Limits a subtree: -n nodes and -b bytes warn, -N and -B refuse.",
-     cli_quota_options, 1, 1, cli_quota_set, 0},
+     cli_quota_options, 1, 1, cli_quota_set,
+     .example = "quota set /app -N 10000",
+     .notes = "BYTES: 1000, 100k, 50M. -1 takes a limit away.\n",
+     .help_column = 26},
     {"quota list", "[PATH]", "Lists limits and what is used.", NULL, 0, 1,
-     cli_quota_list, 0},
+     cli_quota_list, .example = "quota list /app"},
     {"quota delete", "PATH [-n] [-b] [-N] [-B]",
      "Takes a subtree's limits away, all or some.", cli_quota_delete_options, 1,
-     1, cli_quota_delete, 0},
+     1, cli_quota_delete, .example = "quota delete /app"},
     {"status", "",
      "Prints how the servers of the ensemble are: roles, lag, disks, health.",
-     NULL, 0, 0, run_status, 0},
+     NULL, 0, 0, run_status, .example = "status -s alpha:2181"},
     {"whoami", "", "Prints who this connection is.", NULL, 0, 0, run_whoami,
-     CLI_CLIENT},
+     CLI_CLIENT, .example = "--auth digest:bob:secret whoami"},
     {"config", "[-c] [-s] [-w]",
      "Prints the ensemble's members; -c what clients connect to.",
-     config_options, 0, 0, run_config, 0},
+     config_options, 0, 0, run_config, .example = "config"},
     {"version", "", "Prints the version of corral.", NULL, 0, 0, run_version,
-     0},
+     .example = "version"},
     {"reconfig",
      "[--add SERVERS] [--remove IDS] | --members SERVERS | -f FILE\n"
      "       [-v CONFIG-VERSION]; SERVERS: "
      "server.5=host:2888:3888:participant;2181,...",
      "Changes the ensemble's members.", reconfig_options, 0, 0, run_reconfig,
-     0},
+     .example = "reconfig --remove 3"},
     {"word", "WORD",
      "Asks each server a four-letter word (srvr, mntr, ruok, ...).", NULL, 1, 1,
-     run_word, 0},
+     run_word, .example = "word mntr"},
     {"web", "[--listen ADDRESS:PORT] [--names NAMES] [NAME=HOSTS]...",
      "Serves the console and the HTTP API, for --servers or the named. "
      "Browsers may reach it by --names, too: a.example,b.example.",
-     web_options, 0, -1, run_web, 0},
+     web_options, 0, -1, run_web,
+     .example = "web test=alpha:2181 live=beta:2181,gamma:2181"},
     {0}};

@@ -301,24 +301,6 @@ static void put_end(const struct cli *cli, const struct session_list *list,
                             : "");
 }
 
-/* Gives the index of the option's value in words; without the option *index
- * stays. */
-static int word_option(const struct cli *cli, const struct cli_args *args,
-                       int id, const char *const *words, int *index)
-{
-    const char *word = cli_value(args, id);
-
-    for (int i = 0; word != NULL && words[i] != NULL; i++) {
-        if (strcmp(word, words[i]) == 0) {
-            *index = i;
-            return CLI_OK;
-        }
-    }
-    return word == NULL ? CLI_OK
-                        : cli_error_about(cli, CLI_USAGE,
-                                          "sessions: not a column", word);
-}
-
 /* Gives them in *ids, which the caller frees. CLI_USAGE: one of them is none.
  */
 static int read_ids(struct cli *cli, const struct cli_args *args, int64_t **ids)
@@ -334,44 +316,20 @@ static int read_ids(struct cli *cli, const struct cli_args *args, int64_t **ids)
     return CLI_OK;
 }
 
-static int read_choice(struct cli *cli, const struct cli_args *args,
-                       struct choice *choice)
-{
-    int status =
-        cli_int_option(cli, args, OPTION_EPHEMERALS, 0, &choice->ephemerals);
-
-    if (status == CLI_OK) {
-        status = cli_text_option(cli, args, OPTION_ADDRESS, &choice->address);
-    }
-    if (status == CLI_OK) {
-        status = cli_text_option(cli, args, OPTION_WHO, &choice->who);
-    }
-    if (status == CLI_OK) {
-        choice->ids_count = args->count;
-        status = read_ids(cli, args, &choice->ids);
-    }
-    return status;
-}
-
 static int run_sessions(struct cli *cli, const struct cli_args *args)
 {
-    int sort = EPHEMERALS, by = -1; /* -1: does not count groups */
-    struct choice choice = {0};
-    int64_t most = cli->json ? 0 : SHOWN;
+    int64_t by = cli_number(args, OPTION_BY, -1); /* -1 lists each session */
+    struct choice choice = {.address = cli_value(args, OPTION_ADDRESS),
+                            .who = cli_value(args, OPTION_WHO),
+                            .ephemerals =
+                                cli_number(args, OPTION_EPHEMERALS, 0),
+                            .ids_count = args->count};
+    int64_t most = cli_number(args, 'n', cli->json ? 0 : SHOWN);
     struct session_list list;
     struct reports reports;
     size_t count, shown, lines;
-    int status = cli_int_option(cli, args, 'n', 0, &most);
+    int status = read_ids(cli, args, &choice.ids);
 
-    if (status == CLI_OK) {
-        status = word_option(cli, args, OPTION_SORT, columns, &sort);
-    }
-    if (status == CLI_OK) {
-        status = word_option(cli, args, OPTION_BY, groups_by, &by);
-    }
-    if (status == CLI_OK) {
-        status = read_choice(cli, args, &choice);
-    }
     if (status != CLI_OK) {
         return status;
     }
@@ -387,7 +345,8 @@ static int run_sessions(struct cli *cli, const struct cli_args *args)
     if (by >= 0) {
         lines = put_groups(cli, list.items, count, shown, (enum group_by)by);
     } else {
-        enum column column = (enum column)sort;
+        enum column column =
+            (enum column)cli_number(args, OPTION_SORT, EPHEMERALS);
 
         qsort_r(list.items, count, sizeof(*list.items), compare, &column);
         lines = count;
@@ -491,12 +450,16 @@ static int run_end(struct cli *cli, const struct cli_args *args)
 }
 
 static const struct cli_option sessions_options[] = {
-    {'n', "lines", "COUNT"},
-    {OPTION_ADDRESS, "address", "ADDRESS"},
-    {OPTION_WHO, "who", "NAME"},
-    {OPTION_EPHEMERALS, "ephemerals", "COUNT"},
-    {OPTION_SORT, "sort", "COLUMN"},
-    {OPTION_BY, "by", "WHAT"},
+    {'n', "lines", "COUNT", CLI_INT, .help = "at most as many (20); 0: all"},
+    {OPTION_ADDRESS, "address", "ADDRESS", CLI_FILTER,
+     .help = "those from there"},
+    {OPTION_WHO, "who", "NAME", CLI_FILTER, .help = "of this user"},
+    {OPTION_EPHEMERALS, "ephemerals", "COUNT", CLI_INT,
+     .help = "with at least as many"},
+    {OPTION_SORT, "sort", "COLUMN", CLI_CHOICE, .choices = columns,
+     .help = "by ephemerals (as it is), watches, age or idle"},
+    {OPTION_BY, "by", "WHAT", CLI_CHOICE, .choices = groups_by,
+     .help = "counts them by address, who or server"},
     {0}};
 
 const struct cli_command cli_session_commands[] = {
@@ -505,7 +468,8 @@ const struct cli_command cli_session_commands[] = {
      "       [--sort ephemerals|watches|age|idle] [--by address|who|server] "
      "[ID]...",
      "Lists the clients of all servers: those with most ephemerals first.",
-     sessions_options, 0, -1, run_sessions, 0},
+     sessions_options, 0, -1, run_sessions,
+     .example = "sessions --address 10.0.0.7"},
     {"session end", "ID...", "Ends sessions, and deletes their ephemerals.",
-     NULL, 1, -1, run_end, 0},
+     NULL, 1, -1, run_end, .example = "session end 0x100000000000001"},
     {0}};

@@ -15,8 +15,10 @@
 #define EVERY_MS 5000
 enum { OPTION_ONCE = CLI_OPTION_LAST };
 
-static const struct cli_option top_options[] = {{OPTION_ONCE, "once", NULL},
-                                                {0}};
+static const struct cli_option top_options[] = {
+    {OPTION_ONCE, "once",
+     .help = "prints it once: a terminal shows it until Ctrl-C"},
+    {0}};
 
 /* Replaces the page on the terminal. Its size may have changed. */
 static void draw(const struct cli *cli, const struct buf *load)
@@ -84,5 +86,5 @@ static int run_top(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_top_commands[] = {
     {"top", "[--once]",
      "Shows what the servers did in the last minute, and who asked most.",
-     top_options, 0, 0, run_top, 0},
+     top_options, 0, 0, run_top, .example = CLI_OPERATOR_AUTH "top"},
     {0}};

@@ -16,17 +16,12 @@ enum {
     OPTION_SORT = CLI_OPTION_LAST
 };
 
-static const struct {
-    const char *word; /* for --sort */
-    const char *key;  /* in JSON */
-} columns[USAGE_COLUMNS] = {
-    [USAGE_NODES] = {"nodes", "nodes"},
-    [USAGE_DATA] = {"data", "data_bytes"},
-    [USAGE_READS] = {"reads", "reads_per_second"},
-    [USAGE_WRITES] = {"writes", "writes_per_second"},
-    [USAGE_CONNECTIONS] = {"connections", "connections"},
-    [USAGE_WATCHES] = {"watches", "watches"},
-};
+/* The names of each enum usage_column for --sort and in JSON. */
+static const char *const sort_names[USAGE_COLUMNS + 1] = {
+    "nodes", "data", "reads", "writes", "connections", "watches"};
+static const char *const json_keys[USAGE_COLUMNS] = {
+    "nodes",       "data_bytes", "reads_per_second", "writes_per_second",
+    "connections", "watches"};
 
 struct usage {
     struct cli *cli;
@@ -188,12 +183,12 @@ static void json_values(struct json *json, const struct usage_row *row)
 {
     for (size_t i = 0; i < USAGE_COLUMNS; i++) {
         if (!is_known(row, i)) {
-            json_null(json, columns[i].key);
+            json_null(json, json_keys[i]);
         } else if (is_rate(i)) {
-            json_double(json, columns[i].key,
+            json_double(json, json_keys[i],
                         (double)(int64_t)(row->values[i] * 100 + 0.5) / 100);
         } else {
-            json_int(json, columns[i].key, (int64_t)row->values[i]);
+            json_int(json, json_keys[i], (int64_t)row->values[i]);
         }
     }
 }
@@ -384,41 +379,19 @@ static int ask_and_put(struct usage *usage)
     return status;
 }
 
-static int read_options(struct cli *cli, const struct cli_args *args,
-                        struct usage *usage)
-{
-    const char *word = cli_value(args, OPTION_SORT);
-    int64_t most = cli->json ? 0 : SHOWN;
-    int status = cli_int_option(cli, args, 'n', 0, &most);
-
-    usage->shown = most == 0 ? SIZE_MAX : (size_t)most;
-    if (status != CLI_OK || word == NULL) {
-        return status;
-    }
-    for (size_t i = 0; i < USAGE_COLUMNS; i++) {
-        if (strcmp(word, columns[i].word) == 0) {
-            usage->sort = (enum usage_column)i;
-            return CLI_OK;
-        }
-    }
-    return cli_error_about(cli, CLI_USAGE,
-                           "usage: not a column (nodes, data, reads, writes, "
-                           "connections, watches)",
-                           word);
-}
-
 static int run_usage(struct cli *cli, const struct cli_args *args)
 {
-    struct usage usage = {.cli = cli,
-                          .path = args->count > 0 ? args->words[0] : "/"};
+    int64_t most = cli_number(args, 'n', cli->json ? 0 : SHOWN);
+    struct usage usage = {
+        .cli = cli,
+        .path = args->count > 0 ? args->words[0] : "/",
+        .sort = (enum usage_column)cli_number(args, OPTION_SORT, USAGE_NODES),
+        .shown = most == 0 ? SIZE_MAX : (size_t)most};
     const char *chroot = cli_chroot(cli);
     struct session_list sessions;
     struct reports reports;
-    int status = read_options(cli, args, &usage);
+    int status = cli_reports_ask(cli, ZK_OP_SESSIONS, NULL, &reports);
 
-    if (status == CLI_OK) {
-        status = cli_reports_ask(cli, ZK_OP_SESSIONS, NULL, &reports);
-    }
     if (status != CLI_OK) {
         return status;
     }
@@ -440,11 +413,17 @@ static int run_usage(struct cli *cli, const struct cli_args *args)
 }
 
 static const struct cli_option usage_options[] = {
-    {'n', "lines", "COUNT"}, {OPTION_SORT, "sort", "COLUMN"}, {0}};
+    {'n', "lines", "COUNT", CLI_INT,
+     .help = "at most as many subtrees and identities (20); 0: all"},
+    {OPTION_SORT, "sort", "COLUMN", CLI_CHOICE, .choices = sort_names,
+     .help =
+         "by nodes (as it is), data, reads, writes, connections or\nwatches"},
+    {0}};
 
 const struct cli_command cli_usage_commands[] = {
     {"usage",
      "[-n COUNT] [--sort nodes|data|reads|writes|connections|watches] [PATH]",
      "Shows what each subtree and each identity uses and does.", usage_options,
-     0, 1, run_usage, 0},
+     0, 1, run_usage,
+     .example = CLI_OPERATOR_AUTH "usage --sort writes /teams"},
     {0}};

@@ -13,10 +13,14 @@ enum { OPTION_FROM = CLI_OPTION_LAST, OPTION_STATE, OPTION_ONCE };
 enum { SIGNALS_EVERY_MS = 200, CONNECT_MS = 3000 };
 
 static const struct cli_option follow_options[] = {
-    {OPTION_FROM, "from", "PLACE"},
-    {OPTION_STATE, "state", NULL},
-    {OPTION_ONCE, "once", NULL},
-    {'n', "count", "CHANGES"},
+    {OPTION_FROM, "from", "PLACE", CLI_MOMENT,
+     .help = "the id that an earlier run ended with, a zxid, a time,\n"
+             "start, or now (the default)"},
+    {OPTION_STATE, "state",
+     .help = "first prints all nodes as they were there"},
+    {OPTION_ONCE, "once", .help = "ends when it has caught up"},
+    {'n', "count", "CHANGES", CLI_INT, .min = 1,
+     .help = "ends after as many, with their last transaction"},
     {0}};
 
 struct following {
@@ -217,22 +221,20 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
                                       args->count > 0 ? args->words[0] : "/",
                                   .once = cli_has(args, OPTION_ONCE),
                                   .untried = cli->hosts,
-                                  .left = INT64_MAX};
+                                  .left = cli_number(args, 'n', INT64_MAX)};
     const char *from = cli_value(args, OPTION_FROM);
     struct corral_follow_options options;
-    struct corral *client = NULL;
-    int status = cli_int_option(cli, args, 'n', 1, &following.left);
+    struct corral *client;
+    int status;
 
-    if (status == CLI_OK && feed_parse_beginning(from == NULL ? "now" : from,
-                                                 clock_wall_ms(), &options)) {
+    if (feed_parse_beginning(from == NULL ? "now" : from, clock_wall_ms(),
+                             &options)) {
         return cli_error_about(cli, CLI_USAGE,
                                "--from is the id of an event, a zxid (0x...), "
                                "a time, now or start",
                                from);
     }
-    if (status == CLI_OK) {
-        client = cli_client(cli, &status);
-    }
+    client = cli_client(cli, &status);
     if (client == NULL) {
         return status;
     }
@@ -260,5 +262,5 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_follow_commands[] = {
     {"follow", "[--from PLACE] [--state] [--once] [-n CHANGES] [PATH]",
      "Prints each change of a subtree with its value, and misses none.",
-     follow_options, 0, 1, run_follow, 0},
+     follow_options, 0, 1, run_follow, .example = "follow --from 10m /app"},
     {0}};

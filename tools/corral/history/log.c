@@ -25,15 +25,22 @@ enum {
 };
 
 static const struct cli_option log_options[] = {
-    {'R', "recursive", NULL},
-    {OPTION_FORGET, "forget", NULL},
-    /* Not with --forget: */
-    {'p', "patch", NULL},
-    {'n', "lines", "N"},
-    {OPTION_SINCE, "since", "TIME|ZXID"},
-    CLI_AT_OPTION,
-    {OPTION_USER, "user", "NAME"},
-    {OPTION_DELETED, "deleted", NULL},
+    {'R', "recursive",
+     .help = "also of all nodes below; without a PATH of all nodes"},
+    {'p', "patch", .help = "with the differences of data and ACLs"},
+    {'n', "lines", "N", CLI_INT,
+     .help = "at most N changes (50 at a terminal); 0: all"},
+    {OPTION_SINCE, "since", "TIME|ZXID", CLI_MOMENT,
+     .help = "only later ones: 2h, 14:30, 2026-01-31T14:30Z, 0x..."},
+    CLI_AT_OPTION_WITH("only those up to then"),
+    {OPTION_USER, "user", "NAME", CLI_FILTER,
+     .help = "only those of this user (for administrators)"},
+    {OPTION_DELETED, "deleted",
+     .help = "only deletions of nodes that are missing"},
+    {OPTION_FORGET, "forget",
+     .excludes = {'p', 'n', OPTION_SINCE, CLI_OPTION_AT, OPTION_USER,
+                  OPTION_DELETED},
+     .help = "erases the old values of PATH on all servers, for good"},
     {0}};
 
 /* ---- log --forget -------------------------------------------------------- */
@@ -114,13 +121,6 @@ static int run_forget(struct cli *cli, const struct cli_args *args)
     char *whole;
     int status;
 
-    for (const struct cli_option *option = &log_options[2]; option->id != 0;
-         option++) {
-        if (cli_has(args, option->id)) {
-            return cli_error(cli, CLI_USAGE, "log: --%s not with --forget",
-                             option->name);
-        }
-    }
     if (!path_is_valid(slice_from_text(path))) {
         return cli_error_about(cli, CLI_USAGE,
                                "log: --forget needs a path that is absolute "
@@ -171,15 +171,10 @@ static int read_log_options(struct cli *cli, const struct cli_args *args,
 {
     struct corral_history_options *options = &log->options;
     struct moment since, at;
-    int status = cli_moment_option(cli, args, OPTION_SINCE, &since);
 
-    if (status != CLI_OK ||
-        (status = cli_moment_option(cli, args, CLI_OPTION_AT, &at)) != CLI_OK ||
-        (status = cli_text_option(cli, args, OPTION_USER, &options->user)) !=
-            CLI_OK ||
-        (status = cli_int_option(cli, args, 'n', 0, &log->lines_max)) !=
-            CLI_OK) {
-        return status;
+    if (cli_moment_option(cli, args, OPTION_SINCE, &since) != CLI_OK ||
+        cli_moment_option(cli, args, CLI_OPTION_AT, &at) != CLI_OK) {
+        return CLI_USAGE;
     }
     if ((cli_has(args, OPTION_SINCE) && since.kind == CORRAL_AT_NOW) ||
         at.kind == CORRAL_AT_START) {
@@ -187,6 +182,7 @@ static int read_log_options(struct cli *cli, const struct cli_args *args,
                          "log: no change lies since now, or before the start");
     }
     options->question = CORRAL_HISTORY_LOG;
+    options->user = cli_value(args, OPTION_USER);
     options->moment = at.kind;
     options->at = at.at;
     options->since_zxid = since.kind == CORRAL_AT_ZXID ? since.at : 0;
@@ -357,7 +353,8 @@ static int run_log(struct cli *cli, const struct cli_args *args)
                     .path = args->count > 0 ? args->words[0] : "/",
                     .attempt = read_page,
                     .arg = &log},
-        .lines_max = cli->terminal && !cli->json ? LINES_AT_TERMINAL : 0};
+        .lines_max = cli_number(
+            args, 'n', cli->terminal && !cli->json ? LINES_AT_TERMINAL : 0)};
     int status;
 
     if (cli_has(args, OPTION_FORGET)) {
@@ -384,7 +381,11 @@ static int run_log(struct cli *cli, const struct cli_args *args)
 /* ---- diff ---------------------------------------------------------------- */
 
 static const struct cli_option diff_options[] = {
-    CLI_AT_OPTION, {CLI_OPTION_TO, "to", "TIME|ZXID"}, {0}};
+    CLI_AT_OPTION_WITH(
+        "the earlier moment: 10m, 14:30, 2026-01-31T14:30Z, 0x..."),
+    {CLI_OPTION_TO, "to", "TIME|ZXID", CLI_MOMENT,
+     .help = "the later one (now)"},
+    {0}};
 
 struct comparing {
     const char *path;
@@ -484,8 +485,10 @@ const struct cli_command cli_log_commands[] = {
      "[-R] [-p] [-n N] [--since TIME] [--at TIME] [--user NAME] [--deleted]\n"
      "       [PATH] | --forget [-R] PATH",
      "Lists changes and who made them, newest first; -p with the differences.",
-     log_options, 0, 1, run_log, 0},
+     log_options, 0, 1, run_log,
+     .example = CLI_OPERATOR_AUTH "log -R --deleted /app",
+     .notes = "Only administrators see who made a change.\n"},
     {"diff", "--at TIME|ZXID [--to TIME|ZXID] PATH",
      "Shows how a node and all below it differ from an earlier moment.",
-     diff_options, 1, 1, run_diff, 0},
+     diff_options, 1, 1, run_diff, .example = "diff --at 1h /app"},
     {0}};

@@ -15,17 +15,19 @@
 enum { OPTION_DRY_RUN = CLI_OPTION_LAST, OPTION_DELETED };
 enum { STEPS_ON_A_SCREEN = 20 };
 
-#define PLAN_OPTIONS                                       \
-    {'y', "yes", NULL}, {OPTION_DRY_RUN, "dry-run", NULL}, \
-    {                                                      \
-        'p', "patch", NULL                                 \
-    }
+#define PLAN_OPTIONS                                                       \
+    CLI_ROW('y', "yes", .help = "does not ask"),                           \
+        CLI_ROW(OPTION_DRY_RUN, "dry-run", .help = "only shows the plan"), \
+        CLI_ROW('p', "patch",                                              \
+                .help = "shows the differences of the data, too")
 
 static const struct cli_option undo_options[] = {PLAN_OPTIONS, {0}};
 static const struct cli_option revert_options[] = {
     CLI_AT_OPTION,
-    {'R', "recursive", NULL},
-    {OPTION_DELETED, "deleted", NULL},
+    {'R', "recursive", .help = "all nodes below, too: newer ones are deleted"},
+    {OPTION_DELETED, "deleted",
+     .help = "only creates missing nodes, at and below PATH; without\n"
+             "--at those of its last deletion"},
     PLAN_OPTIONS,
     {0}};
 
@@ -443,8 +445,9 @@ static int run_revert(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_revert_commands[] = {
     {"undo", "[--yes | --dry-run] [-p] ZXID [PATH]",
      "Takes back one transaction; what has changed since stays.", undo_options,
-     1, 2, run_undo, 0},
+     1, 2, run_undo, .example = "undo 0x100000017",
+     .notes = "With a PATH: only what the transaction did at and below it.\n"},
     {"revert", "[--yes | --dry-run] [-p] [-R] --at TIME|ZXID | --deleted PATH",
      "Makes a node as it was; --deleted brings back a deleted subtree.",
-     revert_options, 1, 1, run_revert, 0},
+     revert_options, 1, 1, run_revert, .example = "revert --deleted /app"},
     {0}};

@@ -639,10 +639,31 @@ enum {
     OPTION_COPIES
 };
 
-static const struct cli_option options[] = {
-    {OPTION_RUN, "run", "COMMAND"},     {OPTION_STOP, "stop", "COMMAND"},
-    {OPTION_START, "start", "COMMAND"}, {OPTION_CONFIG, "zoo-cfg", "FILE"},
-    {OPTION_COPIES, "copies", "DIR"},   {0}};
+#define RUN_HELP "opens a shell on the machine of one of ZooKeeper's servers"
+#define CONFIG_OPTION                         \
+    CLI_ROW(OPTION_CONFIG, "zoo-cfg", "FILE", \
+            .help = "ZooKeeper's (/etc/zookeeper/conf/zoo.cfg)")
+#define WEB_PAGES "alpha:8090,beta:8090,gamma:8090"
+
+static const struct cli_option finish_options[] = {
+    {OPTION_RUN, "run", "COMMAND",
+     .help = RUN_HELP ":\n{host} and {id} are replaced"},
+    {OPTION_STOP, "stop", "COMMAND",
+     .help = "stops ZooKeeper there (systemctl stop zookeeper)"},
+    {OPTION_START, "start", "COMMAND",
+     .help = "starts it again, if this fails"},
+    CONFIG_OPTION,
+    {OPTION_COPIES, "copies", "DIR",
+     .help = "without --run: where you copied its data to"},
+    {0}};
+static const struct cli_option abort_options[] = {
+    {OPTION_RUN, "run", "COMMAND", .help = RUN_HELP},
+    {OPTION_START, "start", "COMMAND",
+     .help = "starts ZooKeeper there (systemctl start zookeeper)"},
+    CONFIG_OPTION,
+    {OPTION_STOP, "stop", .value = "COMMAND"},
+    {OPTION_COPIES, "copies", .value = "DIR"},
+    {0}};
 
 static const char *value_or(const struct cli_args *args, int id,
                             const char *usual)
@@ -740,16 +761,20 @@ const struct cli_command cli_migrate_commands[] = {
     {"migrate status", "SERVERS",
      "Prints how far our servers follow a ZooKeeper ensemble "
      "(docs/migrate.md).",
-     NULL, 1, 1, run, 0},
+     NULL, 1, 1, run, .example = "migrate status " WEB_PAGES},
     {"migrate finish",
      "SERVERS [--run 'ssh {host} sh'] [--stop COMMAND] [--start COMMAND]\n"
      "       [--zoo-cfg FILE] | [--copies DIR]; SERVERS: their web pages' "
      "host:port,...",
-     "Stops ZooKeeper and lets our servers take its place.", options, 1, 1, run,
-     0},
+     "Stops ZooKeeper and lets our servers take its place.", finish_options, 1,
+     1, run,
+     .example = "migrate finish " WEB_PAGES " --run 'ssh root@{host} sh'"},
     {"migrate abort",
      "SERVERS [--run 'ssh {host} sh'] [--start COMMAND] "
      "[--zoo-cfg FILE]",
      "Gives the service back to ZooKeeper, as long as Corral has no clients.",
-     options, 1, 1, run, 0},
+     abort_options, 1, 1, run,
+     .example = "migrate abort " WEB_PAGES " --run 'ssh root@{host} sh'",
+     .notes =
+         "      --stop, --copies as for migrate finish, without effect here\n"},
     {0}};

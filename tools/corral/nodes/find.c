@@ -4,11 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "client-lib/admin/find_conditions.h"
 #include "client-lib/admin/found.h"
-#include "client-lib/admin/session_list.h"
 #include "proto/path.h"
 #include "tools/corral/nodes/search.h"
 #include "tools/corral/output.h"
@@ -16,132 +15,65 @@
 
 enum {
     SHOWN = 20, /* of du, without -n */
-    OPTION_NAME = CLI_OPTION_LAST,
-    OPTION_TEXT,
-    OPTION_KIND,
-    OPTION_OWNER,
-    OPTION_LARGER,
-    OPTION_SMALLER,
-    OPTION_CHILDREN,
-    OPTION_OLDER,
-    OPTION_NEWER,
-    OPTION_CHANGED_WITHIN,
-    OPTION_UNCHANGED,
-    OPTION_NODES
+    OPTION_NODES = CLI_OPTION_LAST,
+    OPTION_CONDITION /* plus an enum find_condition_id */
 };
 
-#define CONDITIONS                                                             \
-    {OPTION_NAME, "name", "GLOB"}, {OPTION_TEXT, "text", "TEXT"},              \
-        {OPTION_KIND, "kind", "KIND,..."}, {OPTION_OWNER, "owner", "SESSION"}, \
-        {OPTION_LARGER, "larger", "SIZE"},                                     \
-        {OPTION_SMALLER, "smaller", "SIZE"},                                   \
-        {OPTION_CHILDREN, "children", "N"}, {OPTION_OLDER, "older", "TIME"},   \
-        {OPTION_NEWER, "newer", "TIME"},                                       \
-        {OPTION_CHANGED_WITHIN, "changed-within", "TIME"},                     \
-    {                                                                          \
-        OPTION_UNCHANGED, "unchanged", "TIME"                                  \
-    }
+#define CONDITION(id, name, value, type, text)          \
+    CLI_ROW(OPTION_CONDITION + (id), name, value, type, \
+            .max = (type) == CLI_TIME ? FIND_AGE_MAX_MS : 0, .help = (text))
+#define CONDITIONS                                                            \
+    CONDITION(FIND_BY_NAME, "name", "GLOB", CLI_TEXT,                         \
+              "the last part of the path matches: 'job-*'"),                  \
+        CONDITION(FIND_BY_TEXT, "text", "TEXT", CLI_TEXT,                     \
+                  "the data contain it"),                                     \
+        CONDITION(FIND_BY_KIND, "kind", "KIND,...", CLI_TEXT,                 \
+                  "persistent, ephemeral, container, ttl; sequential"),       \
+        CONDITION(FIND_BY_OWNER, "owner", "SESSION", CLI_TEXT,                \
+                  "ephemeral nodes of this session"),                         \
+        CONDITION(FIND_BY_LARGER, "larger", "SIZE", CLI_SIZE, ""),            \
+        CONDITION(FIND_BY_SMALLER, "smaller", "SIZE", CLI_SIZE,               \
+                  "the data have at least, at most: 1000, 100k, 1M"),         \
+        CONDITION(FIND_BY_CHILDREN, "children", "N", CLI_INT,                 \
+                  "it has at least N"),                                       \
+        CONDITION(FIND_BY_OLDER, "older", "TIME", CLI_TIME, ""),              \
+        CONDITION(FIND_BY_NEWER, "newer", "TIME", CLI_TIME,                   \
+                  "created longer ago, or since then"),                       \
+        CONDITION(FIND_BY_UNCHANGED, "unchanged", "TIME", CLI_TIME, ""),      \
+        CONDITION(FIND_BY_CHANGED_WITHIN, "changed-within", "TIME", CLI_TIME, \
+                  "the same of the last change of the data")
 
-static const struct cli_option find_options[] = {CONDITIONS,
-                                                 {'l', "long", NULL},
-                                                 {'0', "null", NULL},
-                                                 {'n', "lines", "N"},
-                                                 {0}};
-static const struct cli_option du_options[] = {CONDITIONS,
-                                               {'d', "depth", "N"},
-                                               {'n', "lines", "N"},
-                                               {OPTION_NODES, "nodes", NULL},
-                                               {0}};
+static const struct cli_option find_options[] = {
+    CONDITIONS,
+    {'l', "long", .help = "with size, children, kind, last change, owner"},
+    {'0', "null", .help = "each path ends with a NUL: for xargs -0"},
+    {'n', "lines", "N", CLI_INT, .min = 1, .help = "at most N"},
+    {0}};
+static const struct cli_option du_options[] = {
+    CONDITIONS,
+    {'d', "depth", "N", CLI_INT, .help = "N levels of subtrees"},
+    {'n', "lines", "N", CLI_INT, .help = "the N that take most"},
+    {OPTION_NODES, "nodes", .help = "single nodes, not subtrees"},
+    {0}};
 
-/* ---- conditions ---------------------------------------------------------- */
-
-static int size_option(struct cli *cli, const struct cli_args *args, int id,
-                       int64_t *bytes)
+/* Builds the request from the conditions on the command line, and connects. */
+static int prepare(struct cli_search *search, const struct cli_args *args)
 {
-    const char *text = cli_value(args, id);
+    int status;
 
-    if (text == NULL || cli_parse_size(text, bytes)) {
-        return CLI_OK;
-    }
-    return cli_error_about(cli, CLI_USAGE, "not a size (1000, 100k, 1M)", text);
-}
+    find_request_init(&search->request, (struct slice){0});
+    for (size_t i = 0; i < FIND_CONDITIONS; i++) {
+        int id = OPTION_CONDITION + (int)i;
+        const char *problem =
+            find_condition_set(&find_conditions[i], &search->request,
+                               cli_value(args, id), cli_number(args, id, 0));
 
-/* Sets *when to the time that is so long ago. */
-static int ago_option(struct cli *cli, const struct cli_args *args, int id,
-                      int64_t *when)
-{
-    const char *text = cli_value(args, id);
-    int64_t ms;
-
-    if (text == NULL) {
-        return CLI_OK;
+        if (problem != NULL) {
+            return cli_error(search->cli, CLI_USAGE, "--%s %s",
+                             find_conditions[i].name, problem);
+        }
     }
-    if (!cli_parse_time(text, INT64_MAX / 2, &ms)) {
-        return cli_error_about(cli, CLI_USAGE,
-                               "not a time (10s, 500ms, 5m, 2h, 1d)", text);
-    }
-    *when = clock_wall_ms() - ms;
-    return CLI_OK;
-}
-
-static int text_options(struct cli *cli, const struct cli_args *args,
-                        struct zk_find_request *request)
-{
-    const char *kind = cli_value(args, OPTION_KIND);
-    const char *owner = cli_value(args, OPTION_OWNER);
-    const char *name, *text = NULL;
-    int status = cli_text_option(cli, args, OPTION_NAME, &name);
-
-    if (status == CLI_OK) {
-        status = cli_text_option(cli, args, OPTION_TEXT, &text);
-    }
-    if (status != CLI_OK) {
-        return status;
-    }
-    if (kind != NULL && !found_kinds_parse(kind, &request->kinds)) {
-        return cli_error_about(cli, CLI_USAGE,
-                               "not a kind (persistent, ephemeral, container, "
-                               "ttl, sequential)",
-                               kind);
-    }
-    if (owner != NULL && !session_id_parse(owner, &request->owner)) {
-        return cli_error_about(cli, CLI_USAGE,
-                               "not a session's id (hexadecimal)", owner);
-    }
-    request->name = slice_from_text(name == NULL ? "" : name);
-    request->text = slice_from_text(text == NULL ? "" : text);
-    if (request->name.len > FIND_PATTERN_MAX) {
-        return cli_error(cli, CLI_USAGE, "the pattern is too long");
-    }
-    return CLI_OK;
-}
-
-static int read_conditions(struct cli *cli, const struct cli_args *args,
-                           struct zk_find_request *request)
-{
-    const struct {
-        int id;
-        int64_t *value;
-        int (*read)(struct cli *cli, const struct cli_args *args, int id,
-                    int64_t *value);
-    } options[] = {
-        {OPTION_LARGER, &request->size_min, size_option},
-        {OPTION_SMALLER, &request->size_max, size_option},
-        {OPTION_OLDER, &request->created_to, ago_option},
-        {OPTION_NEWER, &request->created_from, ago_option},
-        {OPTION_UNCHANGED, &request->changed_to, ago_option},
-        {OPTION_CHANGED_WITHIN, &request->changed_from, ago_option},
-    };
-    int status = text_options(cli, args, request);
-
-    for (size_t i = 0;
-         status == CLI_OK && i < sizeof(options) / sizeof(*options); i++) {
-        status = options[i].read(cli, args, options[i].id, options[i].value);
-    }
-    if (status == CLI_OK) {
-        status = cli_int_option(cli, args, OPTION_CHILDREN, 0,
-                                &request->children_min);
-    }
+    (void)cli_client(search->cli, &status);
     return status;
 }
 
@@ -203,15 +135,10 @@ static int run_find(struct cli *cli, const struct cli_args *args)
                                 .path = args->count > 0 ? args->words[0] : "/",
                                 .take = put_found,
                                 .arg = &style,
-                                .limit = -1};
-    int status;
+                                .limit = cli_number(args, 'n', -1)};
+    int status = prepare(&search, args);
 
-    find_request_init(&search.request, (struct slice){0});
-    status = read_conditions(cli, args, &search.request);
-    if (status == CLI_OK) {
-        status = cli_int_option(cli, args, 'n', 1, &search.limit);
-    }
-    if (status != CLI_OK || cli_client(cli, &status) == NULL) {
+    if (status != CLI_OK) {
         return status;
     }
     if (style == STYLE_LONG && !cli->json) {
@@ -381,24 +308,17 @@ static void put_sums(const struct cli *cli, const struct cli_search *search,
 static int run_du(struct cli *cli, const struct cli_args *args)
 {
     bool nodes = cli_has(args, OPTION_NODES);
-    struct du du = {.depth = 1, .shown = cli->json ? 0 : SHOWN};
+    struct du du = {.depth = cli_number(args, 'd', 1),
+                    .shown = cli_number(args, 'n', cli->json ? 0 : SHOWN)};
     struct cli_search search = {.cli = cli,
                                 .what = "du",
                                 .path = args->count > 0 ? args->words[0] : "/",
                                 .take = nodes ? take_largest : take_sums,
                                 .arg = &du,
                                 .limit = -1};
-    int status;
+    int status = prepare(&search, args);
 
-    find_request_init(&search.request, (struct slice){0});
-    status = read_conditions(cli, args, &search.request);
-    if (status == CLI_OK) {
-        status = cli_int_option(cli, args, 'd', 0, &du.depth);
-    }
-    if (status == CLI_OK) {
-        status = cli_int_option(cli, args, 'n', 0, &du.shown);
-    }
-    if (status != CLI_OK || cli_client(cli, &status) == NULL) {
+    if (status != CLI_OK) {
         return status;
     }
     search.request.depth = nodes ? -1 : (int32_t)du.depth;
@@ -424,8 +344,8 @@ static int run_du(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_find_commands[] = {
     {"find", "[-l | -0] [-n N] [CONDITION...] [PATH]",
      "Finds nodes by name, data, kind, owner, size and age.", find_options, 0,
-     1, run_find, 0},
+     1, run_find, .example = "find /app --name 'job-*' --larger 100k"},
     {"du", "[-d DEPTH] [-n N] [--nodes] [CONDITION...] [PATH]",
      "Shows what takes the room: subtrees, or with --nodes the largest nodes.",
-     du_options, 0, 1, run_du, 0},
+     du_options, 0, 1, run_du, .example = "du /app"},
     {0}};

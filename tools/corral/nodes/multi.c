@@ -12,12 +12,10 @@
 /* ---- reading ------------------------------------------------------------- */
 
 static const struct cli_option create_options[] = {
-    {'e', "ephemeral", NULL}, {'s', "sequential", NULL},
-    {'c', "container", NULL}, {'t', "ttl", "TIME"},
-    CLI_DATA_OPTIONS,         {0}};
+    CLI_CREATE_OPTIONS, CLI_DATA_OPTIONS, {0}};
 static const struct cli_option set_options[] = {
-    {'v', "version", "VERSION"}, CLI_DATA_OPTIONS, {0}};
-static const struct cli_option version_options[] = {{'v', "version", "VERSION"},
+    CLI_VERSION_OPTION("node"), CLI_DATA_OPTIONS, {0}};
+static const struct cli_option version_options[] = {CLI_VERSION_OPTION("node"),
                                                     {0}};
 
 static const struct multi_verb {
@@ -25,16 +23,16 @@ static const struct multi_verb {
     enum corral_op_type type;
 } verbs[] = {
     {{"create", "[-e | -c | -t TIME] [-s] PATH [DATA [ACL]]", "",
-      create_options, 1, 3, NULL, 0},
+      create_options, 1, 3, .run = NULL},
      CORRAL_OP_CREATE},
-    {{"set", "[-v VERSION] PATH DATA", "", set_options, 1, 2, NULL, 0},
+    {{"set", "[-v VERSION] PATH DATA", "", set_options, 1, 2, .run = NULL},
      CORRAL_OP_SET},
-    {{"delete", "[-v VERSION] PATH", "", version_options, 1, 1, NULL, 0},
+    {{"delete", "[-v VERSION] PATH", "", version_options, 1, 1, .run = NULL},
      CORRAL_OP_DELETE},
-    {{"check", "[-v VERSION] PATH", "", version_options, 1, 1, NULL, 0},
+    {{"check", "[-v VERSION] PATH", "", version_options, 1, 1, .run = NULL},
      CORRAL_OP_CHECK},
-    {{"get", "PATH", "", NULL, 1, 1, NULL, 0}, CORRAL_OP_GET},
-    {{"ls", "PATH", "", NULL, 1, 1, NULL, 0}, CORRAL_OP_CHILDREN},
+    {{"get", "PATH", "", NULL, 1, 1, .run = NULL}, CORRAL_OP_GET},
+    {{"ls", "PATH", "", NULL, 1, 1, .run = NULL}, CORRAL_OP_CHILDREN},
 };
 
 static const struct multi_verb *find_verb(const char *name)
@@ -47,35 +45,24 @@ static const struct multi_verb *find_verb(const char *name)
     return NULL;
 }
 
-static int read_create(struct cli *cli, const struct cli_args *args,
-                       struct multi_line *line, struct corral_op *op)
-{
-    int status = cli_create_kind(cli, args, &op->create);
-
-    if (status != CLI_OK || args->count < 3) {
-        return status;
-    }
-    op->create.acl = &line->acl.list;
-    return cli_read_acl(cli, args->words[2], &line->acl);
-}
-
 static int read_op(struct cli *cli, const struct multi_verb *verb,
                    struct multi_line *line, struct corral_op *op)
 {
     struct cli_args args;
-    int64_t version = -1;
     int status = cli_args_parse(cli, &verb->command, line->words.items + 1,
                                 line->words.count - 1, &args);
 
     if (status != CLI_OK) {
         return CLI_USAGE;
     }
-    status = cli_int_option(cli, &args, 'v', -1, &version);
-    if (status == CLI_OK && verb->type == CORRAL_OP_CREATE) {
-        status = read_create(cli, &args, line, op);
+    if (verb->type == CORRAL_OP_CREATE) {
+        op->create = cli_create_kind(&args);
     }
-    if (status == CLI_OK && verb->type == CORRAL_OP_SET && args.count < 2 &&
-        !cli_has(&args, 'f')) {
+    if (verb->type == CORRAL_OP_CREATE && args.count > 2) {
+        op->create.acl = &line->acl.list;
+        status = cli_read_acl(cli, args.words[2], &line->acl);
+    }
+    if (verb->type == CORRAL_OP_SET && args.count < 2 && !cli_has(&args, 'f')) {
         status = cli_error(cli, CLI_USAGE, "set: data are wanted");
     }
     if (status == CLI_OK) {
@@ -86,7 +73,7 @@ static int read_op(struct cli *cli, const struct multi_verb *verb,
     op->path = args.words[0];
     op->data = line->data.data;
     op->len = line->data.len;
-    op->version = (int32_t)version;
+    op->version = (int32_t)cli_number(&args, 'v', -1);
     return status;
 }
 
@@ -299,5 +286,5 @@ const struct cli_command cli_multi_commands[] = {
      "              check [-v VERSION] PATH\n"
      "       or of reads only: get PATH, ls PATH; # begins a remark",
      "Does all operations of a file (- is stdin), or none.", NULL, 0, 1,
-     run_multi, 0},
+     run_multi, .example = "multi changes.txt"},
     {0}};

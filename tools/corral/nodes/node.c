@@ -12,43 +12,30 @@
 #include "tools/corral/pipeline.h"
 #include "tools/corral/text.h"
 
-#define TTL_MAX_MS INT64_C(0xffffffffff)
+#define ACL_NOTES \
+    "ACL: scheme:id:perms,... of the letters cdrwa, or open, read, creator\n"
 
 /* ---- create -------------------------------------------------------------- */
 
-static const struct cli_option create_options[] = {{'e', "ephemeral", NULL},
-                                                   {'s', "sequential", NULL},
-                                                   {'c', "container", NULL},
-                                                   {'t', "ttl", "TIME"},
-                                                   {'p', "parents", NULL},
-                                                   CLI_DATA_OPTIONS,
-                                                   {0}};
+static const struct cli_option create_options[] = {
+    CLI_CREATE_OPTIONS,
+    {'p', "parents", .help = "makes missing parents"},
+    CLI_DATA_OPTIONS,
+    {0}};
 
-int cli_create_kind(struct cli *cli, const struct cli_args *args,
-                    struct corral_create_options *options)
+struct corral_create_options cli_create_kind(const struct cli_args *args)
 {
-    bool ephemeral = cli_has(args, 'e'), sequential = cli_has(args, 's');
-    bool container = cli_has(args, 'c');
-    const char *ttl = cli_value(args, 't');
+    struct corral_create_options options = {.ttl_ms = cli_number(args, 't', 0)};
+    bool sequential = cli_has(args, 's');
 
-    *options = (struct corral_create_options){0};
-    if ((ephemeral ? 1 : 0) + (container ? 1 : 0) + (ttl != NULL ? 1 : 0) > 1 ||
-        (container && sequential)) {
-        return cli_error(cli, CLI_USAGE,
-                         "one of -e, -c and -t; and -s not with -c");
-    }
-    if (ttl != NULL && (!cli_parse_time(ttl, TTL_MAX_MS, &options->ttl_ms) ||
-                        options->ttl_ms == 0)) {
-        return cli_error_about(cli, CLI_USAGE, "not a time to live", ttl);
-    }
-    options->kind =
-        container ? CORRAL_CONTAINER
-        : ephemeral
+    options.kind =
+        cli_has(args, 'c') ? CORRAL_CONTAINER
+        : cli_has(args, 'e')
             ? (sequential ? CORRAL_EPHEMERAL_SEQUENTIAL : CORRAL_EPHEMERAL)
-        : ttl != NULL ? (sequential ? CORRAL_TTL_SEQUENTIAL : CORRAL_TTL)
-        : sequential  ? CORRAL_PERSISTENT_SEQUENTIAL
-                      : CORRAL_PERSISTENT;
-    return CLI_OK;
+        : cli_has(args, 't') ? (sequential ? CORRAL_TTL_SEQUENTIAL : CORRAL_TTL)
+        : sequential         ? CORRAL_PERSISTENT_SEQUENTIAL
+                             : CORRAL_PERSISTENT;
+    return options;
 }
 
 int cli_make_parents(struct cli *cli, struct corral *client, const char *path,
@@ -122,14 +109,11 @@ static int run_create(struct cli *cli, const struct cli_args *args)
     const char *acl_text = args->count > (from_file ? 1 : 2)
                                ? args->words[from_file ? 1 : 2]
                                : NULL;
-    struct corral_create_options options;
+    struct corral_create_options options = cli_create_kind(args);
     struct cli_acl acl = {0};
     struct cli_data data;
-    int status = cli_create_kind(cli, args, &options);
+    int status;
 
-    if (status != CLI_OK) {
-        return status;
-    }
     if (acl_text != NULL) {
         status = cli_read_acl(cli, acl_text, &acl);
         if (status != CLI_OK) {
@@ -149,13 +133,13 @@ static int run_create(struct cli *cli, const struct cli_args *args)
 /* ---- get ----------------------------------------------------------------- */
 
 static const struct cli_option get_options[] = {
-    {'s', "stat", NULL},
-    {'w', "watch", NULL},
-    {CLI_OPTION_HEX, "hex", NULL},
-    {CLI_OPTION_BASE64, "base64", NULL},
+    CLI_STAT_OPTION,
+    CLI_WATCH_OPTION,
+    {CLI_OPTION_HEX, "hex", .help = ""},
+    {CLI_OPTION_BASE64, "base64", .help = "prints the data so"},
     CLI_AT_OPTION,
-    {'x', NULL, NULL}, /* these two are zkCli's */
-    {'b', NULL, NULL},
+    {.id = 'x'}, /* zkCli's --hex */
+    {.id = 'b'}, /* zkCli's --base64 */
     {0}};
 
 static void put_data_as(const struct cli *cli, const struct cli_args *args,
@@ -238,25 +222,22 @@ static int run_get(struct cli *cli, const struct cli_args *args)
 /* ---- set, delete --------------------------------------------------------- */
 
 static const struct cli_option set_options[] = {
-    {'v', "version", "VERSION"},
-    {'s', "stat", NULL},
-    {'b', NULL, NULL}, /* zkCli's --base64 */
+    CLI_VERSION_OPTION("node"),
+    CLI_STAT_OPTION,
+    {.id = 'b'}, /* zkCli's --base64 */
     CLI_DATA_OPTIONS,
     {0}};
-static const struct cli_option version_options[] = {{'v', "version", "VERSION"},
+static const struct cli_option version_options[] = {CLI_VERSION_OPTION("node"),
                                                     {0}};
 
 static int run_set(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
-    int64_t version = -1;
+    int32_t version = (int32_t)cli_number(args, 'v', -1);
     struct cli_data data;
     struct corral *client = NULL;
-    int status = cli_int_option(cli, args, 'v', -1, &version);
+    int status;
 
-    if (status != CLI_OK) {
-        return status;
-    }
     if (args->count < 2 && !cli_has(args, 'f')) {
         return cli_error(cli, CLI_USAGE,
                          "set: data are wanted, or --file ('' is empty)");
@@ -269,7 +250,7 @@ static int run_set(struct cli *cli, const struct cli_args *args)
     if (client != NULL) {
         status = cli_fail(cli,
                           corral_set_wait(client, path, data.data, data.len,
-                                          (int32_t)version, cli_answer(cli)),
+                                          version, cli_answer(cli)),
                           "set", path);
     }
     if (status == CLI_OK) {
@@ -282,18 +263,10 @@ static int run_set(struct cli *cli, const struct cli_args *args)
 static int run_delete(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
-    int64_t version = -1;
-    struct corral *client = NULL;
-    int status = cli_int_option(cli, args, 'v', -1, &version);
+    int32_t version = (int32_t)cli_number(args, 'v', -1);
+    int status = cli_fail(cli, corral_delete_wait(cli->client, path, version),
+                          "delete", path);
 
-    if (status == CLI_OK) {
-        client = cli_client(cli, &status);
-    }
-    if (client != NULL) {
-        status =
-            cli_fail(cli, corral_delete_wait(client, path, (int32_t)version),
-                     "delete", path);
-    }
     if (status == CLI_OK) {
         put_stat_result(cli, path, NULL, false);
     }
@@ -302,9 +275,9 @@ static int run_delete(struct cli *cli, const struct cli_args *args)
 
 /* ---- exists, stat -------------------------------------------------------- */
 
-static const struct cli_option watch_options[] = {{'w', "watch", NULL}, {0}};
+static const struct cli_option watch_options[] = {CLI_WATCH_OPTION, {0}};
 static const struct cli_option stat_options[] = {
-    {'w', "watch", NULL}, CLI_AT_OPTION, {0}};
+    CLI_WATCH_OPTION, CLI_AT_OPTION, {0}};
 
 static int run_exists_or_stat(struct cli *cli, const struct cli_args *args)
 {
@@ -358,11 +331,12 @@ static int run_stat(struct cli *cli, const struct cli_args *args)
 
 /* ---- ACLs ---------------------------------------------------------------- */
 
-static const struct cli_option getacl_options[] = {{'s', "stat", NULL}, {0}};
-static const struct cli_option setacl_options[] = {{'v', "version", "VERSION"},
-                                                   {'R', "recursive", NULL},
-                                                   {'s', "stat", NULL},
-                                                   {0}};
+static const struct cli_option getacl_options[] = {CLI_STAT_OPTION, {0}};
+static const struct cli_option setacl_options[] = {
+    CLI_VERSION_OPTION("ACL"),
+    {'R', "recursive", .help = "of all nodes below, too"},
+    CLI_STAT_OPTION,
+    {0}};
 
 static int run_getacl(struct cli *cli, const struct cli_args *args)
 {
@@ -422,19 +396,16 @@ static int set_acl(struct cli *cli, const struct cli_args *args,
 
 static int run_setacl(struct cli *cli, const struct cli_args *args)
 {
-    int64_t version = -1;
+    int32_t version = (int32_t)cli_number(args, 'v', -1);
     struct cli_acl acl;
-    int status = cli_int_option(cli, args, 'v', -1, &version);
+    int status;
 
-    if (status != CLI_OK) {
-        return status;
-    }
     if (version >= 0 && cli_has(args, 'R')) {
         return cli_error(cli, CLI_USAGE, "setacl: -v not with -R");
     }
     status = cli_read_acl(cli, args->words[1], &acl);
     if (status == CLI_OK) {
-        status = set_acl(cli, args, &acl.list, (int32_t)version);
+        status = set_acl(cli, args, &acl.list, version);
         cli_acl_finish(&acl);
     }
     return status;
@@ -442,22 +413,25 @@ static int run_setacl(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_node_commands[] = {
     {"create", "[-e | -c | -t TIME] [-s] [-p] PATH [DATA | -f FILE] [ACL]",
-     "Makes a node and prints its path.", create_options, 1, 3, run_create, 0},
+     "Makes a node and prints its path.", create_options, 1, 3, run_create,
+     .example = "create -p /app/color blue", .notes = ACL_NOTES},
     {"get", "[-s] [-w | --at TIME|ZXID] [--hex | --base64] PATH",
      "Prints a node's data; -s its stat, -w waits for a change.", get_options,
-     1, 1, run_get, CLI_CLIENT},
+     1, 1, run_get, CLI_CLIENT, .example = "get -s /app/color"},
     {"set", "[-v VERSION] [-s] PATH DATA | -f FILE",
      "Sets a node's data; --hex or --base64: what they are written in.",
-     set_options, 1, 2, run_set, 0},
+     set_options, 1, 2, run_set, .example = "set -v 3 /app/color green"},
     {"delete", "[-v VERSION] PATH", "Deletes a node without children.",
-     version_options, 1, 1, run_delete, 0},
+     version_options, 1, 1, run_delete, CLI_CLIENT,
+     .example = "delete /app/color"},
     {"exists", "[-w] PATH", "Prints yes or no (status 3).", watch_options, 1, 1,
-     run_exists_or_stat, CLI_CLIENT},
+     run_exists_or_stat, CLI_CLIENT, .example = "exists /app/color"},
     {"stat", "[-w | --at TIME|ZXID] PATH", "Prints a node's stat.",
-     stat_options, 1, 1, run_stat, CLI_CLIENT},
+     stat_options, 1, 1, run_stat, CLI_CLIENT, .example = "stat /app/color"},
     {"getacl", "[-s] PATH", "Prints who may do what.", getacl_options, 1, 1,
-     run_getacl, CLI_CLIENT},
+     run_getacl, CLI_CLIENT, .example = "getacl /app"},
     {"setacl", "[-v ACL-VERSION | -R] [-s] PATH ACL",
      "Sets who may do what; -R of all below, too.", setacl_options, 2, 2,
-     run_setacl, 0},
+     run_setacl, .example = "--auth digest:bob:secret setacl -R /app creator",
+     .notes = ACL_NOTES},
     {0}};

@@ -12,11 +12,13 @@
 
 /* ---- ls, tree ------------------------------------------------------------ */
 
-static const struct cli_option ls_options[] = {{'R', "recursive", NULL},
-                                               {'s', "stat", NULL},
-                                               {'w', "watch", NULL},
-                                               CLI_AT_OPTION,
-                                               {0}};
+static const struct cli_option ls_options[] = {
+    {'R', "recursive", .excludes = {'s', 'w'},
+     .help = "the paths of all nodes below"},
+    CLI_STAT_OPTION,
+    CLI_WATCH_OPTION,
+    CLI_AT_OPTION,
+    {0}};
 static const struct cli_option tree_options[] = {CLI_AT_OPTION, {0}};
 
 /* Prints a name, or adds it to json. */
@@ -199,26 +201,18 @@ static int run_ls(struct cli *cli, const struct cli_args *args)
     struct corral_watch watch = cli_watch(cli);
     bool watches = cli_has(args, 'w');
     struct json json;
-    int status, code;
-    struct corral *client;
+    int code;
 
-    if (cli_has(args, 'R') && (watches || cli_has(args, 's'))) {
-        return cli_error(cli, CLI_USAGE, "ls: -R alone (see watch -R)");
-    }
-    client = cli_client(cli, &status);
-    if (client == NULL) {
-        return status;
-    }
     if (cli_has(args, 'R')) {
         return list_all(cli, args, path);
     }
     if (cli_has(args, CLI_OPTION_AT)) {
         return list_past(cli, args, path);
     }
-    code = corral_children_wait(client, path, watches ? &watch : NULL,
+    code = corral_children_wait(cli->client, path, watches ? &watch : NULL,
                                 cli_answer(cli));
     if (code == CORRAL_MARSHALLING_ERROR && !watches) {
-        return list_pages(cli, client, path, cli_has(args, 's'));
+        return list_pages(cli, cli->client, path, cli_has(args, 's'));
     }
     if (code != CORRAL_OK) {
         return cli_fail(cli, code, "ls", path);
@@ -325,7 +319,8 @@ static int run_tree(struct cli *cli, const struct cli_args *args)
 /* ---- deleteall ----------------------------------------------------------- */
 
 /* -b is zkCli's batch size, which has no effect. */
-static const struct cli_option deleteall_options[] = {{'b', NULL, "SIZE"}, {0}};
+static const struct cli_option deleteall_options[] = {{'b', .value = "SIZE"},
+                                                      {0}};
 
 static int run_deleteall(struct cli *cli, const struct cli_args *args)
 {
@@ -398,17 +393,17 @@ static int run_sync(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_tree_commands[] = {
     {"deleteall", "PATH", "Deletes a node and all below it.", deleteall_options,
-     1, 1, run_deleteall, 0},
+     1, 1, run_deleteall, .example = "deleteall /app"},
     {"ls", "[-R] [-s] [-w | --at TIME|ZXID] [PATH]",
      "Lists children; -R all below; -s the stat; -w waits for a change.",
-     ls_options, 0, 1, run_ls, 0},
+     ls_options, 0, 1, run_ls, CLI_CLIENT, .example = "ls /app"},
     {"tree", "[--at TIME|ZXID] [PATH]", "Draws a node and all below it.",
-     tree_options, 0, 1, run_tree, CLI_CLIENT},
+     tree_options, 0, 1, run_tree, CLI_CLIENT, .example = "tree /app"},
     {"count", "[PATH]", "Counts all nodes below.", NULL, 0, 1, run_count,
-     CLI_CLIENT},
+     CLI_CLIENT, .example = "count /app"},
     {"ephemerals", "[PREFIX]", "Lists this session's ephemerals.", NULL, 0, 1,
-     run_ephemerals, 0},
+     run_ephemerals, .example = "ephemerals /workers"},
     {"sync", "[PATH]",
      "Waits until the server knows all that was acknowledged.", NULL, 0, 1,
-     run_sync, CLI_CLIENT},
+     run_sync, CLI_CLIENT, .example = "sync"},
     {0}};

@@ -11,9 +11,10 @@
 #include "tools/corral/output.h"
 
 static const struct cli_option watch_options[] = {
-    {'R', "recursive", NULL},
-    {'n', "count", "EVENTS"},
-    {'m', NULL, "MODE"}, /* zkCli's */
+    {'R', "recursive", .help = "also of all nodes below"},
+    {'n', "count", "EVENTS", CLI_INT, .min = 1,
+     .help = "ends after as many changes"},
+    {'m', .value = "MODE"}, /* zkCli's watch mode */
     {0}};
 
 /* ---- events: on the client's thread */
@@ -216,10 +217,8 @@ static int run_watch(struct cli *cli, const struct cli_args *args)
     struct corral_watch watch = cli_watch(cli);
     const char *name = cli_value(args, 'm');
     enum corral_watch_mode mode = CORRAL_WATCH_PERSISTENT;
-    int64_t events = 0;
-    struct corral *client = NULL;
-    int code;
-    int status = cli_int_option(cli, args, 'n', 1, &events);
+    struct corral *client;
+    int status, code;
 
     if (name == NULL ? cli_has(args, 'R')
                      : strcasecmp(name, "PERSISTENT_RECURSIVE") == 0) {
@@ -228,9 +227,7 @@ static int run_watch(struct cli *cli, const struct cli_args *args)
         return cli_error_about(cli, CLI_USAGE,
                                "not PERSISTENT or PERSISTENT_RECURSIVE", name);
     }
-    if (status == CLI_OK) {
-        client = cli_client(cli, &status);
-    }
+    client = cli_client(cli, &status);
     if (client == NULL) {
         return status;
     }
@@ -244,7 +241,7 @@ static int run_watch(struct cli *cli, const struct cli_args *args)
     if (!cli->json) {
         cli_notice(cli, "watching %s", path);
     }
-    status = cli_follow(cli, events);
+    status = cli_follow(cli, cli_number(args, 'n', 0));
     (void)corral_remove_watches_wait(
         client, path, CORRAL_WATCHES_ANY | CORRAL_WATCHES_LOCAL, &watch);
     return status;
@@ -253,5 +250,5 @@ static int run_watch(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_watch_commands[] = {
     {"watch", "[-R] [-n EVENTS] PATH",
      "Prints each change of a node until it is ended; -R of all below, too.",
-     watch_options, 1, 1, run_watch, 0},
+     watch_options, 1, 1, run_watch, .example = "watch -R /app"},
     {0}};

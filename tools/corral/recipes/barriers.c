@@ -9,9 +9,6 @@
 #include "tools/corral/recipes/run.h"
 #include "tools/corral/text.h"
 
-const struct cli_option cli_wait_options[] = {{CLI_OPTION_WAIT, "wait", "TIME"},
-                                              {0}};
-
 struct cli_barrier {
     struct cli_barrier *next;
     struct corral_double_barrier *barrier;

@@ -33,10 +33,15 @@ enum {
 enum { GUARD_LISTEN = CLI_OPTION_LAST, GUARD_STATE };
 
 static const struct cli_option guard_options[] = {
-    {GUARD_LISTEN, "listen", "HOST:PORT"},
-    {GUARD_STATE, "state", "FILE"},
-    {CLI_OPTION_USERS, "user", "NAMES"},
-    CLI_DELAY_OPTION,
+    {GUARD_LISTEN, "listen", "127.0.0.1:PORT",
+     .help = "where the command reaches the servers; without it at a free\n"
+             "port, which is in its CORRAL_SERVERS"},
+    {GUARD_STATE, "state", "FILE",
+     .help = "remembers its sessions: the next start ends what is left"},
+    {CLI_OPTION_USERS, "user", "NAMES", CLI_LIST,
+     .help = "others who may connect: kafka,www"},
+    {CLI_OPTION_DELAY, "release-delay", "TIME", CLI_TIME,
+     .help = "waits before the sessions end"},
     {0}};
 
 struct guard {
@@ -621,5 +626,9 @@ const struct cli_command cli_guard_commands[] = {
      "[--listen 127.0.0.1:PORT] [--state FILE] [--user NAMES]\n"
      "       [--release-delay TIME] -- COMMAND...",
      "Runs any program; its sessions end when all of its processes are gone.",
-     guard_options, 0, 0, run_guard, CLI_RUNS | CLI_MUST_RUN},
+     guard_options, 0, 0, run_guard, CLI_RUNS | CLI_MUST_RUN,
+     .example = "guard -s alpha:2181,beta:2181 -- ./worker",
+     .notes = "With --tls..., --sasl... or --auth the command's connections "
+              "get TLS and these\n"
+              "logins on their way to the servers: it needs neither itself.\n"},
     {0}};

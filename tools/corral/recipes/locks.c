@@ -16,22 +16,29 @@
 
 #define LOOK_EVERY_MS 200
 
-/* What all of them take, and how help shows it. */
-#define CLAIM_OPTIONS                                        \
-    {CLI_OPTION_WAIT, "wait", "TIME"},                       \
-        {CLI_OPTION_LAYOUT, "layout", "LAYOUT"},             \
-        {CLI_OPTION_DATA, "data", "DATA"}, CLI_DELAY_OPTION, \
-    {                                                        \
-        CLI_OPTION_REVOCABLE, "revocable", NULL              \
-    }
+/* The options and the synopsis that lock, semaphore and elect share. */
+#define CLAIM_OPTIONS                                                       \
+    CLI_WAIT_OPTION(" (status 121); 0: tries once"),                        \
+        CLI_LAYOUT_OPTION(": whose locks it excludes"),                     \
+        CLI_ROW(CLI_OPTION_DATA, "data", "DATA",                            \
+                .help = "shown by 'corral line', in place of who runs it"), \
+        CLI_ROW(CLI_OPTION_REVOCABLE, "revocable",                          \
+                .help = "'corral revoke' ends the command"),                \
+        CLI_DELAY_OPTION
 #define CLAIM_USAGE                                          \
     "[--wait TIME] [--layout kazoo|curator] [--data DATA]\n" \
     "       [--revocable] [--release-delay TIME] PATH [-- COMMAND...]"
 
 static const struct cli_option lock_options[] = {
-    {'r', "read", NULL}, {'w', "write", NULL}, CLAIM_OPTIONS, {0}};
+    {'r', "read", .excludes = {'w'}, .help = "shares it with other readers"},
+    {'w', "write", .help = "excludes readers and writers"},
+    CLAIM_OPTIONS,
+    {0}};
 static const struct cli_option semaphore_options[] = {
-    {'n', "leases", "LEASES"}, CLAIM_OPTIONS, {0}};
+    {'n', "leases", "LEASES", CLI_INT, .min = 1,
+     .help = "how many may hold it at a time"},
+    CLAIM_OPTIONS,
+    {0}};
 static const struct cli_option elect_options[] = {CLAIM_OPTIONS, {0}};
 
 /* A claim, from the command line to its release. */
@@ -318,85 +325,65 @@ int cli_wait_gone(struct cli *cli, const struct corral *client)
 
 /* ---- the commands -------------------------------------------------------- */
 
-int cli_layout(struct cli *cli, const struct cli_args *args,
-               enum corral_layout *layout)
-{
-    const char *text = cli_value(args, CLI_OPTION_LAYOUT);
+const char *const cli_layouts[] = {
+    [CORRAL_LAYOUT_KAZOO] = "kazoo", [CORRAL_LAYOUT_CURATOR] = "curator", NULL};
 
-    *layout = CORRAL_LAYOUT_KAZOO;
-    if (text == NULL || strcmp(text, "kazoo") == 0) {
-        return CLI_OK;
-    }
-    *layout = CORRAL_LAYOUT_CURATOR;
-    return strcmp(text, "curator") == 0
-               ? CLI_OK
-               : cli_error_about(cli, CLI_USAGE,
-                                 "the layout is kazoo or curator", text);
+enum corral_layout cli_layout(const struct cli_args *args)
+{
+    return (enum corral_layout)cli_number(args, CLI_OPTION_LAYOUT,
+                                          CORRAL_LAYOUT_KAZOO);
 }
 
 static int claim(struct cli *cli, const struct cli_args *args,
-                 struct corral_claim_options *options)
+                 enum corral_claim_kind kind)
 {
     struct hold hold = {.cli = cli, .args = args};
     const char *data = cli_value(args, CLI_OPTION_DATA);
-    int status = cli_layout(cli, args, &options->layout);
+    const struct corral_claim_options options = {
+        .kind = kind,
+        .layout = cli_layout(args),
+        .leases = (int)cli_number(args, 'n', 0),
+        .data = data,
+        .data_len = data == NULL ? 0 : strlen(data)};
 
-    if (status != CLI_OK) {
-        return status;
-    }
-    options->data = data;
-    options->data_len = data == NULL ? 0 : strlen(data);
-    return run_hold(&hold, options);
+    return run_hold(&hold, &options);
 }
 
 static int run_lock(struct cli *cli, const struct cli_args *args)
 {
-    bool read = cli_has(args, 'r'), write = cli_has(args, 'w');
-    struct corral_claim_options options = {.kind = read    ? CORRAL_READ_LOCK
-                                                   : write ? CORRAL_WRITE_LOCK
-                                                           : CORRAL_LOCK};
-
-    if (read && write) {
-        return cli_error(cli, CLI_USAGE, "lock: -r or -w");
-    }
-    return claim(cli, args, &options);
+    return claim(cli, args,
+                 cli_has(args, 'r')   ? CORRAL_READ_LOCK
+                 : cli_has(args, 'w') ? CORRAL_WRITE_LOCK
+                                      : CORRAL_LOCK);
 }
 
 static int run_semaphore(struct cli *cli, const struct cli_args *args)
 {
-    struct corral_claim_options options = {.kind = CORRAL_SEMAPHORE};
-    int64_t leases = 0;
-    int status = cli_int_option(cli, args, 'n', 1, &leases);
-
-    if (status != CLI_OK) {
-        return status;
-    }
-    if (leases == 0) {
+    if (!cli_has(args, 'n')) {
         return cli_error(cli, CLI_USAGE, "semaphore: -n LEASES is wanted");
     }
-    options.leases = (int)leases;
-    return claim(cli, args, &options);
+    return claim(cli, args, CORRAL_SEMAPHORE);
 }
 
 static int run_elect(struct cli *cli, const struct cli_args *args)
 {
-    struct corral_claim_options options = {.kind = CORRAL_LEADER};
-
-    return claim(cli, args, &options);
+    return claim(cli, args, CORRAL_LEADER);
 }
 
 const struct cli_command cli_claim_commands[] = {
     {"lock", "[-r | -w] " CLAIM_USAGE,
      "Runs a command while holding a lock; -r to read, -w to write.",
-     lock_options, 1, 1, run_lock, CLI_RUNS},
+     lock_options, 1, 1, run_lock, CLI_RUNS,
+     .example = "lock /locks/deploy -- ./deploy.sh"},
     {"semaphore", "-n LEASES " CLAIM_USAGE,
      "Runs a command while holding one of so many leases.", semaphore_options,
-     1, 1, run_semaphore, CLI_RUNS},
+     1, 1, run_semaphore, CLI_RUNS,
+     .example = "semaphore -n 3 /locks/build -- make"},
     {"elect", CLAIM_USAGE,
      "Waits to be the leader; runs a command while it is.", elect_options, 1, 1,
-     run_elect, CLI_RUNS},
+     run_elect, CLI_RUNS, .example = "elect /leader -- ./serve"},
     {"line", "PATH", "Lists who holds, since when, and who waits, in order.",
-     NULL, 1, 1, cli_line_list, CLI_CLIENT},
+     NULL, 1, 1, cli_line_list, CLI_CLIENT, .example = "line /locks/deploy"},
     {"revoke", "PATH", "Asks whoever holds to give up.", NULL, 1, 1,
-     cli_line_revoke, CLI_CLIENT},
+     cli_line_revoke, CLI_CLIENT, .example = "revoke /locks/deploy"},
     {0}};

@@ -15,16 +15,21 @@
 #include "tools/corral/text.h"
 
 static const struct cli_option put_options[] = {
-    {CLI_OPTION_PRIORITY, "priority", "0-999"}, CLI_DATA_OPTIONS, {0}};
+    {CLI_OPTION_PRIORITY, "priority", "N", CLI_INT,
+     .help = "0 to 999, smaller ones first (100)"},
+    CLI_DATA_OPTIONS,
+    {0}};
 static const struct cli_option take_options[] = {
-    {CLI_OPTION_WAIT, "wait", "TIME"},
-    {CLI_OPTION_REPEAT, "repeat", NULL},
+    CLI_WAIT_OPTION(" (status 121)"),
+    {CLI_OPTION_REPEAT, "repeat", .help = "goes on with the next item"},
     CLI_DELAY_OPTION,
     {0}};
+static const struct cli_option barrier_options[] = {CLI_WAIT_OPTION(""), {0}};
 static const struct cli_option join_options[] = {
-    {CLI_OPTION_DATA, "data", "DATA"}, CLI_DELAY_OPTION, {0}};
-static const struct cli_option counter_options[] = {
-    {CLI_OPTION_LAYOUT, "layout", "LAYOUT"}, {0}};
+    {CLI_OPTION_DATA, "data", "DATA", .help = "shown by 'corral member list'"},
+    CLI_DELAY_OPTION,
+    {0}};
+static const struct cli_option counter_options[] = {CLI_LAYOUT_OPTION(""), {0}};
 
 /* ---- queues -------------------------------------------------------------- */
 
@@ -46,16 +51,14 @@ static int run_put(struct cli *cli, const struct cli_args *args)
     const char *path = args->words[0];
     struct corral_queue *queue = NULL;
     struct cli_data data;
-    int64_t priority = 100;
-    int status = cli_int_option(cli, args, CLI_OPTION_PRIORITY, 0, &priority);
+    int64_t priority = cli_number(args, CLI_OPTION_PRIORITY, 100);
+    int status;
 
-    if (status == CLI_OK && args->count < 2 && !cli_has(args, 'f')) {
+    if (args->count < 2 && !cli_has(args, 'f')) {
         return cli_error(cli, CLI_USAGE, "queue put: data are wanted");
     }
-    if (status == CLI_OK) {
-        status = cli_read_data(cli, args,
-                               args->count > 1 ? args->words[1] : NULL, &data);
-    }
+    status = cli_read_data(cli, args, args->count > 1 ? args->words[1] : NULL,
+                           &data);
     if (status != CLI_OK) {
         return status;
     }
@@ -498,24 +501,19 @@ static int run_group_watch(struct cli *cli, const struct cli_args *args)
 static int run_counter(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
-    enum corral_layout layout;
     int64_t add = 0, value = 0;
-    struct corral *client = NULL;
-    int status = cli_layout(cli, args, &layout);
+    int status;
 
-    if (status == CLI_OK && args->count > 1 &&
+    if (args->count > 1 &&
         !cli_parse_int(args->words[1] + (args->words[1][0] == '+' ? 1 : 0),
                        INT64_MIN, INT64_MAX, &add)) {
-        status =
-            cli_error_about(cli, CLI_USAGE, "not a number", args->words[1]);
+        return cli_error_about(cli, CLI_USAGE, "not a number", args->words[1]);
     }
-    if (status == CLI_OK) {
-        client = cli_client(cli, &status);
-    }
-    if (client != NULL) {
-        status = cli_fail(
-            cli, corral_counter_add_wait(client, path, layout, add, &value),
-            "counter", path);
+    if (cli_client(cli, &status) != NULL) {
+        status = cli_fail(cli,
+                          corral_counter_add_wait(
+                              cli->client, path, cli_layout(args), add, &value),
+                          "counter", path);
     }
     if (status == CLI_OK) {
         cli_put_number(cli, path, "value", value);
@@ -526,41 +524,48 @@ static int run_counter(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_recipe_commands[] = {
     {"queue put", "[--priority 0-999] PATH DATA | -f FILE",
      "Puts an item into a queue; smaller priorities come first.", put_options,
-     1, 2, run_put, 0},
+     1, 2, run_put, .example = "queue put /jobs 'resize 17.png'"},
     {"queue take",
      "[--wait TIME] [--repeat] [--release-delay TIME] PATH\n"
      "       [-- COMMAND...]",
      "Takes an item; a command has it as stdin, and must succeed.",
-     take_options, 1, 1, run_take, CLI_RUNS},
+     take_options, 1, 1, run_take, CLI_RUNS,
+     .example = "queue take --repeat /jobs -- ./worker"},
     {"queue count", "PATH", "Counts a queue's items.", NULL, 1, 1,
-     run_queue_count, 0},
+     run_queue_count, .example = "queue count /jobs"},
     {"barrier raise", "PATH", "Raises a barrier.", NULL, 1, 1,
-     cli_barrier_raise, CLI_CLIENT},
+     cli_barrier_raise, CLI_CLIENT, .example = "barrier raise /maintenance"},
     {"barrier lift", "PATH", "Lifts a barrier.", NULL, 1, 1, cli_barrier_lift,
-     CLI_CLIENT},
+     CLI_CLIENT, .example = "barrier lift /maintenance"},
     {"barrier wait", "[--wait TIME] PATH", "Waits until no barrier stands.",
-     cli_wait_options, 1, 1, cli_barrier_await, 0},
+     barrier_options, 1, 1, cli_barrier_await,
+     .example = "barrier wait /maintenance"},
     {"barrier enter", "[--wait TIME] PATH COUNT [-- COMMAND...]",
      "Goes in when COUNT are there; without the shell also out, together.",
-     cli_wait_options, 2, 2, cli_barrier_enter, CLI_RUNS},
+     barrier_options, 2, 2, cli_barrier_enter, CLI_RUNS,
+     .example = "barrier enter /start 3 -- ./step"},
     {"barrier leave", "[--wait TIME] PATH",
-     "Goes out of what was entered, together.", cli_wait_options, 1, 2,
-     cli_barrier_leave, CLI_SHELL},
+     "Goes out of what was entered, together.", barrier_options, 1, 2,
+     cli_barrier_leave, CLI_SHELL, .example = "barrier leave /start"},
     {"member join",
      "[--data DATA] [--release-delay TIME] PATH NAME\n"
      "       [-- COMMAND...]",
      "Is a member of a group until it ends.", join_options, 2, 2, run_join,
-     CLI_RUNS | CLI_CLIENT},
+     CLI_RUNS | CLI_CLIENT,
+     .example = "member join --data 'port 8080' /workers alpha -- ./worker"},
     {"member list", "[PATH]",
      "Lists the ensemble's members, or a group's and their data.", NULL, 0, 1,
-     run_members, 0},
+     run_members, .example = "member list /workers"},
     {"member watch", "PATH", "Prints who joins and leaves, until it is ended.",
-     NULL, 1, 1, run_group_watch, CLI_CLIENT},
+     NULL, 1, 1, run_group_watch, CLI_CLIENT,
+     .example = "member watch /workers"},
     {"partition",
      "[--data DATA] [--release-delay TIME] PATH SHARES\n"
      "       [-- COMMAND...]",
      "Runs a command for each share of a job that falls to this member.",
-     join_options, 2, 2, cli_partition, CLI_RUNS},
+     join_options, 2, 2, cli_partition, CLI_RUNS,
+     .example = "partition /jobs/mail 8 -- ./worker"},
     {"counter", "[--layout kazoo|curator] PATH [NUMBER]",
-     "Adds to a counter and prints it.", counter_options, 1, 2, run_counter, 0},
+     "Adds to a counter and prints it.", counter_options, 1, 2, run_counter,
+     .example = "counter /visits 1"},
     {0}};

@@ -6,11 +6,14 @@
 
 #include "tools/corral/cli.h"
 
-/* --layout. CLI_USAGE: it was said why. */
-int cli_layout(struct cli *cli, const struct cli_args *args,
-               enum corral_layout *layout);
+#define CLI_LAYOUT_OPTION(more)                                \
+    CLI_ROW(CLI_OPTION_LAYOUT, "layout", "LAYOUT", CLI_CHOICE, \
+            .choices = cli_layouts,                            \
+            .help = "kazoo (the default) or curator" more)
+extern const char *const cli_layouts[];
+/* Returns the layout that --layout selects. */
+enum corral_layout cli_layout(const struct cli_args *args);
 
-extern const struct cli_option cli_wait_options[];
 int cli_barrier_raise(struct cli *cli, const struct cli_args *args);
 int cli_barrier_lift(struct cli *cli, const struct cli_args *args);
 int cli_barrier_await(struct cli *cli, const struct cli_args *args);
