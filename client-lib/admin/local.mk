@@ -1,6 +1,7 @@
 noinst_LIBRARIES += client-lib/admin/libadmin.a
 client_lib_admin_libadmin_a_SOURCES = \
 	client-lib/admin/diagnose.c client-lib/admin/diagnose.h \
+	client-lib/admin/export_json.c client-lib/admin/export_json.h \
 	client-lib/admin/fence_change.c client-lib/admin/fence_change.h \
 	client-lib/admin/fence_list.c client-lib/admin/fence_list.h \
 	client-lib/admin/find_conditions.c client-lib/admin/find_conditions.h \
@@ -16,7 +17,8 @@ client_lib_admin_libadmin_a_SOURCES = \
 	client-lib/admin/reports.c client-lib/admin/reports.h \
 	client-lib/admin/server_client.c client-lib/admin/server_client.h \
 	client-lib/admin/servers.c client-lib/admin/servers.h \
-	client-lib/admin/session_list.c client-lib/admin/session_list.h
+	client-lib/admin/session_list.c client-lib/admin/session_list.h \
+	client-lib/admin/walk.c client-lib/admin/walk.h
 client_lib_admin_libadmin_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) \
 	$(CJSON_CFLAGS)
 admin_libs = client-lib/admin/libadmin.a $(client_libs) $(CJSON_LIBS)

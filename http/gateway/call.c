@@ -70,6 +70,42 @@ void call_fail(struct call *call, int code, const char *about)
     call_answer_error(call, code);
 }
 
+void call_on_resume(struct call *call, void (*resume)(void *arg), void *arg)
+{
+    http_on_drained(call->request, resume, arg);
+    http_on_gone(call->request, resume, arg);
+}
+
+void call_write_line(struct call *call)
+{
+    if (!call->streams) {
+        call->streams = true;
+        http_begin(call->request, 200, "application/x-ndjson");
+    }
+    buf_append_text(&call->out, "}\n");
+    http_write(call->request, buf_bytes(&call->out));
+    buf_finish(&call->out);
+}
+
+void call_end_lines(struct call *call)
+{
+    call_write_line(call);
+    call_on_resume(call, NULL, NULL);
+    http_end(call->request);
+    call_free(call);
+}
+
+void call_fail_lines(struct call *call, int code, const char *about)
+{
+    if (call->streams) {
+        json_error(call_begin(call, NULL), code, about);
+        call_end_lines(call);
+    } else {
+        call_on_resume(call, NULL, NULL);
+        call_fail(call, code, about);
+    }
+}
+
 void call_fail_as(struct call *call, int code, const char *message)
 {
     if (message == NULL) {

@@ -12,7 +12,7 @@ enum { TRIES = 4 };
 struct search {
     struct call *call;
     struct search_request asked;
-    bool asking, begun, done;
+    bool asking, done;
     int tries; /* left, to reach a server that cannot search */
     struct found_totals totals;
     /* du: the child whose sums are not complete yet; or "" */
@@ -55,40 +55,22 @@ static bool take_parameters(struct call *call, struct search_request *asked)
 
 /* ---- the answer ---------------------------------------------------------- */
 
-/* Sends the line, and frees it. */
-static void write_line(struct search *search, struct buf *line)
+static struct json *begin_line(struct call *call, const char *path)
 {
-    struct http_request *request = search->call->request;
+    struct json *json = call_begin(call, NULL);
 
-    if (!search->begun) {
-        search->begun = true;
-        http_begin(request, 200, "application/x-ndjson");
-    }
-    buf_append_text(line, "}\n");
-    http_write(request, buf_bytes(line));
-    buf_finish(line);
-}
-
-static struct json begin_line(struct buf *line, const char *path)
-{
-    struct json json = {.out = line};
-
-    json_open(&json, NULL, '{');
     if (path != NULL) {
-        json_bytes(&json, "path", slice_from_text(path));
+        json_bytes(json, "path", slice_from_text(path));
     }
     return json;
 }
 
 static void write_child(struct search *search)
 {
-    struct buf line = {0};
-    struct json json;
-
     if (search->child.len > 0) {
-        json = begin_line(&line, buf_text(&search->child));
-        found_json_sums(&json, &search->child_sums);
-        write_line(search, &line);
+        found_json_sums(begin_line(search->call, buf_text(&search->child)),
+                        &search->child_sums);
+        call_write_line(search->call);
     }
     buf_clear(&search->child);
     search->child_sums = (struct found_sums){0};
@@ -106,14 +88,12 @@ static struct slice child_of(const char *root, const char *path)
 static void take(struct search *search, const struct corral_result *part)
 {
     struct found_sums sums = found_sums_of_part(&search->asked.find, part);
-    struct buf line = {0};
-    struct json json;
 
     found_sums_add(&search->totals.found, sums);
     if (!search->asked.sums) {
-        json = begin_line(&line, part->path);
-        found_json(&json, found_node(part).kind, part->stat);
-        write_line(search, &line);
+        found_json(begin_line(search->call, part->path), found_node(part).kind,
+                   part->stat);
+        call_write_line(search->call);
     } else if (strlen(part->path) > strlen(search->call->path)) {
         struct slice child = child_of(search->call->path, part->path);
 
@@ -133,17 +113,12 @@ static bool is_full(const struct search *search)
 static void finish(struct search *search)
 {
     struct call *call = search->call;
-    struct buf line = {0};
-    struct json json;
 
-    http_on_gone(call->request, NULL, NULL);
-    http_on_drained(call->request, NULL, NULL);
+    call_on_resume(call, NULL, NULL);
     write_child(search);
-    json = begin_line(&line, search->asked.sums ? call->path : NULL);
-    found_json_end(&json, &search->asked, &search->totals);
-    write_line(search, &line);
-    http_end(call->request);
-    call_free(call);
+    found_json_end(begin_line(call, search->asked.sums ? call->path : NULL),
+                   &search->asked, &search->totals);
+    call_end_lines(call);
     buf_finish(&search->child);
     mem_free(search);
 }
@@ -170,27 +145,16 @@ static void on_connected(void *arg, const struct corral_result *result)
 static void fail(struct search *search, int code)
 {
     struct call *call = search->call;
-    struct buf line = {0};
-    struct json json;
 
-    http_on_gone(call->request, NULL, NULL);
-    http_on_drained(call->request, NULL, NULL);
-    if (code == CORRAL_UNIMPLEMENTED && !search->begun) {
+    call_on_resume(call, NULL, NULL);
+    if (code == CORRAL_UNIMPLEMENTED && !call->streams) {
         call->session->walks = true;
         search->tries = TRIES;
         on_connected(search,
                      &(struct corral_result){.code = CORRAL_CONNECTION_LOSS});
         return;
     }
-    if (!search->begun) {
-        call_fail(call, code, call->path);
-    } else {
-        json = begin_line(&line, NULL);
-        json_error(&json, code, call->path);
-        write_line(search, &line);
-        http_end(call->request);
-        call_free(call);
-    }
+    call_fail_lines(call, code, call->path);
     buf_finish(&search->child);
     mem_free(search);
 }
@@ -259,8 +223,7 @@ static void start(struct call *call, bool sums)
     search = MEM_NEW(struct search);
     search->call = call;
     search->asked = asked;
-    http_on_drained(call->request, go_on, search);
-    http_on_gone(call->request, go_on, search);
+    call_on_resume(call, go_on, search);
     go_on(search);
 }
 

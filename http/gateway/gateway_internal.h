@@ -122,6 +122,7 @@ struct call {
     struct fence_list *fences;  /* until the servers have counted */
     struct buf out;             /* the answer: call_begin() */
     struct json json;
+    bool streams; /* call_write_line() has begun the response */
 };
 
 /* Begins the object that call_answer() sends; path: its first field, or NULL.
@@ -131,6 +132,16 @@ struct json *call_begin(struct call *call, const char *path);
 void call_answer(struct call *call, int status);
 void call_answer_nothing(struct call *call); /* 204 */
 void call_answer_raw(struct call *call, struct slice data);
+/* Sends the object from call_begin() as one line of a streamed response. */
+void call_write_line(struct call *call);
+/* Sends the object as the last line, and frees the call. */
+void call_end_lines(struct call *call);
+/* Like call_fail(), but sends the error as the last line if the response has
+ * already begun. */
+void call_fail_lines(struct call *call, int code, const char *about);
+/* Registers resume to run when the client has consumed the output so far or has
+ * disconnected. NULL removes the registration. */
+void call_on_resume(struct call *call, void (*resume)(void *arg), void *arg);
 /* Sends the object with the status of a code of the library. */
 void call_answer_error(struct call *call, int code);
 /* code: of the library; about: a path, or NULL. */
@@ -200,6 +211,9 @@ call_fn api_session_post, api_session_get, api_session_delete;
 
 /* Finds by reading each node, for servers that cannot search. */
 void subtree_find(struct call *call, const struct search_request *asked);
+/* Sends one znode of an export, preceded by the header if it is the first. */
+struct export_node;
+void subtree_write_export(struct call *call, const struct export_node *node);
 
 void api_names_drop(struct api_session *session); /* children.c */
 void api_locks_drop(

@@ -5,9 +5,10 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/acl_text.h"
+#include "client-lib/admin/export_json.h"
 #include "client-lib/admin/history_json.h"
 #include "http/gateway/history_calls.h"
+#include "proto/path.h"
 
 enum { CHILDREN = 1000, CHILDREN_MAX = 10000 };
 
@@ -19,11 +20,11 @@ struct past {
     struct call *call;
     struct corral_history_options options;
     take_page_fn *take;
-    char *next;           /* of the last page; NULL: there is no other */
-    int64_t zxid;         /* what the moment meant */
-    int notes;            /* of the first page */
-    bool known;           /* those two */
-    bool asking, streams; /* a page is on its way; the answer has begun */
+    char *next;   /* of the last page; NULL: there is no other */
+    int64_t zxid; /* what the moment meant */
+    int notes;    /* of the first page */
+    bool known;   /* those two */
+    bool asking;  /* a page request is outstanding */
     int64_t limit, shown;
     int64_t seen;            /* children, with those up to ?after= */
     struct corral_stat stat; /* of their parent */
@@ -55,33 +56,9 @@ static void answer(struct past *past)
     past_free(past);
 }
 
-static void ask(void *arg);
-
-/* Sends the object that call_begin() began as a line of a long answer. */
-static void write_line(struct past *past)
-{
-    struct call *call = past->call;
-
-    if (!past->streams) {
-        past->streams = true;
-        http_begin(call->request, 200, "application/x-ndjson");
-        http_on_drained(call->request, ask, past);
-        http_on_gone(call->request, ask, past);
-    }
-    buf_append_text(&call->out, "}\n");
-    http_write(call->request, buf_bytes(&call->out));
-    buf_finish(&call->out);
-}
-
 static void end_lines(struct past *past)
 {
-    struct call *call = past->call;
-
-    write_line(past);
-    http_on_gone(call->request, NULL, NULL);
-    http_on_drained(call->request, NULL, NULL);
-    http_end(call->request);
-    call_free(call);
+    call_end_lines(past->call);
     past_free(past);
 }
 
@@ -90,7 +67,7 @@ static void fail(struct past *past, const struct corral_page *page)
     struct call *call = past->call;
 
     buf_finish(&call->out); /* a list of children that was begun */
-    if (past->streams) {
+    if (call->streams) {
         json_page_error(call_begin(call, NULL), page, call->path);
         end_lines(past);
     } else {
@@ -131,7 +108,7 @@ static void ask(void *arg)
         return;
     }
     if (!http_is_gone(call->request)) {
-        if (past->streams && http_waiting(call->request) >= HTTP_WAITING_MAX) {
+        if (call->streams && http_waiting(call->request) >= HTTP_WAITING_MAX) {
             return;
         }
         past->options.next = past->next;
@@ -340,8 +317,9 @@ static void take_tree(struct past *past, const struct corral_page *page)
 
         if (match == NULL ||
             strcasestr(strrchr(path, '/') + 1, match) != NULL) {
+            call_on_resume(call, ask, past);
             (void)call_begin(call, path);
-            write_line(past);
+            call_write_line(call);
             past->shown++;
         }
     }
@@ -361,17 +339,17 @@ void past_tree_get(struct call *call)
 }
 
 /* False: an import could not create the node as it was: the call has failed. */
-static bool export_node(struct past *past, const struct corral_entry *node)
+static bool write_export_node(struct past *past,
+                              const struct corral_entry *node)
 {
     struct call *call = past->call;
-    bool ephemeral = node->node_kind == CORRAL_EPHEMERAL;
-    struct json *json;
+    const struct export_node line = export_node_of_entry(node);
 
     if ((node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
         fail_at(past, CORRAL_NO_AUTH, node, "you may not read it");
         return false;
     }
-    if ((node->flags & CORRAL_ENTRY_ACL_MASKED) != 0 && !ephemeral) {
+    if ((node->flags & CORRAL_ENTRY_ACL_MASKED) != 0 && !line.ephemeral) {
         fail_at(past, CORRAL_NO_AUTH, node,
                 "passwords in its ACL are hidden from you");
         return false;
@@ -380,34 +358,10 @@ static bool export_node(struct past *past, const struct corral_entry *node)
         fail_at(past, CORRAL_HISTORY_UNKNOWN, node, why_no_data(node));
         return false;
     }
-    if (!past->streams) {
-        json_int(call_begin(call, NULL), "corral_export", 1);
-        json_text(&call->json, "root", call->path);
-        write_line(past);
-    }
-    json = call_begin(call, node->path);
-    json_bytes(json, "data", slice_make(node->data, node->data_len));
-    if (next_sequence(&node->stat) > 0) {
-        json_int(json, "sequence", next_sequence(&node->stat));
-    }
-    if (ephemeral) {
-        json_text(json, "kind", "ephemeral");
-    }
-    if (http_query(call->request, "stat") != NULL) {
-        json_stat(json, &node->stat);
-    }
-    if (!acl_is_open(node->acl.items, node->acl.count)) {
-        json_acl(json, "acl", node->acl.items, node->acl.count, true);
-    }
-    write_line(past);
+    call_on_resume(call, ask, past);
+    subtree_write_export(call, &line);
     past->shown++;
     return true;
-}
-
-static bool is_the_servers(const char *path)
-{
-    return strncmp(path, "/zookeeper", 10) == 0 &&
-           (path[10] == '\0' || path[10] == '/');
 }
 
 /* The last line has no moment, as an import takes no other keys. */
@@ -417,13 +371,15 @@ static void take_export(struct past *past, const struct corral_page *page)
 
     for (size_t i = 0; i < page->entries_count; i++) {
         const struct corral_entry *node = &page->entries[i];
+        bool is_system = path_is_within(slice_from_text(node->path),
+                                        SLICE_LITERAL("/zookeeper"));
 
-        if (!(root && is_the_servers(node->path)) && !export_node(past, node)) {
+        if (!(root && is_system) && !write_export_node(past, node)) {
             return;
         }
     }
     if (!go_on(past)) {
-        json_int(call_begin(past->call, NULL), "nodes", past->shown);
+        json_int(call_begin(past->call, NULL), EXPORT_END, past->shown);
         end_lines(past);
     }
 }

@@ -12,7 +12,6 @@
 #include "proto/redaction.h"
 #include "tools/corral/text.h"
 
-#define WINDOW 2000
 #define WINDOW_BYTES (32U << 20)
 #define PAUSE_MS 100
 
@@ -25,7 +24,8 @@ void cli_pipe_init(struct cli_pipe *pipe, struct cli *cli, const char *what)
     cli_signals_take(cli);
 }
 
-void cli_pipe_pause(struct cli_pipe *pipe)
+/* Waits briefly for a change and shows progress. The mutex must be held. */
+static void cli_pipe_pause(struct cli_pipe *pipe)
 {
     struct timespec until = clock_after(PAUSE_MS);
 
@@ -41,9 +41,9 @@ bool cli_pipe_send(struct cli_pipe *pipe, size_t bytes)
     bool go;
 
     (void)pthread_mutex_lock(&pipe->mutex);
-    while (
-        !pipe->stop && pipe->outstanding > 0 &&
-        (pipe->outstanding >= WINDOW || pipe->bytes + bytes > WINDOW_BYTES)) {
+    while (!pipe->stop && pipe->outstanding > 0 &&
+           (pipe->outstanding >= CLI_PIPE_WINDOW ||
+            pipe->bytes + bytes > WINDOW_BYTES)) {
         cli_pipe_pause(pipe);
     }
     go = !pipe->stop;
@@ -71,12 +71,11 @@ static bool is_fatal(int code)
     }
 }
 
-void cli_pipe_answered(struct cli_pipe *pipe, int code, const char *path,
-                       size_t bytes)
+bool cli_pipe_record(struct cli_pipe *pipe, int code, const char *path)
 {
+    bool go;
+
     (void)pthread_mutex_lock(&pipe->mutex);
-    pipe->outstanding--;
-    pipe->bytes -= bytes;
     if (code == CORRAL_OK) {
         pipe->done++;
     } else if (pipe->failed++ == 0) {
@@ -86,6 +85,18 @@ void cli_pipe_answered(struct cli_pipe *pipe, int code, const char *path,
     }
     pipe->lost += code == CORRAL_CONNECTION_LOSS;
     pipe->stop = pipe->stop || is_fatal(code);
+    go = !pipe->stop;
+    (void)pthread_mutex_unlock(&pipe->mutex);
+    return go;
+}
+
+void cli_pipe_answered(struct cli_pipe *pipe, int code, const char *path,
+                       size_t bytes)
+{
+    (void)cli_pipe_record(pipe, code, path);
+    (void)pthread_mutex_lock(&pipe->mutex);
+    pipe->outstanding--;
+    pipe->bytes -= bytes;
     (void)pthread_cond_signal(&pipe->changed);
     (void)pthread_mutex_unlock(&pipe->mutex);
 }

@@ -4,7 +4,10 @@
 #ifndef CORRAL_TOOLS_CORRAL_PIPELINE_H
 #define CORRAL_TOOLS_CORRAL_PIPELINE_H
 
+#include "client-lib/admin/walk.h"
 #include "tools/corral/output.h"
+
+#define CLI_PIPE_WINDOW 2000 /* the maximum number of outstanding requests */
 
 struct cli_pipe {
     struct cli *cli;
@@ -32,35 +35,25 @@ bool cli_pipe_send(struct cli_pipe *pipe, size_t bytes);
  * pipe. Any thread. */
 void cli_pipe_answered(struct cli_pipe *pipe, int code, const char *path,
                        size_t bytes);
-/* With the mutex held: waits briefly for a change and shows progress. */
-void cli_pipe_pause(struct cli_pipe *pipe);
+/* Records the outcome of one part of a request that remains outstanding.
+ * Returns false if the caller must stop. May be called from any thread. */
+bool cli_pipe_record(struct cli_pipe *pipe, int code, const char *path);
 /* Waits for all answers, reports a failure, frees the pipe. Gives the exit
  * status. */
 int cli_pipe_finish(struct cli_pipe *pipe);
 
-/* A node that a walk found: parents before children, siblings in order. Valid
- * during the call, which is on the client's thread. */
-struct cli_walk_node {
-    const char *path;
-    /* with_content: data and stat; with_stat: stat */
-    const struct corral_result *content;
-    const struct corral_result *acl; /* with_content */
-};
+/* Describes a traversal. visit runs on the client's thread. */
 struct cli_walk {
     const char *path;
-    const char *what;
-    bool with_content;
-    bool with_stat;
-    bool without_system; /* nothing below /zookeeper */
-    void (*visit)(void *arg, const struct cli_walk_node *node);
+    const char *what; /* names the operation in errors and progress */
+    enum walk_reads reads;
+    bool without_system; /* skips /zookeeper */
+    void (*visit)(void *arg, const struct walk_node *node);
     void *arg;
 };
 /* Skips nodes that are deleted meanwhile. Gives the exit status. */
 int cli_walk(struct cli *cli, struct corral *client,
              const struct cli_walk *walk);
-
-/* A result's names in their order. Gives the array, not the names. */
-const char **cli_sorted_names(const struct corral_result *result);
 
 /* All paths of a walk. */
 struct cli_paths {

@@ -1,8 +1,4 @@
-/* export, backup export: write a subtree as lines of JSON.
- *
- * The first line has the format, then comes one line per node, parents first.
- * The last line has the number of nodes, so that an incomplete file is
- * noticed. */
+/* Implements export and backup export, which write a subtree as JSON lines. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,7 +7,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "client-lib/acl_text.h"
+#include "client-lib/admin/export_json.h"
 #include "proto/record.h"
 #include "tools/corral/atomic_file.h"
 #include "tools/corral/backup/backup.h"
@@ -39,60 +35,29 @@ static const struct cli_option export_options[] = {
     NO_ACL_OPTION, CLI_AT_OPTION, {0}};
 static const struct cli_option backup_export_options[] = {NO_ACL_OPTION, {0}};
 
-/* A line of the file. */
-struct line {
-    const char *path;
-    struct slice data;
-    const struct corral_acl *acl;
-    size_t acl_count;
-    int64_t sequence; /* the next number of a sequential child */
-    bool ephemeral;
-};
-
-static void write_line(struct export *export, const struct line *line)
+static void write_line(struct export *export, struct export_node node)
 {
-    struct json json = cli_json_begin("path", line->path);
+    struct json json = cli_json_begin(NULL, NULL);
 
-    json_bytes(&json, "data", line->data);
-    if (!export->no_acl && !acl_is_open(line->acl, line->acl_count)) {
-        json_acl(&json, "acl", line->acl, line->acl_count, true);
-        /* An import makes no ephemeral nodes. */
-        if (export->masked == NULL && !line->ephemeral &&
-            acl_is_masked(line->acl, line->acl_count)) {
-            export->masked = mem_copy_text(line->path);
-        }
-    }
-    if (line->sequence > 0) {
-        json_int(&json, "sequence", line->sequence);
-    }
-    if (line->ephemeral) {
-        json_text(&json, "kind", "ephemeral");
-    }
+    export_json_node(&json, &node, export->no_acl ? EXPORT_NO_ACL : 0);
     cli_write_json(export->file, &json);
     export->nodes++;
+    if (!export->no_acl && export->masked == NULL &&
+        export_node_is_masked(&node)) {
+        export->masked = mem_copy_text(node.path);
+    }
 }
 
-static void write_node(void *arg, const struct cli_walk_node *node)
+static void write_node(void *arg, const struct walk_node *node)
 {
-    const struct corral_result *content = node->content;
-    const struct line line = {
-        .path = node->path,
-        .data = slice_make(content->data, content->data_len),
-        .acl = node->acl->acl,
-        .acl_count = node->acl->acl_count,
-        .sequence = next_sequence(content->stat),
-        .ephemeral = content->stat->ephemeral_owner != 0,
-    };
-
-    write_line(arg, &line);
+    write_line(arg, export_node_of_walk(node));
 }
 
 static void write_head(FILE *file, const char *path)
 {
     struct json json = cli_json_begin(NULL, NULL);
 
-    json_int(&json, COPY_MARK, COPY_VERSION);
-    json_bytes(&json, "root", slice_from_text(path));
+    export_json_header(&json, path);
     cli_write_json(file, &json);
 }
 
@@ -100,7 +65,7 @@ static int write_end(const struct cli *cli, const struct export *export)
 {
     struct json json = cli_json_begin(NULL, NULL);
 
-    json_int(&json, COPY_END, (int64_t) export->nodes);
+    json_int(&json, EXPORT_END, (int64_t) export->nodes);
     cli_write_json(export->file, &json);
     if (fflush(export->file) != 0 || ferror(export->file)) {
         return cli_error(cli, CLI_FAILED, "export: cannot write: %s",
@@ -146,14 +111,6 @@ struct past_export {
 static void write_past_node(void *arg, const struct corral_entry *node)
 {
     struct past_export *job = arg;
-    const struct line line = {
-        .path = node->path,
-        .data = slice_make(node->data, node->data_len),
-        .acl = node->acl.items,
-        .acl_count = node->acl.count,
-        .sequence = next_sequence(&node->stat),
-        .ephemeral = node->node_kind == CORRAL_EPHEMERAL,
-    };
 
     if ((job->without_system && cli_path_is_below(node->path, "/zookeeper")) ||
         (job->left_out != NULL &&
@@ -170,7 +127,7 @@ static void write_past_node(void *arg, const struct corral_entry *node)
         mem_free(job->left_out);
         job->left_out = mem_copy_text(node->path);
     } else {
-        write_line(job->export, &line);
+        write_line(job->export, export_node_of_entry(node));
     }
 }
 
@@ -211,7 +168,7 @@ static int export_to(struct cli *cli, struct corral *client,
     const struct cli_walk walk = {
         .path = path,
         .what = "export",
-        .with_content = true,
+        .reads = WALK_DATA_AND_ACL,
         .without_system = true,
         .visit = write_node,
         .arg = &export,
@@ -268,11 +225,10 @@ static void write_record(struct export *export,
 {
     struct corral_acl *acl =
         ARENA_NEW(arena, struct corral_acl, record->acl_count);
-    const struct line line = {
+    const struct export_node node = {
         .path = path,
         .data = record->data,
-        .acl = acl,
-        .acl_count = record->acl_count,
+        .acl = {.items = acl, .count = record->acl_count},
         .sequence = (int64_t)record->sequence,
         .ephemeral = record->ephemeral_owner != 0,
     };
@@ -282,7 +238,7 @@ static void write_record(struct export *export,
         acl[i].scheme = text_in(arena, record->acl[i].id.scheme);
         acl[i].id = text_in(arena, record->acl[i].id.id);
     }
-    write_line(export, &line);
+    write_line(export, node);
 }
 
 /* Of one block. */

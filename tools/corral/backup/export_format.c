@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "client-lib/admin/export_json.h"
 #include "http/gateway/input.h"
 #include "proto/path.h"
 
@@ -14,8 +15,8 @@ static bool has(const cJSON *json, const char *key)
 
 static const char *parse_first(struct copy_node *node)
 {
-    if (input_number(node->json, COPY_MARK, 0) != COPY_VERSION) {
-        return "an export of a newer corral? " COPY_MARK " is not 1";
+    if (input_number(node->json, EXPORT_MARK, 0) != EXPORT_VERSION) {
+        return "an export of a newer corral? " EXPORT_MARK " is not 1";
     }
     node->root = input_text(node->json, "root");
     return path_is_valid(slice_from_text(node->root))
@@ -56,13 +57,13 @@ static void parse(struct copy_node *node, struct buf *why)
 
     if (has(json, "error")) { /* of GET /v1/export */
         reason = "the export had ended with this error";
-    } else if (has(json, COPY_MARK)) {
-        reason = input_check(json, COPY_MARK " root", "", why)
+    } else if (has(json, EXPORT_MARK)) {
+        reason = input_check(json, EXPORT_MARK " root", "", why)
                      ? parse_first(node)
                      : NULL;
-    } else if (has(json, COPY_END) && !has(json, "path")) {
-        if (input_check(json, COPY_END, "", why)) {
-            node->nodes = input_number(json, COPY_END, 0);
+    } else if (has(json, EXPORT_END) && !has(json, "path")) {
+        if (input_check(json, EXPORT_END, "", why)) {
+            node->nodes = input_number(json, EXPORT_END, 0);
         }
     } else if (input_check(json, "path data", "acl kind sequence stat", why)) {
         reason = parse_node(node, why);

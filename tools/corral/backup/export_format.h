@@ -7,10 +7,6 @@
 #include "base/buf.h"
 #include "tools/corral/cli.h"
 
-#define COPY_MARK "corral_export" /* of the first line: the version */
-#define COPY_VERSION 1
-#define COPY_END "nodes" /* key of the last line: number of nodes */
-
 /* A parsed line. Zeroed: empty. */
 struct copy_node {
     cJSON *json;      /* the texts point into it */

@@ -92,7 +92,7 @@ struct limits_below {
     char *found;
 };
 
-static void find_limits(void *arg, const struct cli_walk_node *node)
+static void find_limits(void *arg, const struct walk_node *node)
 {
     struct limits_below *below = arg;
 

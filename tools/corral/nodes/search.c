@@ -21,7 +21,7 @@ static void take(struct cli_search *search, const struct cli_found *found)
 }
 
 /* Takes a node of a server that does not search. */
-static void take_walked(void *arg, const struct cli_walk_node *node)
+static void take_walked(void *arg, const struct walk_node *node)
 {
     struct cli_search *search = arg;
     const struct corral_stat *stat = node->content->stat;
@@ -40,13 +40,12 @@ static void take_walked(void *arg, const struct cli_walk_node *node)
 
 static int walk_over(struct cli_search *search)
 {
-    bool with_data = search->request.text.len > 0;
-    const struct cli_walk walk = {.path = search->path,
-                                  .what = search->what,
-                                  .with_content = with_data,
-                                  .with_stat = !with_data,
-                                  .visit = take_walked,
-                                  .arg = search};
+    const struct cli_walk walk = {
+        .path = search->path,
+        .what = search->what,
+        .reads = search->request.text.len > 0 ? WALK_DATA : WALK_STAT,
+        .visit = take_walked,
+        .arg = search};
 
     if ((search->request.kinds & (ZK_FIND_CONTAINER | ZK_FIND_TTL)) != 0) {
         return cli_error(search->cli, CLI_FAILED,

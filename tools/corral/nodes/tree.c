@@ -40,7 +40,7 @@ static int compare_paths(const void *a, const void *b)
 static void put_names(const struct cli *cli, const struct corral_result *result,
                       struct json *json, const char *key)
 {
-    const char **names = cli_sorted_names(result);
+    const char **names = walk_sorted_names(result);
 
     json_open(json, key, '[');
     for (size_t i = 0; i < result->names_count; i++) {

@@ -1,0 +1,244 @@
+/* Implements the subtree traversal. See walk.h for the design. */
+#include "client-lib/admin/walk.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/result.h"
+
+/* A znode with outstanding requests. */
+struct step {
+    struct walk *walk;
+    struct corral_result *acl; /* kept until the data arrives */
+    size_t pending;            /* outstanding requests */
+    char path[];
+};
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+const char **walk_sorted_names(const struct corral_result *result)
+{
+    const char **names = MEM_ARRAY(const char *, result->names_count + 1);
+
+    for (size_t i = 0; i < result->names_count; i++) {
+        names[i] = result->names[i];
+    }
+    qsort(names, result->names_count, sizeof(*names), compare_names);
+    return names;
+}
+
+void walk_init(struct walk *walk, const char *path)
+{
+    buf_append(&walk->queue, slice_make(path, strlen(path) + 1));
+}
+
+void walk_stop(struct walk *walk)
+{
+    walk->stopped = true;
+    walk->queue_at = 0;
+    buf_finish(&walk->queue);
+}
+
+/* Removes the next path from the queue. The result is valid until the queue
+ * changes again. */
+static const char *dequeue(struct walk *walk)
+{
+    struct buf *queue = &walk->queue;
+    const char *path;
+
+    if (walk->queue_at > queue->len / 2) {
+        queue->len -= walk->queue_at;
+        memmove(queue->data, queue->data + walk->queue_at, queue->len);
+        walk->queue_at = 0;
+    }
+    path = (const char *)queue->data + walk->queue_at;
+    walk->queue_at += strlen(path) + 1;
+    return path;
+}
+
+static void enqueue_children(const struct step *step,
+                             const struct corral_result *result)
+{
+    struct walk *walk = step->walk;
+    bool top = strcmp(step->path, "/") == 0;
+    const char **names;
+
+    if (walk->stopped) {
+        return;
+    }
+    names = walk_sorted_names(result);
+    for (size_t i = 0; i < result->names_count; i++) {
+        /* Ignore invalid names, which only a faulty server would send. */
+        if (names[i][0] != '\0' && strchr(names[i], '/') == NULL &&
+            !(walk->without_system && top &&
+              strcmp(names[i], "zookeeper") == 0)) {
+            buf_printf(&walk->queue, "%s/%s", top ? "" : step->path, names[i]);
+            buf_append(&walk->queue, slice_make("", 1));
+        }
+    }
+    mem_free(names);
+    if (walk->queued != NULL) {
+        walk->queued(walk->arg, step->path);
+    }
+}
+
+/* Counts a request that the client accepted, or reports the error. */
+static bool sent(struct step *step, int code, bool listing)
+{
+    if (code == CORRAL_OK) {
+        step->pending++;
+    } else {
+        step->walk->failed(step->walk->arg, code, step->path, listing);
+    }
+    return code == CORRAL_OK;
+}
+
+/* Returns true if a reply succeeded. Otherwise, reports the error unless it
+ * only means that the znode was deleted during the traversal. */
+static bool succeeded(const struct step *step, int code, bool listing)
+{
+    struct walk *walk = step->walk;
+
+    if (code == CORRAL_OK) {
+        walk->found = true;
+    } else if (code != CORRAL_NO_NODE || !walk->found) {
+        walk->failed(walk->arg, code, step->path, listing);
+    }
+    return code == CORRAL_OK;
+}
+
+/* Counts a reply. The last reply frees the step and its slot in the window. */
+static void end_reply(struct step *step)
+{
+    struct walk *walk = step->walk;
+
+    if (--step->pending == 0) {
+        corral_result_free(step->acl);
+        mem_free(step);
+        walk->active--;
+        walk_resume(walk);
+    }
+}
+
+static void on_page(void *arg, const struct corral_result *result)
+{
+    struct step *step = arg;
+
+    if (succeeded(step, result->code, true)) {
+        enqueue_children(step, result);
+        if (result->number > 0 && result->names_count > 0) {
+            (void)sent(
+                step,
+                corral_children_page(step->walk->client, step->path,
+                                     result->names[result->names_count - 1],
+                                     on_page, step),
+                true);
+        }
+    }
+    end_reply(step);
+}
+
+static void on_children(void *arg, const struct corral_result *result)
+{
+    struct step *step = arg;
+    struct walk *walk = step->walk;
+    bool too_long = result->code == CORRAL_MARSHALLING_ERROR;
+    bool listed = !too_long && succeeded(step, result->code, true);
+
+    /* These two errors also prove that the znode exists. */
+    if (walk->reads == WALK_PATHS &&
+        (listed || too_long || result->code == CORRAL_NO_AUTH)) {
+        walk->visit(walk->arg, &(struct walk_node){.path = step->path});
+    }
+    if (listed) {
+        enqueue_children(step, result);
+    } else if (too_long) {
+        (void)sent(
+            step,
+            corral_children_page(walk->client, step->path, NULL, on_page, step),
+            true);
+    }
+    end_reply(step);
+}
+
+static void request_children(struct step *step)
+{
+    (void)sent(step,
+               corral_children(step->walk->client, step->path, NULL,
+                               on_children, step),
+               true);
+}
+
+static void on_content(void *arg, const struct corral_result *result)
+{
+    struct step *step = arg;
+    struct walk *walk = step->walk;
+    int code = result->code == CORRAL_OK && step->acl != NULL ? step->acl->code
+                                                              : result->code;
+
+    if (succeeded(step, code, false)) {
+        walk->visit(walk->arg,
+                    &(struct walk_node){step->path, result, step->acl});
+        if (!walk->list_leaves && result->stat->children_count > 0) {
+            request_children(step);
+        }
+    }
+    end_reply(step);
+}
+
+static void on_acl(void *arg, const struct corral_result *result)
+{
+    struct step *step = arg;
+
+    step->acl = result_copy(result);
+    end_reply(step);
+}
+
+/* Requests the ACL, the content and the children of the next znode, as far as
+ * they are needed. The replies arrive in this order. */
+static void request_next(struct walk *walk)
+{
+    const char *path = dequeue(walk);
+    size_t size = strlen(path) + 1;
+    struct step *step = mem_zalloc(sizeof(*step) + size);
+    bool ok = true;
+
+    step->walk = walk;
+    path = memcpy(step->path, path, size);
+    if (walk->reads == WALK_DATA_AND_ACL) {
+        ok =
+            sent(step, corral_get_acl(walk->client, path, on_acl, step), false);
+    }
+    if (ok && walk->reads != WALK_PATHS) {
+        ok = sent(step,
+                  (walk->reads == WALK_STAT ? corral_exists : corral_get)(
+                      walk->client, path, NULL, on_content, step),
+                  false);
+    }
+    if (ok && (walk->reads == WALK_PATHS || walk->list_leaves)) {
+        request_children(step);
+    }
+    if (step->pending > 0) {
+        walk->active++;
+    } else {
+        mem_free(step);
+    }
+}
+
+void walk_resume(void *arg)
+{
+    struct walk *walk = arg;
+
+    while (walk->queue_at < walk->queue.len && walk->active < walk->window &&
+           (walk->paused == NULL || !walk->paused(walk->arg))) {
+        request_next(walk);
+    }
+    if (walk->active == 0 && walk->queue_at == walk->queue.len) {
+        walk_stop(walk);
+        walk->done(walk->arg);
+    }
+}

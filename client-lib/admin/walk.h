@@ -1,0 +1,71 @@
+/* Traverses a subtree with ordinary read requests, for the CLI and the HTTP
+ * API.
+ *
+ * The traversal is breadth-first. Paths wait in a queue, and a limited number
+ * of znodes are read concurrently. Because a client receives replies in request
+ * order, a parent is visited before its children, and siblings are visited in
+ * name order. Znodes that are deleted during the traversal are skipped.
+ *
+ * After walk_init(), all functions and callbacks run on the client's thread. */
+#ifndef CORRAL_CLIENT_LIB_ADMIN_WALK_H
+#define CORRAL_CLIENT_LIB_ADMIN_WALK_H
+
+#include <corral/corral.h>
+
+#include "base/buf.h"
+
+/* Selects what is read from each znode. The data always includes the stat. */
+enum walk_reads { WALK_PATHS, WALK_STAT, WALK_DATA, WALK_DATA_AND_ACL };
+
+/* A visited znode, which is valid only during the visit callback. */
+struct walk_node {
+    const char *path;
+    const struct corral_result *content; /* NULL with WALK_PATHS */
+    const struct corral_result *acl;     /* only with WALK_DATA_AND_ACL */
+};
+
+struct walk {
+    /* The caller sets these fields and zeroes the others. */
+    struct corral *client;
+    enum walk_reads reads;
+    size_t window; /* the maximum number of znodes that are read at once */
+    bool without_system; /* skips /zookeeper if the traversal starts at / */
+    /* Lists the children of every znode without waiting for its stat. This
+     * saves a round trip and detects unreadable leaves, but costs more
+     * requests. */
+    bool list_leaves;
+    void (*visit)(void *arg, const struct walk_node *node);
+    /* Reports a failed request. listing is true if the request listed children.
+     * The traversal continues unless the callback calls walk_stop(). */
+    void (*failed)(void *arg, int code, const char *path, bool listing);
+    /* Optional. While this returns true, no further znodes are requested. The
+     * caller must call walk_resume() when the pause ends. */
+    bool (*paused)(void *arg);
+    /* Optional. Reports that the children of path were added to the queue. */
+    void (*queued)(void *arg, const char *path);
+    /* Reports the end of the traversal, and may free the walk. */
+    void (*done)(void *arg);
+    void *arg;
+
+    struct buf queue; /* NUL-terminated paths */
+    size_t queue_at;  /* the offset of the next path */
+    size_t active;    /* znodes with outstanding requests */
+    bool found;       /* the first znode was read successfully */
+    bool stopped;
+};
+
+/* Prepares a traversal of path. walk_resume() starts it. */
+void walk_init(struct walk *walk, const char *path);
+/* Requests as many znodes as the window allows, or calls done if no work
+ * remains. arg is the struct walk. Must not be called after done. */
+void walk_resume(void *arg);
+/* Frees the queue and requests no further znodes. Znodes that were already
+ * requested are still reported. If there are none, the caller must call
+ * walk_resume() to complete the traversal. */
+void walk_stop(struct walk *walk);
+
+/* Returns the names in result in sorted order. The caller must free the array,
+ * but not the names. */
+const char **walk_sorted_names(const struct corral_result *result);
+
+#endif
