@@ -45,12 +45,12 @@ const char *find_condition_set(const struct find_condition *condition,
         case FIND_KINDS:
             return found_kinds_parse(text, field)
                        ? NULL
-                       : "is a list of persistent, ephemeral, container, ttl "
-                         "and sequential";
+                       : "must be a comma-separated list of persistent, "
+                         "ephemeral, container, ttl and sequential";
         case FIND_SESSION:
             return session_id_parse(text, field)
                        ? NULL
-                       : "is a session's id, in hexadecimal";
+                       : "must be a hexadecimal session ID";
         default:
             *(int64_t *)field =
                 condition->type == FIND_AGE ? clock_wall_ms() - number : number;

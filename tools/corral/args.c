@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "tools/corral/names.h"
 #include "tools/corral/output.h"
@@ -94,12 +95,14 @@ static int check_value(struct cli *cli, struct cli_args *args, size_t index)
     struct buf message = {0};
     int status = CLI_OK;
 
+    if (option->type == CLI_TEXT) {
+        return CLI_OK;
+    }
     if (option->type == CLI_FILTER && text[0] == '\0') {
         return cli_error(cli, CLI_USAGE, "--%s is empty: leave it out for any",
                          option->name);
     }
-    buf_printf(&message, "%s: --%s expects ", args->name,
-               option->name != NULL ? option->name : "");
+    buf_printf(&message, "%s: --%s expects ", args->name, option->name);
     if (!parse_value(option, text, &args->numbers[index], &message)) {
         status = cli_error_about(cli, CLI_USAGE, buf_text(&message), text);
     }
@@ -120,7 +123,7 @@ static int check_options(struct cli *cli, struct cli_args *args)
             return CLI_USAGE;
         }
         option = &args->options[i];
-        for (size_t k = 0; k < sizeof(option->excludes) / sizeof(int); k++) {
+        for (size_t k = 0; k < ARRAY_SIZE(option->excludes); k++) {
             int other = find_given(args, option->excludes[k]);
 
             if (other >= 0) {

@@ -317,6 +317,25 @@ def test_output_that_cannot_be_written():
         assert b'cannot write' in done.stderr
 
 
+def test_invalid_options_are_named_in_errors() -> None:
+    with corral() as server:
+        cli = Cli(server.hosts)
+        for line, wanted in (
+                ('find -n 0', '--lines expects an integer from 1 to'),
+                ('find --larger 1x', '--larger expects a size'),
+                ('du --kind tll', '--kind must be a comma-separated list'),
+                ('create -t 0 /a', '--ttl expects a duration'),
+                ('lock --wait 25d /a', 'from 0ms to 24d: 25d'),
+                ('sessions --by x', 'expects one of address, server, who: x'),
+                ('sessions --who=', '--who is empty'),
+                ('lock -w -r /a', '--read cannot be used with --write')):
+            code, out, err = cli.result(*line.split())
+            equal((line, code, out), (line, 2, b''))
+            assert wanted in err.decode(), (line, err)
+        # Only the last value of a repeated option is validated and used.
+        equal(cli('find', '-n', 'x', '-n', '1'), '/\n')
+
+
 def test_help_and_man_page_have_all():
     cli = Cli('127.0.0.1:1')
     assert cli('--version').startswith('corral ')
