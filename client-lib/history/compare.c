@@ -1,5 +1,5 @@
-/* Compares a subtree at two moments. Both states are read page by page, side by
- * side, so memory is needed only for what differs. */
+/* Compares a subtree at two points in time. The two states are read page by
+ * page and merged in path order, so only the differences are kept in memory. */
 #include <corral/revert.h>
 #include <string.h>
 
@@ -12,17 +12,20 @@
 
 #define FIRST_CHUNK 4096
 
+/* The read position in one of the two states being compared. */
 struct side {
     enum corral_moment moment;
     int64_t at;
-    int64_t *zxid; /* in the diff */
+    int64_t *zxid; /* points to from_zxid or to_zxid in the diff */
     bool resolved, missing;
-    struct corral_page *page; /* NULL: none was read */
-    size_t used;              /* entries of the page */
+    struct corral_page *page; /* the current page; NULL before the first page */
+    size_t used;              /* number of entries consumed from the page */
 };
 
 struct comparison {
-    struct corral_diff diff; /* first: the caller gets its address */
+    /* The public part. It must be the first field, because the caller's pointer
+     * is cast back to struct comparison. */
+    struct corral_diff diff;
     struct arena *arena;
     struct corral_difference *items;
     size_t capacity;
@@ -30,8 +33,10 @@ struct comparison {
     const char *path, *cluster;
     struct corral_diff_options options;
     struct side from, to, *asked;
-    struct buf last;    /* the path that was compared last */
-    const char *closed; /* the last unreadable node, or NULL */
+    struct buf last; /* the most recently compared path */
+    /* The most recent unreadable znode, whose descendants are skipped, or
+     * NULL. */
+    const char *closed;
     corral_diff_fn *done;
     void *arg;
 };
@@ -55,7 +60,8 @@ static void end(struct comparison *job, int code, const char *reason)
     job->done(job->arg, &job->diff);
 }
 
-/* NULL: the page is used up. */
+/* Returns the side's next entry without consuming it, or NULL if the current
+ * page is exhausted. */
 static const struct corral_entry *peek(const struct side *side)
 {
     return side->page != NULL && side->used < side->page->entries_count
@@ -63,7 +69,8 @@ static const struct corral_entry *peek(const struct side *side)
                : NULL;
 }
 
-/* NULL: both sides have an entry, or have ended. */
+/* Returns a side that needs another page, or NULL if each side either has an
+ * entry available or has been read completely. */
 static struct side *side_to_read(struct comparison *job)
 {
     struct side *sides[] = {&job->from, &job->to};
@@ -79,6 +86,8 @@ static struct side *side_to_read(struct comparison *job)
     return NULL;
 }
 
+/* Requests the side's next page. The first request for each side only resolves
+ * its point in time to a zxid. */
 static int ask(struct comparison *job, struct side *side)
 {
     struct corral_history_options options = {
@@ -98,6 +107,7 @@ static int ask(struct comparison *job, struct side *side)
     return corral_history(job->client, job->path, &options, on_page, job);
 }
 
+/* Adds an item to the diff if the two states of path differ. */
 static void note(struct comparison *job, const char *path,
                  const struct corral_entry *from, const struct corral_entry *to)
 {
@@ -115,14 +125,16 @@ static void note(struct comparison *job, const char *path,
     *item = (struct corral_difference){entries_copy_text(job->arena, path),
                                        differs, entry_copy(job->arena, from),
                                        entry_copy(job->arena, to)};
-    /* One side may have its children: they are neither new nor gone. */
+    /* The znode's children may be visible on only one side. Skip them, so that
+     * they are not reported as created or deleted. */
     if ((differs & CORRAL_DIFFERS_UNREADABLE) != 0 && from != NULL &&
         to != NULL) {
         job->closed = item->path;
     }
 }
 
-/* Compares the next path. False: the job has ended. */
+/* Compares the next path. Returns false if the comparison has finished and the
+ * callback has been invoked. */
 static bool step(struct comparison *job)
 {
     const struct corral_entry *from = peek(&job->from), *to = peek(&job->to);
@@ -157,6 +169,8 @@ static bool step(struct comparison *job)
     return true;
 }
 
+/* Compares the available entries, and then requests the next page or finishes
+ * the comparison. */
 static void go_on(struct comparison *job)
 {
     struct side *side;

@@ -1,4 +1,4 @@
-/* Copies and compares entries of the history. */
+/* Copies and compares history entries. */
 #include "client-lib/history/entries.h"
 
 #include <string.h>
@@ -28,7 +28,9 @@ const struct corral_entry *entry_copy(struct arena *arena,
     copy->path = entries_copy_text(arena, entry->path);
     copy->address = entries_copy_text(arena, entry->address);
     copy->users = entries_copy_text(arena, entry->users);
-    if (entry->data != NULL) { /* empty data stay different from none */
+    /* Allocate even for zero bytes, so that empty data stays distinct from null
+     * data. */
+    if (entry->data != NULL) {
         copy->data = memcpy(arena_alloc(arena, entry->data_len, 1), entry->data,
                             entry->data_len);
     }

@@ -1,4 +1,5 @@
-/* What comparisons and plans do with entries of the history. Pure. */
+/* Helpers for copying and comparing history entries, shared by subtree
+ * comparisons and by undo and revert plans. These functions perform no I/O. */
 #ifndef CORRAL_CLIENT_ENTRIES_H
 #define CORRAL_CLIENT_ENTRIES_H
 
@@ -6,39 +7,48 @@
 
 #include "base/arena.h"
 
-/* Memory for a diff or a plan whose options name no limit. */
+/* The default memory limit of a diff or a plan. */
 #define ENTRIES_BYTES_MAX ((size_t)256 << 20)
-/* Bits of enum corral_differs. */
+/* Masks of the enum corral_differs bits for a definite or possible difference
+ * in the data and in the ACL. */
 #define ENTRIES_ANY_DATA (CORRAL_DIFFERS_DATA | CORRAL_DIFFERS_DATA_UNKNOWN)
 #define ENTRIES_ANY_ACL (CORRAL_DIFFERS_ACL | CORRAL_DIFFERS_ACL_UNKNOWN)
 
 const char *entries_copy_text(struct arena *arena, const char *text);
-/* With everything that it points to. NULL of NULL. */
+/* Returns a deep copy of entry, allocated from arena, or NULL if entry is
+ * NULL. */
 const struct corral_entry *entry_copy(struct arena *arena,
                                       const struct corral_entry *entry);
 const struct corral_chapter *chapters_copy(struct arena *arena,
                                            const struct corral_chapter *items,
                                            size_t count);
 
-/* The entry's ACL with "x" in the place of hashes, to be shown. */
+/* Returns the entry's ACL for display, with each password hash replaced by
+ * "x". */
 struct corral_acl_list entry_masked_acl(struct arena *arena,
                                         const struct corral_entry *entry);
 
-/* CORRAL_WHY_NONE: the entry has its value. */
+/* Returns the reason why the entry's data is unavailable (redacted or lost), or
+ * CORRAL_WHY_NONE if neither applies. */
 enum corral_why entry_why_no_value(const struct corral_entry *entry);
-/* False for NULL, which is a node that is not there. */
+/* Returns true if the client may not read the entry's znode. Returns false if
+ * entry is NULL, which represents a nonexistent znode. */
 bool entry_is_unreadable(const struct corral_entry *entry);
-/* Compares two states of a path, of which one may be NULL. Returns bits of enum
- * corral_differs. */
+/* Compares two states of a znode and returns a mask of enum corral_differs. A
+ * NULL state means that the znode does not exist. */
 int entries_differ(const struct corral_entry *from,
                    const struct corral_entry *to);
-/* Of one such bit: "created", "data-unknown". */
+/* Returns the name of a single enum corral_differs bit, such as "created" or
+ * "data-unknown". */
 const char *entries_differs_word(int bit);
 
-/* A question whose page, given to entries_zxid_meant(), tells which zxid a
- * moment means. STATE would not if the node is missing. */
+/* Returns a query that resolves a point in time to a zxid. Pass the resulting
+ * page to entries_zxid_meant(). A STATE query is unsuitable, because it reports
+ * no zxid if the znode does not exist. */
 struct corral_history_options entries_ask_moment(enum corral_moment moment,
                                                  int64_t at);
+/* Returns the zxid of a point in time, given the result of the query from
+ * entries_ask_moment(). */
 int64_t entries_zxid_meant(enum corral_moment moment,
                            const struct corral_page *page);
 

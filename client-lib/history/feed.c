@@ -1,6 +1,7 @@
-/* From pages to events. A feed finds the zxid to begin at, reads the state
- * there if that is wanted, and then reads changes. A node that appears with
- * children interrupts their page for the state of its subtree.
+/* Converts history pages into change feed events. A feed resolves its starting
+ * zxid, optionally reads the state at that zxid, and then reads the changes.
+ * When a znode with children becomes readable, the feed suspends the current
+ * page of changes and reads the state of that subtree.
  *
  * A cursor has the form CLUSTER[TAG]-ZXID, with all fields in hexadecimal. The
  * length of CLUSTER is a multiple of eight digits. TAG is the four-digit sum of
@@ -22,33 +23,39 @@ enum { CLUSTER_DIGITS_MIN = 16, CLUSTER_DIGITS_MAX = 64, TAG_DIGITS = 4 };
  * cursor's tag. With more tags, too many cursors would match by chance. */
 enum { COMBINED_TAGS_MAX = 8 };
 
-/* The pages of one question. */
+/* The read position in the paginated result of one query. */
 struct pages {
-    struct corral_page *page; /* NULL: all of its entries were looked at */
-    size_t at;                /* its next entry */
-    char *next;               /* for the next page; NULL: there is none */
+    struct corral_page *page; /* the current page; NULL once consumed */
+    size_t at;                /* index of the next entry in the page */
+    char *next; /* token for the next page; NULL on the last page */
 };
 
 struct feed {
     char *path;
-    enum corral_moment moment; /* where it begins, until that is found */
+    /* The requested starting point, which is used until it has been resolved to
+     * a zxid. */
+    enum corral_moment moment;
     int64_t at;
     bool found, with_state;
 
-    char cluster[CLUSTER_DIGITS_MAX + 1]; /* "": not known yet */
-    int64_t zxid; /* all events up to this transaction were given */
-    int64_t open; /* a later one of which some were given; 0: none */
+    /* the cluster ID; "" until it is known */
+    char cluster[CLUSTER_DIGITS_MAX + 1];
+    int64_t zxid; /* all events up to this transaction have been delivered */
+    int64_t open; /* zxid of a partially delivered transaction, or 0 */
     /* Identifies the credentials for which the events were filtered. */
     uint16_t tag;
     struct pages changes;
 
-    const char *subtree;                 /* whose state is read; NULL: none */
-    const struct corral_entry *appeared; /* its root; NULL: the first state */
+    /* The root of the subtree whose state is being read, or NULL. */
+    const char *subtree;
+    /* The APPEARED entry that triggered the subtree read, or NULL while the
+     * initial state is being read. */
+    const struct corral_entry *appeared;
     struct pages state;
 
-    bool begun;   /* an id was given */
-    bool at_end;  /* of the server's changes */
-    bool current; /* CURRENT was given, and no STALE since */
+    bool begun;   /* at least one event with a cursor has been delivered */
+    bool at_end;  /* the server has no more changes */
+    bool current; /* CURRENT has been delivered, and no STALE since then */
     bool wants_stale, wants_mark;
 
     struct corral_feed_event event;
@@ -66,7 +73,7 @@ bool feed_is_id(const char *text)
     }
     text += cluster + 1;
     zxid = strspn(text, HEX);
-    /* Its length is fixed, so that a part of an id is none. */
+    /* Require a fixed-length zxid, so that a truncated cursor is rejected. */
     return zxid == 16 && text[zxid] == '\0' && text[0] < '8';
 }
 
@@ -145,7 +152,8 @@ static const struct corral_feed_event *give(struct feed *feed,
     return &feed->event;
 }
 
-/* Gives an event after which the place is zxid. */
+/* Advances the feed's position to zxid, and returns an event that carries the
+ * corresponding cursor. */
 static const struct corral_feed_event *give_id(struct feed *feed,
                                                enum corral_feed_type type,
                                                const struct corral_entry *entry,
@@ -166,7 +174,8 @@ static const struct corral_feed_event *give_id(struct feed *feed,
     return &feed->event;
 }
 
-/* Returns the node's event, or NULL if it has none. */
+/* Returns the event for a znode from a STATE page, or NULL if the znode is
+ * unreadable or has already been reported. */
 static const struct corral_feed_event *
 give_node(struct feed *feed, const struct corral_entry *node)
 {
@@ -212,6 +221,8 @@ static const struct corral_feed_event *next_of_state(struct feed *feed)
                : NULL;
 }
 
+/* Releases a consumed page of changes. Returns a CURRENT or MARK event if one
+ * is due, or NULL. */
 static const struct corral_feed_event *end_page(struct feed *feed)
 {
     int64_t zxid = feed->changes.page->zxid;
@@ -296,14 +307,15 @@ void feed_want_mark(struct feed *feed)
     feed->at_end = false;
 }
 
-/* ---- questions and answers ----------------------------------------------- */
+/* ---- queries and results ------------------------------------------------- */
 
 bool feed_is_at_end(const struct feed *feed)
 {
     return feed->at_end;
 }
 
-/* STATE cannot find the beginning: its NO_NODE has no zxid. */
+/* Builds the query that resolves the starting point to a zxid. A STATE query is
+ * unsuitable, because it reports no zxid if the znode does not exist. */
 static void ask_for_beginning(const struct feed *feed,
                               struct corral_history_options *options)
 {
@@ -345,7 +357,8 @@ const char *feed_question(const struct feed *feed,
     return feed->subtree;
 }
 
-/* The oldest zxid from which no gap follows. */
+/* Returns the oldest zxid from which the history has no gaps up to the
+ * present. */
 static int64_t start_of(const struct corral_page *page)
 {
     size_t i = page->chapters_count;
@@ -376,8 +389,9 @@ static enum feed_outcome take_beginning(struct feed *feed,
     return FEED_TAKEN;
 }
 
-/* Is the subtree empty for this client? If an appeared one has become
- * unreadable again, a later change says so. */
+/* Returns true if the error code of a STATE query only means that the subtree
+ * is empty for this client. If a subtree has become unreadable again since it
+ * appeared, a later change will report that. */
 static bool has_no_state(const struct feed *feed, int code)
 {
     return feed->subtree != NULL &&

@@ -1,6 +1,8 @@
-/* A follower's place in the history: says which question is next, and turns the
- * pages into events. It knows no client, so it outlives a session. Pure; one
- * thread at a time. recipes/follower.c drives it. */
+/* The state machine of the change feed. A feed tracks a subscriber's position
+ * in the history, chooses the next query, and converts the resulting pages into
+ * events. It performs no I/O and holds no reference to a client, so it can
+ * outlive a session. recipes/follower.c sends the queries. Only one thread at a
+ * time may use a feed. */
 #ifndef CORRAL_CLIENT_FEED_H
 #define CORRAL_CLIENT_FEED_H
 
@@ -8,25 +10,32 @@
 
 struct feed;
 
-/* Does the text have the form of an id? */
+/* Returns true if text has the format of a change feed cursor. */
 bool feed_is_id(const char *text);
-/* Reads an id, or a moment as moment_parse() does, into options that are 0
- * otherwise. NULL, or static text that says what is wrong. */
+/* Parses a starting position, which is either a cursor or a point in time (see
+ * moment_parse()), into options, and zeroes the other fields. Returns NULL on
+ * success, or a static error message. */
 const char *feed_parse_beginning(const char *text, int64_t now_ms,
                                  struct corral_follow_options *options);
-/* "change", "mark", "current", "stale", "too-old" or "failed". */
+/* Returns the name of an event: "change", "mark", "current", "stale", "too-old"
+ * or "failed". */
 const char *feed_event_name(const struct corral_feed_event *event);
 
-/* Copies what it needs. The id in options is valid, or NULL. */
+/* Creates a feed for the subtree at path, copying the arguments. options->id
+ * must be a valid cursor or NULL. The caller must free the result with
+ * feed_destroy(), which accepts NULL. */
 struct feed *feed_create(const char *path,
                          const struct corral_follow_options *options);
-void feed_destroy(struct feed *feed); /* NULL is fine */
+void feed_destroy(struct feed *feed);
 
-/* Valid until the next call. NULL: the feed needs an answer first. */
+/* Returns the next event, which is valid until the next call. Returns NULL if
+ * the feed needs another page from the server first. */
 const struct corral_feed_event *feed_next(struct feed *feed);
-/* Has the last answer said that the server has no more changes? */
+/* Returns true if the last page indicated that the server has no more
+ * changes. */
 bool feed_is_at_end(const struct feed *feed);
-/* After feed_next() gave NULL. Returns the path to ask about. */
+/* Fills options with the next query and returns the path to query. Call this
+ * function after feed_next() has returned NULL. */
 const char *feed_question(const struct feed *feed,
                           struct corral_history_options *options);
 
@@ -39,14 +48,16 @@ bool feed_use_credentials(struct feed *feed, const uint16_t *tags,
 
 enum feed_outcome {
     FEED_TAKEN,
-    FEED_AHEAD,  /* the server has not come to the place to begin at */
-    FEED_REFUSED /* the page's code says why */
+    FEED_AHEAD,  /* the server has not reached the starting zxid yet */
+    FEED_REFUSED /* the query failed; see the page's error code */
 };
-/* Takes the answer to that question, and keeps the page if it needs it. */
+/* Processes the result of the query from feed_question(). The feed retains its
+ * own reference to the page if necessary. */
 enum feed_outcome feed_take(struct feed *feed, const struct corral_page *page);
 
-/* These ask for an event: STALE, if the feed was current; a MARK after the next
- * page. */
+/* feed_want_stale() requests a STALE event, which is emitted only if the feed
+ * was up to date. feed_want_mark() requests a bookmark (MARK) event after the
+ * next page. */
 void feed_want_stale(struct feed *feed);
 void feed_want_mark(struct feed *feed);
 

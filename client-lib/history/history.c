@@ -1,6 +1,6 @@
-/* Asks a server's history for one page. ZooKeeper closes the connection after
- * an operation that it does not know, so the first question on each connection
- * follows a probe: see ZK_HISTORY_PROBE. */
+/* Sends history queries, each of which returns one page. ZooKeeper closes the
+ * connection when it receives an unknown operation, so the client first probes
+ * each connection for history support (see ZK_HISTORY_PROBE). */
 #include "client-lib/history/history.h"
 
 #include <stdio.h>
@@ -19,24 +19,27 @@
 SIZED_IS_FULL(struct corral_history_options, wait_ms);
 
 #define FIRST_CHUNK 1024
-#define REPLY_SIZE_MIN (2 << 20) /* a page, and the largest node behind it */
+/* The smallest reply size limit that fits a full page plus one znode of the
+ * maximum size. */
+#define REPLY_SIZE_MIN (2 << 20)
 #define PUBLIC_FLAGS                                     \
     (CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS | \
      CORRAL_HISTORY_ONLY_DELETED)
 
 struct question {
     struct corral *client;
-    struct arena *arena; /* has this struct, and the request's bytes */
+    struct arena *arena; /* holds this struct and the request's data */
     struct client_request request;
     int wait_ms;
-    int64_t sent_ms; /* for the first time */
+    int64_t sent_ms; /* when the query was first sent */
     corral_page_fn *done;
     void *arg;
 };
 
 /* ---- on the client's thread ---------------------------------------------- */
 
-/* Takes both. */
+/* Invokes the query's callback with page, and then frees the query and the
+ * page. */
 static void answer(struct question *question, struct corral_page *page)
 {
     if (page->code != CORRAL_OK) {
@@ -116,7 +119,9 @@ static void on_probe(void *arg, const struct corral_result *result)
     }
 }
 
-/* A request that is made here goes to the current connection or to none. */
+/* Sends the query, or a probe if the connection's history support is unknown.
+ * Because this function runs on the client's thread, the request cannot be sent
+ * on a later connection that has not been probed. */
 static void begin(void *arg)
 {
     struct question *question = arg;
@@ -231,7 +236,7 @@ int client_history_check_moment(enum corral_moment moment, int64_t at)
             return at >= 0 ? CORRAL_OK : reason_bad("a negative zxid");
         case CORRAL_AT_TIME:
             return CORRAL_OK;
-        default: /* the caller's number */
+        default: /* the application passed an invalid value */
             return reason_bad("no kind of moment: %d", (int)moment);
     }
 }
@@ -256,7 +261,7 @@ static void set_moment(const struct corral_history_options *options,
     }
 }
 
-/* Fills all but the path. */
+/* Validates options and fills in every field of request except the path. */
 static int make_request(const struct corral_history_options *options,
                         struct arena *arena, struct zk_history_request *request)
 {

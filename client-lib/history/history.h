@@ -1,4 +1,5 @@
-/* What the feed needs beyond corral/history.h. Not exported. */
+/* Internal extensions of corral/history.h that the change feed needs. The
+ * shared library does not export these functions. */
 #ifndef CORRAL_CLIENT_HISTORY_H
 #define CORRAL_CLIENT_HISTORY_H
 
@@ -8,7 +9,8 @@
 
 #define CLUSTER_TEXT_SIZE 65
 
-/* As corral_history(), with any flags of enum zk_history_option. */
+/* Like corral_history(), but accepts all flags of enum zk_history_option,
+ * including the internal flags. */
 int client_history_ask(struct corral *client, const char *path,
                        const struct corral_history_options *options,
                        corral_page_fn *done, void *arg);
@@ -17,27 +19,30 @@ int client_history_ask(struct corral *client, const char *path,
  * history. Must be called on the client's thread. */
 int client_history_probe(struct corral *client, corral_done_fn *done,
                          void *arg);
-/* OK, BAD_ARGUMENTS. */
+/* Validates a point in time. Returns CORRAL_OK or CORRAL_BAD_ARGUMENTS. */
 int client_history_check_moment(enum corral_moment moment, int64_t at);
 
-/* BAD_ARGUMENTS: a page may be over the client's reply_size_max, and would
- * break each connection that it is asked on. */
+/* Returns CORRAL_BAD_ARGUMENTS if the client's reply_size_max is too small for
+ * a history page. An oversized page would break the connection each time the
+ * query was retried. */
 int client_history_check_size(const struct corral *client);
 
-/* Hears ZK_EVENT_CHANGES for a path. All of this is for the client's thread. */
+/* A listener for the ZK_EVENT_CHANGES notifications of a path. Listeners may be
+ * added, removed and called only on the client's thread. */
 struct history_bell {
-    struct list link; /* list_remove() ends it */
+    struct list link; /* unregister the listener with list_remove() */
     const char *path;
-    void (*fn)(void *arg); /* must not add or remove bells */
+    void (*fn)(void *arg); /* must not add or remove listeners */
     void *arg;
 };
 void client_history_add_bell(struct corral *client, struct history_bell *bell);
 
-/* The cluster of the last page on this connection, or "". The client's thread.
- */
+/* Returns the cluster ID from the last page received on this connection, or ""
+ * if there was none. Must be called on the client's thread. */
 const char *client_history_cluster(const struct corral *client);
-/* Changes when the client gets other credentials, and differs for another
- * chroot. The client's thread. */
+/* Returns a hash of the client's credentials and chroot, which together
+ * determine what the client can see in the history. Must be called on the
+ * client's thread. */
 uint64_t client_history_viewpoint(const struct corral *client);
 /* Writes a tag for each of the client's first `max` credentials, and returns
  * the number of tags. Tags become part of change feed cursors, so a tag is a

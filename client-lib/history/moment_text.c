@@ -1,4 +1,5 @@
-/* Parses moments of the history. */
+/* Parses points in time: zxids, ages, Unix timestamps, and calendar dates and
+ * times. */
 #include "client-lib/history/moment_text.h"
 
 #include <limits.h>
@@ -16,7 +17,8 @@
 
 static const char not_a_moment[] = "not a moment (" MOMENT_EXAMPLES ")";
 
-/* Skips word, which has no capitals, in any case. */
+/* Advances *text past word and returns true if *text starts with word, ignoring
+ * case. word must be in lowercase. */
 static bool skip(const char **text, const char *word)
 {
     size_t len = 0;
@@ -43,7 +45,8 @@ static bool ends(const char *text)
     return *text == '\0';
 }
 
-/* Reads min to max digits. -1: there are fewer. */
+/* Parses a decimal number of min to max digits and advances *text. Returns -1
+ * if there are fewer than min digits. */
 static int64_t number(const char **text, size_t min, size_t max)
 {
     size_t len = strspn(*text, DIGITS);
@@ -58,7 +61,8 @@ static int64_t number(const char **text, size_t min, size_t max)
     return value;
 }
 
-/* Milliseconds of ".25" or ",250000"; 0 without a fraction. */
+/* Parses an optional fraction of a second, such as ".25" or ",250000", and
+ * returns it in milliseconds. Returns 0 if there is no fraction. */
 static int64_t fraction(const char **text)
 {
     int64_t ms = 0;
@@ -99,7 +103,7 @@ static int64_t unit_ms(const char **text)
     for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
         if (skip(text, units[i].name)) {
             if (strlen(units[i].name) > 2) {
-                (void)skip(text, "s"); /* the plural is optional */
+                (void)skip(text, "s"); /* accept the plural form too */
             }
             return units[i].ms;
         }
@@ -107,10 +111,11 @@ static int64_t unit_ms(const char **text)
     return 0;
 }
 
-/* "-5m" is journalctl's way to write it. */
+/* Parses an age such as "1h30m" or "2 days ago" into milliseconds. Also accepts
+ * the "-5m" notation of journalctl. */
 static bool parse_age(const char *text, int64_t *ms)
 {
-    (void)skip(&text, "-"); /* optional, as "ago" is */
+    (void)skip(&text, "-"); /* the minus sign is optional */
     *ms = 0;
     do {
         int64_t count = number(&text, 1, 9), unit;
@@ -127,7 +132,7 @@ static bool parse_age(const char *text, int64_t *ms)
     return ends(text);
 }
 
-/* What a calendar and a clock show. */
+/* A calendar date and time of day, with an optional UTC offset. */
 struct civil {
     struct tm tm;
     bool has_date, has_day_word, has_zone;
@@ -147,7 +152,7 @@ static bool parse_date(const char **text, struct civil *civil)
         civil->tm.tm_year = (int)number(text, 4, 4) - 1900;
         civil->tm.tm_mon = skip(text, "-") ? (int)number(text, 1, 2) - 1 : -1;
         civil->tm.tm_mday = skip(text, "-") ? (int)number(text, 1, 2) : -1;
-        (void)skip(text, "t"); /* or blanks */
+        (void)skip(text, "t"); /* "T" or whitespace precedes the time */
     }
     skip_blanks(text);
     return !civil->has_date || (civil->tm.tm_mon >= 0 && civil->tm.tm_mday > 0);
@@ -158,7 +163,8 @@ static bool parse_clock(const char **text, struct civil *civil)
     struct tm *tm = &civil->tm;
 
     if (strspn(*text, DIGITS) == 0) {
-        return civil->has_date || civil->has_day_word; /* midnight */
+        /* A date without a time of day means midnight. */
+        return civil->has_date || civil->has_day_word;
     }
     tm->tm_hour = (int)number(text, 1, 2);
     tm->tm_min = skip(text, ":") ? (int)number(text, 2, 2) : -1;
@@ -170,7 +176,8 @@ static bool parse_clock(const char **text, struct civil *civil)
     return tm->tm_min >= 0 && tm->tm_sec >= 0;
 }
 
-/* "Z", "UTC", "+01:00", "-0330", "UTC+2", or none. */
+/* Parses an optional time zone, such as "Z", "UTC", "+01:00", "-0330" or
+ * "UTC+2". Returns false if the zone is invalid or other text follows it. */
 static bool parse_zone(const char *text, struct civil *civil)
 {
     civil->has_zone =
@@ -190,22 +197,24 @@ static bool parse_zone(const char *text, struct civil *civil)
     return ends(text);
 }
 
+/* Sets the date in civil to the current date minus civil->days_ago. */
 static void take_today(struct civil *civil, int64_t now_ms)
 {
     time_t now = (time_t)((now_ms + civil->zone_ms) / 1000);
     struct tm day = {0};
 
-    /* Neither fails for a time of the present. */
+    /* These calls cannot fail for the current time. */
     (void)(civil->has_zone ? gmtime_r(&now, &day) : localtime_r(&now, &day));
     day.tm_mday -= civil->days_ago;
-    (void)timegm(&day); /* only to normalize the date */
+    (void)timegm(&day); /* called only to normalize the date */
     civil->tm.tm_year = day.tm_year;
     civil->tm.tm_mon = day.tm_mon;
     civil->tm.tm_mday = day.tm_mday;
 }
 
-/* False: there is no such time, as February 30, or 02:30 when summer time
- * begins. */
+/* Converts civil to milliseconds since the Unix epoch, using `summer` as
+ * tm_isdst. Returns false if the time does not exist, such as February 30, or
+ * 02:30 on the day that daylight saving time begins. */
 static bool to_ms(const struct civil *civil, int summer, int64_t *ms)
 {
     const struct tm *given = &civil->tm;
@@ -218,6 +227,9 @@ static bool to_ms(const struct civil *civil, int summer, int64_t *ms)
            tm.tm_hour == given->tm_hour && tm.tm_min == given->tm_min;
 }
 
+/* Converts civil to milliseconds since the Unix epoch. Returns NULL on success,
+ * or an error message if the time does not exist or daylight saving time makes
+ * it ambiguous. */
 static const char *resolve(const struct civil *civil, int64_t *ms)
 {
     int64_t summer_ms;
@@ -232,8 +244,9 @@ static const char *resolve(const struct civil *civil, int64_t *ms)
                : NULL;
 }
 
-/* The C library takes a zone without a file as UTC. A rule such as CET-1CEST
- * needs no file. */
+/* Returns false if TZ names a time zone whose file is not installed, which the
+ * C library would silently treat as UTC. A POSIX rule such as CET-1CEST needs
+ * no file. */
 static bool local_zone_is_known(void)
 {
     /* NOLINTBEGIN(concurrency-mt-unsafe): as mktime() does */

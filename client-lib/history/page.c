@@ -1,5 +1,6 @@
-/* Pages of the history. The text `next` is ZXID.CLUSTER.NEXT in hexadecimal:
- * all that the request for the next page takes from this one. */
+/* Builds history pages from server responses. A page's `next` token has the
+ * form ZXID.CLUSTER.NEXT in hexadecimal, and contains everything that the
+ * request for the following page needs from this page. */
 #include "client-lib/history/page.h"
 
 #include <inttypes.h>
@@ -28,12 +29,12 @@ SAME(CORRAL_PAGE_HAS_ARCHIVE, ZK_HISTORY_HAS_ARCHIVE);
 struct owned_page {
     struct corral_page page;
     atomic_int refs;
-    struct arena *arena; /* has this struct, too */
+    struct arena *arena; /* holds the page's data and this struct */
 };
 
 static const char digits[] = "0123456789abcdef";
 
-/* ---- texts --------------------------------------------------------------- */
+/* ---- tokens and names ---------------------------------------------------- */
 
 static const char *hex_of(struct slice bytes, struct arena *arena)
 {
@@ -59,7 +60,8 @@ static const char *next_of(const struct zk_history_response *from,
     return text;
 }
 
-/* Reads pairs of digits, and moves *text behind them. */
+/* Decodes pairs of hexadecimal digits into bytes, and advances *text past the
+ * digits. */
 static struct slice take_hex(const char **text, struct arena *arena)
 {
     size_t len = strspn(*text, digits) / 2;
@@ -116,6 +118,8 @@ const char *corral_entry_text(enum corral_entry_kind kind)
 
 /* ---- entries ------------------------------------------------------------- */
 
+/* Splits the author of a change, in the form "ADDRESS USERS", into the entry's
+ * address and users fields. */
 static void take_who(struct slice who, struct arena *arena,
                      struct corral_entry *entry)
 {
@@ -198,7 +202,7 @@ static int code_of(int32_t outcome)
             return CORRAL_OPERATION_TIMEOUT;
         case ZK_HISTORY_OFF:
             return CORRAL_HISTORY_OFF;
-        default: /* a received number */
+        default: /* the server sent an unknown outcome */
             return CORRAL_MARSHALLING_ERROR;
     }
 }
@@ -249,7 +253,7 @@ struct corral_page *history_page_failed(int code, const char *reason)
 
 struct corral_page *corral_page_keep(const struct corral_page *page)
 {
-    /* const for callers: only the count changes. */
+    /* Casting away const is safe, because only the reference count changes. */
     struct owned_page *owned = (struct owned_page *)(uintptr_t)page;
 
     if (owned == NULL) {

@@ -1,5 +1,5 @@
-/* Turns a server's answer about its history into a struct corral_page, which
- * owns all that it points to. Pure. */
+/* Converts a server's history response into a struct corral_page, which owns
+ * all the memory that it points to. These functions perform no I/O. */
 #ifndef CORRAL_CLIENT_HISTORY_PAGE_H
 #define CORRAL_CLIENT_HISTORY_PAGE_H
 
@@ -8,12 +8,16 @@
 #include "base/arena.h"
 #include "proto/history.h"
 
-/* Both give a page for corral_page_free(). */
+/* Creates a page from a response, removing the chroot from its paths. The
+ * caller must free the result with corral_page_free(). */
 struct corral_page *history_page_create(const struct zk_history_response *from,
                                         size_t chroot_len);
+/* Creates an empty page that reports an error. The caller must free the result
+ * with corral_page_free(). */
 struct corral_page *history_page_failed(int code, const char *reason);
 
-/* These read a page's texts into a request. False: not such a text. */
+/* These functions parse a page's cluster ID and its next-page token,
+ * respectively, into request. They return false if the text is malformed. */
 bool history_parse_cluster(const char *text, struct arena *arena,
                            struct zk_history_request *request);
 bool history_parse_next(const char *text, struct arena *arena,

@@ -1,6 +1,7 @@
-/* A plan of corral/revert.h while it is made and applied: plan_read.c collects
- * the rows, plan_steps.c makes steps and operations of them, plan_apply.c sends
- * those. The client's thread, while a call is under way. */
+/* The internal representation of an undo or revert plan (see corral/revert.h).
+ * plan_read.c collects a row for each affected znode, plan_steps.c converts the
+ * rows into steps and multi operations, and plan_apply.c sends the operations.
+ * While a call is in progress, only the client's thread may access the plan. */
 #ifndef CORRAL_CLIENT_PLAN_H
 #define CORRAL_CLIENT_PLAN_H
 
@@ -10,56 +11,69 @@
 #include "base/map.h"
 
 enum plan_state {
-    PLAN_THEN,  /* the state that comes back */
-    PLAN_AFTER, /* after the transaction to undo; else the same as PLAN_NOW */
+    PLAN_THEN, /* the earlier state that the plan restores */
+    /* The state just after the transaction being undone. For a revert, this
+     * state equals PLAN_NOW. */
+    PLAN_AFTER,
     PLAN_NOW,
     PLAN_STATES
 };
 
-/* A path that the plan may change. */
+/* A znode that the plan may change, with its past and current states. */
 struct plan_row {
-    struct map_link link; /* by path */
+    struct map_link link; /* entry in plan.rows, keyed by path */
     const char *path;
-    const struct corral_entry *states[PLAN_STATES]; /* NULL: not there */
+    /* The znode in each state, or NULL if it did not exist in that state. */
+    const struct corral_entry *states[PLAN_STATES];
     bool known[PLAN_STATES];
-    bool only_parent; /* it is created only if a child needs it */
-    /* Of plan_steps.c. */
-    struct plan_row *parent; /* NULL: it has no row */
+    bool only_parent; /* create the znode only if a restored child needs it */
+    /* The remaining fields are computed by plan_steps.c. */
+    struct plan_row *parent; /* NULL if the parent znode has no row */
     struct corral_step steps[3];
     size_t steps_count;
     int64_t children_created, children_deleted;
-    int64_t last_number; /* of its sequential children that come back, plus 1 */
+    /* The highest sequence number among the restored sequential children, plus
+     * 1. */
+    int64_t last_number;
 };
 
 struct plan {
-    struct corral_plan out; /* first: the caller gets its address */
+    /* The public part. It must be the first field, because the caller's pointer
+     * is cast back to struct plan. */
+    struct corral_plan out;
     struct arena *arena;
-    struct corral_diff *diff; /* that rows point into, or NULL */
+    /* owns the entries that the rows refer to; may be NULL */
+    struct corral_diff *diff;
     struct map rows;
-    bool has_system; /* /zookeeper is the servers', as there is no chroot */
+    /* True if the client has no chroot, so that /zookeeper is the reserved
+     * system subtree. */
+    bool has_system;
     struct corral_step *steps;
-    /* The multi, with room for one more operation. */
+    /* The operations of the multi. The array has one spare element for
+     * plan_try(). */
     struct corral_op *ops;
     size_t ops_count;
-    /* The call that is under way. */
+    /* The client and the callback of the call in progress. */
     struct corral *client;
     corral_plan_fn *done;
     void *arg;
-    bool sent;       /* by corral_plan_apply() */
-    size_t next_acl; /* index of the step that is being done */
+    bool sent;       /* corral_plan_apply() has submitted the multi */
+    size_t next_acl; /* index of the SET_ACL step in progress */
 };
 
 struct plan *plan_create(void);
-/* NULL: the path has no row. */
+/* Returns the row for path, or NULL if there is none. */
 struct plan_row *plan_find_row(const struct plan *plan, struct slice path);
 struct plan_row *plan_add_row(struct plan *plan, struct slice path);
-/* Makes steps and ops of the rows, whose states are all known. Pure. */
+/* Computes the plan's steps and multi operations from its rows, whose states
+ * must all be known. Performs no I/O. */
 void plan_decide(struct plan *plan);
 
-/* Sets the code and the reason, and calls back. */
+/* Sets the plan's result code and error message, and invokes the callback. */
 void plan_end(struct plan *plan, int code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Asks the leader whether it would take the multi, then ends the call. */
+/* Checks with a dry run whether the leader would accept the multi, and then
+ * invokes the callback. */
 void plan_try(struct plan *plan);
 
 #endif

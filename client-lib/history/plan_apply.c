@@ -1,4 +1,5 @@
-/* Sends the multi of a plan, as a trial or for good, and explains refusals. */
+/* Sends a plan's multi, either as a dry run or to apply the plan, and produces
+ * error messages that explain why a multi was rejected. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -11,7 +12,8 @@
 #include "proto/path.h"
 
 #define REASON_MAX 2048
-/* The way to do what one multi cannot. The format takes a zxid. */
+/* The command to suggest when a single multi cannot restore the znodes. This
+ * format string takes a zxid. */
 #define BY_COPY "corral export --at 0x%" PRIx64 " PATH | corral import"
 
 static void set_outcome(struct plan *plan, int code, const char *reason)
@@ -38,7 +40,7 @@ void plan_end(struct plan *plan, int code, const char *format, ...)
     call_back(plan);
 }
 
-/* ---- refusals ------------------------------------------------------------ */
+/* ---- error reporting ----------------------------------------------------- */
 
 static void end_too_large(struct plan *plan, const char *how)
 {
@@ -127,7 +129,8 @@ static void end_part_failed(struct plan *plan, const struct corral_op *op,
     }
 }
 
-/* The multi as a whole was refused, or has no answer. */
+/* Completes the plan with an error that applies to the whole multi, such as a
+ * size limit or a lost connection. */
 static void end_multi_failed(struct plan *plan, int code)
 {
     if (code == CORRAL_BAD_ARGUMENTS && reason_is_size()) {
@@ -152,7 +155,8 @@ static void end_multi_failed(struct plan *plan, int code)
     }
 }
 
-/* Index of the part that failed; parts_count: none did. */
+/* Returns the index of the first failed operation, or parts_count if none
+ * failed. */
 static size_t failed_part(const struct corral_result *result)
 {
     size_t i = 0;
@@ -174,7 +178,7 @@ static void end_failed(struct plan *plan, const struct corral_result *result)
     }
 }
 
-/* ---- the trial ----------------------------------------------------------- */
+/* ---- dry run ------------------------------------------------------------- */
 
 static void on_tried(void *arg, const struct corral_result *result)
 {
@@ -187,7 +191,8 @@ static void on_tried(void *arg, const struct corral_result *result)
     }
 }
 
-/* The last operation always fails: no node has its czxid. */
+/* Appends a check for an impossible czxid, so that the multi always fails and
+ * changes nothing. The dry run succeeds if that check is the first failure. */
 void plan_try(struct plan *plan)
 {
     static const struct corral_stat impossible = {.czxid = -1};
@@ -218,7 +223,7 @@ void plan_try(struct plan *plan)
     }
 }
 
-/* ---- for good ------------------------------------------------------------ */
+/* ---- applying the plan --------------------------------------------------- */
 
 static void on_acl_set(void *arg, const struct corral_result *result);
 
@@ -236,6 +241,8 @@ static void note_acl_failed(struct plan *plan, struct corral_step *step,
     }
 }
 
+/* Sends the next SET_ACL step, or invokes the callback if none remains. ACLs
+ * are set after the multi, which cannot contain setACL operations. */
 static void set_next_acl(struct plan *plan)
 {
     for (; plan->next_acl < plan->out.steps_count; plan->next_acl++) {
@@ -267,7 +274,8 @@ static void on_acl_set(void *arg, const struct corral_result *result)
                             ? "may not be set"
                             : "was not set");
     } else if (result->stat->czxid != step->now->stat.czxid) {
-        /* setACL compares only the aversion. */
+        /* setACL checks only the aversion, so it also succeeds on a znode that
+         * was deleted and re-created. */
         note_acl_failed(plan, step, CORRAL_BAD_VERSION,
                         "was set on a node that had just been created again");
     }

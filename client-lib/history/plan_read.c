@@ -1,4 +1,5 @@
-/* Reads from the history what a plan needs, one question at a time. */
+/* Reads the znode states that an undo, revert or undelete plan needs from the
+ * history, one query at a time. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -11,19 +12,20 @@
 #include "proto/path.h"
 
 #define WHOLE_NODES (CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS)
-/* Deletions that are further apart are not of one recursive deletion. */
+/* The longest pause between two deletions that are considered part of the same
+ * recursive deletion. */
 #define RUN_PAUSE_MS 5000
 
 struct reading {
     struct plan *plan;
     const char *path, *cluster;
     struct corral_plan_options options;
-    /* The question that is under way, and what goes on with its page. */
+    /* The query in progress, and the function that handles its result. */
     struct corral_history_options question;
     void (*take)(struct reading *job, const struct corral_page *page);
-    struct map_link *row;  /* the next one to complete */
-    enum plan_state state; /* that is asked for */
-    bool saw_gap;          /* in the search for a deletion */
+    struct map_link *row;  /* the next row whose states must be fetched */
+    enum plan_state state; /* the state that the current query fetches */
+    bool saw_gap; /* the search for a deletion crossed a gap in the history */
 };
 
 SIZED_IS_FULL(struct corral_plan_options, unused);
@@ -62,7 +64,8 @@ static bool is_cancelled(void *arg)
            job->options.cancelled(job->plan->arg);
 }
 
-/* Asks job->question. next: of the last page, or NULL. */
+/* Sends the job's current query for path. next is the token from the previous
+ * page, or NULL for the first page. */
 static void ask(struct reading *job, const char *path, const char *next)
 {
     int code = CORRAL_CLOSING;
@@ -78,9 +81,10 @@ static void ask(struct reading *job, const char *path, const char *next)
     }
 }
 
-/* ---- states that rows lack ----------------------------------------------- */
+/* ---- fetching missing states --------------------------------------------- */
 
-/* Adds a row for the parent of a node that may be created. */
+/* Adds a row for the parent of a znode that the plan may re-create, because the
+ * parent may have to be re-created too. */
 static void add_parent(struct plan *plan, const struct plan_row *row)
 {
     struct slice path = row->link.key.bytes;
@@ -93,7 +97,8 @@ static void add_parent(struct plan *plan, const struct plan_row *row)
     }
 }
 
-/* Asks for the next state that is missing; tries the plan if none is. */
+/* Queries the next unknown state of a row. Once all states are known, builds
+ * the plan's steps and starts the dry run. */
 static void complete_rows(struct reading *job)
 {
     struct plan *plan = job->plan;
@@ -153,6 +158,8 @@ static void begin_completing(struct reading *job)
 
 /* ---- undo ---------------------------------------------------------------- */
 
+/* Records one change of the transaction being undone in the row for its
+ * znode. */
 static void take_change(struct plan *plan, const struct corral_entry *given)
 {
     struct slice path = slice_from_text(given->path);
@@ -160,7 +167,9 @@ static void take_change(struct plan *plan, const struct corral_entry *given)
     bool deleted = given->kind == CORRAL_ENTRY_DELETED ||
                    given->kind == CORRAL_ENTRY_EXPIRED;
 
-    if (row != NULL) { /* several parts of a multi: STATE has the net effect */
+    /* A multi changed this znode more than once. Use STATE queries to get the
+     * net effect. */
+    if (row != NULL) {
         row->known[PLAN_THEN] = row->known[PLAN_AFTER] = false;
         row->states[PLAN_THEN] = row->states[PLAN_AFTER] = NULL;
         return;
@@ -249,7 +258,8 @@ static void on_compared(void *arg, struct corral_diff *diff)
                         (item->differs & (CORRAL_DIFFERS_DELETED |
                                           CORRAL_DIFFERS_UNREADABLE)) != 0;
 
-        /* A slip in the moment must not delete all that was to be saved. */
+        /* Refuse to delete the root of the subtree. Otherwise, a mistyped point
+         * in time would delete everything that the user wanted to restore. */
         if (job->options.kind == CORRAL_PLAN_REVERT && item->from == NULL &&
             strcmp(item->path, job->path) == 0) {
             plan_end(plan, CORRAL_NO_NODE,
@@ -291,11 +301,13 @@ static void begin_revert(struct reading *job, enum corral_moment moment,
     }
 }
 
-/* ---- the last deletion --------------------------------------------------- */
+/* ---- finding the last deletion ------------------------------------------- */
 
-/* A recursive deletion is a transaction for each node, children first. Takes
- * the next older change. False: the run of deletions began after it. Sessions
- * are 0 unless the client administers. */
+/* Extends a recursive deletion backward in time by the next older change. A
+ * recursive deletion consists of one transaction per znode, children first, and
+ * plan->out.cause is the earliest one found so far. Returns false if the
+ * recursive deletion began after entry. Session IDs are 0 unless the client is
+ * an administrator. */
 static bool extend_run(struct plan *plan, const struct corral_entry *entry)
 {
     const struct corral_entry *first = plan->out.cause;
@@ -319,8 +331,10 @@ static bool extend_run(struct plan *plan, const struct corral_entry *entry)
     return true;
 }
 
-/* Reads the log of the node alone up to its last deletion, then that of the
- * subtree from there; from the present if the node was never deleted. */
+/* Handles a page of the search for the last deletion. The search first reads
+ * the log of the znode itself back to its last deletion, and then the log of
+ * the subtree backward from that point. If the znode was never deleted, the
+ * subtree search starts at the present. */
 static void take_deletions(struct reading *job, const struct corral_page *page)
 {
     struct plan *plan = job->plan;
@@ -340,7 +354,8 @@ static void take_deletions(struct reading *job, const struct corral_page *page)
                      : more && cause != NULL &&
                            (cause->zxid < job->question.at ||
                             job->question.since_time == 0)) {
-        /* Without since_time a server would search all of its history. */
+        /* Set since_time if possible, because the server would otherwise search
+         * its entire history. */
         job->question.depth = CORRAL_ALL_DEPTHS;
         job->question.at = cause != NULL ? cause->zxid : plan->out.base;
         job->question.since_time = cause == NULL ? 0
@@ -356,8 +371,10 @@ static void take_deletions(struct reading *job, const struct corral_page *page)
     }
 }
 
-/* ---- the beginning ------------------------------------------------------- */
+/* ---- starting a plan ----------------------------------------------------- */
 
+/* Records the zxid on which the plan is based, and starts the queries for the
+ * requested kind of plan. */
 static void take_base(struct reading *job, const struct corral_page *page)
 {
     struct plan *plan = job->plan;
@@ -392,7 +409,8 @@ static void take_base(struct reading *job, const struct corral_page *page)
     }
 }
 
-/* A server that cannot sync may still have a history. */
+/* Resolves the plan's base zxid after the sync. Ignores sync errors, because a
+ * server that cannot sync may still serve its history. */
 static void on_synced(void *arg, const struct corral_result *result)
 {
     struct reading *job = arg;

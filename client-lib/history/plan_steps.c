@@ -1,4 +1,5 @@
-/* Decides what a plan does with each node, and builds its multi. Pure. */
+/* Decides which action a plan takes for each znode, and builds the plan's
+ * multi. This file performs no I/O. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -83,7 +84,8 @@ struct plan_row *plan_add_row(struct plan *plan, struct slice path)
 
 /* ---- steps --------------------------------------------------------------- */
 
-/* A reason against an action makes it STAYS. */
+/* Appends a step to the row. If `against` specifies a reason why the action is
+ * impossible, appends a CORRAL_STEP_STAYS step with that reason instead. */
 static void add(struct plan_row *row, enum corral_action action,
                 enum corral_why against)
 {
@@ -153,8 +155,9 @@ static enum corral_why against_delete(const struct corral_entry *after,
                                            : CORRAL_WHY_NONE;
 }
 
-/* The node is there in all three states. Data and ACL are judged apart, by
- * their content: so later changes can be undone first, one after the other. */
+/* Adds the steps for a znode that exists in all three states. The data and the
+ * ACL are compared separately and by content rather than by version, so that a
+ * series of changes can be undone one at a time, newest first. */
 static void decide_change(struct plan_row *row)
 {
     const struct corral_entry *then = row->states[PLAN_THEN];
@@ -172,7 +175,8 @@ static void decide_change(struct plan_row *row)
                                                : CORRAL_WHY_EPHEMERAL);
         return;
     }
-    /* The old value must not become readable under another ACL for good. */
+    /* If the old ACL cannot be restored, do not restore the old data either,
+     * because the data would stay readable under a different ACL. */
     if ((wanted & changed & CORRAL_DIFFERS_ACL) != 0 &&
         against_acl(then) != CORRAL_WHY_NONE) {
         add(row, CORRAL_STEP_STAYS, CORRAL_WHY_ACL_MASKED);
@@ -195,7 +199,8 @@ static void decide_change(struct plan_row *row)
     }
 }
 
-/* The parent has been decided. */
+/* Adds the steps for one row. The row's parent must already have been
+ * processed. */
 static void decide(const struct plan *plan, struct plan_row *row)
 {
     const struct corral_entry *then = row->states[PLAN_THEN];
@@ -223,19 +228,23 @@ static void decide(const struct plan *plan, struct plan_row *row)
     }
 }
 
-/* The number at the end of a sequential node's name, plus 1; 0: it has none. */
+/* Returns the sequence number at the end of a sequential znode's name plus 1,
+ * or 0 if the name has no sequence number. */
 static int64_t number_of(const char *path)
 {
     size_t len = strlen(path);
     const char *digits = path + len - min_size(len, SEQUENCE_DIGITS);
 
-    /* A time in a name has as many digits, but does not begin with 0. */
+    /* Require a leading 0 to exclude Unix timestamps, which also have ten
+     * digits. */
     return strspn(digits, "0123456789") == SEQUENCE_DIGITS && digits[0] == '0'
                ? strtoll(digits, NULL, 10) + 1
                : 0;
 }
 
-/* The children have been settled. */
+/* Adjusts a row's steps according to what happens to its children, for example
+ * by canceling the deletion of a znode that keeps a child. The children must
+ * already have been processed. */
 static void settle(struct plan_row *row)
 {
     struct corral_step *step = &row->steps[0];
@@ -266,8 +275,10 @@ static void settle(struct plan_row *row)
 
 /* ---- the multi ----------------------------------------------------------- */
 
-/* Creates need none: they fail if the node is there. Their parent must be the
- * same node, but its data may change. */
+/* Adds an operation that checks that the row's znode has not changed since the
+ * plan was made. A create needs no check, because it fails if the znode exists.
+ * The parent of a created znode must have the same czxid, but its data may
+ * change. */
 static void add_check(struct plan *plan, const struct plan_row *row)
 {
     const struct corral_entry *now = row->states[PLAN_NOW];
