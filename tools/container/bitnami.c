@@ -1,4 +1,5 @@
-/* The variables of Bitnami's image, bitnami/zookeeper. */
+/* Translates the environment variables of Bitnami's image, bitnami/zookeeper,
+ * into zoo.cfg settings. */
 #include <ctype.h>
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -13,7 +14,8 @@
 
 /* ---- servers ---- */
 
-/* Gives the number behind "::", and shortens word by both. */
+/* Removes a trailing "::NUMBER" from word and returns NUMBER. Returns an empty
+ * slice if word has no such suffix. */
 static struct slice take_number(struct slice *word)
 {
     size_t at = word->len;
@@ -30,8 +32,9 @@ static struct slice take_number(struct slice *word)
     return number;
 }
 
-/* HOST:PORT:PORT[:ROLE], all with ::NUMBER behind, or none: then they are
- * counted. */
+/* Converts the entries of ZOO_SERVERS, which have the form
+ * HOST:PORT:PORT[:ROLE][::ID], into server.N settings. Either all entries or
+ * none must have an ID. Entries without an ID are numbered from 1. */
 static void take_servers(struct settings *settings, const char *list)
 {
     const char *port = settings_find(settings, "clientPort");
@@ -61,7 +64,8 @@ static void take_servers(struct settings *settings, const char *list)
     }
 }
 
-/* A single server is none: the image then starts a standalone one. */
+/* Returns true if the list has more than one entry. With a single entry,
+ * Bitnami's image starts a standalone server. */
 static bool has_several(const char *list)
 {
     struct slice word;
@@ -88,7 +92,8 @@ static void put_user(struct slice name, struct slice password, struct buf *jaas)
     buf_append_text(jaas, "\"");
 }
 
-/* Names and passwords have the same order. */
+/* Appends a JAAS entry for each name in ZOO_SERVER_USERS, with the password at
+ * the same position in ZOO_SERVER_PASSWORDS. */
 static void put_users(struct settings *settings)
 {
     const char *names = settings_get(settings, "ZOO_SERVER_USERS", "");
@@ -158,14 +163,16 @@ static void take_users(struct settings *settings)
     put_users(settings);
     buf_append_text(&settings->jaas, ";\n};\n");
     settings_set_text(settings, "sessionRequireClientSASLAuth", "true");
-    /* These two are for zkCli.sh. */
+    /* Mark these variables as used, because zkCli.sh reads them. */
     (void)settings_get(settings, "ZOO_CLIENT_USER", NULL);
     (void)settings_get(settings, "ZOO_CLIENT_PASSWORD", NULL);
 }
 
-/* ---- between servers ---- */
+/* ---- quorum authentication ---- */
 
-/* A hash, because a password may be shorter than a secret has to be. */
+/* Adds a quorum secret that is derived from password, unless the secret is
+ * already present. The password is hashed because it may be shorter than the
+ * minimum length of a secret. */
 static void put_secret(struct settings *settings, struct slice password)
 {
     struct buf text = {0}, line = {0};
@@ -188,7 +195,8 @@ static void put_secret(struct settings *settings, struct slice password)
     buf_wipe(&line);
 }
 
-/* Our servers have no SASL between them, but prove that they know a secret. */
+/* Converts the quorum SASL passwords into shared secrets. Corral's servers
+ * authenticate each other with a shared secret instead of SASL. */
 static void take_quorum_users(struct settings *settings)
 {
     const char *own, *others;
@@ -212,7 +220,7 @@ static void take_quorum_users(struct settings *settings)
     }
 }
 
-/* ---- keys ---- */
+/* ---- TLS and other configuration keys ---- */
 
 static void take_tls(struct settings *settings)
 {
@@ -254,8 +262,8 @@ static void take_tls(struct settings *settings)
     }
 }
 
-/* ZOO_CFG_A_B=VALUE is a.b=VALUE, except for a variable of the official image,
- * which has no effect in this one. */
+/* Converts each variable ZOO_CFG_A_B=VALUE into the setting a.b=VALUE.
+ * ZOO_CFG_EXTRA is skipped, because only the official image supports it. */
 static void take_keys(struct settings *settings)
 {
     static const char prefix[] = "ZOO_CFG_";

@@ -1,4 +1,5 @@
-/* The variables of Confluent's image, confluentinc/cp-zookeeper. */
+/* Translates the environment variables of Confluent's image,
+ * confluentinc/cp-zookeeper, into zoo.cfg settings. */
 #include <string.h>
 
 #include "base/mem.h"
@@ -6,7 +7,8 @@
 #include "tools/container/images.h"
 #include "tools/container/settings.h"
 
-/* Items with ";" or "," between are PREFIX1, PREFIX2, ... */
+/* Splits a variable at semicolons, commas and whitespace, and stores the items
+ * as the settings PREFIX1, PREFIX2 and so on. */
 static void take_list(struct settings *settings, const char *name,
                       const char *prefix)
 {
@@ -23,7 +25,9 @@ static void take_list(struct settings *settings, const char *name,
     }
 }
 
-/* ZOOKEEPER_SSL_KEYSTORE_LOCATION is ssl.keyStore.location. */
+/* Applies each unused ZOOKEEPER_* variable that corresponds to a configuration
+ * key. For example, ZOOKEEPER_SSL_KEYSTORE_LOCATION sets
+ * ssl.keyStore.location. */
 static void take_keys(struct settings *settings)
 {
     static const char prefix[] = "ZOOKEEPER_";
@@ -42,14 +46,16 @@ static void take_keys(struct settings *settings)
 void confluent_take(struct settings *settings)
 {
     static const struct settings_row rows[] = {
-        /* As this image spells them. */
+        /* Confluent's names for these variables do not match their keys. */
         {"ZOOKEEPER_SSL_OCPS", "ssl.ocsp", NULL, false},
         {"ZOOKEEPER_SSL_QUORUM_OCPS", "ssl.quorum.ocsp", NULL, false},
         {"ZOOKEEPER_AUTH_PROVIDER_X509", "authProvider.x509", NULL, false},
         {"ZOOKEEPER_AUTH_PROVIDER_SASL", "authProvider.sasl", NULL, false},
     };
 
-    settings->config_dir = SETTINGS_CONFIG_DIR; /* it has no place for one */
+    /* Confluent's image has no directory for a mounted zoo.cfg, so use the
+     * official image's directory. */
+    settings->config_dir = SETTINGS_CONFIG_DIR;
     settings->my_id =
         mem_copy_text(settings_get(settings, "ZOOKEEPER_SERVER_ID", NULL));
     settings_set_text(settings, "dataDir", "/var/lib/zookeeper/data");

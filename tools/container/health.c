@@ -53,7 +53,9 @@ static void use_server_certificate(const struct config_tls *tls)
     mem_free(password);
 }
 
-/* A server with a full disk still serves reads, as "srvr" would report. */
+/* Returns true if /readyz reports that the server is ready. The disk check is
+ * excluded, because a server with a full disk still serves reads and "srvr"
+ * would also succeed. */
 static bool ask_admin_port(const struct config_admin *admin)
 {
     char *address = local_address(admin->address, admin->port);
@@ -68,8 +70,10 @@ static bool ask_admin_port(const struct config_admin *admin)
     return serving;
 }
 
-/* The TLS port refuses the server's certificate if that is valid for servers
- * only, or if another CA issues the client certificates. */
+/* Checks a server that has only a TLS client port, and falls back to the admin
+ * port if that fails. The TLS port rejects the server's own certificate if the
+ * certificate is valid only for server authentication, or if a different CA
+ * issues the client certificates. */
 static bool ask_tls_server(const struct config *config)
 {
     use_server_certificate(&config->client_tls);

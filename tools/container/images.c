@@ -1,4 +1,5 @@
-/* Finds out for which image a container's variables were written. */
+/* Detects which ZooKeeper image a container's environment variables were
+ * written for, and translates the variables accordingly. */
 #include "tools/container/images.h"
 
 #include <string.h>
@@ -17,7 +18,8 @@ static bool has_any(const struct settings *settings, const char *const *names)
     return false;
 }
 
-/* Somebody may have left the other image's variable there. */
+/* Reports an error if the server ID variables of different images disagree. A
+ * variable may be left over from an image that was used earlier. */
 static void check_ids(struct settings *settings)
 {
     static const char *const names[] = {"ZOO_MY_ID", "ZOO_SERVER_ID",
@@ -46,9 +48,11 @@ static bool has_official_id(const struct settings *settings)
            !settings_has(settings, "ZOOKEEPER_SERVER_ID");
 }
 
-/* Bitnami's image needs no variable at all, so its volume or a setting that
- * only this image understands is enough. Release 0.3.0 treated such a container
- * as one of the official image, and the data that it wrote must stay in use. */
+/* Returns true if there are indirect signs of Bitnami's image. That image
+ * requires no variables, so its volume or a setting that only it supports is
+ * sufficient. Returns false if Corral already has data in the official image's
+ * directory: release 0.3.0 treated such containers as the official image, and
+ * its data must remain in use. */
 static bool suggests_bitnami(const struct settings *settings)
 {
     static const char *const names[] = {"ZOO_TLS_CLIENT_ENABLE",
@@ -65,7 +69,7 @@ static bool suggests_bitnami(const struct settings *settings)
            (strpbrk(servers, ",; ") != NULL && strchr(servers, '=') == NULL);
 }
 
-/* The images that would start with these variables. */
+/* Returns the set of images that could start with these variables. */
 static unsigned find_possible(const struct settings *settings)
 {
     static const char *const confluent[] = {"ZOOKEEPER_CLIENT_PORT",
@@ -90,9 +94,9 @@ static bool differs(const struct settings *settings, const char *name,
     return strcasecmp(settings_peek(settings, name, standard), standard) != 0;
 }
 
-/* The images without whose variables the server would have other peers, ports
- * or users. A variable that somebody left from another image seldom says more
- * than what holds anyway. */
+/* Returns the set of images whose variables change the server's peers, ports or
+ * users. This is strong evidence, because a variable that is left over from
+ * another image usually just repeats a default. */
 static unsigned find_needed(const struct settings *settings)
 {
     const char *servers = settings_peek(settings, "ZOO_SERVERS", "");
@@ -111,12 +115,13 @@ static unsigned find_needed(const struct settings *settings)
            (confluent ? IMAGE_CONFLUENT : 0U);
 }
 
-/* Each image ignores the variables of the others, so files often have some. */
+/* Chooses the image to emulate. Deployments often contain variables for several
+ * images, because each image ignores the variables of the others. */
 static enum image choose(const struct settings *settings)
 {
     unsigned possible = find_possible(settings);
     const enum image signs[] = {
-        /* the surest first */
+        /* The most reliable evidence comes first. */
         settings->input->filled_by,
         image_only(find_needed(settings) & possible),
         settings->input->mounted_for,
@@ -150,7 +155,7 @@ void settings_read(struct settings *settings,
     } else {
         official_take(settings);
     }
-    /* ZooKeeper's HTTP port is open to other machines. */
+    /* Listen on all addresses by default, as ZooKeeper's AdminServer does. */
     if (settings_find(settings, "admin.serverAddress") == NULL) {
         settings_set_text(settings, "admin.serverAddress", "0.0.0.0");
     }

@@ -1,4 +1,6 @@
-/* What the variables of each of ZooKeeper's images mean. */
+/* Translators for the environment variables of each supported ZooKeeper image.
+ * Each function reads its image's variables and adds the corresponding zoo.cfg
+ * settings. */
 #ifndef CORRAL_TOOLS_CONTAINER_IMAGES_H
 #define CORRAL_TOOLS_CONTAINER_IMAGES_H
 

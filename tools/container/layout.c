@@ -31,7 +31,7 @@ static bool has_file(const char *dir, const char *name)
     return exists;
 }
 
-/* ---- the choice ---- */
+/* ---- choosing directories ---- */
 
 /* Returns the directory to use instead of data_dir, or NULL to keep data_dir.
  * The caller must free the result. */
@@ -123,11 +123,11 @@ void layout_link_zookeeper_data(const char *from, const char *to)
 
 /* ---- checks ---- */
 
-/* Returns a directory that has Corral's data and is at or below a path of
- * ZooKeeper's images, or NULL. The data is at a deeper or higher level than
- * usual if the user has changed the mount point of its volume. A subdirectory
- * that the user has chosen as data_dir may lie in other data. The caller must
- * free the result. */
+/* Searches the data paths of ZooKeeper's images for a directory that contains
+ * Corral's data, and returns NULL if there is none. The search includes the
+ * levels above and below the usual paths, because the user may have changed a
+ * volume's mount point. If the user chose data_dir explicitly, directories that
+ * contain data_dir are ignored. The caller must free the result. */
 static char *find_other_state(const char *data_dir)
 {
     static const char *const tops[] = {
@@ -158,14 +158,16 @@ static char *find_other_state(const char *data_dir)
     return NULL;
 }
 
-/* A server leaves a lock file in each directory that it has used. */
+/* Returns true if a server has used data_dir before, in which case it contains
+ * a lock file or state files. */
 static bool is_used(const char *data_dir)
 {
     return has_file(data_dir, "lock") || volumes_have_state(data_dir);
 }
 
-/* Returns true, after printing why, if data_dir is new although another
- * directory has Corral's data. The message calls data_dir by the given name. */
+/* Prints an error and returns true if data_dir is unused although another
+ * directory contains Corral's data. name is the path that the message shows for
+ * data_dir. */
 static bool overlooks_state(const char *data_dir, const char *name)
 {
     char *state = is_used(data_dir) ? NULL : find_other_state(data_dir);
@@ -225,7 +227,9 @@ static void warn_if_temporary(const char *key, const char *dir)
     mem_free(text);
 }
 
-/* A server leaves a lock file in its log directory, even without a log. */
+/* Returns true if the server has data but its separate log directory has never
+ * been used. A server leaves a lock file in that directory even if it has
+ * written no log. */
 static bool is_log_lost(const struct config *config)
 {
     return volumes_have_state(config->data_dir) &&
@@ -234,8 +238,9 @@ static bool is_log_lost(const struct config *config)
            strcmp(config->data_dir, config->log_dir) != 0;
 }
 
-/* Returns true if the server can start without its log, which a member of an
- * ensemble can because it resynchronizes from the others. */
+/* Reports that the transaction log is missing. Returns true if the server can
+ * start anyway, which is the case in an ensemble, where it resynchronizes from
+ * the other servers. */
 static bool report_lost_log(const struct config *config)
 {
     char *text;

@@ -17,8 +17,8 @@ struct settings;
 void layout_choose(struct settings *settings);
 /* Returns dataLogDir, or dataDir if there is no separate log directory. */
 const char *layout_log_dir(const struct settings *settings);
-/* Makes ZooKeeper's files in the directory from visible in the directory to,
- * where the server looks for data to import. */
+/* Creates a symbolic link in the directory "to" that points to ZooKeeper's data
+ * in the directory "from", so that the server finds the data and imports it. */
 void layout_link_zookeeper_data(const char *from, const char *to);
 
 /* Returns true, after printing why, if the server would start with an empty

@@ -1,4 +1,4 @@
-# The pure part is a library of its own, for its tests.
+# The code without I/O is a separate library, so that unit tests can link it.
 if SERVER
 noinst_LIBRARIES += tools/container/libcontainer.a
 endif
@@ -9,7 +9,7 @@ tools_container_libcontainer_a_SOURCES = \
 	tools/container/official.c \
 	tools/container/settings.c tools/container/settings.h
 
-# In the image alone: `make install` leaves it out.
+# This program is used only in the image, so `make install` skips it.
 if SERVER
 noinst_PROGRAMS += corral-container
 endif

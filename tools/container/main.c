@@ -1,5 +1,6 @@
-/* corral-container: what the container's image starts. Under the names of
- * ZooKeeper's scripts it does what health checks and commands want of them. */
+/* corral-container, the entrypoint of the container image. When it is invoked
+ * under the name of one of ZooKeeper's scripts, it emulates that script so that
+ * existing health checks and commands keep working. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +24,8 @@ static const char usage[] =
     "\n"
     "Called zkServer.sh it knows start-foreground, status and version.\n";
 
-/* file replaces the zoo.cfg; NULL: none does. */
+/* Prepares the container and executes corrald. If file is not NULL, it is used
+ * instead of the default zoo.cfg. Returns an exit status on failure. */
 static int serve(const char *file)
 {
     const char *config = prepare(true);
@@ -39,7 +41,8 @@ static int serve(const char *file)
         (const char *[]){"corrald", "--import-first", config, NULL});
 }
 
-/* Gives the file that these arguments mean; NULL: none. */
+/* Returns the path of the configuration file that the arguments of zkServer.sh
+ * select, or NULL if they select none. The caller must free the result. */
 static char *choose_file(const char *dir, const char *name)
 {
     if (name != NULL && strchr(name, '/') != NULL) {
@@ -54,6 +57,7 @@ static char *choose_file(const char *dir, const char *name)
     return text_printf("%s/%s", dir, name != NULL ? name : "zoo.cfg");
 }
 
+/* Emulates zkServer.sh. */
 static int act_as_server_script(const char *const *words)
 {
     const char *dir = NULL, *what;
@@ -84,7 +88,8 @@ static int act_as_server_script(const char *const *words)
     return EXIT_USAGE;
 }
 
-/* With the user of Bitnami's variables, if there is one. */
+/* Emulates zkCli.sh by executing corral. Authenticates with Bitnami's
+ * ZOO_CLIENT_USER and ZOO_CLIENT_PASSWORD if both are set. */
 static int act_as_client_script(const char *const *words, size_t count)
 {
     char *user = prepare_variable("ZOO_CLIENT_USER");
@@ -105,7 +110,8 @@ static int act_as_client_script(const char *const *words, size_t count)
     return program_exec(all);
 }
 
-/* Kafka's and Confluent's zkCli.sh: zookeeper-shell HOST:PORT [COMMAND]. */
+/* Emulates "zookeeper-shell HOST:PORT [COMMAND]", which is the equivalent of
+ * zkCli.sh in Kafka and in Confluent's image. */
 static int act_as_shell_script(const char *const *words, size_t count)
 {
     const char **all = MEM_ARRAY(const char *, count + 1);
@@ -120,7 +126,7 @@ static int act_as_shell_script(const char *const *words, size_t count)
     return act_as_client_script(all, count + 1);
 }
 
-/* Confluent's health check: cub zk-ready HOST:PORT SECONDS. */
+/* Emulates Confluent's health check, "cub zk-ready HOST:PORT SECONDS". */
 static int act_as_utility_belt(const char *const *words, size_t count)
 {
     if (count != 3 || strcmp(words[0], "zk-ready") != 0) {
@@ -152,7 +158,8 @@ static int start(const char *const *words, size_t count)
     if (strcmp(words[0], "zkCli.sh") == 0) {
         return act_as_client_script(words + 1, count - 1);
     }
-    /* It may be a shell that changes the files, and then starts the server. */
+    /* Prepare the files before running any other command, because the command
+     * may be a shell script that edits them and then starts the server. */
     config = prepare(false);
     if (config == NULL) {
         return EXIT_FAILURE;
@@ -181,11 +188,11 @@ int main(int argc, char **argv)
     if (strcmp(name, "cub") == 0) {
         return act_as_utility_belt(words, count);
     }
-    /* What the images of Bitnami and Confluent start. */
+    /* These are the start scripts of Bitnami's and Confluent's images. */
     if (strcmp(name, "run.sh") == 0 || strcmp(name, "run") == 0) {
         return serve(NULL);
     }
-    if (strcmp(name, "healthcheck.sh") == 0) { /* Bitnami's */
+    if (strcmp(name, "healthcheck.sh") == 0) { /* Bitnami's health check */
         return health_check(NULL);
     }
     return start(words, count);

@@ -1,4 +1,5 @@
-/* The variables of the official image, zookeeper. */
+/* Translates the environment variables of the official Docker image, zookeeper,
+ * into zoo.cfg settings. */
 #include <string.h>
 
 #include "base/mem.h"
@@ -16,8 +17,9 @@ static void set_pair(struct settings *settings, const char *name,
     }
 }
 
-/* KEY=VALUE with separators between. A word without "=" belongs to the value
- * before it, as in "4lw.commands.whitelist=srvr, mntr", or to a remark. */
+/* Applies a variable that contains a list of KEY=VALUE pairs. A token without
+ * "=" continues the preceding value, as in "4lw.commands.whitelist=srvr, mntr",
+ * or the preceding "#" comment. */
 static void take_pairs(struct settings *settings, const char *name,
                        const char *separators)
 {
@@ -70,7 +72,8 @@ void official_take(struct settings *settings)
         {"ZOO_4LW_COMMANDS_WHITELIST", "4lw.commands.whitelist", NULL, false},
     };
     const char *id = settings_get(settings, "ZOO_MY_ID", "1");
-    const char *port = settings_get(settings, "ZOO_PORT", "2181"); /* of 3.4 */
+    /* ZOO_PORT is a variable of the images for ZooKeeper 3.4. */
+    const char *port = settings_get(settings, "ZOO_PORT", "2181");
     const char *servers = settings_get(settings, "ZOO_SERVERS", "");
 
     settings->config_dir =
@@ -82,7 +85,7 @@ void official_take(struct settings *settings)
     take_pairs(settings, "ZOO_CFG_EXTRA", SETTINGS_BLANKS);
     if (*servers == '\0' &&
         strcasecmp(settings_find(settings, "standaloneEnabled"), "false") ==
-            0) { /* an ensemble of one */
+            0) { /* Configure a single-server ensemble. */
         char *key = text_printf("server.%s", id);
 
         settings_set_text(settings, key, "localhost:2888:3888");

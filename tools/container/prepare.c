@@ -1,4 +1,5 @@
-/* Makes the files and the user of a server in a container. */
+/* Creates the directories and configuration files that the server needs in a
+ * container, and switches to the user that the server runs as. */
 #include "tools/container/prepare.h"
 
 #include <errno.h>
@@ -22,11 +23,12 @@
 #include "tools/container/volumes.h"
 
 #define FILE_MAX ((size_t)1024 * 1024)
-/* The user zookeeper of the official image, whose volumes belong to it. */
+/* The ID of the user "zookeeper", which owns the official image's volumes. */
 #define USER_ID 1000
 #define GENERATED " Generated from the container's variables at each start.\n"
 
-/* A zoo.cfg that begins so is made again at each start. Another one stays. */
+/* The first line of a generated zoo.cfg. A file that starts with this line is
+ * regenerated at each start, and any other file is left unchanged. */
 static const char mark[] =
     "# Made of the container's variables, at each start.\n";
 
@@ -80,7 +82,7 @@ static void read_variables(struct settings *settings,
 
 /* ---- files ---- */
 
-/* NULL: there is no such file, or it cannot be read. */
+/* Reads a file into text. Returns false if it is missing or unreadable. */
 static bool read_file(const char *path, struct buf *text)
 {
     buf_clear(text);
@@ -93,7 +95,8 @@ static bool is_made(const struct buf *text)
            memcmp(text->data, mark, strlen(mark)) == 0;
 }
 
-/* 0 or an errno. One that is the same stays, as the disk may be full. */
+/* Writes a file, and returns 0 or an errno. A file that already has these
+ * contents is not rewritten, because the disk may be full. */
 static int write_file(const char *path, struct slice bytes)
 {
     struct buf before = {0};
@@ -108,7 +111,7 @@ static int write_file(const char *path, struct slice bytes)
     if (fd < 0) {
         return errno;
     }
-    errno = ENOSPC; /* of a write that is too short */
+    errno = ENOSPC; /* A short write does not set errno. */
     if (write(fd, bytes.ptr, bytes.len) != (ssize_t)bytes.len) {
         err = errno;
     }
@@ -146,7 +149,8 @@ static bool is_taken(const char *dir, const struct secret_file *file,
     return taken;
 }
 
-/* Returns 0 or an errno. */
+/* Writes a credentials file into dir, unless there are no credentials. Returns
+ * 0 or an errno. */
 static int write_secret(const char *dir, const struct secret_file *file)
 {
     char *path = text_printf("%s/%s", dir, file->name);
@@ -201,7 +205,8 @@ static int write_config(const struct settings *settings, const char *dir)
     return err;
 }
 
-/* A zoo.cfg that somebody mounted or wrote. NULL: there is none. */
+/* Returns the path of a zoo.cfg in dir that the user has mounted or written, or
+ * NULL if there is none. The caller must free the result. */
 static char *find_mounted_in(const char *dir)
 {
     char *path = text_printf("%s/zoo.cfg", dir);
@@ -218,7 +223,9 @@ static char *find_mounted_in(const char *dir)
     return path;
 }
 
-/* Also where another image has it: the variables may have misled us. */
+/* Returns the path of the user's own zoo.cfg, or NULL. Also searches the other
+ * image's configuration directory, in case the wrong image was detected. The
+ * caller must free the result. */
 static char *find_mounted(const struct settings *settings)
 {
     const char *dir = settings->config_dir;
@@ -233,7 +240,9 @@ static char *find_mounted(const struct settings *settings)
     return path;
 }
 
-/* With a read-only root file system the configuration is beside the data. */
+/* Generates zoo.cfg in the configuration directory or, if that fails (as on a
+ * read-only root file system), in the data directory. Returns the path, which
+ * the caller must free, or NULL after printing an error. */
 static char *make_config(const struct settings *settings)
 {
     const char *const dirs[] = {settings->config_dir,
@@ -255,8 +264,9 @@ static char *make_config(const struct settings *settings)
     return NULL;
 }
 
-/* A wrong number must not get into the volume, where it would count more than
- * the corrected variable. */
+/* Prints an error and returns false if myid does not exist yet and the server's
+ * ID is missing from the server list. A wrong ID must not be written to the
+ * volume, because myid would then override the corrected variable. */
 static bool can_have_id(const struct settings *settings)
 {
     char *path = text_printf("%s/myid", settings_find(settings, "dataDir"));
@@ -273,6 +283,8 @@ static bool can_have_id(const struct settings *settings)
     return can;
 }
 
+/* Creates the myid file if it is missing, and warns if an existing file
+ * disagrees with the variables. Returns false after printing an error. */
 static bool make_id(const struct settings *settings)
 {
     char *path = text_printf("%s/myid", settings_find(settings, "dataDir"));
@@ -284,12 +296,13 @@ static bool make_id(const struct settings *settings)
         mem_free(path);
         return true;
     }
-    /* A power cut or a full disk may have left it empty. */
+    /* Also replace an empty file, which a power failure or a full disk may have
+     * left. */
     if (text_file_read(path, FILE_MAX, &before, &why) != 0 || before.len == 0) {
         buf_printf(&text, "%s\n", settings->my_id);
         err = write_file(path, buf_bytes(&text));
         if (err == 0) {
-            (void)chmod(path, 0644); /* it is no secret */
+            (void)chmod(path, 0644); /* The ID is not confidential. */
         }
     } else if (!slice_equal_text(slice_trim(buf_bytes(&before)),
                                  settings->my_id)) {
@@ -308,15 +321,17 @@ static bool make_id(const struct settings *settings)
     return err == 0;
 }
 
-/* ---- directories and their user ---- */
+/* ---- directories and ownership ---- */
 
 struct user {
     uid_t id;
     gid_t group;
 };
 
-/* Root gives way to the owner of the data directory: an image of another maker
- * has another user, who may want to come back. */
+/* Returns the user that the server should run as. If the process is root, this
+ * is the owner of the data directory, or USER_ID if there is no such owner
+ * other than root. Other vendors' images use different users, and keeping the
+ * owner allows a rollback to them. */
 static struct user choose_user(const char *data_dir)
 {
     struct stat status;
@@ -337,10 +352,10 @@ static void make_directory(const char *path)
     for (char *slash = strchr(part + 1, '/'); slash != NULL;
          slash = strchr(slash + 1, '/')) {
         *slash = '\0';
-        (void)mkdir(part, 0777); /* it may be there */
+        (void)mkdir(part, 0777); /* The directory may already exist. */
         *slash = '/';
     }
-    (void)mkdir(part, 0777); /* what follows says why it is not there */
+    (void)mkdir(part, 0777); /* can_write() reports a failure later. */
     mem_free(part);
 }
 
@@ -364,9 +379,10 @@ static int change_owner(const char *path, const struct stat *status, int type,
     return 0;
 }
 
-/* With all that is in it, and the directory itself last: the container may be
- * killed meanwhile. Without the right to do so the server will say what it
- * cannot write. */
+/* Changes the owner of a directory recursively, if the process is root. The
+ * directory itself is changed last, in case the container is killed midway.
+ * Errors are ignored, because the server reports any file that it cannot
+ * write. */
 static void give_directory(const char *path, struct user user)
 {
     enum { DESCRIPTORS = 8 };
@@ -378,8 +394,8 @@ static void give_directory(const char *path, struct user user)
     }
 }
 
-/* Until end_user() files are made as this user. Root without the right to
- * change its user stays root. */
+/* Switches the effective user until end_user() is called, so that new files
+ * belong to user. The process remains root if it is not permitted to switch. */
 static void begin_user(struct user user)
 {
     if (getuid() == 0 && setegid(user.group) == 0 && seteuid(user.id) != 0) {
@@ -395,6 +411,7 @@ static void end_user(void)
     }
 }
 
+/* Drops root privileges permanently, or logs a warning if that fails. */
 static void become_user(struct user user)
 {
     if (getuid() == 0 && (setgroups(0, NULL) != 0 || setgid(user.group) != 0 ||
@@ -411,12 +428,13 @@ static bool can_write(const char *dir)
     struct stat status = {0};
     int err;
 
-    /* eaccess() looks at the mode alone when root acts as another user. */
+    /* Avoid eaccess(), which checks only the mode bits when root has switched
+     * to another effective user. */
     if (faccessat(AT_FDCWD, dir, W_OK | X_OK, AT_EACCESS) == 0) {
         return true;
     }
     err = errno;
-    (void)stat(dir, &status); /* it may be missing */
+    (void)stat(dir, &status); /* The directory may not exist. */
     (void)fprintf(stderr,
                   "corral-container: user %u cannot write into %s, which "
                   "belongs to user %u: %s. %s\n",
@@ -427,9 +445,10 @@ static bool can_write(const char *dir)
     return false;
 }
 
-/* ---- all ---- */
+/* ---- complete setup ---- */
 
-/* False: the reason was printed. */
+/* Writes myid and, if *config is NULL, generates zoo.cfg and stores its path in
+ * *config. Returns false after printing an error. */
 static bool write_files(const struct settings *settings, const char *log_dir,
                         char **config)
 {
@@ -448,7 +467,8 @@ static void provide_directory(const char *dir, const char *replaced,
                               struct user user)
 {
     make_directory(dir);
-    /* Also if it is the user's: a server may have run there as root. */
+    /* Do this even if the user owns the directory, because a server that ran as
+     * root may have left files in it. */
     give_directory(dir, user);
     if (strcmp(dir, replaced) != 0 && volumes_have_data(replaced)) {
         layout_link_zookeeper_data(replaced, dir);
@@ -477,7 +497,8 @@ static bool provide(struct settings *settings, bool serves, char **config)
         user = choose_user(access(data_dir, F_OK) == 0 ? data_dir : named_data);
         provide_directory(data_dir, named_data, user);
         provide_directory(log_dir, named_log, user);
-        /* Files that are mounted into the image's own one keep their owner. */
+        /* Skip a configuration directory that the user already owns, so that
+         * files mounted into it keep their owner. */
         if (!belongs_to(settings->config_dir, user)) {
             give_directory(settings->config_dir, user);
         }
@@ -566,7 +587,8 @@ int prepare_check(void)
         settings_print(&settings, settings.config_dir, (struct slice){NULL, 0},
                        &text);
         (void)fwrite(text.data, 1, text.len, stdout);
-        (void)fflush(stdout); /* before what is said about it */
+        /* Print the file before any diagnostics about it. */
+        (void)fflush(stdout);
         if (config_parse(&config, "zoo.cfg", buf_text(&text), text.len, report,
                          NULL) == 0) {
             status = EXIT_SUCCESS;

@@ -1,21 +1,29 @@
-/* The files that a server in a container needs, made of its variables. */
+/* Generates the files that the server needs from the container's environment
+ * variables. A zoo.cfg that the user has mounted takes precedence over the
+ * variables. */
 #ifndef CORRAL_TOOLS_CONTAINER_PREPARE_H
 #define CORRAL_TOOLS_CONTAINER_PREPARE_H
 
 #include <stdbool.h>
 
-/* Set in the environment: the files are there, and may have been changed. */
+/* An environment variable that is set once the files have been generated. They
+ * must not be regenerated then, because a script may have edited them. */
 #define PREPARED_VARIABLE "CORRAL_CONTAINER_PREPARED"
 
-/* Writes zoo.cfg, myid and what else is missing. Gives the path of the zoo.cfg;
- * NULL: the server cannot start, and the reason was printed. serves: the
- * process becomes the user that the server runs as, if it is root. */
+/* Creates the directories, zoo.cfg, myid and the credentials files as needed.
+ * If serves is true and the process is root, also switches to the server's
+ * user. Returns the path of zoo.cfg, which the caller must free, or NULL after
+ * printing why the server cannot start. */
 char *prepare(bool serves);
-/* The path of the zoo.cfg that the server has. Writes nothing. */
+/* Returns the path of the server's zoo.cfg, without writing any files. The
+ * caller must free the result. */
 char *prepare_find(void);
-/* Gives a variable as the server reads it, also from NAME_FILE. NULL: unset. */
+/* Returns the value of an environment variable, which may come from the file
+ * named by NAME_FILE, or NULL if it is unset. The caller must free the
+ * result. */
 char *prepare_variable(const char *name);
-/* Prints the zoo.cfg that the variables mean. Returns the exit status. */
+/* Prints and validates the zoo.cfg that would be generated from the variables.
+ * Returns the exit status. */
 int prepare_check(void);
 
 #endif

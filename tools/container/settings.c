@@ -1,4 +1,5 @@
-/* From variables to settings: what all images have in common. */
+/* Reads environment variables and builds zoo.cfg settings. This file contains
+ * the code that is common to all images. */
 #include "tools/container/settings.h"
 
 #include <string.h>
@@ -54,8 +55,9 @@ static struct variable *find(const struct settings *settings, const char *name)
     return NULL;
 }
 
-/* For a service called "zookeeper-client" Kubernetes sets
- * ZOOKEEPER_CLIENT_PORT=tcp://10.0.0.1:2181, and others beside it. */
+/* Returns true for a variable that Kubernetes injects to describe a service.
+ * For example, a service named "zookeeper-client" produces
+ * ZOOKEEPER_CLIENT_PORT=tcp://10.0.0.1:2181. */
 static bool is_of_kubernetes(const char *name, const char *value)
 {
     return begins(value, "tcp://") || begins(value, "udp://") ||
@@ -78,7 +80,7 @@ static bool is_for_servers(const char *name)
     return false;
 }
 
-/* Takes both texts. */
+/* Adds or replaces a variable. Takes ownership of name and value. */
 static void add_variable(struct settings *settings, char *name, char *value)
 {
     struct variable *before = find(settings, name);
@@ -96,8 +98,9 @@ static void add_variable(struct settings *settings, char *name, char *value)
         (struct variable){.name = name, .value = value};
 }
 
-/* NAME_FILE names a file with the value of NAME, except where NAME_FILE is a
- * variable itself. */
+/* Returns true if the variable has the form NAME_FILE and names a file that
+ * contains the value of NAME. Key store, trust store and trace file variables
+ * are ordinary settings despite their suffix. */
 static bool names_file(const char *name)
 {
     return ends(name, "_FILE") && !ends(name, "STORE_FILE") &&
@@ -121,8 +124,9 @@ static void read_variable(struct settings *settings, struct variable *variable)
                  text);
 }
 
-/* Without quotes around the whole: in a list of a compose file, and in an
- * --env-file, they reach the container. A password may have them. */
+/* Removes the quotes that surround a value. Docker passes them through
+ * literally from an --env-file or from a list in a Compose file. Passwords are
+ * left unchanged, because the quotes may be part of the password. */
 static struct slice unquote(const char *name, struct slice value)
 {
     uint8_t first = value.len > 1 ? value.ptr[0] : 0;
@@ -157,7 +161,8 @@ void settings_begin(struct settings *settings,
             mem_free(value);
         }
     }
-    count = settings->variables_count; /* more are added behind */
+    /* Save the count, because the loop appends more variables. */
+    count = settings->variables_count;
     for (size_t i = 0; i < count; i++) {
         if (names_file(settings->variables[i].name)) {
             read_variable(settings, &settings->variables[i]);
@@ -407,7 +412,9 @@ void settings_take_java_options(struct settings *settings, const char *name)
             value = text_copy(slice_after(word, len + 1));
             take_java_property(settings, name, key, value, prefixed);
             mem_free(value);
-        } else { /* its value may be a password */
+        } else {
+            /* Report only the option's name, because its value may be a
+             * password. */
             buf_printf(&others, "%s%s", others.len > 0 ? ", " : "", option);
         }
         mem_free(option);
@@ -443,7 +450,7 @@ void settings_take_level(struct settings *settings, const char *name)
     }
 }
 
-/* ---- the file ---- */
+/* ---- generating zoo.cfg ---- */
 
 static bool is_about_members(const char *key)
 {
@@ -451,7 +458,8 @@ static bool is_about_members(const char *key)
            begins(key, "weight.") || strcmp(key, "peerType") == 0;
 }
 
-/* Appends the line that begins so. */
+/* Appends the first line of text that begins with start to out. Returns false
+ * if there is no such line. */
 static bool keep_line(struct slice text, const char *start, struct buf *out)
 {
     struct slice line;
@@ -472,7 +480,8 @@ void settings_print(const struct settings *settings, const char *dir,
 {
     static const char all_addresses[] = "quorumListenOnAllIPs";
     bool kept = keep_line(before, "dynamicConfigFile=", out);
-    /* The change may have added this one, in the place of 0.0.0.0. */
+    /* A reconfiguration may have added this key to replace a server address of
+     * 0.0.0.0, so preserve it too. */
     bool listens = kept && keep_line(before, all_addresses, out);
 
     for (size_t i = 0; i < settings->items_count; i++) {

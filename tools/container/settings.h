@@ -1,5 +1,6 @@
-/* The environment of a container, and the settings of a zoo.cfg that it means.
- * Pure: the caller reads the files that variables name. */
+/* Translates a container's environment variables into zoo.cfg settings. This
+ * module performs no I/O: the caller supplies callbacks that read files and
+ * report problems. */
 #ifndef CORRAL_TOOLS_CONTAINER_SETTINGS_H
 #define CORRAL_TOOLS_CONTAINER_SETTINGS_H
 
@@ -8,39 +9,44 @@
 
 #include "base/buf.h"
 
-/* ZooKeeper's images. Each is a bit, so that they make sets. */
+/* The supported ZooKeeper images. The values are bit flags, so that they can be
+ * combined into a set. */
 enum image {
     IMAGE_NONE = 0,
     IMAGE_OFFICIAL = 1,
     IMAGE_BITNAMI = 2,
     IMAGE_CONFLUENT = 4,
 };
-/* The image of a set that has exactly one, else IMAGE_NONE. */
+/* Returns the only image in the set, or IMAGE_NONE if the set does not contain
+ * exactly one image. */
 enum image image_only(unsigned images);
 
 struct settings_input {
-    char *const *environment; /* NAME=VALUE; the last one is NULL */
-    /* Gives the text of the file that NAME_FILE names; NULL: *why, which is
-     * static, says the reason. */
+    char *const *environment; /* NULL-terminated array of NAME=VALUE strings */
+    /* Returns the allocated contents of the file that a NAME_FILE variable
+     * names. On failure, returns NULL and sets *why to a static message. */
     char *(*read_file)(void *arg, const char *path, const char **why);
-    /* An error stops the start; what is no error belongs into the log. */
+    /* Reports a problem. An error prevents the server from starting, and
+     * anything else should be logged as a warning. */
     void (*report)(void *arg, bool error, const char *line);
-    void *arg; /* of both */
-    /* Files often have variables of several images. Then the volumes tell: see
-     * volumes.h. */
+    void *arg; /* passed to read_file() and report() */
+    /* The images that the mounted volumes and the existing data suggest (see
+     * volumes.h). They help to choose an image when variables of several images
+     * are set. */
     enum image mounted_for, filled_by;
     bool official_in_use; /* Corral has data in the official image's /data */
 };
 
 struct settings {
-    const struct settings_input *input; /* while they are read */
+    const struct settings_input *input; /* valid only during settings_read() */
     struct variable *variables;
     size_t variables_count, variables_capacity;
     struct setting *items;
     size_t items_count, items_capacity;
-    const char *config_dir; /* of a zoo.cfg that is mounted; borrowed */
-    char *my_id;            /* NULL: not given */
-    bool given;             /* some variable sets a key of the zoo.cfg */
+    /* The directory in which the user can mount a zoo.cfg. Not owned. */
+    const char *config_dir;
+    char *my_id; /* the server ID, or NULL if none was specified */
+    bool given;  /* true if any variable sets a zoo.cfg key */
     size_t errors;
     /* The contents of SETTINGS_JAAS_FILE and SETTINGS_SECRET_FILE, or empty. */
     struct buf jaas, secrets;
@@ -52,74 +58,87 @@ struct settings {
 #define SETTINGS_BITNAMI_CONFIG_DIR "/opt/bitnami/zookeeper/conf"
 #define SETTINGS_BLANKS " \t\r\n"
 
-/* Reads the whole environment: images.c. The caller finishes the settings, also
- * when there are errors. Keys and values are checked by config_read(). */
+/* Detects the image and translates the whole environment (see images.c). The
+ * caller must call settings_finish(), even after errors. Keys and values are
+ * validated later by config_read(). */
 void settings_read(struct settings *settings,
                    const struct settings_input *input);
 void settings_finish(struct settings *settings);
-/* Appends the zoo.cfg. dir has the jaas.conf and the secrets. before, the file
- * as it was, has the members if they were changed since it was written. */
+/* Appends the text of zoo.cfg to out. dir is the directory of the credentials
+ * files, and before is the previous zoo.cfg. If before refers to a dynamic
+ * configuration file, that file's membership is kept instead of the membership
+ * from the variables. */
 void settings_print(const struct settings *settings, const char *dir,
                     struct slice before, struct buf *out);
+/* Returns the value of a zoo.cfg key, or NULL if the key is not set. */
 const char *settings_find(const struct settings *settings, const char *key);
-/* Are there servers, but none with this number? */
+/* Returns true if there are server.N settings, but none with this number. */
 bool settings_lack_server(const struct settings *settings, const char *number);
 
-/* ---- for those who read the variables of an image ---- */
+/* ---- helpers for the translators in images.h ---- */
 
-/* Takes the variables, but sets nothing yet. */
+/* Initializes settings and loads the variables, without setting any keys. */
 void settings_begin(struct settings *settings,
                     const struct settings_input *input);
 
-/* Both take the text, which is the heap's. */
+/* These functions report an error or a warning. Both take ownership of line,
+ * which must be allocated on the heap. */
 void settings_error(struct settings *settings, char *line);
 void settings_note(struct settings *settings, char *line);
 
 bool settings_has(const struct settings *settings, const char *name);
-/* As settings_get(), but the variable does not count as used. */
+/* Works like settings_get(), but does not mark the variable as used. */
 const char *settings_peek(const struct settings *settings, const char *name,
                           const char *standard);
-/* The value of a variable, or standard if it is not set or empty. */
+/* Returns the value of a variable and marks the variable as used. If it is
+ * unset or empty, returns the given default. */
 const char *settings_get(struct settings *settings, const char *name,
                          const char *standard);
-/* Is it yes, true or 1? What is not their contrary either is an error. */
+/* Returns true if the variable is "yes", "true" or "1". Reports an error for
+ * any other value except "no", "false" and "0". */
 bool settings_is_yes(struct settings *settings, const char *name);
-/* The next variable that nobody has asked for and that begins with prefix: from
- * 0 on. NULL: there are no more. */
+/* Returns the name of the next unused variable that begins with prefix, or NULL
+ * if there are no more. Set *at to 0 before the first call. */
 const char *settings_next(const struct settings *settings, const char *prefix,
                           size_t *at);
-/* Names those that nobody has asked for. */
+/* Reports a warning that lists all unused variables. */
 void settings_note_unused(struct settings *settings);
 
-/* A later value replaces an earlier one, as in a zoo.cfg. */
+/* Sets a zoo.cfg key, replacing any earlier value. */
 void settings_set(struct settings *settings, const char *key,
                   struct slice value);
 void settings_set_text(struct settings *settings, const char *key,
                        const char *value);
-/* Sets server.N, of which a variable has only one. */
+/* Sets a server.N key from the variable name, and reports an error if the key
+ * is already set. */
 void settings_set_server(struct settings *settings, const char *name,
                          const char *key, struct slice value);
-/* Sets key to the value of a variable, which has one line. */
+/* Sets key to the value of the variable name. Reports an error if the value
+ * contains a line break. */
 void settings_take(struct settings *settings, const char *name,
                    const char *key);
 
-/* A variable that sets one key. */
+/* Maps an environment variable to a zoo.cfg key. */
 struct settings_row {
     const char *name, *key;
-    const char *standard; /* the image's own value; NULL: ZooKeeper's */
-    bool is_switch;       /* yes, no, true, false, 1 or 0 */
+    /* The image's default value, or NULL to use ZooKeeper's default. */
+    const char *standard;
+    bool is_switch; /* The value is a boolean: yes, no, true, false, 1 or 0. */
 };
 void settings_take_rows(struct settings *settings,
                         const struct settings_row *rows, size_t count);
 #define SETTINGS_TAKE_ROWS(settings, rows) \
     settings_take_rows((settings), (rows), sizeof(rows) / sizeof((rows)[0]))
-/* Java's options, of which -Dzookeeper.KEY=VALUE and some others are keys of a
- * zoo.cfg. */
+/* Applies a variable that contains JVM options. Properties such as
+ * -Dzookeeper.KEY=VALUE become zoo.cfg settings, and all other options are
+ * listed in a warning. */
 void settings_take_java_options(struct settings *settings, const char *name);
-/* A level as Java's log libraries name it, perhaps with ",APPENDER" behind. */
+/* Sets logLevel from a variable that contains a Log4j level, optionally
+ * followed by ",APPENDER". */
 void settings_take_level(struct settings *settings, const char *name);
 
-/* Takes what is before the next of separators. False: the text ends. */
+/* Stores the next token of *text in word and advances *text past it. Returns
+ * false if there are no more tokens. */
 bool settings_take_word(const char **text, const char *separators,
                         struct slice *word);
 

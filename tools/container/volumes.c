@@ -13,7 +13,9 @@
 
 static const struct {
     enum image image;
-    const char *top, *dir; /* a volume is at the top, or below it */
+    /* dir is the image's data or log directory. Its volume is mounted at or
+     * below top. */
+    const char *top, *dir;
 } places[] = {
     {IMAGE_OFFICIAL, VOLUMES_OFFICIAL_DATA, VOLUMES_OFFICIAL_DATA},
     {IMAGE_OFFICIAL, VOLUMES_OFFICIAL_LOG, VOLUMES_OFFICIAL_LOG},
@@ -50,7 +52,8 @@ static void unescape(char *path)
     *path = '\0';
 }
 
-/* False: there are no more, and the file is closed. */
+/* Reads the next entry of mountinfo. At the end, closes the file and returns
+ * false. */
 static bool next_mount(FILE *mounts, struct mount *mount)
 {
     char options[PATH_MAX];
@@ -67,7 +70,7 @@ static bool next_mount(FILE *mounts, struct mount *mount)
                           strcmp(mount->source, "/") == 0);
         return true;
     }
-    (void)fclose(mounts); /* read only */
+    (void)fclose(mounts); /* The file was only read, so errors are harmless. */
     return false;
 }
 

@@ -12,18 +12,22 @@
 #define VOLUMES_CONFLUENT_DATA VOLUMES_CONFLUENT_TOP "/data"
 #define VOLUMES_CONFLUENT_LOG VOLUMES_CONFLUENT_TOP "/log"
 
-/* The image in whose directories somebody has mounted volumes, and the one in
- * whose directories ZooKeeper has left data. IMAGE_NONE: none, or several. */
+/* volumes_mounted_for() returns the image in whose directories the user has
+ * mounted volumes. volumes_filled_by() returns the image whose directories
+ * contain ZooKeeper's data. Both return IMAGE_NONE unless exactly one image
+ * matches. */
 enum image volumes_mounted_for(void);
 enum image volumes_filled_by(void);
-/* Gives a directory of any volume that has ZooKeeper's data. NULL: none has. */
+/* Searches all volumes for a directory that contains ZooKeeper's data. Returns
+ * its path, which the caller must free, or NULL. */
 char *volumes_find_data(void);
+/* Returns true if dir contains ZooKeeper's data (a version-2 directory). */
 bool volumes_have_data(const char *dir);
 
 enum storage {
     STORAGE_TEMPORARY, /* an anonymous volume or the container's own layer */
-    STORAGE_SPECIAL, /* a mount of the user's that is read-only or in memory */
-    STORAGE_DURABLE  /* any other mount of the user's */
+    STORAGE_SPECIAL,   /* a user's mount that is read-only or in memory */
+    STORAGE_DURABLE    /* any other volume that the user has mounted */
 };
 /* Returns the kind of storage that holds dir, which need not exist. */
 enum storage volumes_storage_of(const char *dir);
