@@ -25,8 +25,9 @@ static void listen_to_all(struct net_client *net, bool on)
     }
 }
 
-/* Out of descriptors: accept and close one client with the spare descriptor, so
- * that it tries another server at once, then pause. */
+/* Handles running out of file descriptors. Uses the reserved descriptor to
+ * accept and close one connection, so that the client tries another server
+ * immediately, and then pauses accepting. */
 static void refuse_client(struct net_client *net, int listener)
 {
     static const struct timeval pause = {0, ACCEPT_PAUSE_MS * 1000L};
@@ -46,7 +47,8 @@ static void refuse_client(struct net_client *net, int listener)
     CHECK(event_add(&net->pause, &pause) == 0);
 }
 
-/* Why the limits do not allow one more; NULL: they do. */
+/* Returns the reason why another connection would exceed a limit, or NULL if
+ * the connection is allowed. */
 static const char *over_limit(const struct net_client *net,
                               const struct net_address *address)
 {
@@ -60,7 +62,8 @@ static const char *over_limit(const struct net_client *net,
                : NULL;
 }
 
-/* Takes the socket over. NULL: refused. */
+/* Creates a connection, which takes ownership of fd. Closes fd and returns NULL
+ * if a limit is exceeded. */
 static struct client_conn *accept_client(struct net_client *net, int fd,
                                          enum client_socket_speaks speaks,
                                          const struct sockaddr_storage *from)
@@ -122,7 +125,7 @@ static void on_accept(evutil_socket_t fd, short what, void *arg)
             return;
         } else if (errno == EAGAIN) {
             return;
-        } /* else: the client has given up */
+        } /* Any other error means that the client has disconnected. */
     }
 }
 
@@ -161,7 +164,8 @@ int net_accept_open(struct net_client *net)
     net->reserve_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
     CHECK(event_assign(&net->pause, net->base, -1, 0, on_pause_over, net) == 0);
     if (config->follows_sources) {
-        return 0; /* the port may still be ZooKeeper's */
+        /* During a migration, ZooKeeper may still be using the port. */
+        return 0;
     }
     if (config->client_port_given || config->secure_port == 0) {
         err = add_listeners(
@@ -218,7 +222,7 @@ void net_client_adopt(struct net_client *net, int fd,
 {
     struct client_conn *conn;
 
-    if (!net->serving) { /* it will try again */
+    if (!net->serving) { /* The client will retry later. */
         (void)close(fd);
         return;
     }

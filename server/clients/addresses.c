@@ -1,4 +1,4 @@
-/* The addresses that clients come from. */
+/* Counts the client connections from each IP address. */
 #include <string.h>
 
 #include "base/mem.h"

@@ -1,5 +1,6 @@
-/* The certificates of ports that speak TLS: read at the start, again when a
- * file has changed, and on SIGHUP. Connections keep their certificates. */
+/* Loads the certificates of the TLS client ports at startup, and reloads them
+ * when a file changes or on SIGHUP. Existing connections keep their old
+ * certificates. */
 #include "server/certificates.h"
 
 #include <limits.h>
@@ -36,14 +37,16 @@ static void end_reading(struct net_certificates *certificates)
         log_event(LOG_INFO, "certificates_read", "days_left=%d",
                   tls_context_days_left(certificates->context));
     } else {
-        fail("certificates_failed", &why); /* the old ones go on */
+        /* The old certificates remain in use. */
+        fail("certificates_failed", &why);
     }
     buf_finish(&why);
     certificates->reading = NULL;
 }
 
-/* A new context has new keys for the tickets of clients that resume: a key that
- * leaks does not open older connections. */
+/* Checks the certificate's expiry and requests a reload once a day. The reload
+ * rotates the session ticket keys, so that a leaked key cannot decrypt older
+ * connections. */
 static void do_daily(struct net_certificates *certificates)
 {
     bool is_new = certificates->daily_ms == 0;
@@ -54,8 +57,9 @@ static void do_daily(struct net_certificates *certificates)
     }
 }
 
-/* A file that is still being written changes again: it is read only when two
- * checks have found the same. */
+/* Starts a reload if one was requested or the files have changed. Changed files
+ * are read only after two consecutive checks find the same stamp, because they
+ * may still be being written. */
 static void check_files(struct net_client *net)
 {
     struct net_certificates *certificates = &net->certificates;
@@ -102,7 +106,7 @@ int net_certificates_open(struct net_client *net)
     struct buf why = {0};
     int err = config_tls_id_rule(&config->client_ids, &certificates->ids, &why);
 
-    CHECK(err == 0); /* config_read() has tried it */
+    CHECK(err == 0); /* config_read() has already validated the rule. */
     certificates->used = config_tls_stamp(&config->client_tls);
     certificates->seen = certificates->used;
     err = config_tls_context(&config->client_tls, true, &certificates->context,

@@ -1,4 +1,5 @@
-/* Batches of messages from one thread to another, and back when carried out. */
+/* Passes batches of messages from one thread to another, and returns them to
+ * the sender for reuse once they are handled. */
 #include "server/clients/channel.h"
 
 #include <unistd.h>
@@ -7,8 +8,10 @@
 #include "base/mem.h"
 
 #define BLOCK_CHUNK ((size_t)64 * 1024)
-#define BLOCKS_KEPT 8      /* free ones: each may have some 300 kB */
-#define MESSAGES_KEPT 4096 /* of a batch that came back */
+/* Maximum length of a free list. Each block may hold about 300 kB. */
+#define BLOCKS_KEPT 8
+/* A returned batch keeps its message array only up to this capacity. */
+#define MESSAGES_KEPT 4096
 
 void channel_init(struct channel *channel, int sender_fd, int receiver_fd,
                   size_t in_flight_max)
@@ -72,7 +75,7 @@ void channel_wake(int fd)
     CHECK(write(fd, &one, sizeof(one)) == sizeof(one));
 }
 
-/* ---- the sender ---- */
+/* ---- Sender functions ---- */
 
 static void add_batch(struct channel *channel)
 {
@@ -244,7 +247,7 @@ void message_blocks_free(struct message_block **free_list)
     }
 }
 
-/* ---- the receiver ---- */
+/* ---- Receiver functions ---- */
 
 struct batch *channel_receive(struct channel *channel)
 {

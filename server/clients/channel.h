@@ -1,17 +1,17 @@
-/* Messages between the two halves of a connection, also from one thread to
- * another.
+/* Defines the messages that the two halves of a client connection exchange, and
+ * the channel that carries them between threads.
  *
- * The client_socket (client_socket.h) has the socket, the client_conn
- * (client_conn.c) speaks for it to the loop. Each message is carried out by the
- * other half: directly when both live on the loop's thread; else messages are
- * collected in a batch, which is handed over once per wake-up. A channel is one
- * direction between two threads: a list of batches under one mutex, and an
- * eventfd that is written when the list was empty.
+ * The client_socket (client_socket.h) owns the socket, and the client_conn
+ * (client_conn.c) represents it on the event loop. If both are on the loop
+ * thread, a message is handled by a direct call. Otherwise, messages are
+ * collected in a batch that is handed over once per wake-up. A channel carries
+ * batches in one direction. It consists of a list protected by a mutex, and an
+ * eventfd that is signalled when the list becomes non-empty.
  *
- * The bytes that messages point to are in a message block. It is written again
- * only when all batches that refer to it have come back. Bytes that are not
- * back are limited: the sender stops taking in what makes more, but never
- * waits. */
+ * Message payloads are stored in a message block, which is reused only after
+ * all batches that refer to it have been returned to the sender. The number of
+ * bytes in flight is limited. At the limit, the sender stops accepting input
+ * that would produce more messages, but it never blocks. */
 #ifndef CORRAL_SERVER_CLIENTS_CHANNEL_H
 #define CORRAL_SERVER_CLIENTS_CHANNEL_H
 
@@ -24,27 +24,33 @@ struct client_conn;
 struct client_socket;
 
 enum message_type {
-    /* To the socket, which drops all but the last when its socket is closed. */
+    /* Messages to the client_socket. A closed socket ignores all of them except
+     * SOCKET_FREE. */
     SOCKET_OPEN,
-    SOCKET_MOVE,   /* after CONN_OPENED: it lives on this thread from now on */
-    SOCKET_SEND,   /* bytes: a packet, or text */
-    SOCKET_PAUSE,  /* read no more */
-    SOCKET_RESUME, /* read again */
-    SOCKET_REPORT, /* say CONN_OUTPUT_FULL or CONN_OUTPUT_DRAINED, when this is
-                      written */
-    SOCKET_FINISH, /* why: close when all output is sent */
-    SOCKET_BREAK,  /* why: close at once */
-    SOCKET_FREE,   /* nothing points to the socket any more */
-    /* To the connection. */
-    CONN_OPENED,      /* after the handshake of TLS, when the socket waits for
-                       * SOCKET_MOVE; bytes: the client's id */
-    CONN_FRAMES,      /* bytes: whole frames with their lengths */
-    CONN_WORD,        /* bytes: a four-letter word, and what came behind it */
-    CONN_OUTPUT_SENT, /* for REPLICA_CLIENT_DRAINED */
-    CONN_OUTPUT_FULL, /* too much output is unsent: no more frames, ... */
-    CONN_OUTPUT_DRAINED, /* ... until this */
-    CONN_MEMORY,         /* clients hold too much; of no connection */
-    CONN_CLOSED          /* the last: the socket is closed */
+    /* Sent after CONN_OPENED: the receiving thread now owns the socket. */
+    SOCKET_MOVE,
+    SOCKET_SEND,   /* send the packet or text in bytes */
+    SOCKET_PAUSE,  /* stop reading */
+    SOCKET_RESUME, /* resume reading */
+    /* After the next write, reply with CONN_OUTPUT_FULL or
+     * CONN_OUTPUT_DRAINED. */
+    SOCKET_REPORT,
+    SOCKET_FINISH, /* close after sending all output; uses why */
+    SOCKET_BREAK,  /* close immediately; uses why */
+    SOCKET_FREE,   /* free the socket, which is no longer referenced */
+    /* Messages to the client_conn. */
+    /* The connection is ready, and bytes holds the client's certificate
+     * identity. After a TLS handshake, the socket waits for SOCKET_MOVE. */
+    CONN_OPENED,
+    CONN_FRAMES, /* bytes holds complete length-prefixed frames */
+    CONN_WORD,   /* bytes holds a four-letter command and any data after it */
+    CONN_OUTPUT_SENT,    /* triggers REPLICA_CLIENT_DRAINED */
+    CONN_OUTPUT_FULL,    /* too much unsent output: stop processing frames */
+    CONN_OUTPUT_DRAINED, /* output has drained: resume processing frames */
+    /* The client memory limit is exceeded. This message does not refer to a
+     * connection. */
+    CONN_MEMORY,
+    CONN_CLOSED /* the socket is closed; always the last message */
 };
 
 struct message {
@@ -54,84 +60,92 @@ struct message {
         struct client_socket *sock;
     };
     union {
-        struct slice bytes; /* until the message is carried out and its block or
-                             * buffer goes back */
-        const char *why;    /* static text for the log */
+        /* The payload. It is valid until the message has been handled and its
+         * block or buffer is released. */
+        struct slice bytes;
+        const char *why; /* reason for closing, a static string for the log */
     };
 };
 
-/* Belongs to the thread that writes into it. */
+/* Storage for message payloads, owned by the thread that writes into it. */
 struct message_block {
-    struct message_block *next,
-        **free_list; /* free_list: the list of free ones */
+    /* free_list is the list that the block returns to when it is released. */
+    struct message_block *next, **free_list;
     struct arena *bytes;
-    unsigned batches; /* that are not back */
+    unsigned batches; /* number of unreturned batches that use this block */
 };
 
-/* Each batch counts for at least this, as its block takes memory, too. */
+/* The minimum size charged for a batch, which accounts for the memory of its
+ * message block. */
 #define BATCH_SIZE_MIN ((size_t)16 * 1024)
 
 struct batch {
     struct batch *next;
     struct message *messages;
     size_t count, capacity;
-    size_t taken; /* messages carried out by the receiver */
-    size_t size;  /* BATCH_SIZE_MIN and the bytes they point to */
+    size_t taken; /* number of messages that the receiver has handled */
+    size_t size;  /* BATCH_SIZE_MIN plus the size of all payloads */
     struct message_block *block;
 };
 
 struct channel {
-    pthread_mutex_t mutex; /* over the next block */
+    pthread_mutex_t mutex; /* protects sent, sent_last, returned and blocked */
     struct batch *sent, *sent_last;
-    struct batch *returned; /* carried out */
-    bool blocked;           /* the sender waits for batches to come back */
+    struct batch *returned; /* batches that the receiver has handled */
+    bool blocked;           /* the sender is waiting for returned batches */
 
-    int receiver_fd, sender_fd; /* eventfds that wake them */
+    int receiver_fd, sender_fd; /* eventfds that wake each thread */
 
-    /* The sender's. */
+    /* Only the sending thread uses the remaining fields. */
     struct batch *filling, *free;
-    size_t in_flight, in_flight_max; /* bytes that are not back */
+    /* bytes in unreturned batches, and their limit */
+    size_t in_flight, in_flight_max;
 };
 
 void channel_init(struct channel *channel, int sender_fd, int receiver_fd,
                   size_t in_flight_max);
-/* When only one thread is left. */
+/* Frees the channel's resources. The other thread must have exited. */
 void channel_finish(struct channel *channel);
 void channel_wake(int fd);
 
-/* ---- the sender ---- */
+/* ---- Sender functions ---- */
 
-/* A message at the end of the batch, to be filled in at once. size: of the
- * bytes that it will point to. */
+/* Appends a message to the current batch and returns it. The caller must fill
+ * it in immediately. size is the size of the message's payload. */
 struct message *channel_add(struct channel *channel, size_t size);
 static inline bool channel_is_filling(const struct channel *channel)
 {
     return channel->filling != NULL && channel->filling->count > 0;
 }
-/* The only message that waits, when the receiver has taken all earlier ones;
- * else NULL. */
+/* Returns the pending message if there is exactly one and the receiver has
+ * fetched all earlier batches. Otherwise returns NULL. */
 struct message *channel_sole_message(struct channel *channel);
-void channel_drop_message(struct channel *channel); /* that message */
-/* Ends the batch, and gives it for channel_give_back(); NULL: it has no
- * messages. block: what they point to. */
+/* Discards the message that channel_sole_message() returned. */
+void channel_drop_message(struct channel *channel);
+/* Completes the current batch and returns it, or returns NULL if it is empty.
+ * block holds the payloads. The caller must eventually pass the batch to
+ * channel_give_back(). */
 struct batch *channel_end_batch(struct channel *channel,
                                 struct message_block *block);
-/* The same, and hands it over. */
+/* Completes the current batch and hands it to the receiver. */
 void channel_send(struct channel *channel, struct message_block *block);
-/* True: too many bytes are in flight. When some come back, the sender is
- * woken. */
+/* Returns true if too many bytes are in flight. In that case, the sender is
+ * woken when a batch is returned. */
 bool channel_full(struct channel *channel);
-/* Takes back the batches that were carried out. */
+/* Recycles the batches that the receiver has returned. */
 void channel_reclaim(struct channel *channel);
 
-/* An empty block, from the free ones or new. */
+/* Returns an empty block from the free list, or allocates a new one. */
 struct message_block *message_block_take(struct message_block **free_list);
 void message_blocks_free(struct message_block **free_list);
 
-/* ---- the receiver ---- */
+/* ---- Receiver functions ---- */
 
-/* All batches so far, oldest first; NULL: none. */
+/* Removes and returns all sent batches, oldest first, or NULL if there are
+ * none. */
 struct batch *channel_receive(struct channel *channel);
+/* Returns a handled batch to the sender, and wakes the sender if it is
+ * waiting. */
 void channel_give_back(struct channel *channel, struct batch *batch);
 
 #endif

@@ -1,5 +1,5 @@
-/* Client connections: frames to the replica in their turn, its answers to the
- * sockets. */
+/* Implements the loop's half of a client connection, which passes frames to the
+ * replica in round-robin order and forwards the replies to the socket. */
 #include <string.h>
 #include <sys/random.h>
 
@@ -11,18 +11,20 @@
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 
-/* Frames taken from one connection before others get their turn. */
+/* Maximum number of frames processed from one connection before the next
+ * connection is served. */
 #define TURN_FRAMES 2048
 #define LENGTH_SIZE 4
 
-/* ---- found by id ---- */
+/* ---- Connection table ---- */
 
 static uint32_t take_slot(struct net_client *net)
 {
     if (net->slots.free_count > 0) {
         return net->slots.free[--net->slots.free_count];
     }
-    CHECK(net->slots.used < NET_SLOTS_MAX); /* more than descriptors */
+    /* There are more slots than file descriptors. */
+    CHECK(net->slots.used < NET_SLOTS_MAX);
     net->slots.conns = mem_grow(net->slots.conns, &net->slots.capacity,
                                 net->slots.used + 1, sizeof(void *));
     return (uint32_t)net->slots.used++;
@@ -89,7 +91,7 @@ void client_conn_destroy(struct net_client *net, struct client_conn *conn)
     free_conn(net, conn);
 }
 
-/* ---- to the socket ---- */
+/* ---- Messages to the socket ---- */
 
 void client_conn_send(struct client_conn *conn, const struct message *message)
 {
@@ -105,15 +107,17 @@ void client_conn_send(struct client_conn *conn, const struct message *message)
     }
 }
 
-/* Not while a word is answered: then input is that word. */
+/* Returns true if the connection's frames may be passed to the replica now.
+ * While a four-letter command runs, the input buffer holds that command instead
+ * of frames. */
 static bool may_feed(const struct client_conn *conn)
 {
     return conn->word == NULL && !conn->paused && !conn->output_full &&
            !conn->stopped && !conn->closing;
 }
 
-/* What the connection wants may have changed: whether the socket reads, and
- * whether the frames that wait get a turn. */
+/* Applies flow control after a state change: pauses or resumes the socket, and
+ * schedules the buffered frames if they can be processed. */
 static void update_input_flow(struct net_client *net, struct client_conn *conn)
 {
     bool waits = conn->input.len > conn->input_at;
@@ -153,7 +157,8 @@ void net_client_send(struct net_client *net, uint64_t conn_id,
     if (conn->io_thread->thread == NULL || conn->output_full) {
         return;
     }
-    /* Its thread may be slow to see that there is too much output. */
+    /* Count the output here as well, because the client thread may be slow to
+     * notice that too much is queued. */
     conn->unreported_output += frame.len;
     if (conn->unreported_output >= net->config->output_mark) {
         conn->output_full = true;
@@ -190,9 +195,10 @@ void net_client_pause(struct net_client *net, uint64_t conn_id, bool pause)
     }
 }
 
-/* ---- frames in ---- */
+/* ---- Incoming frames ---- */
 
-/* Copies bytes behind those that wait. */
+/* Appends bytes to the connection's input buffer, and charges the memory to the
+ * clients' total. */
 static void hold_input(struct net_client *net, struct client_conn *conn,
                        struct slice bytes)
 {
@@ -216,7 +222,8 @@ void client_conn_free_input(struct net_client *net, struct client_conn *conn)
     conn->input_at = 0;
 }
 
-/* Whole frames to the replica, for one turn. Gives how many bytes they took. */
+/* Passes up to TURN_FRAMES complete frames to the replica. Returns the number
+ * of bytes consumed. */
 static size_t feed(struct net_client *net, struct client_conn *conn,
                    struct slice frames)
 {
@@ -289,8 +296,8 @@ static void work_on(struct net_client *net, struct client_conn *conn)
     update_input_flow(net, conn);
 }
 
-/* Each waiting connection gets one turn, for half of the wake-up. The other
- * half is for sockets that are readable. */
+/* Serves each waiting connection once, using at most half of the wake-up's
+ * budget. The other half is reserved for readable sockets. */
 void client_conns_work(struct net_client *net)
 {
     struct list turn;
@@ -298,14 +305,17 @@ void client_conns_work(struct net_client *net)
     if (list_empty(&net->work)) {
         return;
     }
-    turn = net->work; /* those with still more frames wait for the next turn */
+    /* Detach the list, so that a connection with frames left over waits for the
+     * next round. */
+    turn = net->work;
     turn.next->prev = &turn;
     turn.prev->next = &turn;
     list_init(&net->work);
     while (!list_empty(&turn) && !loop_half_full(net->loop)) {
         work_on(net, LIST_ENTRY(turn.next, struct client_conn, work));
     }
-    while (!list_empty(&turn)) { /* no time left: these are first next time */
+    /* Connections that were not served go first in the next round. */
+    while (!list_empty(&turn)) {
         struct list *last = turn.prev;
 
         list_remove(last);
@@ -313,7 +323,7 @@ void client_conns_work(struct net_client *net)
     }
 }
 
-/* ---- messages of the socket's ---- */
+/* ---- Messages from the socket ---- */
 
 static void report(struct net_client *net, const struct client_conn *conn,
                    enum replica_input_type type)
@@ -336,7 +346,9 @@ void client_conns_excuse(struct net_client *net,
     }
 }
 
-/* id: of the client's certificate, or ptr NULL. */
+/* Reports a new connection to the replica, and moves it off its handshake
+ * thread if necessary. id is the client's certificate identity, and id.ptr is
+ * NULL if there is none. */
 static void open_conn(struct net_client *net, struct client_conn *conn,
                       struct slice id)
 {
@@ -358,7 +370,7 @@ static void open_conn(struct net_client *net, struct client_conn *conn,
     }
     memcpy(input.opened.random, net->random.bytes + net->random.used,
            sizeof(input.opened.random));
-    /* These become session passwords: no copy stays here. */
+    /* Erase the bytes, because they become a session password. */
     memset(net->random.bytes + net->random.used, 0,
            sizeof(input.opened.random));
     net->random.used += sizeof(input.opened.random);
@@ -413,7 +425,7 @@ void client_conn_handle(struct net_client *net, const struct message *message)
             conn->unreported_output = 0;
             update_input_flow(net, conn);
             break;
-        case CONN_MEMORY: /* the caller frees memory */
+        case CONN_MEMORY: /* The caller enforces the memory limit. */
             break;
         case CONN_CLOSED:
             close_conn(net, conn);

@@ -1,5 +1,5 @@
-/* The sockets of one thread: opened, timed out, closed; messages carried out.
- */
+/* Opens, times out and closes the client sockets of one thread, and handles the
+ * messages sent to them. */
 #include "server/clients/client_socket.h"
 
 #include <unistd.h>
@@ -12,17 +12,22 @@
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 
-/* A connection is closed when its client has read nothing for this time. The
- * session's own time-out is not known here; this is ZooKeeper's usual one. */
+/* A connection is closed if its client reads no pending output for this long.
+ * The session timeout is not known here, so this is a typical ZooKeeper
+ * value. */
 #define STUCK_MS 30000
-#define CLOSING_MS 60000 /* for the client to read the rest */
+/* Time allowed for a client to read the remaining output of a closing
+ * connection. */
+#define CLOSING_MS 60000
 #define SWEEP_MS 100
-#define FULL_MS 2000  /* how long a server counts as full after a refusal */
-#define HURRY_MS 1000 /* the time-out of the handshake then */
-#define SWEEP_CLOSES_MAX 200 /* per sweep, so that no step takes long */
+/* The server is considered full for this long after it refuses a connection. */
+#define FULL_MS 2000
+#define HURRY_MS 1000 /* handshake timeout while the server is full */
+/* Maximum number of sockets closed per sweep, to keep each step short. */
+#define SWEEP_CLOSES_MAX 200
 
-/* Silent clients keep no others out: while the server is full, all have to
- * hurry with their handshake. */
+/* Returns the current handshake timeout. It is shortened while the server is
+ * full, so that silent clients cannot lock out other clients. */
 static int64_t handshake_timeout(const struct client_sockets *sockets,
                                  int64_t now_ms)
 {
@@ -36,7 +41,8 @@ static int64_t handshake_timeout(const struct client_sockets *sockets,
                : timeout_ms;
 }
 
-/* All have the same time-out, so the list is in its order. */
+/* Closes the sockets whose handshake has timed out. All sockets have the same
+ * timeout, so the list is sorted by deadline. */
 static void sweep_silent(struct client_sockets *sockets, int64_t now_ms)
 {
     int64_t timeout_ms = handshake_timeout(sockets, now_ms);
@@ -49,7 +55,8 @@ static void sweep_silent(struct client_sockets *sockets, int64_t now_ms)
         if (timeout_ms == 0 || now_ms - sock->since_ms < timeout_ms) {
             return;
         }
-        if (!list_empty(&sock->blocked)) { /* it waits for us */
+        /* The server is causing the delay, so restart the timeout. */
+        if (!list_empty(&sock->blocked)) {
             sock->since_ms = now_ms;
             list_remove(&sock->timed);
             list_push_back(&sockets->silent, &sock->timed);
@@ -155,7 +162,7 @@ void client_sockets_give_back(struct client_sockets *sockets)
     CHECK(pthread_mutex_unlock(&sockets->awake) == 0);
 }
 
-/* ---- one socket ---- */
+/* ---- Individual sockets ---- */
 
 struct client_socket *client_socket_create(int fd)
 {
@@ -169,7 +176,7 @@ struct client_socket *client_socket_create(int fd)
     return sock;
 }
 
-/* Removes it from its thread's events and lists. */
+/* Removes the socket from its thread's event base and lists. */
 void client_socket_detach(struct client_socket *sock)
 {
     if (sock->reads || sock->writes) {
@@ -298,7 +305,7 @@ void client_socket_mark_begun(struct client_socket *sock)
 {
     sock->begun = true;
     if (sock->output.unsent == 0 && !sock->closing) {
-        list_remove(&sock->timed); /* out of sockets->silent */
+        list_remove(&sock->timed); /* Remove the socket from sockets->silent. */
     }
 }
 
@@ -311,7 +318,7 @@ void client_socket_add_memory(struct client_socket *sock, size_t size)
                                     memory_order_relaxed);
 }
 
-/* ---- messages ---- */
+/* ---- Messages ---- */
 
 void client_socket_notify(struct client_socket *sock, enum message_type type,
                           struct slice bytes)
@@ -357,7 +364,8 @@ static void handle_message(struct client_socket *sock,
             client_socket_queue(sock, message->bytes);
             break;
         case SOCKET_PAUSE:
-            sock->held = true; /* client_socket_read() stops reading */
+            /* client_socket_read() will disable the read event. */
+            sock->held = true;
             break;
         case SOCKET_RESUME:
             sock->held = false;
@@ -391,7 +399,8 @@ void client_sockets_handle(struct client_sockets *sockets,
                            const struct message *message)
 {
     if (message->type == SOCKET_FREE) {
-        /* Callers may still look at it. */
+        /* Free the socket later, because callers up the stack may still use
+         * it. */
         list_push_back(&sockets->ended, &message->sock->dirty);
     } else if (message->sock->stream.fd >= 0) {
         handle_message(message->sock, message);

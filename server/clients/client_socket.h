@@ -1,10 +1,11 @@
-/* The half of client connections that has the sockets: bytes to frames, frames
- * to bytes, what is unsent, time-outs. It never looks into a frame; of a
- * connection's first bytes it knows four-letter words.
+/* The socket half of a client connection. It splits input into frames, writes
+ * and buffers output, and enforces timeouts. It does not interpret frames,
+ * except to recognize a four-letter command at the start of a connection.
  *
- * A struct client_sockets is all of it that lives on one thread: the loop's, or
- * a client thread (io_threads.c). An idle connection owns no buffer: reads go
- * through one shared buffer, and only an incomplete frame is copied. */
+ * A struct client_sockets holds all sockets of one thread, which is either the
+ * loop thread or a client thread (io_threads.c). An idle connection owns no
+ * buffer: reads use one buffer per thread, and only incomplete frames are
+ * copied. */
 #ifndef CORRAL_SERVER_CLIENTS_CLIENT_SOCKET_H
 #define CORRAL_SERVER_CLIENTS_CLIENT_SOCKET_H
 
@@ -25,24 +26,27 @@ struct loop;
 struct tls_context;
 struct tls_id_rule;
 
-#define SOCKETS_BUFFER ((size_t)256 * 1024) /* for reading and for writing */
+/* Size of the per-thread buffer that is used for both reading and writing. */
+#define SOCKETS_BUFFER ((size_t)256 * 1024)
 
-/* An address, and how many connections it has: that is the loop's. */
+/* A client IP address and its number of connections. Owned by the loop
+ * thread. */
 struct net_address {
     struct map_link link;
-    uint8_t key[16]; /* IPv6, or v4-mapped */
+    uint8_t key[16]; /* IPv6 or IPv4-mapped address */
     uint32_t count;
 };
 
-/* What all threads count together, in bytes. */
+/* Memory usage of all clients in bytes, shared by all threads. */
 struct net_total {
-    atomic_size_t held;   /* by clients: see memory.c */
-    atomic_size_t unsent; /* output */
+    atomic_size_t held;   /* memory held for clients (see memory.c) */
+    atomic_size_t unsent; /* output that has not been sent yet */
     size_t held_max;
-    /* Above this, connections with unsent output are not read, and no dump
-     * begins. */
+    /* While unsent exceeds this limit, connections with unsent output are not
+     * read and no new dump is started. */
     size_t unsent_max;
-    /* When a client was last refused as there were too many; 0: never. */
+    /* Time at which the connection limit last caused a client to be refused, or
+     * 0 if it never has. */
     atomic_int_least64_t full_ms;
 };
 
@@ -52,30 +56,31 @@ static inline bool total_is_over(const struct net_total *total)
            total->held_max;
 }
 
-/* Where a client comes from, for the log. */
+/* A client's address and port, for logging. */
 struct net_from {
-    const uint8_t *key; /* of a struct net_address */
+    const uint8_t *key; /* points to the key of a struct net_address */
     uint16_t port;
 };
 
-/* Output that waits for a socket, in order. */
+/* One buffer in a socket's queue of unsent output. */
 struct net_chunk {
     struct net_chunk *next;
-    uint32_t start, len, capacity; /* start: bytes sent; len: bytes filled */
+    uint32_t start, len, capacity; /* bytes sent, filled and allocated */
     uint8_t bytes[];
 };
 
 /* A frame to send at the end of this wake-up. */
 struct client_socket_item {
     struct slice frame;
-    uint32_t next; /* of the same socket; 0: none */
+    uint32_t next; /* the socket's next item, or 0 if there is none */
 };
 
 struct socket_output {
-    uint32_t first_item, last_item; /* of sockets->items + 1; 0: none */
+    /* Indexes into sockets->items, plus 1. The value 0 means no item. */
+    uint32_t first_item, last_item;
     struct net_chunk *first_chunk, *last_chunk;
-    size_t unsent; /* bytes that wait in the chunks */
-    size_t queued; /* bytes since the last CONN_OUTPUT_SENT */
+    size_t unsent; /* unsent bytes in the chunks */
+    size_t queued; /* bytes queued since the last CONN_OUTPUT_SENT */
 };
 
 /* The position within the frame that is being encrypted. The output queue does
@@ -90,132 +95,149 @@ struct frame_position {
 enum client_socket_speaks {
     SOCKET_PLAIN,
     SOCKET_TLS,
-    SOCKET_EITHER /* the first byte decides */
+    SOCKET_EITHER /* TLS or plaintext, detected from the first byte */
 };
 
 struct client_socket {
     struct event event;
     struct client_sockets *sockets;
-    struct client_conn *conn;    /* the other half: only a name in messages */
-    struct net_from from;        /* until CONN_CLOSED */
-    struct tls_context *context; /* for tls, until that begins */
+    /* The loop's half of the connection. It only addresses messages and is
+     * never dereferenced here. */
+    struct client_conn *conn;
+    struct net_from from;        /* valid until CONN_CLOSED is sent */
+    struct tls_context *context; /* TLS context for the handshake */
     /* stream.tls is NULL until the client starts a handshake. stream.fd is -1
      * while a closed socket waits for SOCKET_FREE. */
     struct stream stream;
-    char *id;          /* of an adopted client's certificate; NULL: none */
+    /* Certificate identity of a client passed to net_client_adopt(), or
+     * NULL. */
+    char *id;
     struct list timed; /* in sockets->silent or sockets->stuck */
     struct list dirty; /* in sockets->dirty, sockets->late or sockets->ended */
     struct list blocked;    /* in sockets->blocked, handshaking or waiting */
     struct list unfinished; /* in sockets->unfinished */
-    struct buf input;       /* the beginning of a frame, or of a word */
-    uint32_t skipped;       /* rest of a refused frame, still to be received */
+    struct buf input;       /* an incomplete frame or four-letter command */
+    uint32_t skipped; /* bytes of a rejected frame still to be discarded */
     struct socket_output output;
     struct frame_position encrypting;
-    size_t encrypted; /* memory of those that wait in tls */
-    int64_t since_ms; /* when accepted, last wrote, or began to close */
-    const char *why;  /* it closes, for the log */
+    size_t encrypted; /* memory used by encrypted output that is still unsent */
+    /* Start of the current timeout: the time of the accept, of the last write,
+     * or at which closing began. */
+    int64_t since_ms;
+    const char *why; /* reason for closing, for the log */
     enum client_socket_speaks speaks;
-    bool opened : 1;        /* CONN_OPENED was sent */
-    bool speaks_frames : 1; /* speaks frames: no four-letter word */
-    bool begun : 1;         /* its first whole frame or word has come */
-    bool asked : 1;         /* by a four-letter word: nothing more is read */
-    bool held : 1;          /* SOCKET_PAUSE */
-    bool reports : 1;       /* SOCKET_REPORT */
-    bool output_full : 1;   /* too much unsent output: no frames are taken */
-    bool closing : 1;       /* closes when all output is sent */
-    bool reads : 1;         /* what the event is armed for */
+    bool opened : 1; /* CONN_OPENED was sent */
+    /* the client sends frames, not a four-letter command */
+    bool speaks_frames : 1;
+    bool begun : 1; /* the first complete frame or command has arrived */
+    /* A four-letter command was received, so nothing more is read. */
+    bool asked : 1;
+    bool held : 1;        /* reading is paused by SOCKET_PAUSE */
+    bool reports : 1;     /* a reply to SOCKET_REPORT is pending */
+    bool output_full : 1; /* reading is paused because of unsent output */
+    bool closing : 1;     /* the socket closes once all output is sent */
+    bool reads : 1;       /* the event is registered for reading */
     bool writes : 1;
-    /* The loop reads these, too. */
-    atomic_size_t memory;          /* bytes of input and chunks */
+    /* These fields are atomic because the loop thread also reads them. */
+    atomic_size_t memory; /* bytes allocated for input and output buffers */
     atomic_int_least64_t moved_ms; /* when bytes were last received or sent */
 };
 
 struct client_sockets {
-    /* Held by a client thread while it is awake. While it sleeps the loop may
-     * borrow the sockets, but not their events. */
+    /* A client thread holds this mutex while it is awake. While the thread
+     * sleeps, the loop may lock it to use the sockets, but not their events. */
     pthread_mutex_t awake;
     bool is_awake;
     struct event_base *base;
     const struct config *config;
     struct net_total *total;
-    /* On the loop's thread; else NULL. take carries out a message to a
-     * connection. */
+    /* These fields are set only on the loop thread. The callback delivers a
+     * message directly to a connection. */
     struct loop *loop;
     void (*take)(void *arg, const struct message *message);
     void *arg;
-    struct channel *up; /* to the connections */
+    struct channel *up; /* channel to the connections on the loop thread */
     struct message_block
-        *block; /* what was copied for this wake-up's messages */
-    struct message_block *free_blocks; /* free ones */
+        *block; /* payloads of the messages of the current wake-up */
+    struct message_block *free_blocks; /* unused message blocks */
     struct event sweep;
-    struct list silent; /* without a whole frame so far, oldest first */
-    struct list stuck;  /* with unsent output, or closing */
-    struct list dirty;  /* to write at the end of this wake-up */
-    struct list
-        late; /* left over from the last flush; they have copied their items */
-    struct list blocked; /* readable, but the loop is behind; on the loop's
-                            thread only those for which no event would come */
-    struct list ended;   /* to be freed at the end of the wake-up */
-    /* Readable, before the end of their TLS handshake: it has begun, or not. */
+    struct list silent; /* sockets awaiting their first frame, oldest first */
+    struct list stuck;  /* sockets that have unsent output or are closing */
+    struct list dirty;  /* sockets to write at the end of this wake-up */
+    /* Sockets that the last flush had no time to write. Their items have been
+     * copied into chunks. */
+    struct list late;
+    /* Readable sockets that wait for the loop to catch up. On the loop thread,
+     * a socket is listed only if no further event would fire for it. */
+    struct list blocked;
+    struct list ended; /* closed sockets to free at the end of this wake-up */
+    /* Readable sockets whose TLS handshake is in progress (handshaking) or has
+     * not started (waiting). */
     struct list handshaking, waiting;
-    struct list unfinished; /* TLS handshakes that have begun, oldest first */
+    struct list unfinished; /* sockets in a TLS handshake, oldest first */
     uint32_t unfinished_count;
     const struct tls_id_rule *ids;
     struct client_socket_item *items;
     size_t items_count, items_capacity;
     uint8_t *buffer;
-    bool
-        defers; /* messages to the connections wait for the next wake-up, too */
+    /* Queue messages for the next wake-up instead of delivering them
+     * directly. */
+    bool defers;
 };
 
-/* ---- client_socket.c: all sockets of a thread, and the life of one ---- */
+/* ---- client_socket.c: per-thread state and socket lifecycle ---- */
 
 void client_sockets_init(struct client_sockets *sockets);
-/* All sockets were freed before. */
+/* Frees the per-thread state. All sockets must already have been freed. */
 void client_sockets_finish(struct client_sockets *sockets);
-/* Carries out a message. */
+/* Handles a SOCKET_* message from a connection. */
 void client_sockets_handle(struct client_sockets *sockets,
                            const struct message *message);
-/* The thread calls it first after it slept. */
+/* Locks the sockets for their own thread, which must call this first whenever
+ * it wakes up. */
 void client_sockets_wake_up(struct client_sockets *sockets);
 void client_sockets_fall_asleep(struct client_sockets *sockets);
-/* For another thread; false: their own is awake. */
+/* Tries to lock the sockets for use by another thread. Returns false if their
+ * own thread is awake. */
 bool client_sockets_borrow(struct client_sockets *sockets);
 void client_sockets_give_back(struct client_sockets *sockets);
-/* Goes on with TLS handshakes, for a part of the wake-up. */
+/* Advances pending TLS handshakes for a limited time. */
 void client_sockets_handshake(struct client_sockets *sockets);
 void client_socket_end_handshake(struct client_socket *sock);
 void client_socket_detach(struct client_socket *sock);
-/* At the end of a wake-up: writes what was sent, and copies what the sockets do
- * not take. */
+/* Writes the queued packets at the end of a wake-up, and copies any output that
+ * the sockets do not accept. */
 void client_sockets_flush(struct client_sockets *sockets);
-bool client_sockets_have_work(
-    const struct client_sockets *sockets); /* flush again, soon */
-/* Frees closed sockets that nothing points to. */
+/* Returns true if the sockets need another flush soon. */
+bool client_sockets_have_work(const struct client_sockets *sockets);
+/* Frees the closed sockets that are no longer referenced. */
 void client_sockets_free_ended(struct client_sockets *sockets);
 
-/* Gives a socket that SOCKET_OPEN begins. Takes the socket over. */
+/* Creates a socket object, which takes ownership of fd. The socket is inactive
+ * until it receives SOCKET_OPEN. */
 struct client_socket *client_socket_create(int fd);
 void client_socket_free(struct client_socket *sock);
-/* Sends the connection a message. That may close the socket at once: check fd
- * afterwards. */
+/* Sends a message to the socket's connection. This may close the socket
+ * immediately, so the caller must check stream.fd afterwards. */
 void client_socket_notify(struct client_socket *sock, enum message_type type,
                           struct slice bytes);
-/* Waits for what the socket needs: to read, to write, or neither. */
+/* Registers the socket's event for reading, writing, both or neither, according
+ * to its current state. */
 void client_socket_watch(struct client_socket *sock);
-/* Closes the socket and reports that to the connection; why: static text, NULL:
- * the client closed it. */
+/* Closes the socket and notifies its connection. why is a static string, or
+ * NULL if the client closed the connection. */
 void client_socket_close(struct client_socket *sock, const char *why);
-/* The same for a fault of the client, which is logged. */
+/* Closes the socket because of a client error, and logs a warning. */
 void client_socket_refuse(struct client_socket *sock, const char *why);
-/* Its first whole frame or word has come: no time-out of the handshake. */
+/* Records that the first complete frame or four-letter command has arrived,
+ * which cancels the handshake timeout. */
 void client_socket_mark_begun(struct client_socket *sock);
 
-/* Counts memory that the client makes us hold. */
+/* Adjusts the memory usage that is charged to this client. */
 void client_socket_add_memory(struct client_socket *sock, size_t size);
 void client_socket_sub_memory(struct client_socket *sock, size_t size);
 
-/* ---- socket_io.c: the only place that reads and writes ---- */
+/* ---- socket_io.c: low-level I/O and TLS ---- */
 
 /* Behaves like writev(), and encrypts the data if the client uses TLS. */
 ssize_t client_socket_send(struct client_socket *sock,
@@ -226,8 +248,9 @@ bool client_socket_push(struct client_socket *sock);
 
 /* ---- socket_input.c ---- */
 
-/* Names another protocol by the first four bytes that came, in network order;
- * NULL: unknown. */
+/* Recognizes a client that uses the wrong protocol from its first four bytes,
+ * read as a big-endian number. Returns a message for the log, or NULL if the
+ * protocol is unknown. */
 const char *client_socket_other_protocol(uint32_t first);
 
 static inline bool client_socket_may_read(const struct client_socket *sock)
@@ -235,20 +258,23 @@ static inline bool client_socket_may_read(const struct client_socket *sock)
     return !sock->held && !sock->asked && !sock->closing && !sock->output_full;
 }
 void client_socket_read(struct client_socket *sock);
-/* Reads on where the loop was behind. */
+/* Resumes reading from the blocked sockets if the loop has caught up. */
 void client_sockets_unblock(struct client_sockets *sockets);
 void client_socket_free_input(struct client_socket *sock);
 
 /* ---- socket_output.c ---- */
 
-/* The packet must live until client_sockets_flush(). */
+/* Queues a packet without copying it. The packet must remain valid until
+ * client_sockets_flush(). */
 void client_socket_queue(struct client_socket *sock, struct slice packet);
-void client_socket_mark_dirty(
-    struct client_socket *sock); /* looked at by client_sockets_flush() */
-/* While the sockets are borrowed: sends as much of a packet as the socket takes
- * at once. Gives how much. */
+/* Schedules the socket for the next client_sockets_flush(). */
+void client_socket_mark_dirty(struct client_socket *sock);
+/* Sends as much of a packet as the socket accepts immediately, and returns the
+ * number of bytes sent. The caller must have borrowed the sockets with
+ * client_sockets_borrow(). */
 size_t client_socket_send_now(struct client_socket *sock, struct slice packet);
-void client_socket_write(struct client_socket *sock); /* what is unsent */
+/* Writes the socket's buffered output. */
+void client_socket_write(struct client_socket *sock);
 void client_socket_free_output(struct client_socket *sock);
 
 #endif

@@ -1,4 +1,5 @@
-/* Client connections as the loop sees them: made, worked on, ended. */
+/* Creates and destroys the client networking state, and runs its pending work
+ * for the event loop. */
 #include "server/clients/clients.h"
 
 #include <stdio.h>

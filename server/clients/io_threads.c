@@ -1,11 +1,12 @@
-/* Client threads, and those for TLS handshakes: each runs sockets of its own;
- * batches of messages go to and fro.
+/* Runs the client threads and the TLS handshake threads. Each thread serves its
+ * own sockets and exchanges batches of messages with the event loop.
  *
- * One wake-up of a client thread reads what is readable and takes what the loop
- * has sent, hands its frames over, then writes. Neither side waits for the
- * other. A thread whose frames the loop has not taken stops reading sockets; a
- * loop whose packets a thread has not tried to write takes no more frames from
- * that thread. Messages without bytes always pass. */
+ * In each wake-up, a thread reads its readable sockets, handles the loop's
+ * messages, sends the received frames to the loop, and then writes. Neither
+ * side blocks on the other. If the loop falls behind, the thread stops reading
+ * its sockets. If the thread falls behind with writing, the loop stops
+ * processing that thread's frames. Messages without a payload are never held
+ * back. */
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -14,10 +15,13 @@
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 
-#define UP_MAX ((size_t)1024 * 1024)        /* bytes of frames, per thread */
-#define DOWN_MAX ((size_t)16 * 1024 * 1024) /* of packets */
+/* Maximum bytes of frames in flight from one thread to the loop. */
+#define UP_MAX ((size_t)1024 * 1024)
+/* Maximum bytes of packets in flight from the loop to one thread. */
+#define DOWN_MAX ((size_t)16 * 1024 * 1024)
 
-/* Even an idle thread wakes up more often. */
+/* Interval of the check for stalled threads. Even an idle thread wakes up more
+ * often than this. */
 #define LOOK_MS 250
 #define LATE_LOOKS 2
 
@@ -25,9 +29,9 @@ struct net_thread {
     struct io_thread *io_thread;
     pthread_t thread;
     struct thread_pulse pulse;
-    int fd; /* wakes it */
+    int fd; /* eventfd that wakes the thread */
     struct event woken;
-    struct batch *taken; /* carried out, but for the writes */
+    struct batch *taken; /* handled batches whose packets are not yet written */
     atomic_bool stopping;
 };
 
@@ -43,11 +47,12 @@ static void drain_eventfd(int fd)
 {
     uint64_t ignored;
 
-    /* EAGAIN: an earlier wake-up has read it. */
+    /* EAGAIN is harmless: an earlier wake-up has already drained the
+     * eventfd. */
     (void)!read(fd, &ignored, sizeof(ignored));
 }
 
-/* ---- on a client thread ---- */
+/* ---- Functions that run on a client thread ---- */
 
 static void send_to_loop(struct client_sockets *sockets)
 {
@@ -75,7 +80,8 @@ static void on_woken(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-/* Frames go up before packets are written, so that the loop works meanwhile. */
+/* Finishes a wake-up. Sends the received frames to the loop before writing
+ * packets, so that the loop can work in parallel. */
 static void end_wake_up(struct net_thread *thread)
 {
     struct client_sockets *sockets = &thread->io_thread->sockets;
@@ -111,7 +117,8 @@ static void *run(void *arg)
                        EV_READ | EV_PERSIST, on_woken, thread) == 0);
     CHECK(event_add(&thread->woken, NULL) == 0);
     while (!stopping) {
-        /* What was sent before the end is still written. */
+        /* Read the flag first, so that a final iteration writes everything that
+         * was sent before the stop request. */
         stopping = atomic_load(&thread->stopping);
         CHECK(event_base_loop(sockets->base,
                               EVLOOP_ONCE |
@@ -124,7 +131,7 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* ---- on the loop ---- */
+/* ---- Functions that run on the loop thread ---- */
 
 static struct io_thread *add_io_thread(struct net_client *net)
 {
@@ -160,7 +167,7 @@ static void add_thread(struct net_client *net, bool handshakes_only)
     thread_start(&thread->thread, run, thread);
 }
 
-/* From the loop's own sockets. */
+/* Handles a message from a socket that the loop thread serves itself. */
 static void take_directly(void *arg, const struct message *message)
 {
     client_conn_handle(arg, message);
@@ -179,8 +186,9 @@ static void arrive(struct io_thread *io_thread, struct batch *batches)
     *end = batches;
 }
 
-/* While effects are carried out the replica takes no input, and no message may
- * overtake another. */
+/* Decides whether messages from the loop's own sockets must be queued. They are
+ * queued during a flush, when the replica cannot accept input, and while
+ * earlier messages are pending, to preserve their order. */
 static void defer(struct io_thread *own, bool flushing)
 {
     own->sockets.defers =
@@ -246,8 +254,8 @@ static void on_messages(evutil_socket_t fd, short what, void *arg)
     io_threads_work(net);
 }
 
-/* What clients of a late thread send, pings above all, does not arrive. That is
- * our fault, so their sessions do not expire for it. */
+/* Detects stalled client threads and keeps their clients' sessions alive. A
+ * stalled thread does not forward pings, which is not the clients' fault. */
 static void on_check_timer(evutil_socket_t fd, short what, void *arg)
 {
     struct net_client *net = arg;
@@ -258,7 +266,8 @@ static void on_check_timer(evutil_socket_t fd, short what, void *arg)
         struct io_thread *io_thread = net->io_threads[i];
         uint64_t moves = atomic_load(&io_thread->thread->pulse.moves);
 
-        channel_reclaim(&io_thread->down); /* memory of an idle time */
+        /* Release returned batches even when the server is idle. */
+        channel_reclaim(&io_thread->down);
         io_thread->stalled_checks =
             moves == io_thread->moves ? io_thread->stalled_checks + 1 : 0;
         io_thread->moves = moves;
@@ -326,9 +335,8 @@ bool io_threads_have_work(const struct net_client *net)
            channel_is_filling(&net->io_threads[0]->up);
 }
 
-/* A lone answer, while the thread sleeps: waking it takes longer than the
- * write.
- */
+/* Writes a single pending reply from the loop thread if the client thread is
+ * asleep, because waking that thread takes longer than the write. */
 static void send_directly(struct io_thread *io_thread)
 {
     struct message *message = channel_sole_message(&io_thread->down);
@@ -380,7 +388,8 @@ void io_threads_stop(struct net_client *net)
     for (size_t i = 1; i < net->io_threads_count; i++) {
         struct io_thread *io_thread = net->io_threads[i];
 
-        channel_send(&io_thread->down, NULL); /* its bytes outlive the thread */
+        /* No block is needed, because the payloads outlive the thread. */
+        channel_send(&io_thread->down, NULL);
         atomic_store(&io_thread->thread->stopping, true);
         channel_wake(io_thread->thread->fd);
     }
@@ -403,7 +412,7 @@ static void close_io_thread(struct io_thread *io_thread)
     message_blocks_free(&io_thread->sockets.free_blocks);
     if (thread != NULL) {
         (void)event_del(&thread->woken);
-        (void)close(thread->fd); /* nothing was written through it */
+        (void)close(thread->fd); /* Closing an eventfd cannot lose data. */
         event_base_free(io_thread->sockets.base);
         mem_free(thread);
     }

@@ -1,4 +1,5 @@
-/* The listening sockets for clients, and addresses as text. */
+/* Opens the listening sockets for clients, and converts client addresses to
+ * keys and text. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>
@@ -87,9 +88,9 @@ static int bind_one(const struct config *config, const struct addrinfo *at,
                          backlog_of(config));
 }
 
-/* Listens on all addresses of a name, with one port, except those that this
- * machine does not have: many an /etc/hosts has ::1. Their number, or
- * -errno. */
+/* Listens on the same port at each resolved address. Skips addresses that this
+ * machine does not have, because /etc/hosts often lists ::1 even without IPv6.
+ * Returns the number of sockets, or a negative errno value. */
 static int bind_each(const struct net_endpoint *place,
                      const struct addrinfo *found, int fds[NET_LISTENERS_MAX])
 {
@@ -115,7 +116,9 @@ static int bind_each(const struct net_endpoint *place,
     return count > 0 ? count : fd;
 }
 
-/* 0: the name has no address of this machine; *why says more. */
+/* Resolves the host name and listens on its addresses. Returns the number of
+ * sockets or a negative errno value, or 0 if the name does not resolve to an
+ * address of this machine. Sets *why on failure. */
 static int bind_name(const struct net_endpoint *place,
                      int fds[NET_LISTENERS_MAX], const char **why)
 {
@@ -132,8 +135,9 @@ static int bind_name(const struct net_endpoint *place,
     return count == -EADDRNOTAVAIL ? 0 : count;
 }
 
-/* Kubernetes publishes a pod's name, or its new address, only after the pod has
- * run for a while: a member of an ensemble waits for it. */
+/* Calls bind_name(), and on an ensemble member retries until the name resolves
+ * to a local address. Kubernetes publishes a pod's name or new address only
+ * some time after the pod starts. */
 static int bind_name_patiently(const struct net_endpoint *place,
                                int fds[NET_LISTENERS_MAX], const char **why)
 {
@@ -155,7 +159,9 @@ static int bind_name_patiently(const struct net_endpoint *place,
     return count;
 }
 
-/* Debian's installer has 127.0.1.1 in /etc/hosts for the machine's own name. */
+/* Logs a warning if the host name unexpectedly resolves only to loopback
+ * addresses. Debian's installer maps the machine's own name to 127.0.1.1 in
+ * /etc/hosts. */
 static void log_hidden(const struct net_endpoint *place, const int *fds,
                        int count)
 {

@@ -17,7 +17,8 @@ static uint64_t least(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* A missing file and "max" mean no limit. */
+/* Reads a limit from a cgroup file. Returns UINT64_MAX if the file is missing
+ * or contains "max". */
 static uint64_t read_limit(const char *name)
 {
     FILE *file = fopen(name, "re");
@@ -28,15 +29,16 @@ static uint64_t read_limit(const char *name)
     if (file == NULL) {
         return UINT64_MAX;
     }
-    (void)!fgets(text, sizeof(text), file); /* empty when it fails */
-    (void)fclose(file);                     /* read only */
+    (void)!fgets(text, sizeof(text), file); /* On failure, text stays empty. */
+    (void)fclose(file);                     /* The file was only read. */
     errno = 0;
     value = strtoull(text, &end, 10);
     return end == text || errno != 0 ? UINT64_MAX : value;
 }
 
-/* Every group limits those below it. In a container the path may be the host's
- * and not exist here: then the top directory is the container's group. */
+/* Returns the lowest limit of a cgroup and its ancestors, and overwrites path.
+ * In a container, path may be the host's path and not exist. The top directory
+ * is then the container's cgroup. */
 static uint64_t of_group(const char *mount, char *path, const char *file)
 {
     uint64_t max = UINT64_MAX;
@@ -54,7 +56,8 @@ static uint64_t of_group(const char *mount, char *path, const char *file)
     }
 }
 
-/* "4:cpu,memory:/path" in version 1, "0::/path" in version 2. */
+/* Returns the memory limit for one line of /proc/self/cgroup, which looks like
+ * "4:cpu,memory:/path" in cgroup v1 and "0::/path" in v2. */
 static uint64_t of_line(const char *root, char *line)
 {
     char mount[PATH_SIZE];
@@ -91,7 +94,7 @@ uint64_t memory_cgroup_max(const char *root)
     while (fgets(line, sizeof(line), file) != NULL) {
         max = least(max, of_line(root, line));
     }
-    (void)fclose(file); /* read only */
+    (void)fclose(file); /* The file was only read. */
     return max;
 }
 
@@ -118,6 +121,7 @@ uint64_t memory_limit(uint64_t given, uint64_t share, uint64_t reply_max)
     if (given != 0) {
         return given;
     }
-    /* Even in a small container one client can get one long answer. */
+    /* Even in a small container, leave enough memory for one reply of the
+     * maximum size. */
     return max > least_max ? max : least_max;
 }

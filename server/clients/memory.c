@@ -1,29 +1,33 @@
-/* Limits the memory that clients make the server hold.
- *
- * That is incomplete requests, waiting frames, and answers and events that are
- * not read. Over the limit the connections that hold most are closed, idle ones
- * first. */
+/* Limits the memory that the server holds on behalf of clients: incomplete
+ * requests, buffered frames, and unread replies and watch events. When the
+ * limit is exceeded, the connections that hold the most memory are closed, with
+ * a preference for idle ones. */
 #include "base/clock.h"
 #include "server/clients/clients_internal.h"
 #include "server/clients/machine_memory.h"
 #include "server/config/config.h"
 
-/* The limit is this fraction of the usable memory; the tree needs the rest. */
+/* The default limit is the usable memory divided by this number. The data tree
+ * needs the rest. */
 #define SHARE 4
-#define UNSENT_MAX ((size_t)256 * 1024 * 1024) /* of all, at most */
-/* Closing goes on to this fraction below the limit, so that the next request
- * does not exceed it at once. */
+/* Upper bound for the limit on the total unsent output. */
+#define UNSENT_MAX ((size_t)256 * 1024 * 1024)
+/* Connections are closed until usage is 1/ROOM_SHARE below the limit, so that
+ * the next request does not exceed it again immediately. */
 #define ROOM_SHARE 16
-/* Connections are counted in classes by what they hold, four to each power of
- * two: one pass finds the largest, however many there are. */
+/* Connections are grouped into size classes, four per power of two, so that a
+ * single pass finds the largest ones. */
 #define CLASSES (64 * 4)
-#define CLOSES_MAX 500 /* at once, so that no step takes long */
-/* A connection that is sending or receiving counts for a part only: a long
- * answer or request on its way is normal. */
+/* Maximum number of connections closed per call, to keep each step short. */
+#define CLOSES_MAX 500
+/* A connection that was active within the last MOVING_MS is ranked by only
+ * 1/MOVING_SHARE of its memory, because a large request or reply in transit is
+ * normal. */
 #define MOVING_MS 1000
 #define MOVING_SHARE 16
 
-/* By the socket, the connection and the replica. */
+/* Returns the memory held for a client by its socket, its connection and the
+ * replica. */
 static size_t held_of(const struct net_client *net,
                       const struct client_conn *conn)
 {
@@ -58,7 +62,8 @@ void net_memory_init(struct net_client *net)
         total->held_max / 2 < UNSENT_MAX ? total->held_max / 2 : UNSENT_MAX;
 }
 
-/* Without the memory of connections that are closing: it will soon be free. */
+/* Returns the memory held for all clients, excluding connections that are
+ * already being closed to free it. */
 static size_t held_in_all(const struct net_client *net)
 {
     size_t held = atomic_load_explicit(&net->total.held, memory_order_relaxed) +
@@ -67,14 +72,16 @@ static size_t held_in_all(const struct net_client *net)
     return held > net->closing_bytes ? held - net->closing_bytes : 0;
 }
 
-/* In its TLS handshake it holds little, and may be on its way to another
- * thread. */
+/* Returns true if the connection may be closed to free memory. A connection in
+ * its TLS handshake is exempt, because it holds little and may be moving to
+ * another thread. */
 static bool may_close(const struct client_conn *conn)
 {
     return conn != NULL && conn->closing_bytes == 0 && conn->opened;
 }
 
-/* Closing this class and all above it frees this many bytes. */
+/* Returns the highest size class such that closing it and all higher classes
+ * frees at least wanted bytes. */
 static unsigned find_class(const struct net_client *net, size_t wanted,
                            int64_t now_ms)
 {
@@ -127,7 +134,8 @@ void net_memory_relieve(struct net_client *net)
     now_ms = clock_monotonic_ms();
     wanted = held - net->total.held_max + net->total.held_max / ROOM_SHARE;
     last = find_class(net, wanted, now_ms);
-    /* First all above that class, then as many of it as needed. */
+    /* The first pass closes all connections above the cutoff class. The second
+     * closes as many in that class as necessary. */
     for (int same = 0; same < 2; same++) {
         for (size_t i = 0; i < net->slots.used; i++) {
             struct client_conn *conn = net->slots.conns[i];
@@ -142,7 +150,7 @@ void net_memory_relieve(struct net_client *net)
             if (same ? class == last && freed < wanted : class > last) {
                 freed += close_holder(net, conn, held_here);
                 if (++closes == CLOSES_MAX) {
-                    return; /* the next call continues */
+                    return; /* The next call will continue. */
                 }
             }
         }

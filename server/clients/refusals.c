@@ -1,4 +1,5 @@
-/* Log lines about clients; repeated ones are counted (base/log.h). */
+/* Logs refused clients and requests. The logger counts repeated lines instead
+ * of printing each one (see base/log.h). */
 #include <stdio.h>
 #include <string.h>
 

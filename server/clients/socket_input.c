@@ -1,4 +1,5 @@
-/* Bytes from clients: whole frames go to the connection in runs. */
+/* Reads from client sockets, splits the input into frames, and passes
+ * consecutive complete frames to the connection in one message. */
 #include <errno.h>
 #include <string.h>
 
@@ -12,12 +13,15 @@
 
 #define FIRST_FRAME_MAX 4096u /* bytes */
 #define LENGTH_SIZE 4
-/* Length, xid and type: what the replica needs to refuse a request. */
+/* Size of a frame's length, xid and type fields, which the replica needs in
+ * order to reject a request. */
 #define HEAD_SIZE 12
-/* The largest jute.maxbuffer. Anything longer is not a request. */
+/* The largest possible jute.maxbuffer. A longer frame cannot be a real request,
+ * so it is not skipped. */
 #define SKIPPED_MAX (64U * 1024 * 1024)
 
-/* The buffer grows with the bytes received, never by a length field. */
+/* Appends bytes to the socket's input buffer. The buffer grows only with the
+ * bytes received, never according to an untrusted length field. */
 static void keep(struct client_socket *sock, struct slice bytes)
 {
     size_t before = sock->input.capacity;
@@ -38,8 +42,9 @@ void client_socket_free_input(struct client_socket *sock)
     }
 }
 
-/* A handshake is 45 bytes and a password: before it, a client cannot make the
- * server hold a large frame. */
+/* Returns the maximum size of the next frame. The first frame is a connect
+ * request of 45 bytes plus a password, so it has a low limit that keeps new
+ * connections from using much memory. */
 static uint32_t frame_size_max(const struct client_socket *sock)
 {
     uint32_t size_max = sock->sockets->config->frame_size_max;
@@ -48,7 +53,8 @@ static uint32_t frame_size_max(const struct client_socket *sock)
                                                      : FIRST_FRAME_MAX;
 }
 
-/* A request over the limit can be refused and skipped. */
+/* Returns true if an oversized frame can be rejected and skipped without
+ * closing the connection. */
 static bool may_skip(const struct client_socket *sock, uint32_t len)
 {
     return sock->begun && len <= SKIPPED_MAX;
@@ -62,7 +68,8 @@ const char *client_socket_other_protocol(uint32_t first)
     if (first >> 16 == 0x1603) { /* TLS 1.x handshake */
         return "speaks TLS, which this port does not";
     }
-    if (first == 0x50524f58 || first == 0x0d0a0d0a) { /* "PROX", version 2 */
+    /* PROXY protocol, version 1 ("PROX") or version 2 */
+    if (first == 0x50524f58 || first == 0x0d0a0d0a) {
         return "begins with the PROXY protocol, which this port does not know: "
                "turn it off at the proxy (send-proxy, proxy_protocol)";
     }
@@ -93,9 +100,10 @@ static void close_on_length(struct client_socket *sock, uint32_t len)
     client_socket_close(sock, why);
 }
 
-/* bytes begin with a frame over the limit. The replica refuses the request in
- * its order, and the connection goes on. After auth and setWatches it cannot:
- * their clients would not notice. Gives how many bytes were used. */
+/* Handles an oversized frame at the start of bytes, and returns the number of
+ * bytes consumed. Normally, the replica rejects the request in order and the
+ * connection stays open. For auth and setWatches requests the connection is
+ * closed, because clients would not notice the rejection. */
 static size_t refuse_frame(struct client_socket *sock, struct slice bytes)
 {
     uint32_t len = bytes_load32(bytes.ptr);
@@ -135,8 +143,8 @@ static size_t skip(struct client_socket *sock, size_t available)
     return part;
 }
 
-/* The length of all whole frames at the start of bytes. *too_big: behind them
- * begins one over the limit. */
+/* Returns the total length of the complete frames at the start of bytes. Sets
+ * *too_big if an oversized frame follows them. */
 static size_t measure(struct client_socket *sock, struct slice bytes,
                       bool *too_big)
 {
@@ -161,8 +169,8 @@ static size_t measure(struct client_socket *sock, struct slice bytes,
     return end;
 }
 
-/* Passes all whole frames to the connection. Gives the rest: the beginning of a
- * frame. */
+/* Passes all complete frames to the connection. Returns the remaining bytes,
+ * which are the start of an incomplete frame. */
 static struct slice notify_frames(struct client_socket *sock,
                                   struct slice bytes)
 {
@@ -189,7 +197,8 @@ static struct slice notify_frames(struct client_socket *sock,
     return bytes;
 }
 
-/* Passes on the frames in sock->input. An incomplete one stays there. */
+/* Passes the complete frames in sock->input to the connection, and keeps any
+ * incomplete frame. */
 static void notify_kept_frames(struct client_socket *sock)
 {
     struct buf kept = sock->input;
@@ -204,8 +213,8 @@ static void notify_kept_frames(struct client_socket *sock)
     buf_finish(&kept);
 }
 
-/* Moves the first of *bytes to sock->input until that has size bytes. False:
- * there are too few. */
+/* Moves data from *bytes to sock->input until the buffer holds size bytes.
+ * Returns false if there is not enough data. */
 static bool fill_input(struct client_socket *sock, size_t size,
                        struct slice *bytes)
 {
@@ -217,9 +226,9 @@ static bool fill_input(struct client_socket *sock, size_t size,
     return taken == missing;
 }
 
-/* Completes the frame that begins in sock->input with the first of *bytes.
- * True: sock->input is now that one frame, or the head of one over the
- * limit. */
+/* Completes the partial frame in sock->input with data from *bytes. Returns
+ * true if sock->input now holds the complete frame, or the header of an
+ * oversized frame. */
 static bool complete(struct client_socket *sock, struct slice *bytes)
 {
     uint32_t len;
@@ -243,7 +252,8 @@ static void take(struct client_socket *sock, struct slice bytes)
 {
     if (sock->input.len > 0) {
         if (!complete(sock, &bytes)) {
-            return; /* incomplete, or closed */
+            /* The frame is still incomplete, or the socket was closed. */
+            return;
         }
         notify_kept_frames(sock);
     }
@@ -255,8 +265,8 @@ static void take(struct client_socket *sock, struct slice bytes)
     }
 }
 
-/* A word is answered when all that belongs to it is there (stmk); until then
- * the time-out of the handshake holds. */
+/* Passes a four-letter command to the connection once its argument has arrived
+ * (only stmk has one). Until then, the handshake timeout applies. */
 static void take_word(struct client_socket *sock, const char *word)
 {
     struct slice rest = slice_after(buf_bytes(&sock->input), LENGTH_SIZE);
@@ -271,8 +281,9 @@ static void take_word(struct client_socket *sock, const char *word)
     client_socket_free_input(sock);
 }
 
-/* The first four bytes are a frame's length or a four-letter word. True: bytes
- * are frames. False: bytes were copied to sock->input. */
+/* Determines whether the connection starts with a frame length or a four-letter
+ * command. Returns true if the caller must process bytes as frames, or false if
+ * bytes has been consumed here. */
 static bool detect_word(struct client_socket *sock, struct slice bytes)
 {
     const char *word;
@@ -296,7 +307,8 @@ static bool detect_word(struct client_socket *sock, struct slice bytes)
     return false;
 }
 
-/* The loop has not taken what we read before. */
+/* Returns true if reading must be postponed because the loop has not caught up
+ * or the memory limit is exceeded. */
 static bool is_blocked(struct client_socket *sock)
 {
     struct client_sockets *sockets = sock->sockets;
@@ -306,7 +318,8 @@ static bool is_blocked(struct client_socket *sock)
             return false;
         }
         if (!stream_has_input(&sock->stream)) {
-            return true; /* its event comes again in the next wake-up */
+            /* The read event will fire again in the next wake-up. */
+            return true;
         }
     } else if (!channel_full(sockets->up) && !total_is_over(sockets->total)) {
         return false;
@@ -334,8 +347,9 @@ void client_socket_read(struct client_socket *sock)
     ssize_t got;
 
     if (!client_socket_may_read(sock)) {
-        client_socket_watch(
-            sock); /* stops; SOCKET_RESUME or a write continues */
+        /* Disable the read event until SOCKET_RESUME or a write enables it
+         * again. */
+        client_socket_watch(sock);
         return;
     }
     if (is_blocked(sock)) {

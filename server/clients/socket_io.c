@@ -1,6 +1,5 @@
-/* The descriptor of a client_socket, with or without TLS: nothing else reads or
- * writes it.
- */
+/* Performs the TLS handshake of a client socket, and writes to the socket with
+ * or without TLS. */
 #include <errno.h>
 #include <sys/socket.h>
 
@@ -11,17 +10,22 @@
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 
-#define HANDSHAKE_US 1000  /* of one wake-up: a handshake takes 250 to 450 */
-#define TLS_HANDSHAKE 0x16 /* the first byte of a client that speaks TLS */
-/* Most unfinished handshakes wait for their clients, and need no CPU. */
+/* Time spent on handshakes per wake-up. One handshake takes 250 to 450
+ * microseconds. */
+#define HANDSHAKE_US 1000
+#define TLS_HANDSHAKE 0x16 /* the first byte that a TLS client sends */
+/* Allow this many times the configured number of handshakes, because most
+ * unfinished handshakes are waiting for the client and use no CPU. */
 #define UNFINISHED_TIMES 10
-/* A client's id goes with each of its requests to another server. */
+/* Maximum length of a client's identity, which is included in every request
+ * forwarded to another server. */
 #define ID_MAX ((size_t)4096)
 /* Limit one write to a few milliseconds of encryption. */
 #define ENCRYPT_BYTES_MAX ((size_t)512 * 1024)
 #define ENCRYPT_FRAMES_MAX 2048
 
-/* Looks at the first bytes, which stay in the socket. */
+/* Peeks at the first bytes to decide between TLS and plaintext. Returns
+ * ERR_BUSY if none have arrived, or ERR_CLOSED if the socket was closed. */
 static int detect_protocol(struct client_socket *sock)
 {
     uint8_t first[4];
@@ -68,8 +72,8 @@ static int refuse(struct client_socket *sock, const char *reason)
     return ERR_CLOSED;
 }
 
-/* A handshake takes memory until its end, and a client may never send the rest.
- * Above the limit the oldest one makes room. */
+/* Starts a TLS handshake. If too many are unfinished, closes the oldest,
+ * because each one uses memory and its client may never complete it. */
 static void begin(struct client_socket *sock)
 {
     struct client_sockets *sockets = sock->sockets;
@@ -98,14 +102,15 @@ static int shake_hands(struct client_socket *sock)
                : refuse(sock, tls_reason(sock->stream.tls));
 }
 
-/* Takes the id from the client's certificate, if it has shown one. */
+/* Extracts the client's identity from its certificate, if it presented one, and
+ * verifies the client's address if that is configured. */
 static int identify(struct client_socket *sock, struct buf *id)
 {
     const struct config_tls *config = &sock->sockets->config->client_tls;
     char address[64];
 
     (void)tls_peer_id(sock->stream.tls, sock->sockets->ids,
-                      id); /* or it stays empty */
+                      id); /* On failure, id stays empty. */
     if (id->len > ID_MAX) {
         return refuse(sock, "the name in the certificate is too long");
     }
@@ -142,8 +147,8 @@ static void continue_handshake(struct client_socket *sock)
     buf_finish(&id);
 }
 
-/* Handshakes that have begun go on before others begin: when more clients come
- * than the CPU can serve, some get in, and not all of them too late. */
+/* Advances handshakes in progress before starting new ones. Under overload,
+ * some clients then connect in time instead of all of them timing out. */
 void client_sockets_handshake(struct client_sockets *sockets)
 {
     int64_t until_us = 0;
@@ -164,7 +169,8 @@ void client_sockets_handshake(struct client_sockets *sockets)
     }
 }
 
-/* What a client does not read takes memory when it is encrypted, too. */
+/* Updates the client's memory usage to include encrypted output that is still
+ * unsent. */
 static void count_encrypted(struct client_socket *sock)
 {
     size_t now = tls_memory(sock->stream.tls);

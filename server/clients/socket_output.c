@@ -1,4 +1,5 @@
-/* Packets to clients: written once per wake-up, the rest kept for later. */
+/* Writes packets to clients. Each socket is written once per wake-up, and any
+ * output that it does not accept is buffered. */
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -11,17 +12,19 @@
 
 #define WRITES_MAX 2000 /* sockets written per wake-up */
 #define IOVS_MAX 64
-#define LOOK_AT_CLOCK_EVERY 32 /* writes */
-#define FLUSH_US 5000          /* of one wake-up, about */
+#define LOOK_AT_CLOCK_EVERY 32 /* number of writes between clock checks */
+#define FLUSH_US 5000          /* approximate time limit for one flush */
 #define GATHER_MAX 4096        /* smaller frames are joined by copying */
-#define SEND_NOW_MAX 4096      /* more is the work of the socket's own thread */
+/* Larger packets are always written by the socket's own thread. */
+#define SEND_NOW_MAX 4096
 #define CHUNK_MIN 256
 #define CHUNK_MAX ((size_t)256 * 1024)
 
-/* ---- consequences ---- */
+/* ---- State changes after a write ---- */
 
-/* close() with unread input would reset the connection, and the client could
- * lose what it was sent last. */
+/* Discards pending input and closes the socket. Calling close() with unread
+ * input would reset the connection, and the client could lose the last
+ * reply. */
 static void close_softly(struct client_socket *sock)
 {
     (void)!stream_recv(&sock->stream, sock->sockets->buffer, SOCKETS_BUFFER);
@@ -75,7 +78,7 @@ static void after_write(struct client_socket *sock)
     }
 }
 
-/* ---- output that waits for its socket ---- */
+/* ---- Buffered output ---- */
 
 static struct net_chunk *add_chunk(struct client_socket *sock, size_t wanted)
 {
@@ -167,7 +170,8 @@ void client_socket_free_output(struct client_socket *sock)
     }
 }
 
-/* Writes chunks until the socket takes no more. False: the connection broke. */
+/* Writes buffered output until the socket is full. Returns false if the
+ * connection is broken. */
 static bool write_chunks(struct client_socket *sock)
 {
     while (sock->output.unsent > 0) {
@@ -204,7 +208,7 @@ void client_socket_write(struct client_socket *sock)
     }
 }
 
-/* ---- this wake-up's packets ---- */
+/* ---- Packets queued in the current wake-up ---- */
 
 void client_socket_mark_dirty(struct client_socket *sock)
 {
@@ -224,7 +228,8 @@ void client_socket_queue(struct client_socket *sock, struct slice packet)
     sock->output.queued += sock->asked ? 0 : packet.len;
     if (sock->output.unsent > 0 ||
         (!list_empty(&sock->dirty) && sock->output.first_item == 0)) {
-        append(sock, packet); /* after older output */
+        /* The packet must follow the output that is already buffered. */
+        append(sock, packet);
         client_socket_mark_dirty(sock);
         return;
     }
@@ -236,7 +241,8 @@ void client_socket_queue(struct client_socket *sock, struct slice packet)
     }
     sockets->items[sockets->items_count++] =
         (struct client_socket_item){packet, 0};
-    item = (uint32_t)sockets->items_count; /* index + 1; 0: none */
+    /* the index plus 1, because 0 means no item */
+    item = (uint32_t)sockets->items_count;
     if (sock->output.first_item == 0) {
         sock->output.first_item = item;
     } else {
@@ -259,13 +265,14 @@ size_t client_socket_send_now(struct client_socket *sock, struct slice packet)
     }
     sent = send(sock->stream.fd, packet.ptr, packet.len, MSG_NOSIGNAL);
     if (sent < 0) {
-        return 0; /* its thread will see the same */
+        return 0; /* The socket's own thread will retry and handle the error. */
     }
     sock->output.queued += (size_t)sent;
     return (size_t)sent;
 }
 
-/* Copies the socket's items that are left, from byte offset of the first. */
+/* Copies the socket's remaining items into its output buffer, skipping offset
+ * bytes of the first item. */
 static void keep_items(struct client_socket *sock, size_t offset)
 {
     while (sock->output.first_item != 0) {
@@ -278,13 +285,13 @@ static void keep_items(struct client_socket *sock, size_t offset)
     }
 }
 
-/* Items for one write. Small ones are joined by copying, so that the kernel has
- * few pieces to handle. next: the first item not included. */
+/* The items for one writev() call. Small items are copied together, so that the
+ * kernel has fewer pieces to handle. */
 struct gather {
     struct iovec iovs[IOVS_MAX];
     int count;
     size_t bytes, copied;
-    uint32_t next; /* index + 1 */
+    uint32_t next; /* index plus 1 of the first item not included */
 };
 
 static void gather_items(const struct client_socket *sock, struct gather *g)
@@ -312,7 +319,7 @@ static void gather_items(const struct client_socket *sock, struct gather *g)
         }
         if (copy && copied) {
             g->iovs[g->count - 1].iov_len += frame.len;
-        } else { /* not const in struct iovec */
+        } else { /* The cast is needed because iov_base is not const. */
             g->iovs[g->count].iov_base = (void *)(uintptr_t)frame.ptr;
             g->iovs[g->count++].iov_len = frame.len;
         }
@@ -322,7 +329,8 @@ static void gather_items(const struct client_socket *sock, struct gather *g)
     }
 }
 
-/* Removes sent bytes from the socket's items and keeps the rest. */
+/* Removes the sent bytes from the socket's items. If an item was not sent
+ * completely, buffers it and all later items. */
 static void drop_items(struct client_socket *sock, size_t sent)
 {
     while (sock->output.first_item != 0) {
@@ -338,8 +346,8 @@ static void drop_items(struct client_socket *sock, size_t sent)
     }
 }
 
-/* Writes items from the replica's memory, without copying. False: the
- * connection broke. */
+/* Writes the queued items directly from the replica's memory. Returns false if
+ * the connection is broken. */
 static bool write_items(struct client_socket *sock)
 {
     while (sock->output.first_item != 0) {
@@ -369,7 +377,9 @@ static void flush_one(struct client_socket *sock)
         bool armed = sock->writes;
 
         keep_items(sock, 0);
-        if (!armed) { /* else the socket is full: on_ready() continues */
+        /* If the write event is registered, the socket is full and
+         * on_socket_ready() will continue. */
+        if (!armed) {
             client_socket_write(sock);
             return;
         }
@@ -380,7 +390,8 @@ static void flush_one(struct client_socket *sock)
     after_write(sock);
 }
 
-/* Writes the sockets of a list until this wake-up has done enough. */
+/* Writes the sockets in a list until the write count or the time limit for this
+ * wake-up is reached. */
 static void flush_list(struct list *list, int *writes, int64_t *until_us)
 {
     while (!list_empty(list) && *writes < WRITES_MAX) {
@@ -408,8 +419,8 @@ void client_sockets_flush(struct client_sockets *sockets)
 
     flush_list(&sockets->late, &writes, &until_us);
     flush_list(&sockets->dirty, &writes, &until_us);
-    /* The packets' memory ends here: the rest is copied, and comes first in the
-     * next wake-up. */
+    /* The packets become invalid after this call, so copy the unwritten ones.
+     * Their sockets are written first in the next wake-up. */
     while (!list_empty(&sockets->dirty)) {
         struct client_socket *sock =
             LIST_ENTRY(sockets->dirty.next, struct client_socket, dirty);

@@ -1,4 +1,5 @@
-/* Four-letter words on client connections: asks admin/, sends the answer. */
+/* Runs four-letter commands for client connections. The output is produced by
+ * admin/ and sent to the client from here. */
 #include <config.h>
 
 #include "base/mem.h"
@@ -9,7 +10,8 @@
 
 #define WORD_SIZE 4
 
-/* Text in the memory of this wake-up's packets. */
+/* Sends net->text to the client, after copying it into the arena that holds the
+ * current wake-up's packets. */
 static void answer(struct net_client *net, struct client_conn *conn)
 {
     struct slice text =
@@ -80,10 +82,11 @@ bool net_word_has_work(const struct net_client *net)
     return may_dump(net) || !list_empty(&net->words);
 }
 
-/* One slice of one answer, in turn. The text is buffered whole, however slowly
- * the client reads: a dump holds requests up, and must not last as long as a
- * client likes. A dump begins only while little is unsent. Other words are
- * short, and needed most when clients hold too much. */
+/* Runs one slice of one command, in round-robin order. All output is buffered
+ * regardless of how slowly the client reads, because a dump delays requests and
+ * a client must not be able to prolong it. A dump therefore starts only while
+ * there is little unsent output. Other commands always run, because they are
+ * short and are needed most when memory is tight. */
 void net_word_work(struct net_client *net)
 {
     struct net_word *word;

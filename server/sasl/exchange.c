@@ -1,4 +1,5 @@
-/* The steps of DIGEST-MD5, by GNU SASL, and those of Kerberos. */
+/* Implements SASL exchanges, using GNU SASL for DIGEST-MD5 and ticket.c for
+ * Kerberos. */
 #include "server/sasl/exchange.h"
 
 #include <gsasl.h>
@@ -14,25 +15,28 @@
 #include "server/sasl/secret.h"
 #include "server/sasl/ticket.h"
 
-/* ZooKeeper's clients expect this name, whatever the server's is. */
+/* ZooKeeper clients expect this realm regardless of the server's name. */
 #define DIGEST_REALM "zk-sasl-md5"
 
 struct sasl_server {
     const struct config_sasl *config;
-    struct config_sasl *own; /* config, if it is ours; or NULL */
+    /* equal to config if this struct owns it, otherwise NULL */
+    struct config_sasl *own;
     size_t exchanges;
-    bool destroyed; /* goes with the last exchange */
+    bool destroyed; /* free this struct when its last exchange is destroyed */
     Gsasl *gsasl;
-    char *service; /* of our principal; NULL: no Kerberos */
-    char *realm;   /* Kerberos' default one; NULL: none */
+    /* service part of the server's principal, or NULL without Kerberos */
+    char *service;
+    char *realm; /* the Kerberos default realm, or NULL */
 };
 
 struct sasl_exchange {
     struct sasl_server *server;
-    /* Both NULL: no token has come. */
-    Gsasl_session *session; /* DIGEST-MD5 */
-    struct slice response;  /* to it, during a step */
-    struct ticket *ticket;  /* Kerberos */
+    /* Both session and ticket are NULL until the first token arrives. */
+    Gsasl_session *session; /* set for DIGEST-MD5 */
+    /* the client's DIGEST-MD5 response, valid during a step */
+    struct slice response;
+    struct ticket *ticket; /* set for Kerberos */
 };
 
 void sasl_answer_finish(struct sasl_answer *answer)
@@ -62,7 +66,7 @@ static int set(Gsasl_session *session, Gsasl_property property,
     return gsasl_property_set(session, property, value);
 }
 
-/* Answers GNU SASL's questions for properties. */
+/* Supplies the property values that GNU SASL requests. */
 static int on_question(Gsasl *gsasl, Gsasl_session *session,
                        Gsasl_property property)
 {
@@ -91,7 +95,8 @@ static int on_question(Gsasl *gsasl, Gsasl_session *session,
     }
 }
 
-/* False, with why: no client could log in, or no client would have a name. */
+/* Initializes the Kerberos settings. Returns false and appends the reason to
+ * why if no client could authenticate or be mapped to a user name. */
 static bool begin_kerberos(struct sasl_server *server, struct buf *why)
 {
     const struct config_sasl *config = server->config;
@@ -164,8 +169,9 @@ static bool same(const char *a, const char *b)
     return a == b || (a != NULL && b != NULL && strcmp(a, b) == 0);
 }
 
-/* The keytab's name is in the environment, which no thread may change. What is
- * in the keytab Kerberos reads each time. */
+/* A different keytab path requires a restart, because the path is stored in the
+ * environment, which cannot be changed safely once threads are running.
+ * Kerberos rereads the keytab's contents on every use. */
 int sasl_server_again(const struct sasl_server *server,
                       struct sasl_server **fresh)
 {
@@ -226,8 +232,8 @@ static void fail(struct sasl_answer *answer, const char *why)
     (void)snprintf(answer->why, sizeof(answer->why), "%s", why);
 }
 
-/* The client does not say which mechanism it uses, but only Kerberos begins
- * with a token. */
+/* Selects the mechanism and starts it. Clients do not name their mechanism, but
+ * only Kerberos begins with a non-empty token. */
 static bool start(struct sasl_exchange *exchange, struct slice token,
                   struct sasl_answer *answer)
 {
@@ -251,8 +257,9 @@ static bool start(struct sasl_exchange *exchange, struct slice token,
     return answer->outcome != REPLICA_SASL_FAILED;
 }
 
-/* The client may ask for the rights of another user (its authorization id). As
- * in ZooKeeper that has no effect. */
+/* Stores the identity for the authenticated name in answer. As in ZooKeeper, an
+ * authorization id with which the client asks to act as another user is
+ * ignored. */
 static void identify(const struct sasl_exchange *exchange, const char *name,
                      struct sasl_answer *answer)
 {
@@ -278,7 +285,8 @@ static void step_ticket(struct sasl_exchange *exchange, struct slice token,
             answer->has_token = true;
             answer->outcome = REPLICA_SASL_GOES_ON;
             break;
-        case TICKET_DONE: /* Java waits for null behind the last token */
+        /* The Java client expects a null token in the final reply. */
+        case TICKET_DONE:
             answer->outcome = REPLICA_SASL_DONE;
             break;
         case TICKET_FAILED:
@@ -290,8 +298,9 @@ static void step_ticket(struct sasl_exchange *exchange, struct slice token,
     }
 }
 
-/* GNU SASL crashes on what this refuses. A client may leave out the realm only
- * if it names its charset. */
+/* Returns true if token is a well-formed DIGEST-MD5 response. GNU SASL crashes
+ * on the tokens that this check rejects, including those with neither a realm
+ * nor a charset. */
 static bool is_response(struct slice token)
 {
     return digest_md5_is_token(token) &&
@@ -299,8 +308,9 @@ static bool is_response(struct slice token)
             digest_md5_value(token, "charset").ptr != NULL);
 }
 
-/* The RFC has names in ISO 8859-1 where no charset is named, but clients that
- * leave it out, as kazoo, send UTF-8, and ZooKeeper reads that. */
+/* Adds charset=utf-8 to a valid UTF-8 response that names no charset. The RFC's
+ * default is ISO 8859-1, but clients such as kazoo send UTF-8, and ZooKeeper
+ * reads it as such. */
 static void name_charset(struct buf *response)
 {
     if (digest_md5_value(buf_bytes(response), "charset").ptr == NULL &&

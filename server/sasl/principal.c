@@ -1,11 +1,11 @@
-/* Names of Kerberos, and of users of ours. */
+/* Converts Kerberos principals to user names, and recognizes superusers. */
 #include "server/sasl/principal.h"
 
 #include "base/mem.h"
 #include "server/config/rules.h"
 
-/* Cuts a copy of USER[/HOST]@REALM in parts: realm, user, host. False: it has
- * others. */
+/* Splits USER[/HOST]@REALM in place into realm, user and host, in that order.
+ * Returns false if the principal has any other form. */
 static bool split(char *copy, const char *parts[3])
 {
     char *at = strchr(copy, '@'), *slash = strchr(copy, '/');
@@ -23,9 +23,9 @@ static bool split(char *copy, const char *parts[3])
     return slash == NULL || strchr(slash + 1, '/') == NULL;
 }
 
-/* Without a matching rule a user keeps the whole principal as a name. Without
- * any rules these are all users of other realms: they must not be confused with
- * ours. */
+/* Appends the user name that the mapping rules produce. If no rule matches, the
+ * full principal is used. Without configured rules, this applies to all users
+ * of other realms, who must not be confused with local users. */
 static void shorten(const struct config_sasl *config, const char *default_realm,
                     const char *principal, const char *const parts[3],
                     struct buf *id)

@@ -1,5 +1,6 @@
-/* The thread that checks clients' tokens. It keeps an exchange from a client's
- * first token until it is done, has failed, or its connection is gone. */
+/* Implements the SASL thread. It keeps an exchange for each client from the
+ * first token until authentication succeeds or fails, or the connection
+ * closes. */
 #include "server/sasl/sasl.h"
 
 #include <event2/event.h>
@@ -32,19 +33,20 @@ struct reply {
 };
 
 struct client {
-    struct map_link link; /* by connection */
+    struct map_link link; /* in sasl->clients, keyed by connection id */
     struct sasl_exchange *exchange;
 };
 
 struct sasl {
     struct loop *loop;
     pthread_t thread;
-    struct mailbox questions; /* struct question: to the thread */
-    struct mailbox replies;   /* struct reply: to the loop */
-    struct event event;       /* on replies */
-    atomic_bool stopping;     /* questions that wait get no answer */
+    struct mailbox questions; /* requests from the loop to the SASL thread */
+    struct mailbox replies;   /* replies from the SASL thread to the loop */
+    struct event event;       /* fires when replies are available */
+    /* makes the thread exit without handling queued requests */
+    atomic_bool stopping;
 
-    /* The thread's own. */
+    /* Only the SASL thread uses the remaining fields. */
     struct sasl_server *server;
     struct map clients;
 };
@@ -135,7 +137,8 @@ static void answer(struct sasl *sasl, const struct question *question)
     struct client *client = client_of(sasl, question->conn_id);
     struct reply *reply;
 
-    if (question->kind == GONE) { /* the client may have been new, too */
+    /* This also removes an entry that was only just created above. */
+    if (question->kind == GONE) {
         forget(sasl, client);
         return;
     }
@@ -149,7 +152,7 @@ static void answer(struct sasl *sasl, const struct question *question)
     mailbox_put(&sasl->replies, &reply->link);
 }
 
-/* Exchanges that have begun keep the old settings. */
+/* Reloads jaas.conf. Exchanges in progress keep the old settings. */
 static void reload(struct sasl *sasl)
 {
     struct sasl_server *fresh;
@@ -198,7 +201,9 @@ int sasl_start(struct event_base *base, const struct config_sasl *config,
     made->loop = loop;
     mailbox_init(&made->questions);
     mailbox_init(&made->replies);
-    map_init(&made->clients, 0); /* no client chooses its connection's id */
+    /* A fixed hash seed is safe, because clients cannot choose their connection
+     * ids. */
+    map_init(&made->clients, 0);
     CHECK(event_assign(&made->event, base, made->replies.fd,
                        EV_READ | EV_PERSIST, on_replies, made) == 0);
     CHECK(event_add(&made->event, NULL) == 0);

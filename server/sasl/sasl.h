@@ -1,7 +1,7 @@
-/* SASL on a thread of its own: clients' tokens in, answers out. So neither the
- * loop nor another client waits while Kerberos reads files and looks up a name.
+/* Processes clients' SASL tokens on a dedicated thread, so that the event loop
+ * is not blocked while Kerberos reads files or resolves a host name.
  *
- * The calls are the loop thread's. */
+ * All functions must be called on the loop thread. */
 #ifndef CORRAL_SERVER_SASL_SASL_H
 #define CORRAL_SERVER_SASL_SASL_H
 
@@ -11,15 +11,18 @@ struct sasl;
 struct event_base;
 struct loop;
 
-/* The loop gets a REPLICA_AUTHENTICATED for each token. config must outlive it.
- * ERR_INVALID: the reason was logged. */
+/* Starts the SASL thread. The loop will receive a REPLICA_AUTHENTICATED input
+ * for each token. config must outlive the thread. Logs the reason and returns
+ * ERR_INVALID on failure. */
 int sasl_start(struct event_base *base, const struct config_sasl *config,
                struct loop *loop, struct sasl **sasl);
-void sasl_stop(struct sasl *sasl); /* NULL is fine */
-/* Reads the jaas.conf again, for logins from now on. NULL is fine. */
+/* Stops the thread and frees sasl, which may be NULL. */
+void sasl_stop(struct sasl *sasl);
+/* Reloads jaas.conf for future authentications. sasl may be NULL. */
 void sasl_reload(struct sasl *sasl);
-/* A connection's next token, copied; not before the last one was answered. ptr
- * NULL: the connection is gone, and gets no answer. */
+/* Copies and queues a connection's next token. The previous token must have
+ * been answered. If token.ptr is NULL, the connection has closed, and its
+ * exchange is discarded without a reply. */
 void sasl_take(struct sasl *sasl, uint64_t conn_id, struct slice token);
 
 #endif

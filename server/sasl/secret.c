@@ -1,4 +1,5 @@
-/* Tries the hashes that different clients make. */
+/* Finds a client's DIGEST-MD5 secret by trying the encodings that different
+ * client libraries use. */
 #include "server/sasl/secret.h"
 
 #include <openssl/evp.h>
@@ -21,7 +22,7 @@ static void to_hex(const uint8_t hash[MD5_SIZE], char hex[SECRET_SIZE])
     }
 }
 
-/* Appends the text's hash in hex, and empties the text. */
+/* Appends the MD5 hash of text to out in hex, and clears text. */
 static bool append_hash(struct buf *out, struct buf *text)
 {
     uint8_t hash[MD5_SIZE];
@@ -49,7 +50,7 @@ static void append_values(struct buf *out, struct slice response,
     }
 }
 
-/* Does the response follow from the secret? */
+/* Returns true if the client's response was computed from this secret. */
 static bool fits(struct slice response, const uint8_t secret[MD5_SIZE])
 {
     static const char *const session[] = {"nonce", "cnonce", "authzid", NULL};
@@ -73,7 +74,8 @@ static bool fits(struct slice response, const uint8_t secret[MD5_SIZE])
     return good;
 }
 
-/* to_hash: as the RFC says; else the text as it is. */
+/* Appends text, converted to the encoding that RFC 2831 requires if to_hash is
+ * true, and unchanged otherwise. */
 static void append(struct buf *out, const char *text, bool to_hash)
 {
     if (to_hash) {
@@ -84,8 +86,9 @@ static void append(struct buf *out, const char *text, bool to_hash)
     }
 }
 
-/* Java's clients and ours do as the RFC says. Those of GNU SASL, and ours up to
- * 0.2, hash the name as it is, and kazoo the password, too. */
+/* The Java client and libcorral encode the name and password as the RFC
+ * requires. GNU SASL clients, and libcorral up to 0.2, hash the name
+ * unconverted. kazoo converts neither the name nor the password. */
 bool secret_find(struct slice response, const char *name, const char *password,
                  char secret[SECRET_SIZE])
 {

@@ -1,4 +1,4 @@
-/* The steps of GSSAPI, and their errors as text. */
+/* Implements the steps of the GSSAPI exchange, and formats its errors. */
 #include "server/sasl/ticket.h"
 
 #include <gssapi/gssapi_krb5.h>
@@ -9,9 +9,9 @@
 #include "base/check.h"
 #include "base/mem.h"
 
-/* What a server offers, and a client chooses: that messages behind the login
- * are neither signed nor encrypted. The longest such message has no length then
- * (RFC 4752, 3.1 and 3.2). */
+/* The only security layer that the server offers: messages after authentication
+ * are neither signed nor encrypted. The maximum message size is then 0 (RFC
+ * 4752, 3.1 and 3.2). */
 #define NO_LAYER 1
 
 struct ticket {
@@ -20,7 +20,7 @@ struct ticket {
     gss_cred_id_t key;
     gss_ctx_id_t context;
     gss_name_t client;
-    struct buf principal; /* with a NUL */
+    struct buf principal; /* NUL-terminated */
     char reason[256];
 };
 
@@ -36,8 +36,9 @@ static bool is_set(const char *name)
     return getenv(name) != NULL;
 }
 
-/* Kerberos' own place is a file in /var/tmp, and while that cannot be written
- * it refuses every ticket. */
+/* Puts the replay cache in memory unless the environment configures one. The
+ * default is a file in /var/tmp, and Kerberos rejects every ticket if that file
+ * cannot be written. */
 static void remember_in_memory(void)
 {
     char name[64];
@@ -48,7 +49,7 @@ static void remember_in_memory(void)
         return;
     }
     fd = memfd_create("used-tickets", MFD_CLOEXEC);
-    if (fd >= 0) { /* it stays open */
+    if (fd >= 0) { /* The descriptor stays open until the process exits. */
         (void)snprintf(name, sizeof(name), "file2:/proc/self/fd/%d", fd);
         set("KRB5RCACHENAME", name);
     }
@@ -62,7 +63,8 @@ void ticket_set_up(const char *keytab)
     remember_in_memory();
 }
 
-/* The mechanism's status says more, if there is one. */
+/* Appends a description of a GSSAPI error to why. Prefers the mechanism's minor
+ * status, which is more specific. */
 static void explain(OM_uint32 major, OM_uint32 minor, struct buf *why)
 {
     gss_buffer_desc text = GSS_C_EMPTY_BUFFER;
@@ -78,8 +80,9 @@ static void explain(OM_uint32 major, OM_uint32 minor, struct buf *why)
     (void)gss_release_buffer(&ignored, &text);
 }
 
-/* Any key of the service will do, whatever its host. It is for Kerberos alone:
- * the machine may have other mechanisms, whose users are not ours. */
+/* Acquires credentials for the service, accepting a key for any host. They are
+ * restricted to Kerberos, because users of other installed GSSAPI mechanisms
+ * must not be accepted. */
 static bool find_key(const char *service, gss_cred_id_t *key, struct buf *why)
 {
     gss_OID_set_desc kerberos = {1, gss_mech_krb5};
@@ -114,7 +117,7 @@ bool ticket_has_key(const char *service, struct buf *why)
     return has;
 }
 
-/* Kerberos completes a name without a realm. */
+/* Finds the realm by having Kerberos canonicalize a name that has none. */
 char *ticket_default_realm(void)
 {
     gss_buffer_desc text = {1, (char[]){"x"}};
@@ -174,7 +177,7 @@ static enum ticket_turn fail_with(struct ticket *ticket, OM_uint32 major,
     return fail(ticket, &why);
 }
 
-/* Takes what GSSAPI has made. */
+/* Appends the contents of a GSSAPI buffer to out, and releases the buffer. */
 static void take(gss_buffer_t made, struct buf *out)
 {
     OM_uint32 ignored;
@@ -263,7 +266,7 @@ enum ticket_turn ticket_step(struct ticket *ticket, struct slice token,
     switch (ticket->step) {
         case ACCEPTS:
             return accept_token(ticket, &bytes, out);
-        case OFFERS: /* the client's token is empty */
+        case OFFERS: /* The client's token is empty in this step. */
             return offer(ticket, out);
         case READS_CHOICE:
             break;

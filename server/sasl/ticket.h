@@ -1,6 +1,7 @@
-/* Identifies a client by its Kerberos ticket: the server's side of SASL's
- * GSSAPI (RFC 4752), by MIT's library, which reads files and looks up a name
- * meanwhile. Any thread, but one ticket has one at a time. */
+/* Authenticates a client by its Kerberos ticket. This is the server side of the
+ * SASL GSSAPI mechanism (RFC 4752). It uses MIT Kerberos, which may block to
+ * read files or resolve a host name. A ticket may be used on any thread, but by
+ * only one thread at a time. */
 #ifndef CORRAL_SERVER_SASL_TICKET_H
 #define CORRAL_SERVER_SASL_TICKET_H
 
@@ -8,27 +9,33 @@
 
 struct ticket;
 
-/* Sets the keytab (NULL: the system's), and a cache of used tickets in memory,
- * unless the environment names another one. To be called before threads
- * start. */
+/* Selects the keytab (NULL for the system default) and an in-memory replay
+ * cache, unless the environment specifies another cache. Must be called before
+ * any threads are started. */
 void ticket_set_up(const char *keytab);
-/* Is there a key for the service? If not, appends why. */
+/* Returns true if the keytab has a key for the service. Otherwise appends the
+ * reason to why. */
 bool ticket_has_key(const char *service, struct buf *why);
-/* Gives the default realm of krb5.conf; NULL: it has none. */
+/* Returns the default realm from krb5.conf, or NULL if there is none. The
+ * caller must free the result. */
 char *ticket_default_realm(void);
 
 struct ticket *ticket_create(const char *service);
-void ticket_destroy(struct ticket *ticket); /* NULL is fine */
+/* Frees a ticket, which may be NULL. */
+void ticket_destroy(struct ticket *ticket);
 
 enum ticket_turn {
-    TICKET_GOES_ON, /* send the token, and take the client's next one */
-    TICKET_DONE,    /* ticket_client() has the name */
-    TICKET_FAILED   /* ticket_reason() */
+    /* send the output token and wait for the client's next token */
+    TICKET_GOES_ON,
+    TICKET_DONE,  /* ticket_client() returns the principal */
+    TICKET_FAILED /* ticket_reason() returns the reason */
 };
-/* Takes the client's token, not empty at first, and appends ours to out. */
+/* Processes a client token and appends the server's token to out. The first
+ * client token must not be empty. */
 enum ticket_turn ticket_step(struct ticket *ticket, struct slice token,
                              struct buf *out);
-const char *ticket_client(const struct ticket *ticket); /* "" before DONE */
+/* Returns the client's principal, or "" before TICKET_DONE. */
+const char *ticket_client(const struct ticket *ticket);
 const char *ticket_reason(const struct ticket *ticket);
 
 #endif
