@@ -17,7 +17,7 @@ void archive_stop(void);
 struct archive_counts {
     bool on;
     uint64_t waiting; /* log segments that are not archived yet */
-    /* segments that were skipped because archiving failed for too long */
+    /* segments skipped as corrupt, or after prolonged archive failures */
     uint64_t lost;
 };
 void archive_count(struct archive_counts *counts); /* callable on any thread */

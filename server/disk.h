@@ -59,10 +59,13 @@ struct disk_pulse {
     bool busy;      /* true while an operation runs */
     uint64_t moves; /* incremented when an operation starts or ends */
 };
+/* Samples the progress of a disk thread, for the watchdog. Any thread may call
+ * this function. */
 void disk_pulse(struct disk *disk, enum disk_thread thread,
                 struct disk_pulse *pulse);
 /* Returns the number of operations whose results have not been collected. */
 size_t disk_queued(struct disk *disk);
+/* Returns the store. The caller may use it only for store_stats(). */
 struct store *disk_store(struct disk *disk);
 /* Returns the result of the most recent free space check in *space. */
 void disk_space(struct disk *disk, struct store_space *space);

@@ -50,7 +50,8 @@ server_libserver_a_SOURCES = \
 	server/web.c server/web.h \
 	server/web_connect.c server/web_connect.h \
 	server/maintenance/zookeeper_data.c server/maintenance/zookeeper_data.h
-# When it is compiled, or when SOURCE_DATE_EPOCH says: a build can be repeated.
+# The build time comes from SOURCE_DATE_EPOCH if that is set, so that builds
+# are reproducible.
 server/admin/libserver_a-version.$(OBJEXT): override CPPFLAGS += \
 	-DBUILD_TIME="\"`date -u -d @$${SOURCE_DATE_EPOCH:-\`date +%s\`} \
 	'+%Y-%m-%d %H:%M UTC'`\""
@@ -69,3 +70,4 @@ corrald_LDADD = $(server_libs)
 corrald_LDFLAGS = $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) $(CORRAL_LTO)
 # Automake distributes a conditional man page only if the condition is true.
 EXTRA_DIST += server/README docs/man/corrald.8
+EXTRA_DIST += server/log/README server/maintenance/README server/process/README

@@ -1,4 +1,5 @@
-/* corrald: the command line, the log, and the start and end of the server. */
+/* The entry point of corrald. Parses the command line, sets up logging, and
+ * runs either the server or an offline maintenance command. */
 #include <config.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -92,15 +93,16 @@ static const char usage[] =
 struct options {
     const char *file, *check_file, *data_dir, *log_file;
     const char *import_from, *import_log, *export_to;
-    int port;      /* -1: not given */
-    int log_level; /* -1: not given */
+    int port;      /* -1 if not specified */
+    int log_level; /* -1 if not specified */
     bool bootstrap, check, downgrade, ephemeral, import_first, new_ensemble;
     bool set_aside;
     struct new_ensemble_options recovery;
 };
 
-/* If standard input, output or error is closed, the next file that we open
- * would get its number, and the log's lines. */
+/* Opens /dev/null as standard input, output or error if any of them is closed.
+ * Otherwise a data file could get one of those descriptors and be overwritten
+ * with log messages. */
 static void take_descriptors(void)
 {
     int fd = open("/dev/null", O_RDWR);
@@ -109,24 +111,25 @@ static void take_descriptors(void)
         fd = dup(fd);
     }
     if (fd > STDERR_FILENO) {
-        (void)close(fd); /* nothing was written through it */
+        (void)close(fd); /* the spare descriptor is unused */
     }
 }
 
-/* Raises the limit of descriptors as far as allowed: each client needs one. */
+/* Raises the file descriptor limit to its maximum, because each client needs a
+ * descriptor. */
 static void raise_fd_limit(void)
 {
     struct rlimit limit;
 
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
         limit.rlim_cur = limit.rlim_max;
-        (void)setrlimit(RLIMIT_NOFILE, &limit); /* fewer are fine, too */
+        (void)setrlimit(RLIMIT_NOFILE, &limit); /* a lower limit also works */
     }
 }
 
-/* Two arenas: one for the loop, one for the disk threads. Blocks
- * of up to 1 MB come from the heap and stay there, because frames and replies
- * of that size come again. */
+/* Configures malloc with two arenas, one for the event loop and one for the
+ * disk threads. Blocks of up to 1 MB stay on the heap after they are freed,
+ * because frames and replies of that size recur. */
 static void tune_malloc(void)
 {
     portable_tune_heap(2, 1024 * 1024, 8 * 1024 * 1024);
@@ -154,7 +157,8 @@ static int usage_error(const char *what, const char *value)
     return EXIT_USAGE;
 }
 
-/* False: surely a mistake, which was reported. */
+/* Checks a path argument for obvious typos. Prints an error and returns false
+ * if it finds one. */
 static bool may_be_path(const char *path)
 {
     const char *slip = config_path_typo(path);
@@ -165,7 +169,8 @@ static bool may_be_path(const char *path)
     return slip == NULL;
 }
 
-/* -1: continue; else the exit status. */
+/* Stores one command-line option in options. Returns -1 to continue, or the
+ * status with which the process must exit. */
 static int take_option(int option, struct options *options)
 {
     int64_t port;
@@ -256,7 +261,8 @@ static const char *recovery_option(const struct new_ensemble_options *options)
                                     : NULL;
 }
 
-/* As take_option(). */
+/* Parses and validates the command line. Returns -1 to continue, or the status
+ * with which the process must exit. */
 static int parse(int argc, char **argv, struct options *options)
 {
     static const struct option names[] = {
@@ -335,7 +341,8 @@ static void replace_text(char **text, const char *with)
     *text = mem_copy_text(with);
 }
 
-/* The command line overrules the file. */
+/* Applies the command-line options, which take precedence over the
+ * configuration file. */
 static void overrule(struct config *config, const struct options *options)
 {
     if (options->data_dir != NULL) {
@@ -360,6 +367,8 @@ static void overrule(struct config *config, const struct options *options)
     config->bootstrap |= options->bootstrap;
 }
 
+/* Returns true if the required hash algorithms are available, and prints an
+ * error otherwise. */
 static bool has_digests(void)
 {
     struct buf why = {0};
@@ -373,9 +382,9 @@ static bool has_digests(void)
     return err == 0;
 }
 
-/* ---- the log ---- */
+/* ---- logging ---- */
 
-/* Collects lines until it is known where the log goes. */
+/* Buffers a log line until the log's destination is known. */
 static void hold_line(void *arg, struct slice line)
 {
     buf_append(arg, line);
@@ -396,7 +405,8 @@ static void print_held(void *arg)
     buf_clear(held);
 }
 
-/* The log begins with the version; the collected lines follow. */
+/* Starts the log writer, logs the version, and then writes the buffered lines.
+ * Returns -1 if the log file cannot be opened. */
 static int begin_log(const struct config *config, struct buf *held)
 {
     struct log_line line;
@@ -435,16 +445,18 @@ static int begin_audit(const struct config *config)
     return 0;
 }
 
-/* ---- the service ---- */
+/* ---- running the server ---- */
 
 struct service {
     struct config config;
     struct ephemeral ephemeral;
-    const char *program; /* as it was called */
-    int terminal; /* standard error, when the log goes to a file, else -1 */
+    const char *program; /* argv[0] */
+    /* a copy of standard error if the log goes to a file, else -1 */
+    int terminal;
 };
 
-/* For somebody who tries it: the corral beside this program. */
+/* Appends an example command for first-time users. The command runs the corral
+ * program in the same directory as corrald. */
 static void put_next_command(const struct service *service, uint16_t port,
                              struct buf *text)
 {
@@ -459,7 +471,8 @@ static void put_next_command(const struct service *service, uint16_t port,
     buf_append_text(text, " lock /locks/first -- echo mine alone\n");
 }
 
-/* Without stdio: exit() would wait for its lock. */
+/* Writes the ready message to standard output and frees it. Avoids stdio,
+ * because exit() would wait for the stdio lock if the write blocked. */
 static void *print_ready(void *arg)
 {
     (void)!write(STDOUT_FILENO, arg, strlen(arg)); /* stdout may be closed */
@@ -467,6 +480,8 @@ static void *print_ready(void *arg)
     return NULL;
 }
 
+/* Announces the client address and the web console's URL once the server is
+ * ready. */
 static void say_ready(void *arg, uint16_t port, const char *page)
 {
     struct service *service = arg;
@@ -500,18 +515,21 @@ static void say_ready(void *arg, uint16_t port, const char *page)
     buf_finish(&text);
     if (poll(&out, 1, 0) == 1) {
         (void)print_ready(line);
-    } else { /* it may be a pipe without a reader: the loop must not wait */
+    } else { /* nobody may be reading the pipe, and the loop must not block */
         pthread_t thread;
 
         thread_start(&thread, print_ready, line);
         CHECK(pthread_detach(thread) == 0);
     }
     if (service->terminal >= 0) {
-        (void)close(service->terminal); /* nothing more is printed there */
+        /* The terminal is needed only for errors during startup. */
+        (void)close(service->terminal);
         service->terminal = -1;
     }
 }
 
+/* Runs the event loop, recreating it after a migration, and returns the exit
+ * status. */
 static int serve(struct service *service)
 {
     struct restart_state left = {0};
@@ -544,7 +562,8 @@ static int serve(struct service *service)
     return err == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-/* Warns of what would stop the start though the file is correct. */
+/* Prints the result of --check-config. Also warns if the directories contain
+ * ZooKeeper data, which would prevent a start even with a valid file. */
 static void print_checked(const struct config *config)
 {
     struct buf text = {0}, zookeepers = {0};
@@ -559,7 +578,8 @@ static void print_checked(const struct config *config)
     buf_finish(&text);
 }
 
-/* -1: continue; else the exit status. */
+/* Reads the configuration file and applies the command-line options. Returns -1
+ * to continue, or the status with which the process must exit. */
 static int configure(const struct options *options, struct config *config)
 {
     const char *file =
@@ -594,7 +614,7 @@ static int begin_ephemeral(struct options *options, struct service *service)
     return 0;
 }
 
-/* ---- commands that end without serving ---- */
+/* ---- offline commands ---- */
 
 static int export_data(const char *to, const struct import_place *from,
                        const struct config *config)
@@ -640,7 +660,8 @@ static int move_data(const struct options *options, const struct config *config)
     return status;
 }
 
-/* False: it failed, and the reason was printed. */
+/* Implements --import-first, which imports any ZooKeeper data in dataDir before
+ * the first start. Returns false after printing the reason for a failure. */
 static bool import_first(const struct options *options,
                          const struct config *config)
 {

@@ -1,4 +1,5 @@
-/* The key administrators: a list of identities as ACLs name them. */
+/* Parses the value of the "administrators" key, a comma-separated list of
+ * identities in the SCHEME:ID form that ACLs use. */
 #include <strings.h>
 
 #include "base/array_size.h"
@@ -10,7 +11,7 @@
 static const char *const schemes[] = {"digest", "sasl", "x509", "ip"};
 #define SCHEMES_COUNT ARRAY_SIZE(schemes)
 
-/* The scheme that text begins with; NULL: none. */
+/* Returns the authentication scheme that text starts with, or NULL. */
 static const char *find_scheme(const char *text)
 {
     for (size_t i = 0; i < SCHEMES_COUNT; i++) {
@@ -23,8 +24,8 @@ static const char *find_scheme(const char *text)
     return NULL;
 }
 
-/* Ids of certificates contain commas: an identity ends at a comma only if the
- * next one begins there. */
+/* Returns the length of the first identity in text. X.509 ids contain commas,
+ * so a comma ends an identity only if a scheme follows it. */
 static size_t find_end(const char *text)
 {
     size_t end = strcspn(text, ",");
@@ -40,8 +41,9 @@ static size_t find_end(const char *text)
     return end;
 }
 
-/* True if another identity follows in an id, without its scheme. A comma in a
- * certificate's subject is behind a backslash, or before a name with "=". */
+/* Returns true if id seems to contain a second identity whose scheme was
+ * omitted. A comma inside a certificate subject is either escaped with a
+ * backslash or followed by NAME=VALUE. */
 static bool has_next(const char *scheme, struct slice id)
 {
     for (size_t i = 0; i < id.len; i++) {
@@ -58,7 +60,8 @@ static bool has_next(const char *scheme, struct slice id)
     return false;
 }
 
-/* Gives the reason why an id is none of its scheme, or NULL. */
+/* Returns an error message if id is not valid for the scheme, or NULL if it
+ * is. */
 static const char *find_fault(const char *scheme, struct slice id)
 {
     const uint8_t *colon = id.len > 0 ? memchr(id.ptr, ':', id.len) : NULL;

@@ -1,4 +1,5 @@
-/* Reads a zoo.cfg: defaults, entries, and rules about several keys. */
+/* Reads zoo.cfg: sets the defaults, applies each entry, and then checks the
+ * rules that involve several keys. */
 #include "server/config/config.h"
 
 #include <errno.h>
@@ -21,7 +22,8 @@
 #define REPLY_SIZE_LEAST (16U * 1024 * 1024)
 #define REPLY_SPARE (1024U * 1024)
 
-/* Defaults with and without a zoo.cfg. dataDir has none. */
+/* Sets the defaults that apply both with and without a zoo.cfg. dataDir has no
+ * default here. */
 static void set_defaults(struct config *config)
 {
     *config = (struct config){
@@ -88,7 +90,7 @@ uint64_t config_data_max(const struct config *config)
            REPLY_SPARE;
 }
 
-/* Settings that depend on others, unless they were given. */
+/* Computes the unset settings whose defaults depend on other settings. */
 static void derive(struct config *config)
 {
     int64_t min = config->session_timeout_ms_min;
@@ -102,7 +104,8 @@ static void derive(struct config *config)
     }
     config->session_timeout_ms_min = (int32_t)min;
     config->session_timeout_ms_max = (int32_t)max;
-    if (config->reply_size_max == 0) { /* what was written can be read */
+    /* any data that can be written must fit into a reply */
+    if (config->reply_size_max == 0) {
         config->reply_size_max = config->frame_size_max + REPLY_SPARE;
         if (config->reply_size_max < REPLY_SIZE_LEAST) {
             config->reply_size_max = REPLY_SIZE_LEAST;
@@ -123,12 +126,15 @@ void config_init(struct config *config)
     config->client_address = mem_copy_text("127.0.0.1");
     config->client_port = 2181;
     config->client_port_given = true;
-    /* On a loopback address all clients have the same address. */
+    /* Disable the per-address limit, because all loopback clients share one
+     * address. */
     config->conns_per_address_max = 0;
-    /* Who tries it wants no 300 MB on the disk. */
+    /* Keep disk usage small, because a first-time user does not expect 300 MB
+     * of preallocated files. */
     config->segment_size = UINT64_C(2) << 20;
     config->disk_reserve = UINT64_C(2) << 20;
-    /* All words except those whose cost grows with the watches. */
+    /* Allow all four-letter commands except those whose cost grows with the
+     * number of watches. */
     config->words = mem_copy_text("conf,cons,crst,dirs,dump,envi,gtmk,hash,"
                                   "isro,mntr,ruok,srst,srvr,stat,stmk");
     derive(config);
@@ -211,8 +217,9 @@ static int by_key(const void *a, const void *b)
     return order != 0 ? order : (*x)->line < (*y)->line ? -1 : 1;
 }
 
-/* As in Java, the last line of a key counts; the others get a warning. Two
- * servers with one id are an error, for config_server_take(). */
+/* Marks all but the last occurrence of each key as overridden, as in Java, and
+ * warns about the duplicates. Duplicate server lines are left for
+ * config_server_take() to report as errors. */
 static void find_doubles(struct config_parser *parser, size_t from)
 {
     size_t count = parser->entries_count - from;
@@ -262,7 +269,7 @@ bool config_entries_add(struct config_parser *parser, struct slice bytes)
     return whole;
 }
 
-/* Applies the command line's dataDir. */
+/* Applies the data directory from the command line, which overrides dataDir. */
 static void overrule_data_dir(struct config_parser *parser)
 {
     struct config *config = parser->config;
@@ -301,9 +308,10 @@ static void join_timeouts(struct config_parser *parser)
     }
 }
 
-/* Beside a port for TLS, 0 stands for no plain one, as in ZooKeeper up to 3.8:
- * a server that is to speak TLS must not open a plain port on a random number.
- * With an address, which that ZooKeeper refuses there, a free port is meant. */
+/* Decides whether to open a plaintext client port. With secureClientPort,
+ * clientPort=0 disables the plaintext port, as in ZooKeeper up to 3.8, because
+ * a TLS server must not accept plaintext on a random port. If clientPortAddress
+ * is also set, which those ZooKeeper versions reject, 0 selects a free port. */
 static void join_client_port(struct config_parser *parser)
 {
     struct config *config = parser->config;
@@ -319,7 +327,8 @@ static void join_client_port(struct config_parser *parser)
     }
 }
 
-/* ZooKeeper's provider for Prometheus listens on 7000 by default. */
+/* Validates the admin.* keys. Also applies the default port of ZooKeeper's
+ * Prometheus metrics provider, which is 7000. */
 static void join_admin(struct config_parser *parser)
 {
     static const char prometheus[] =
@@ -339,7 +348,7 @@ static void join_admin(struct config_parser *parser)
     }
 }
 
-/* Checks keys that depend on one another. */
+/* Validates the keys that depend on one another. */
 static void join(struct config_parser *parser)
 {
     struct config *config = parser->config;
@@ -460,7 +469,8 @@ static void check_secrets(struct config_parser *parser)
     buf_finish(&why);
 }
 
-/* Checks what is on disk: the directories, the secrets, dataDir/myid. */
+/* Validates the settings that refer to files: the directories, the secrets,
+ * dataDir/myid, and the TLS and SASL files. */
 static void check_files(struct config_parser *parser)
 {
     const struct config *config = parser->config;
@@ -484,13 +494,13 @@ static void check_files(struct config_parser *parser)
     config_sasl_read(parser);
 }
 
-/* Errors go to the terminal, because nothing will start; warnings go to the
- * log. */
+/* Prints errors to standard error, because the server will not start, and sends
+ * warnings to the log. */
 static void report_to_stderr(void *arg, bool error, const char *text)
 {
     (void)arg;
     if (error) {
-        log_flush(); /* earlier warnings first */
+        log_flush(); /* print earlier warnings first */
         (void)fprintf(stderr, "corrald: %s\n", text);
     } else {
         log_one(LOG_WARN, "config", "text", text);
@@ -505,7 +515,7 @@ int config_read(struct config *config, const char *file, const char *data_dir)
                                    .data_dir = data_dir,
                                    .files = true};
     struct buf bytes = {0};
-    char *name = mem_copy_text(file); /* file may belong to config */
+    char *name = mem_copy_text(file); /* parsing may free file */
 
     if (text_file_bytes(file, CONFIG_FILE_MAX, &bytes) != 0) {
         (void)fprintf(stderr, "corrald: %s: %s\n", file, errno_text(errno));
@@ -535,14 +545,15 @@ void config_print(const struct config *config, struct buf *out)
     for (size_t i = 0; i < count; i++) {
         if (!config->client_port_given &&
             strcmp(keys[i].name, "clientPort") == 0) {
-            /* 0 would mean any port. */
+            /* Printing 0 would mean "any free port". */
             buf_append_text(out, "# clientPort is not set\n");
         } else {
             config_value_print(config, &keys[i], out);
         }
     }
     for (size_t i = 0; i < config->servers_count; i++) {
-        /* Server lines of a dynamicConfigFile are shown as comments. */
+        /* Print the server lines as comments if they came from a
+         * dynamicConfigFile. */
         buf_append_text(out, config->dynamic_file != NULL ? "# " : "");
         config_server_print(config_server_shown(config, i), "", out);
         buf_append_text(out, "\n");
@@ -554,8 +565,9 @@ void config_print(const struct config *config, struct buf *out)
 
 bool config_word_allowed(const struct config *config, const char *word)
 {
-    /* zkServer.sh status needs srvr, corral status hlth, and read-only clients
-     * look for a writable server with isro. */
+    /* Always allow the commands that tools depend on: zkServer.sh status uses
+     * srvr, corral status uses hlth, and read-only clients use isro to find a
+     * writable server. */
     if (strcmp(word, "srvr") == 0 || strcmp(word, "hlth") == 0 ||
         (config->read_only_mode && strcmp(word, "isro") == 0)) {
         return true;

@@ -1,4 +1,5 @@
-/* The parts of config, for this folder only. */
+/* Declarations shared by the files of the configuration parser. Only
+ * server/config/ may include this header. */
 #ifndef CORRAL_SERVER_CONFIG_CONFIG_INTERNAL_H
 #define CORRAL_SERVER_CONFIG_CONFIG_INTERNAL_H
 
@@ -10,33 +11,34 @@
 #define CONFIG_ENTRIES_MAX 4096
 #define CONFIG_KEY_MAX 256
 #define CONFIG_VALUE_MAX 4096
-#define CONFIG_SERVERS_MAX 64 /* members of an ensemble */
+#define CONFIG_SERVERS_MAX 64 /* maximum size of an ensemble */
 
-/* What happens to a key. */
+/* The level of support for a configuration key. */
 enum config_class {
     CONFIG_WORKS,
-    CONFIG_IGNORED, /* has no meaning here: listed at the start */
-    CONFIG_NOT_YET, /* unsupported and harmless: a warning */
-    CONFIG_REFUSED  /* unsupported and not harmless: no start */
+    CONFIG_IGNORED, /* irrelevant to Corral; listed in the log at startup */
+    CONFIG_NOT_YET, /* unsupported but safe to ignore; causes a warning */
+    CONFIG_REFUSED  /* unsupported and unsafe to ignore; prevents startup */
 };
 
 enum config_type {
-    CONFIG_BOOL,     /* yes, no, true, false */
-    CONFIG_YES_NO,   /* only one of yes and no has an effect */
-    CONFIG_INT,      /* decimal, or 0x and hexadecimal */
-    CONFIG_LIMIT,    /* the same; 0 or less means no limit, stored as 0 */
-    CONFIG_SIZE,     /* bytes, perhaps with k, M or G */
-    CONFIG_FLOAT,    /* checked only */
-    CONFIG_DURATION, /* hours, or with ms, s, m, h, d; checked only */
-    CONFIG_CHOICE,   /* one of the key's choices; its number is stored */
-    CONFIG_TEXT,     /* from here to IDS the field is a text of its own */
+    CONFIG_BOOL, /* yes, no, true or false */
+    /* a boolean whose non-default value must be spelled yes or no */
+    CONFIG_YES_NO,
+    CONFIG_INT,   /* a decimal or 0x-prefixed hexadecimal integer */
+    CONFIG_LIMIT, /* an integer; 0 or less means no limit and is stored as 0 */
+    CONFIG_SIZE,  /* a byte count with an optional k, M or G suffix */
+    CONFIG_FLOAT, /* validated but not stored */
+    CONFIG_DURATION, /* hours, or a number with ms, s, m, h or d; not stored */
+    CONFIG_CHOICE,   /* one of the key's choices, stored as its index */
+    CONFIG_TEXT, /* the types from TEXT to IDS are stored as owned strings */
     CONFIG_PATH,
-    CONFIG_HOST,     /* a name or an address; stored without brackets */
-    CONFIG_WORDS,    /* four-letter words */
+    CONFIG_HOST,     /* a host name or IP address, stored without brackets */
+    CONFIG_WORDS,    /* a list of four-letter commands */
     CONFIG_DIGEST,   /* super:<base64 of SHA-1> */
-    CONFIG_LINES,    /* text; each value is one more line of the field */
-    CONFIG_IDS,      /* identities, stored as lines "SCHEME:ID" */
-    CONFIG_PROVIDER, /* a Java class: only ZooKeeper's own */
+    CONFIG_LINES,    /* text; each value adds a line to the field */
+    CONFIG_IDS,      /* identities, stored as one "SCHEME:ID" per line */
+    CONFIG_PROVIDER, /* the Java class of one of ZooKeeper's own providers */
     CONFIG_SERVER,   /* server.N */
     CONFIG_VOTES,    /* group.N, weight.N */
     CONFIG_SOURCE    /* migrateFrom.server.N */
@@ -48,84 +50,93 @@ static inline bool config_type_is_text(enum config_type type)
 }
 
 struct config_key {
-    /* A name that ends in ".*" or ".X" stands for all keys that begin with it;
-     * ".N": with a number at the end. */
+    /* The key's name. A name that ends in ".*" or ".X" matches every key with
+     * that prefix, and ".N" matches a numeric suffix. */
     const char *name;
     enum config_class class;
     enum config_type type;
-    bool secret;                /* its value is never shown */
-    bool stored;                /* the value is stored in a field */
-    size_t offset, width;       /* of that field in struct config */
-    int64_t min, max, scale;    /* of the value given; field = value * scale */
-    const char *const *choices; /* lower case, ended by NULL */
-    /* For NOT_YET, REFUSED and YES_NO: the value that changes nothing; NULL:
-     * "", no, false. "" for a text that may be empty. */
+    bool secret;          /* the value is never printed */
+    bool stored;          /* the value is stored in struct config */
+    size_t offset, width; /* position and size of the field in struct config */
+    int64_t min, max, scale; /* allowed range; the field stores value * scale */
+    const char *const *choices; /* lowercase and NULL-terminated */
+    /* For NOT_YET, REFUSED and YES_NO keys, the value that has no effect. NULL
+     * stands for "", "no" and "false". For a text key, "" allows an empty
+     * value. */
     const char *harmless;
-    /* For NOT_YET and REFUSED: what to use; NULL: it may come. */
+    /* For NOT_YET and REFUSED keys, advice on what to use instead. NULL means
+     * that the key may be supported later. */
     const char *instead;
 };
 
-/* A key of the table by its name without "zookeeper."; NULL: unknown. */
+/* Looks up a key by its name without the "zookeeper." prefix. Returns NULL if
+ * the key is unknown. */
 const struct config_key *config_key_find(const char *name);
-/* The name in the table nearest to an unknown one. */
+/* Returns the known key name with the smallest edit distance to name. */
 const char *config_key_nearest(const char *name);
 const struct config_key *config_keys(size_t *count);
 
 struct config_place {
-    const char *file; /* borrowed */
-    size_t line;      /* 0: the file as a whole */
+    const char *file; /* not owned by this structure */
+    size_t line;      /* 0 refers to the whole file */
 };
 
 struct config_entry {
-    char *key, *value; /* trimmed; without "zookeeper." */
-    const char *file;  /* borrowed */
+    char *key, *value; /* trimmed, and without the "zookeeper." prefix */
+    const char *file;  /* not owned by this structure */
     size_t line;
-    bool prefixed;   /* the key was written with "zookeeper." */
-    bool overridden; /* a later line sets it again */
+    bool prefixed;   /* the key had the "zookeeper." prefix */
+    bool overridden; /* a later setting replaces this entry */
 };
 
-/* The state of reading a configuration. */
+/* The state of the parser while it reads a configuration. */
 struct config_parser {
     struct config *config;
-    const char *name; /* the file that is being read, for messages */
+    const char *name; /* name of the current file, for messages */
     config_report_fn *report;
     void *arg;
     size_t errors;
     struct config_entry *entries;
     size_t entries_count, entries_capacity;
-    struct buf ignored; /* ignored keys, separated by commas */
-    struct config_place servers[CONFIG_SERVERS_MAX]; /* as config->servers */
-    const char *data_dir; /* from the command line, or NULL */
-    bool files;           /* may read other files */
+    struct buf ignored; /* comma-separated list of ignored keys */
+    /* where each of config->servers was defined */
+    struct config_place servers[CONFIG_SERVERS_MAX];
+    /* the data directory from the command line, or NULL */
+    const char *data_dir;
+    bool files; /* the parser may read other files */
 };
 
-/* Reports an error at a line; line 0: in the file as a whole. */
+/* Reports an error at the given line. Line 0 refers to the whole file. */
 void config_problem(struct config_parser *parser, size_t line,
                     const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void config_warning(struct config_parser *parser, size_t line,
                     const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* "WHAT: KEY (FILE:LINE)MORE" */
+/* Reports an error or a warning about a key in the form "WHAT: KEY
+ * (FILE:LINE)MORE". */
 void config_key_line(struct config_parser *parser, bool error, const char *what,
                      const struct config_entry *entry, const char *more);
-/* The line of a key, 0 when it was not given. */
+/* Returns the number of the line that sets key, or 0 if the key is not set. */
 size_t config_line(const struct config_parser *parser, const char *key);
-/* Makes input fit to be shown: short, on one line, printable. */
+/* The size of the buffer for config_shown(). */
 #define CONFIG_SHOWN_SIZE 80
+/* Prepares untrusted text for an error message by truncating it and replacing
+ * unprintable characters. Returns shown. */
 const char *config_shown(const char *text, char shown[CONFIG_SHOWN_SIZE]);
 
-/* Adds a file's settings to parser->entries and marks keys given twice. False:
- * it is not text. */
+/* Adds a file's settings to parser->entries and marks duplicate keys. Returns
+ * false if the file is not valid text. */
 bool config_entries_add(struct config_parser *parser, struct slice bytes);
-/* Decodes a file's bytes into text. False: they are none, which was reported.
- */
+/* Decodes the bytes of a file into text. Returns false after reporting an error
+ * if they are not valid text. */
 bool config_text_take(struct config_parser *parser, struct slice bytes,
                       struct buf *text);
-bool config_line_is_comment(struct slice line); /* or blank */
-/* After an odd number of backslashes at the end the next line continues it. */
+bool config_line_is_comment(struct slice line); /* also true for a blank line */
+/* Returns true if the line ends in an odd number of backslashes, so that the
+ * next line continues it. */
 bool config_line_continues(struct slice line);
-/* Splits text into parser->entries. */
+/* Splits text into key-value pairs and adds them to parser->entries. */
 void config_text_split(struct config_parser *parser, struct slice text);
 
 /* Removes the entries at index `from` or later that have the prefix
@@ -133,82 +144,96 @@ void config_text_split(struct config_parser *parser, struct slice text);
  * removed entry. */
 void config_drop_unsafe_prefixed(struct config_parser *parser, size_t from);
 
-/* Finds what was surely not meant as a part of a value. Gives ": WHAT", to be
- * added to a message, or "". */
+/* Checks a value for text that was clearly not meant to be part of it, such as
+ * quotes or a trailing comment. Returns a hint of the form ": HINT" to append
+ * to an error message, or "". */
 const char *config_find_typo(const char *value);
-/* The same for an unknown key. */
+/* Works like config_find_typo(), but for an unknown key. */
 const char *config_key_typo(const char *key);
 bool config_has_invisible(const char *text);
-/* Control characters are never allowed in a value. */
+/* Returns true if text contains a control character, which no value may
+ * contain. */
 bool config_has_control(const char *text);
-/* Checks the paths of directories and the log, when all keys are read. */
+/* Checks the paths of the directories and log files. Call this function after
+ * all keys have been read. */
 void config_paths_check(struct config_parser *parser);
 void config_path_check(struct config_parser *parser, const char *key,
                        const char *path);
-/* Checks the keys ssl.*; then, if TLS is used, their files. */
+/* config_tls_join() validates the ssl.* keys. config_tls_try() then loads the
+ * files that they name, if TLS is enabled. */
 void config_tls_join(struct config_parser *parser);
 void config_tls_try(struct config_parser *parser);
 
-/* Checks the entry's value and stores it. False: the problem was reported. */
+/* Validates the entry's value and stores it. Returns false after reporting an
+ * error. */
 bool config_value_take(struct config_parser *parser,
                        const struct config_key *key,
                        const struct config_entry *entry);
-/* True: the value leaves a NOT_YET or REFUSED key without effect. */
+/* Returns true if a NOT_YET or REFUSED key has no effect with this value. */
 bool config_value_harmless(const struct config_key *key, const char *value);
 void config_value_print(const struct config *config,
                         const struct config_key *key, struct buf *out);
-/* A whole decimal or 0x number. */
+/* Parses all of text as a decimal or 0x-prefixed integer. Returns false if it
+ * is not one. */
 bool config_value_int(const char *text, int64_t *value);
 
-/* Adds a server.N entry to config->servers. */
+/* Adds a group.N or weight.N entry to config->votes. */
 void config_votes_take(struct config_parser *parser,
                        const struct config_entry *entry);
+/* Adds a server.N entry to config->servers. */
 void config_server_take(struct config_parser *parser,
                         const struct config_entry *entry);
 /* Adds a migrateFrom.server.N entry to config->sources. */
 void config_source_take(struct config_parser *parser,
                         const struct config_entry *entry);
-/* Gives the host, without brackets, if the whole text is one; else NULL. */
+/* Parses text as a host name or IP address and returns a copy without brackets,
+ * or NULL if it is invalid. The caller must free the result. */
 char *config_server_host(const char *text);
-/* Reports an error or a warning about the server line with this index. */
+/* Reports an error or a warning about the server line with the given index. */
 void config_server_report(struct config_parser *parser, bool error,
                           size_t index, const char *what);
-/* Server lines by number: server.0, whose id is the highest, comes first. */
+/* Returns the server line at the given position when the lines are ordered by
+ * N. server.0 comes first, although its internal id is the highest. */
 const struct server_line *config_server_shown(const struct config *config,
                                               size_t index);
-/* Prints a server line as in zoo.cfg, without the end of the line; any stands
- * for a client address that was not given. */
+/* Appends a server line in zoo.cfg format, without a newline. The string any is
+ * printed in place of a missing client address. */
 void config_server_print(const struct server_line *line, const char *any,
                          struct buf *out);
 
-/* KEY=TEXT, as a properties file has it. */
+/* Appends a KEY=TEXT line, escaped as in a Java properties file. */
 void config_text_print(const char *key, struct slice text, struct buf *out);
-/* For types LINES and PROVIDER. */
-/* True if the text is a SHA-1 hash in base64. */
+/* Returns true if text is a base64-encoded SHA-1 hash. */
 bool config_is_sha1(struct slice text);
-/* Replaces *lines. */
+/* Parses the list of administrators and replaces *lines with it. Returns false
+ * after reporting an error. */
 bool config_administrators_take(struct config_parser *parser, char **lines,
                                 const struct config_entry *entry);
+/* Appends the entry's value to *lines as a new line. Returns false after
+ * reporting an error. */
 bool config_lines_take(struct config_parser *parser, char **lines,
                        const struct config_entry *entry);
 void config_lines_print(const char *family, const char *lines, struct buf *out);
+/* Adds the provider named by an authProvider.X entry to the bit mask
+ * *providers. Returns false after reporting an error. */
 bool config_provider_take(struct config_parser *parser, uint32_t *providers,
                           const struct config_entry *entry);
 void config_provider_print(uint32_t providers, struct buf *out);
 
-/* Checks the keys about SASL and required schemes against one another. */
+/* Checks that the keys for SASL and for required authentication schemes are
+ * consistent. */
 void config_sasl_join(struct config_parser *parser);
-/* Reads the jaas.conf, if there is one. */
+/* Reads jaas.conf, if one is configured. */
 void config_sasl_read(struct config_parser *parser);
-/* The same from its bytes. */
+/* Parses and applies the contents of a jaas.conf file. */
 void config_sasl_take(struct config_parser *parser, struct slice bytes);
 
-/* Adds the entries of dynamicConfigFile, if there is one. */
+/* Adds the entries of the dynamicConfigFile, if one is configured. */
 void config_dynamic_split(struct config_parser *parser);
-/* Checks the servers before it is known which of them we are. */
+/* Validates the server lines. This runs before the server's own id is known. */
 void config_ensemble_join(struct config_parser *parser);
-/* Finds out which server we are, by dataDir/myid or because there is one, and
- * applies its line. */
+/* Determines this server's id from dataDir/myid or from the only server line,
+ * and applies the settings in that server's line. */
 void config_ensemble_settle(struct config_parser *parser);
 
 #endif

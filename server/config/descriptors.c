@@ -1,4 +1,5 @@
-/* Shares the process's descriptors out. */
+/* Divides the process's file descriptor limit among the store, the other
+ * servers, the clients and the HTTP listeners. */
 #include "server/config/descriptors.h"
 
 #include <sys/resource.h>
@@ -7,19 +8,20 @@
 #include "server/config/config.h"
 
 enum {
-    /* The store's files, four for each index of the history, and all that is
-     * open for a moment. */
+    /* Descriptors for the store's files, for the history indexes (four each),
+     * and for files that are open only briefly. */
     STORE = 224,
-    PEERS = 384, /* other servers, in an ensemble */
-    THREAD = 4,  /* each client thread */
+    PEERS = 384, /* links to the other servers of an ensemble */
+    THREAD = 4,  /* descriptors per client thread */
     HTTP_MAX = 1000,
     METRICS_MAX = 100,
     SESSIONS_MAX = 2000,
-    /* A socket, a timer and an event. The socket's other end is a client's. */
+    /* Each HTTP API session needs a socket, a timer and an eventfd. The other
+     * end of its socket counts as a client connection. */
     SESSION = 3,
 };
 
-/* At least one, however few there are. */
+/* Limits a number of descriptors to the range from 1 to max. */
 static size_t share(size_t of, size_t max)
 {
     return of == 0 ? 1 : min_size(of, max);

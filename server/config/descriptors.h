@@ -1,5 +1,6 @@
-/* How the process's descriptors are divided. The store always has its own:
- * without a file for its log a server ends. */
+/* Divides the process's file descriptors among their users. The store's
+ * descriptors are always reserved, because the server exits if it cannot open a
+ * log file. */
 #ifndef CORRAL_SERVER_CONFIG_DESCRIPTORS_H
 #define CORRAL_SERVER_CONFIG_DESCRIPTORS_H
 
@@ -8,12 +9,12 @@
 struct config;
 
 struct descriptors {
-    size_t clients;       /* connections of clients, the HTTP API's included */
-    size_t http, metrics; /* connections of the two listeners */
-    size_t http_sessions; /* of the HTTP API */
+    size_t clients; /* client connections, including those of the HTTP API */
+    size_t http, metrics; /* connections to the admin and metrics listeners */
+    size_t http_sessions; /* sessions of the HTTP API */
 };
 
-/* Of the process's present limit. */
+/* Computes each limit from the process's current RLIMIT_NOFILE. */
 struct descriptors descriptors_share(const struct config *config);
 
 #endif

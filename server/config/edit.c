@@ -1,5 +1,5 @@
-/* Changes a zoo.cfg whose members have changed, as ZooKeeper's reconfig does,
- * but what else stands there stays as it is, remarks included. */
+/* Rewrites zoo.cfg after a membership change, as ZooKeeper's reconfig does.
+ * Unlike ZooKeeper, it preserves all other lines, including comments. */
 #include <stdio.h>
 #include <string.h>
 
@@ -23,7 +23,9 @@ static bool has_key(struct slice line, const char *key)
            (key[len - 1] == '.' || strchr("=: \t", line.ptr[len]) != NULL);
 }
 
-/* The port of our own line counts, and another one here would be an error. */
+/* Returns true if the line sets clientPort to a port other than the one in this
+ * server's line. The server line takes precedence, and a conflicting value
+ * would be an error. */
 static bool is_other_port(struct slice line, uint16_t port)
 {
     char text[8];
@@ -54,7 +56,7 @@ static bool is_dropped(struct slice line, const struct server_line *own,
     }
     if (own->client_host != NULL && !config_is_any(own->client_host) &&
         has_key(line, "clientPortAddress")) {
-        return true; /* likewise */
+        return true; /* it could conflict with the server line */
     }
     return is_other_port(line, own->client_port);
 }
@@ -82,7 +84,7 @@ void config_edit_members(struct slice text, const char *dynamic,
         buf_append_text(out, "\n");
     }
     if (goes_on && !dropped) {
-        buf_append_text(out, "\n"); /* ends the last line */
+        buf_append_text(out, "\n"); /* terminate the last line's continuation */
     }
     if (all) {
         buf_append_text(out, "quorumListenOnAllIPs=true\n");

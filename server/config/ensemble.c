@@ -1,4 +1,5 @@
-/* Checks the servers of an ensemble together, and finds our own. */
+/* Validates the ensemble's server lines as a whole, reads the
+ * dynamicConfigFile, and determines which line belongs to this server. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,8 +17,8 @@
 
 #define MY_ID_SIZE_MAX 4096
 
-/* The version of a membership is the end of its file's name, in hexadecimal:
- * zoo.cfg.dynamic.1f. 0: it has none. */
+/* Returns the membership version from the hexadecimal suffix of a file name,
+ * such as zoo.cfg.dynamic.1f, or 0 if there is no such suffix. */
 static uint64_t zxid_of_name(const char *name)
 {
     const char *end = strrchr(name, '.');
@@ -68,7 +69,8 @@ static void read_dynamic(struct config_parser *parser, const char *path)
         config_problem(parser, 0, "%s%s", errno_text(errno),
                        config_find_typo(path));
     } else {
-        (void)config_entries_add(parser, buf_bytes(&bytes)); /* reported */
+        /* it reports its own errors */
+        (void)config_entries_add(parser, buf_bytes(&bytes));
         check_dynamic(parser, from);
     }
     parser->name = name;
@@ -89,8 +91,8 @@ static const char *value_of(const struct config_parser *parser, const char *key)
     return value;
 }
 
-/* Takes the members that the data directory keeps in place of those of the
- * zoo.cfg, which are of an earlier change. */
+/* Uses the membership saved in the data directory if it is newer than the one
+ * in zoo.cfg. Returns true if it was used. */
 static bool take_kept(struct config_parser *parser, const char *dynamic)
 {
     const char *name = parser->name, *dir = parser->data_dir;
@@ -119,7 +121,8 @@ static bool take_kept(struct config_parser *parser, const char *dynamic)
     }
     parser->config->members_zxid = version;
     parser->name = CONFIG_KEPT_MEMBERS;
-    (void)config_entries_add(parser, buf_bytes(&bytes)); /* reported */
+    /* it reports its own errors */
+    (void)config_entries_add(parser, buf_bytes(&bytes));
     for (size_t i = from; i < parser->entries_count; i++) {
         parser->entries[i].overridden |= !is_member_key(parser->entries[i].key);
     }
@@ -136,7 +139,7 @@ void config_dynamic_split(struct config_parser *parser)
         return;
     }
     if (path == NULL || *path == '\0' || config_has_control(path)) {
-        return; /* config_value_take() reports it */
+        return; /* config_value_take() reports a bad path */
     }
     for (size_t i = 0; i < parser->entries_count; i++) {
         struct config_entry *entry = &parser->entries[i];
@@ -155,14 +158,16 @@ void config_dynamic_split(struct config_parser *parser)
     }
 }
 
-/* True: the members are those of a committed change. Then they are not checked:
- * a server starts with each list that it wrote itself. */
+/* Returns true if the members come from a committed membership change.
+ * Validation is then relaxed, because a server must be able to start with any
+ * list that it wrote itself. */
 static bool are_recorded(const struct config *config)
 {
     return config->members_zxid != 0;
 }
 
-/* In a zoo.cfg this is an error; of a record it is a warning. */
+/* Reports a problem with a server line. It is an error in a manually edited
+ * list, and only a warning in a committed membership. */
 static void report_line(struct config_parser *parser, size_t index,
                         const char *what)
 {
@@ -174,7 +179,7 @@ static bool has_port(const struct server_line *line, uint16_t port)
     return line->quorum_port == port || line->election_port == port;
 }
 
-/* Two servers on one host must not use the same port. */
+/* Reports two servers on the same host that use the same port. */
 static void check_pair(struct config_parser *parser, size_t first,
                        size_t second)
 {
@@ -234,7 +239,7 @@ static size_t count_voters(const struct config *config)
     return voters;
 }
 
-/* ZooKeeper's rules about voters and observers. */
+/* Checks the numbers of voters and observers against ZooKeeper's rules. */
 static void check_voters(struct config_parser *parser, size_t voters)
 {
     const struct config *config = parser->config;
@@ -268,8 +273,8 @@ static void check_limits(struct config_parser *parser)
 {
     const struct config *config = parser->config;
     int64_t least = config->session_timeout_ms_min;
-    /* Others have joined a server that was alone, by a command. It still has
-     * the zoo.cfg of one, and boot.c the limits. */
+    /* A standalone server that was grown into an ensemble by a command still
+     * has its old zoo.cfg, so boot.c supplies defaults for the limits. */
     bool has_grown = are_recorded(config);
 
     if (config->init_limit == 0 && !has_grown) {
@@ -303,7 +308,7 @@ void config_members_text(const struct config *config, struct buf *out)
     buf_printf(out, "version=%" PRIx64, config->members_zxid);
 }
 
-/* Groups and weights, against the servers that they name. */
+/* Validates the group.N and weight.N lines against the server lines. */
 static void check_votes(struct config_parser *parser)
 {
     struct config *config = parser->config;
@@ -377,15 +382,15 @@ void config_members_set(struct config *config, struct server_line *lines,
     }
     server_lines_free(config->servers, config->servers_count);
     mem_free(config->votes);
-    config->votes = NULL; /* the record of members has them */
+    config->votes = NULL; /* the membership record now holds them */
     config->servers = lines;
     config->servers_count = count;
     config->members_zxid = zxid;
     config->ensemble = count > 1 || !config->standalone_enabled;
 }
 
-/* Takes our id from the first line of myid that is not blank, or reports what
- * is wrong. parser->name is its path. */
+/* Parses this server's id from the first non-blank line of myid, or reports an
+ * error. parser->name must be the path of myid. */
 static void take_my_id(struct config_parser *parser, struct slice my_id,
                        const char *servers_file)
 {
@@ -414,8 +419,8 @@ static void take_my_id(struct config_parser *parser, struct slice my_id,
     mem_free(text);
 }
 
-/* dataDir/myid says which of the servers we are. A standalone server needs
- * none, but a wrong one is an error. */
+/* Reads this server's id from dataDir/myid. The file is optional for a
+ * standalone server, but invalid contents are always an error. */
 static void read_my_id(struct config_parser *parser)
 {
     const struct config *config = parser->config;
@@ -441,7 +446,7 @@ static void read_my_id(struct config_parser *parser)
     buf_finish(&text);
 }
 
-/* Takes the client address from our server line. */
+/* Applies the client address and port from this server's line. */
 static void take_client_address(struct config_parser *parser,
                                 const struct server_line *line)
 {

@@ -1,4 +1,4 @@
-/* Reads a jaas.conf: first its words and signs, then what they mean. */
+/* Parses jaas.conf with a tokenizer and a recursive descent parser. */
 #include "server/config/jaas.h"
 
 #include <ctype.h>
@@ -12,8 +12,8 @@
 
 enum token {
     TOKEN_END,
-    TOKEN_TEXT, /* a word, or what stands in quotes */
-    TOKEN_SIGN, /* one of { } = ; */
+    TOKEN_TEXT, /* a bare word or a quoted string */
+    TOKEN_SIGN, /* one of the characters { } = ; */
     TOKEN_BROKEN,
 };
 
@@ -24,15 +24,16 @@ struct section {
 
 struct reader {
     struct jaas *jaas;
-    struct map sections; /* by name */
+    struct map sections; /* the sections seen so far, by name */
     struct slice rest;
-    size_t line, next_line; /* of the token, and behind it */
+    size_t line, next_line; /* line numbers of the current token and of rest */
     enum token token;
     char sign;
     struct buf text;
 };
 
-/* The first error counts. */
+/* Records a syntax error, unless one has been recorded already, and returns
+ * false. */
 static bool fail(struct reader *reader, const char *error)
 {
     if (reader->jaas->error == NULL) {
@@ -43,9 +44,9 @@ static bool fail(struct reader *reader, const char *error)
     return false;
 }
 
-/* ---- words and signs, as java.io.StreamTokenizer finds them ---- */
+/* ---- tokenizer, compatible with java.io.StreamTokenizer ---- */
 
-/* Does the last byte of a line's end come next? */
+/* Returns true if the next byte is the last byte of a line terminator. */
 static bool ends_line(struct slice rest)
 {
     return rest.ptr[0] == '\n' ||
@@ -65,7 +66,7 @@ static bool is_next(const struct reader *reader, const char *text)
     return slice_starts_with(reader->rest, slice_from_text(text));
 }
 
-/* False: a comment has no end. */
+/* Skips whitespace and comments. Returns false if a comment is unterminated. */
 static bool skip_blanks(struct reader *reader)
 {
     while (reader->rest.len > 0) {
@@ -92,7 +93,8 @@ static bool skip_blanks(struct reader *reader)
     return true;
 }
 
-/* Up to three octal digits; the result is a character, written as UTF-8. */
+/* Parses an escape of up to three octal digits and appends the character as
+ * UTF-8. */
 static void take_octal(struct reader *reader)
 {
     size_t digits_max = *reader->rest.ptr <= '3' ? 3 : 2;
@@ -202,7 +204,7 @@ static void next(struct reader *reader)
     }
 }
 
-/* ---- sections, modules, options ---- */
+/* ---- parser for sections, modules and options ---- */
 
 static bool is_sign(const struct reader *reader, char sign)
 {
@@ -218,7 +220,8 @@ static bool take_sign(struct reader *reader, char sign, const char *error)
     return true;
 }
 
-/* Gives a copy, or NULL. */
+/* Consumes a text token and returns a copy, which the caller must free. Returns
+ * NULL after recording an error. */
 static char *take_text(struct reader *reader, const char *error)
 {
     char *text;

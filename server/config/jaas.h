@@ -1,11 +1,12 @@
-/* A jaas.conf of Java: sections of login modules with options, such as
+/* A parser for Java's jaas.conf, which consists of sections of login modules
+ * with options:
  *
  *     Server {
  *         org.apache.zookeeper.server.auth.DigestLoginModule required
  *             user_bob="secret";
  *     };
  *
- * Knows no module. */
+ * The parser checks only the syntax and does not interpret any module. */
 #ifndef CORRAL_SERVER_CONFIG_JAAS_H
 #define CORRAL_SERVER_CONFIG_JAAS_H
 
@@ -17,22 +18,25 @@ struct jaas_option {
 
 struct jaas_module {
     char *section;
-    char *class; /* Java's name of it */
+    char *class; /* the login module's Java class name */
     size_t line;
     struct jaas_option *options;
     size_t options_count, options_capacity;
 };
 
 struct jaas {
-    struct jaas_module *modules; /* of all sections, in the file's order */
+    /* the modules of all sections, in file order */
+    struct jaas_module *modules;
     size_t count, capacity;
-    /* After a failure. No text of the file is in it, which may be a secret. */
+    /* The location and description of a syntax error. The description never
+     * quotes the file, which may contain secrets. */
     size_t error_line;
     const char *error;
 };
 
-/* Takes what Java takes, and unquoted numbers. ERR_INVALID: see jaas->error. In
- * both cases jaas_finish() is the caller's. */
+/* Parses text, accepting Java's syntax and also unquoted numbers. On failure,
+ * returns ERR_INVALID and sets jaas->error. The caller must always call
+ * jaas_finish(). */
 int jaas_parse(struct slice text, struct jaas *jaas);
 void jaas_finish(struct jaas *jaas);
 

@@ -1,4 +1,5 @@
-/* The table of all configuration keys. */
+/* Defines the table of all configuration keys and the functions that search
+ * it. */
 #include <ctype.h>
 
 #include "base/array_size.h"
@@ -12,8 +13,8 @@
 #define ALPHANUMERIC \
     "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
-/* Supported keys: name, type, field. RANGE adds the least and most value, and
- * the scale. */
+/* Defines a supported key by its name, type and field. RANGE also takes the
+ * minimum, the maximum and a scale factor. */
 #define WORKS(text, kind, field)                     \
     {                                                \
         .name = (text), .type = (kind), FIELD(field) \
@@ -27,12 +28,13 @@
     {                                                                \
         .name = (text), .type = (kind), FIELD(field), .secret = true \
     }
-/* off: the default; only the other one of yes and no changes it. */
+/* Defines a yes/no key. off is the default, and only the opposite word changes
+ * it. */
 #define YES_NO(text, field, off)                                               \
     {                                                                          \
         .name = (text), .type = CONFIG_YES_NO, FIELD(field), .harmless = (off) \
     }
-/* Keys without a meaning here. */
+/* Defines a key that is accepted but irrelevant to Corral. */
 #define IGNORED(text, kind)                                                 \
     {                                                                       \
         .name = (text), .class = CONFIG_IGNORED, .type = (kind), .min = -1, \
@@ -43,26 +45,27 @@
         .name = (text), .class = CONFIG_IGNORED, .type = CONFIG_INT, \
         .min = (least), .max = (most)                                \
     }
-/* Keys without an effect yet. off: the value that needs no warning. */
+/* Defines a key that is not implemented yet. Any value other than off causes a
+ * warning. */
 #define NOT_YET(text, kind, off)                                            \
     {                                                                       \
         .name = (text), .class = CONFIG_NOT_YET, .type = (kind), .min = -1, \
         .max = INT64_MAX, .harmless = (off)                                 \
     }
-/* why: what to use. */
+/* Works like NOT_YET, and adds the advice in why to the warning. */
 #define NOT_YET_BUT(text, kind, off, why)                                   \
     {                                                                       \
         .name = (text), .class = CONFIG_NOT_YET, .type = (kind), .min = -1, \
         .max = INT64_MAX, .harmless = (off), .instead = ": " why            \
     }
-/* Unsupported keys about security, durability or votes: no start, unless the
- * value is off. */
+/* Defines an unsupported key that affects security, durability or quorums. Any
+ * value other than off prevents startup. */
 #define REFUSED(text, kind, off)                                            \
     {                                                                       \
         .name = (text), .class = CONFIG_REFUSED, .type = (kind), .min = -1, \
         .max = INT64_MAX, .harmless = (off)                                 \
     }
-/* Those about SASL between servers. */
+/* Works like REFUSED, for the keys that configure SASL between servers. */
 #define REFUSED_AUTH(text, kind, off)                                       \
     {                                                                       \
         .name = (text), .class = CONFIG_REFUSED, .type = (kind), .min = -1, \
@@ -71,8 +74,8 @@
                    "sslQuorum"                                              \
     }
 
-/* TLS has each key twice: ssl.* for clients, ssl.quorum.* for the other
- * servers. */
+/* Defines a TLS key twice: as ssl.* for clients and as ssl.quorum.* for links
+ * between servers. */
 #define TLS(text, member, ...)                                          \
     {.name = "ssl." text, FIELD(client_tls.member), __VA_ARGS__},       \
     {                                                                   \
@@ -97,15 +100,16 @@
         .harmless = (off), .instead = ": " why                               \
     }
 
-/* By the value of a bool. */
+/* The choices of keys that are stored as a bool, with the name for false
+ * first. */
 static const char *const peer_types[] = {"participant", "observer", NULL};
 static const char *const read_kinds[] = {"off", "all", NULL};
 static const char *const passwords[] = {"random", "zookeeper", NULL};
 static const char *const id_types[] = {"sdn", "san", NULL};
-/* By enum log_level. */
+/* Indexed by enum log_level. */
 static const char *const log_levels[] = {"error", "warn", "info", "debug",
                                          NULL};
-/* By enum tls_peer. */
+/* Indexed by enum tls_peer. */
 static const char *const client_auths[] = {"none", "want", "need", NULL};
 
 static const struct config_key keys[] = {
@@ -395,7 +399,7 @@ static const struct config_key keys[] = {
     NOT_YET("admin.snapshot.enabled", CONFIG_BOOL, "false"),
     NOT_YET("admin.restore.enabled", CONFIG_BOOL, "false"),
 
-    /* Corral's own. */
+    /* Keys that exist only in Corral. */
     SECRET("administrators", CONFIG_IDS, administrators),
     RANGE("leaderHeartbeatMs", CONFIG_INT, leader_heartbeat_ms, 20, 60000, 1),
     RANGE("leaderTimeoutMs", CONFIG_INT, leader_timeout_ms, 100, 3600000, 1),
@@ -443,7 +447,8 @@ static const struct config_key keys[] = {
 
 #define KEYS_COUNT ARRAY_SIZE(keys)
 
-/* Keys that have one name in ZooKeeper's manual and another in its code. */
+/* Aliases for keys whose name in ZooKeeper's manual differs from the name in
+ * its code. */
 static const struct {
     const char *manual, *code;
 } manual_names[] = {
@@ -476,6 +481,7 @@ const struct config_key *config_keys(size_t *count)
     return keys;
 }
 
+/* Returns true if name is a pattern that ends in ".*", ".X" or ".N". */
 static bool is_family(const char *name)
 {
     size_t len = strlen(name);
@@ -497,7 +503,8 @@ static bool all_digits(const char *text)
 
 static bool in_family(const char *family, const char *name)
 {
-    size_t stem = strlen(family) - 1; /* with the dot */
+    /* length of the prefix, including the dot */
+    size_t stem = strlen(family) - 1;
 
     if (strncmp(family, name, stem) != 0 || name[stem] == '\0') {
         return false;
@@ -517,7 +524,7 @@ const struct config_key *config_key_find(const char *name)
     }
     for (size_t i = 0; i < KEYS_COUNT; i++) {
         if (is_family(keys[i].name)) {
-            /* The family with the longest name wins. */
+            /* If several patterns match, choose the longest. */
             if (in_family(keys[i].name, name) &&
                 (found == NULL || strlen(keys[i].name) > strlen(found->name))) {
                 found = &keys[i];
@@ -534,6 +541,8 @@ bool config_has_key(const char *name)
     return config_key_find(name) != NULL;
 }
 
+/* Returns true if the two names are equal when case and punctuation are
+ * ignored. */
 static bool has_letters(const char *name, const char *letters)
 {
     do {

@@ -1,4 +1,5 @@
-/* Problems of a configuration, each with its file and line. */
+/* Reports configuration errors and warnings with their file name and line
+ * number. */
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -15,7 +16,7 @@ const char *config_shown(const char *text, char shown[CONFIG_SHOWN_SIZE])
         if (c < ' ' || c > '~') {
             shown[len] = '?';
         } else if (c == '"') {
-            shown[len] = '\''; /* messages have double quotes around it */
+            shown[len] = '\''; /* messages wrap the text in double quotes */
         }
         len++;
     }

@@ -1,4 +1,5 @@
-/* Reads and applies the rules that make user names of principals. */
+/* Parses and applies the auth_to_local rules, which map Kerberos principals to
+ * user names. */
 #include "server/config/rules.h"
 
 #include <ctype.h>
@@ -6,11 +7,11 @@
 
 #include "base/mem.h"
 
-#define GROUPS_MAX 10 /* $0 to $9 of a replacement */
+#define GROUPS_MAX 10 /* a replacement can refer to $0 through $9 */
 
 struct name_rule {
     bool is_default;
-    size_t parts; /* of the principal, without its realm */
+    size_t parts; /* number of principal components, excluding the realm */
     char *format;
     bool matches, replaces, everywhere;
     regex_t match, from;
@@ -22,10 +23,11 @@ struct name_rules {
     size_t count, capacity;
 };
 
-/* ---- reading */
+/* ---- parsing rules ---- */
 
-/* Takes what stands before the end character, and that. Gives a copy, or
- * NULL. */
+/* Consumes the input up to and including the character end. Returns a copy of
+ * the text before that character, or NULL if it is missing. The caller must
+ * free the result. */
 static char *take_until(const char **rest, char end)
 {
     const char *at = strchr(*rest, end);
@@ -39,7 +41,8 @@ static char *take_until(const char **rest, char end)
     return text;
 }
 
-/* Java has more than POSIX; what would mean something else here is refused. */
+/* Compiles a POSIX regular expression. Rejects the Java-only constructs that
+ * would mean something else in POSIX. */
 static bool compile(regex_t *regex, const char *text, bool whole)
 {
     static const char *const javas[] = {
@@ -57,7 +60,7 @@ static bool compile(regex_t *regex, const char *text, bool whole)
     return good;
 }
 
-/* [N:FORMAT] */
+/* Parses the [N:FORMAT] part of a rule. */
 static bool take_format(const char **rest, struct name_rule *rule)
 {
     if (**rest != '[' || !isdigit((unsigned char)(*rest)[1]) ||
@@ -70,7 +73,7 @@ static bool take_format(const char **rest, struct name_rule *rule)
     return rule->format != NULL;
 }
 
-/* (REGEX), which may be missing. */
+/* Parses the optional (REGEX) part of a rule. */
 static bool take_match(const char **rest, struct name_rule *rule)
 {
     char *text;
@@ -85,7 +88,7 @@ static bool take_match(const char **rest, struct name_rule *rule)
     return rule->matches;
 }
 
-/* s/REGEX/TEXT/, perhaps with g; or nothing. */
+/* Parses the optional s/REGEX/TEXT/ part of a rule, which may end in g. */
 static bool take_replacement(const char **rest, struct name_rule *rule)
 {
     char *from;
@@ -162,9 +165,10 @@ struct name_rules *name_rules_parse(const char *text, const char **why)
     return rules;
 }
 
-/* ---- applying */
+/* ---- applying rules ---- */
 
-/* $0 is the realm, $1 and $2 are the parts before it. */
+/* Expands a rule's format, in which $0 is the realm and $1 and $2 are the
+ * principal's components. */
 static void put_together(const char *format, const char *const parts[3],
                          struct buf *out)
 {
@@ -209,7 +213,8 @@ static void replace(const struct name_rule *rule, const char *text,
         append_replacement(rule->to, text, groups, out);
         text += groups[0].rm_eo;
         if (groups[0].rm_eo == groups[0].rm_so && *text != '\0') {
-            buf_append(out, slice_make(text++, 1)); /* of nothing: go on */
+            /* advance past an empty match */
+            buf_append(out, slice_make(text++, 1));
         }
         flags = REG_NOTBOL;
         if (!rule->everywhere || *text == '\0') {
@@ -259,7 +264,8 @@ bool name_rules_apply(const struct name_rules *rules,
         if (!items[i].is_default && apply(&items[i], parts, name)) {
             struct slice made = slice_after(buf_bytes(name), before);
 
-            /* As in Hadoop, what is no simple name is none. */
+            /* As in Hadoop, reject a result that is empty or still contains "/"
+             * or "@". */
             if (made.len > 0 && memchr(made.ptr, '/', made.len) == NULL &&
                 memchr(made.ptr, '@', made.len) == NULL) {
                 return true;

@@ -1,4 +1,5 @@
-/* What a jaas.conf says for clients' SASL, and which keys need it. */
+/* Builds the configuration for SASL client authentication from jaas.conf and
+ * validates the related zoo.cfg keys. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,7 +40,7 @@ void config_sasl_finish(struct config_sasl *sasl)
     *sasl = (struct config_sasl){0};
 }
 
-/* ---- the keys ---- */
+/* ---- zoo.cfg keys ---- */
 
 bool config_lines_take(struct config_parser *parser, char **lines,
                        const struct config_entry *entry)
@@ -61,7 +62,8 @@ bool config_lines_take(struct config_parser *parser, char **lines,
     return true;
 }
 
-/* superUser.X stands for superUser, too. */
+/* Prints each line as a numbered key. The plain superUser key prints nothing,
+ * because its values are printed under superUser.X. */
 void config_lines_print(const char *family, const char *lines, struct buf *out)
 {
     size_t stem = strlen(family) - 1;
@@ -79,7 +81,8 @@ void config_lines_print(const char *family, const char *lines, struct buf *out)
     }
 }
 
-/* Those for digest and ip are always there. */
+/* ZooKeeper's authentication providers. The digest and ip providers are always
+ * enabled, so they have no flag. */
 static const struct {
     const char *scheme, *class;
     uint32_t provider;
@@ -201,7 +204,7 @@ void config_sasl_join(struct config_parser *parser)
     }
 }
 
-/* ---- the jaas.conf ---- */
+/* ---- jaas.conf ---- */
 
 static void replace(char **text, const char *with)
 {
@@ -209,7 +212,8 @@ static void replace(char **text, const char *with)
     *text = mem_copy_text(with);
 }
 
-/* Java takes file:/PATH and file:///PATH, too. */
+/* Returns the path without a file: prefix. Java also accepts the forms
+ * file:/PATH and file:///PATH. */
 static const char *without_scheme(const char *path)
 {
     if (strncasecmp(path, "file:", 5) != 0) {
@@ -227,7 +231,8 @@ static void add_user(struct config_sasl *sasl, const char *name,
         (struct config_sasl_user){mem_copy_text(name), mem_copy_text(password)};
 }
 
-/* By name; users of one name in the file's order. */
+/* Orders users by name, and users with the same name by their position in the
+ * file. */
 static int compare_users(const void *left, const void *right)
 {
     const struct config_sasl_user *const *a = left, *const *b = right;
@@ -236,8 +241,8 @@ static int compare_users(const void *left, const void *right)
     return order != 0 ? order : *a < *b ? -1 : 1;
 }
 
-/* As in Java, the last value of a name counts. It moves to the first one's
- * place. */
+/* Merges users with the same name. As in Java, the last password is used. The
+ * user keeps the position of the first occurrence. */
 static void join_users(struct config_sasl *sasl)
 {
     size_t count = sasl->users_count, left = 0;
@@ -311,7 +316,8 @@ static void take_kerberos(struct config_parser *parser,
     }
 }
 
-/* Options of Java's modules, and those of clients, which stand there, too. */
+/* The known options of Java's login modules, including client options that
+ * often appear in the same file. */
 static const char options_known[] =
     "username password debug useKeyTab keyTab principal storeKey "
     "useTicketCache "
@@ -319,7 +325,8 @@ static const char options_known[] =
     "useFirstPass "
     "tryFirstPass storePass clearPass";
 
-/* Java says nothing of either: "usr_bob" is no user, and "keytab" no file. */
+/* Warns about empty passwords and unknown options. Java silently ignores a
+ * misspelled option such as "usr_bob" or "keytab". */
 static void check_options(struct config_parser *parser,
                           const struct jaas_module *module)
 {
@@ -341,8 +348,8 @@ static void check_options(struct config_parser *parser,
     }
 }
 
-/* ZooKeeper takes users from a module of any class, such as Kafka's
- * PlainLoginModule. */
+/* Applies one login module. Like ZooKeeper, accepts users from a module of any
+ * class, such as Kafka's PlainLoginModule. */
 static void take_module(struct config_parser *parser,
                         const struct jaas_module *module)
 {

@@ -1,4 +1,5 @@
-/* The configuration of SASL, from zoo.cfg and the jaas.conf that it names. */
+/* The SASL configuration, which comes from zoo.cfg and from the jaas.conf that
+ * it names. */
 #ifndef CORRAL_SERVER_CONFIG_SASL_H
 #define CORRAL_SERVER_CONFIG_SASL_H
 
@@ -12,26 +13,28 @@ struct config_sasl_user {
 };
 
 struct config_sasl {
-    char *file;    /* java.security.auth.login.config; NULL: no SASL */
-    char *section; /* sasl.serverconfig, NULL: Server */
+    char *file;    /* java.security.auth.login.config; NULL disables SASL */
+    char *section; /* sasl.serverconfig; NULL means "Server" */
     char
         *super_password; /* SASLAuthenticationProvider.superPassword, or NULL */
-    char *super_users;   /* superUser, superUser.X: one a line; NULL: none */
-    bool remove_host, remove_realm; /* from a principal: kerberos.remove... */
-    char *rules_text;               /* security.auth_to_local; NULL: DEFAULT */
-    struct name_rules *rules;       /* its meaning: rules.h */
-    bool failed_stay;               /* allowSaslFailedClients */
+    char *super_users;   /* superUser and superUser.X, one per line, or NULL */
+    /* kerberos.removeHostFromPrincipal and kerberos.removeRealmFromPrincipal */
+    bool remove_host, remove_realm;
+    char *rules_text;         /* security.auth_to_local; NULL means DEFAULT */
+    struct name_rules *rules; /* the parsed rules_text (see rules.h) */
+    bool failed_stay;         /* allowSaslFailedClients */
 
-    /* From the jaas.conf. */
-    struct config_sasl_user *users; /* of DIGEST-MD5 */
+    /* The remaining fields come from jaas.conf. */
+    struct config_sasl_user *users; /* the users for DIGEST-MD5 */
     size_t users_count, users_capacity;
-    char *principal; /* SERVICE/HOST[@REALM]; NULL: no Kerberos */
-    char *keytab;    /* NULL: the system's */
+    char *principal; /* SERVICE/HOST[@REALM]; NULL disables Kerberos */
+    char *keytab;    /* NULL means the system's default keytab */
 };
 
 void config_sasl_finish(struct config_sasl *sasl);
-/* The same keys with what the jaas.conf says by now. ERR_INVALID: it has
- * faults, which were logged, and fresh is empty. Any thread. */
+/* Fills in fresh with the zoo.cfg settings of sasl and the current contents of
+ * jaas.conf. If the file has errors, logs them, leaves fresh empty and returns
+ * ERR_INVALID. Any thread may call this function. */
 int config_sasl_again(const struct config_sasl *sasl,
                       struct config_sasl *fresh);
 

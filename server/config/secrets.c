@@ -1,4 +1,4 @@
-/* Reads the secrets that servers share. */
+/* Reads the shared secrets of an ensemble from quorumSecretFile. */
 #include "server/config/secrets.h"
 
 #include <errno.h>
@@ -12,7 +12,8 @@
 
 #define FILE_SIZE_MAX ((size_t)8192)
 
-/* What is wrong with a line; NULL: nothing. */
+/* Adds the secret on one line, skipping blank lines and comments. Returns an
+ * error message, or NULL on success. */
 static const char *take_line(struct config_secrets *secrets, struct slice line)
 {
     struct config_secret *secret = &secrets->items[secrets->count];
@@ -35,9 +36,9 @@ static const char *take_line(struct config_secrets *secrets, struct slice line)
     return NULL;
 }
 
-/* Until release 0.2.0 a first line that was saved with a byte order mark, in
- * UTF-16 or with \r alone was a secret of these bytes. Servers of that release
- * that share the file know no other. */
+/* Adds the raw bytes of the first line as an extra secret, for compatibility.
+ * Releases up to 0.2.0 did not decode the file, so a byte order mark, UTF-16 or
+ * a lone \r became part of the secret, and such servers know only that form. */
 static void take_as_before(struct config_secrets *secrets, struct slice bytes,
                            struct slice first)
 {

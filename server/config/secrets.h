@@ -1,5 +1,5 @@
-/* The secrets that the servers of an ensemble share, from quorumSecretFile: one
- * a line, empty lines and those that begin with # passed over. */
+/* The secrets that the servers of an ensemble share. quorumSecretFile contains
+ * one secret per line. Empty lines and lines that start with # are ignored. */
 #ifndef CORRAL_SERVER_CONFIG_SECRETS_H
 #define CORRAL_SERVER_CONFIG_SECRETS_H
 
@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #define CONFIG_SECRETS_MAX 4
-#define CONFIG_SECRET_SIZE_MIN 16 /* shorter ones can be guessed */
+#define CONFIG_SECRET_SIZE_MIN 16 /* shorter secrets can be guessed */
 #define CONFIG_SECRET_SIZE_MAX 256
 
 struct buf;
@@ -22,7 +22,8 @@ struct config_secrets {
     size_t count;
 };
 
-/* ERR_INVALID: why says it in one line, with the file but no secret. */
+/* Reads the secrets from file. On failure, returns ERR_INVALID and appends a
+ * one-line message to why, which names the file but never contains a secret. */
 int config_secrets_read(const char *file, struct config_secrets *secrets,
                         struct buf *why);
 void config_secrets_wipe(struct config_secrets *secrets);

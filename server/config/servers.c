@@ -1,4 +1,4 @@
-/* Parses server.N lines, one by one. */
+/* Parses individual server.N and migrateFrom.server.N lines. */
 #include <arpa/inet.h>
 #include <inttypes.h>
 
@@ -6,7 +6,7 @@
 #include "proto/server_id.h"
 #include "server/config/config_internal.h"
 
-/* False: text looks like an address but is not one. */
+/* Returns false if text looks like an IP address but is not a valid one. */
 static bool is_address_or_name(const char *text)
 {
     struct in6_addr six;
@@ -18,7 +18,7 @@ static bool is_address_or_name(const char *text)
         memcpy(address, text, len < sizeof(address) ? len : 0);
         return inet_pton(AF_INET6, address, &six) == 1;
     }
-    /* Also 127.1 and 0, as the system and Java read them. */
+    /* Accept short forms such as 127.1 and 0, as the C library and Java do. */
     return strspn(text, "0123456789.") != strlen(text) ||
            inet_aton(text, &four) != 0;
 }
@@ -45,8 +45,8 @@ char *config_server_host(const char *text)
     return copy;
 }
 
-/* True: another line has this id, which was reported. server.1 and server.01
- * are different keys with one id. */
+/* Reports an error and returns true if another line already uses this id.
+ * server.1 and server.01 are different keys with the same id. */
 static bool is_known_id(struct config_parser *parser,
                         const struct config_entry *entry, uint64_t id)
 {
@@ -63,7 +63,8 @@ static bool is_known_id(struct config_parser *parser,
     return known != NULL;
 }
 
-/* Puts the line in its place, by rising id, and returns that. */
+/* Inserts the line into an array that is sorted by id, and returns its
+ * index. */
 static size_t insert_line(struct server_line **lines, size_t *count,
                           const struct server_line *line)
 {
@@ -77,8 +78,9 @@ static size_t insert_line(struct server_line **lines, size_t *count,
     return at;
 }
 
-/* False: the problem was reported. Gives the line's texts. value: what counts
- * of the entry's. */
+/* Parses value, which is all or part of the entry's value, into line. The
+ * caller must release line on success. Returns false after reporting an
+ * error. */
 static bool read_line(struct config_parser *parser,
                       const struct config_entry *entry, struct slice value,
                       struct server_line *line)
@@ -138,7 +140,8 @@ void config_server_take(struct config_parser *parser,
     }
 }
 
-/* members_text_read() checks them when all servers are known. */
+/* Only collects the lines. members_text_read() validates them once all servers
+ * are known. */
 void config_votes_take(struct config_parser *parser,
                        const struct config_entry *entry)
 {
@@ -150,8 +153,8 @@ void config_votes_take(struct config_parser *parser,
     mem_free(before);
 }
 
-/* From 3.10 on ZooKeeper names the port for TLS behind a second semicolon. We
- * connect to none of its ports for clients. */
+/* Removes the TLS client port that ZooKeeper 3.10 and later put after a second
+ * semicolon. Corral never connects to ZooKeeper's client ports. */
 static struct slice without_tls_port(const char *value)
 {
     const char *first = strchr(value, ';');

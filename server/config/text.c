@@ -1,21 +1,23 @@
-/* Java properties to entries of key, value and line, and a text back. */
+/* Parses the Java properties format into entries with a key, a value and a line
+ * number, and prints values in that format. */
 #include "base/mem.h"
 #include "base/parse.h"
 #include "base/text_file.h"
 #include "base/utf8.h"
 #include "server/config/config_internal.h"
 
-/* As Java's Properties.load() reads a zoo.cfg, except that bytes over 127 are
- * UTF-8. */
+/* The state of the line reader. Parsing follows Java's Properties.load(),
+ * except that bytes above 127 are treated as UTF-8. */
 struct reader {
     struct slice rest;
-    size_t line; /* number of the last line taken, from 1 */
+    size_t line; /* 1-based number of the last line read */
 };
 
-/* A logical line: lines that end in a backslash are joined with the next. */
+/* A logical line, in which each line that ends in a backslash is joined with
+ * the next. */
 struct logical {
     struct buf text;
-    size_t line; /* number of its first line */
+    size_t line; /* number of the first physical line */
 };
 
 static bool is_blank(uint8_t c)
@@ -54,8 +56,8 @@ bool config_line_continues(struct slice line)
     return backslashes % 2 == 1;
 }
 
-/* Takes the next logical line, skipping blank lines and comments. False: the
- * text ends. */
+/* Reads the next logical line, skipping blank lines and comments. Returns false
+ * at the end of the text. */
 static bool take_logical(struct reader *reader, struct logical *logical)
 {
     struct slice line;
@@ -79,7 +81,7 @@ static bool take_logical(struct reader *reader, struct logical *logical)
     return true;
 }
 
-/* Takes four hexadecimal digits. */
+/* Parses four hexadecimal digits as a UTF-16 code unit. */
 static bool take_unit(struct slice *s, uint32_t *unit)
 {
     uint64_t value;
@@ -93,8 +95,8 @@ static bool take_unit(struct slice *s, uint32_t *unit)
     return true;
 }
 
-/* Takes what follows \u. It is UTF-16: a second \u may belong to the
- * character. */
+/* Parses the digits after \u and appends the character as UTF-8. A surrogate
+ * pair consumes a second \u escape. */
 static bool take_unicode(struct slice *s, struct buf *out)
 {
     uint32_t c, low;
@@ -117,7 +119,8 @@ static bool take_unicode(struct slice *s, struct buf *out)
     return true;
 }
 
-/* Takes one character and resolves escapes. False: a broken \u. */
+/* Copies one character to out, resolving any escape. Returns false for an
+ * invalid \u escape. */
 static bool take_character(struct slice *s, struct buf *out)
 {
     static const char names[] = "tnrf";
@@ -141,7 +144,8 @@ static bool take_character(struct slice *s, struct buf *out)
     return true;
 }
 
-/* Takes the key, which ends at an unescaped '=', ':' or blank. */
+/* Parses the key, which ends at an unescaped '=', ':' or blank, and skips the
+ * separator. */
 static bool take_key(struct slice *s, struct buf *key)
 {
     while (s->len > 0 && *s->ptr != '=' && *s->ptr != ':' &&
@@ -157,7 +161,8 @@ static bool take_key(struct slice *s, struct buf *key)
     return true;
 }
 
-/* Keys and values are trimmed, as QuorumPeerConfig does. */
+/* Adds an entry. The key and the value are trimmed, as in ZooKeeper's
+ * QuorumPeerConfig. */
 static void add_entry(struct config_parser *parser, const struct buf *key,
                       const struct buf *value, size_t line)
 {
@@ -175,7 +180,8 @@ static void add_entry(struct config_parser *parser, const struct buf *key,
     parser->entries[parser->entries_count++] = entry;
 }
 
-/* True: the key is printable as it is, for messages. */
+/* Returns true if the key contains only printable ASCII, so that messages can
+ * quote it. */
 static bool is_name(const struct buf *key)
 {
     for (size_t i = 0; i < key->len; i++) {

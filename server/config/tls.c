@@ -1,4 +1,5 @@
-/* From the keys ssl.* and ssl.quorum.* to contexts. */
+/* Validates the ssl.* and ssl.quorum.* keys and creates TLS contexts from
+ * them. */
 #include "server/config/tls.h"
 
 #include <errno.h>
@@ -36,7 +37,8 @@ static const struct config_store *store_at(const struct config_tls *tls,
     return (const void *)((const char *)tls + stores[i].offset);
 }
 
-/* ZooKeeper takes an empty text as none. */
+/* Returns text, or NULL if it is empty. ZooKeeper treats an empty value as
+ * unset. */
 static const char *given(const char *text)
 {
     return text != NULL && *text != '\0' ? text : NULL;
@@ -49,7 +51,7 @@ static int fail(const struct config_tls *tls, const char *key,
     return ERR_INVALID;
 }
 
-/* Finds the versions in a list such as "TLSv1.2,TLSv1.3". */
+/* Determines the enabled TLS versions from a list such as "TLSv1.2,TLSv1.3". */
 static int read_versions(const struct config_tls *tls,
                          enum tls_versions *versions, struct buf *why)
 {
@@ -66,7 +68,7 @@ static int read_versions(const struct config_tls *tls,
     while (*rest != '\0') {
         size_t len = strcspn(rest, ", \t");
 
-        /* "TLS" is Java's name for all versions that it supports. */
+        /* In Java, "TLS" means all supported versions. */
         old = old || (len == 7 && strncasecmp(rest, "TLSv1.2", len) == 0) ||
               (len == 3 && strncasecmp(rest, "TLS", len) == 0);
         new = new || (len == 7 && strncasecmp(rest, "TLSv1.3", len) == 0) ||
@@ -80,7 +82,7 @@ static int read_versions(const struct config_tls *tls,
     return 0;
 }
 
-/* Checks what needs no file. */
+/* Validates the TLS settings that can be checked without reading a file. */
 static int check_texts(const struct config_tls *tls, struct buf *why)
 {
     struct buf cause = {0};
@@ -119,7 +121,8 @@ int config_tls_id_rule(const struct config_tls_ids *ids,
                    ids->san_type);
         return ERR_INVALID;
     }
-    /* Alone first, so that the message names the right key. */
+    /* Compile the match expression on its own first, so that an error names the
+     * correct key. */
     buf_append_text(why, "ssl.x509.clientCertIdSanMatchRegex: ");
     err = tls_id_rule_create((enum tls_id_type)ids->san_type, given(ids->match),
                              NULL, 0, &match, why);
@@ -137,16 +140,18 @@ int config_tls_id_rule(const struct config_tls_ids *ids,
     return err;
 }
 
-/* What a store's password and the names of its keys are read into. */
+/* The buffers that hold a key store's password and the name of its
+ * configuration key. */
 struct opened {
     char name[64];
     struct buf password;
-    struct buf saved; /* what is in its file */
+    struct buf saved; /* the raw contents of the password file */
 };
 
-/* The file of a password holds nothing else but perhaps ends of lines. If
- * OpenSSL read the same file when it encrypted the key, the password includes
- * the byte order mark and the CR of Windows. */
+/* Reads a password file, ignoring trailing line terminators. Also provides the
+ * raw contents as an alternative password, because if OpenSSL encrypted the key
+ * with the same file, the password includes any byte order mark and carriage
+ * return. */
 static int read_password(const char *file, struct opened *opened,
                          struct tls_store *store, const char **wrong)
 {
@@ -190,7 +195,7 @@ char *config_store_password(const struct config_store *store)
     char *password = NULL;
 
     if (file != NULL && read_password(file, &opened, &read, &wrong) != 0) {
-        read.password = NULL; /* config_tls_context() says why */
+        read.password = NULL; /* config_tls_context() reports the error */
     }
     if (read.password != NULL) {
         password = mem_copy_text(read.password);
@@ -302,7 +307,8 @@ uint64_t config_tls_stamp(const struct config_tls *tls)
     return stamp;
 }
 
-/* Reports "KEY: CAUSE" at the key's line. Clears why. */
+/* Reports the message in why, which has the form "KEY: CAUSE", at the line of
+ * that key. Releases why. */
 static void report(struct config_parser *parser, struct buf *why)
 {
     char key[CONFIG_KEY_MAX] = {0};
@@ -310,7 +316,7 @@ static void report(struct config_parser *parser, struct buf *why)
 
     for (char *c = text; *c != '\0'; c++) {
         if (*c < ' ' || *c > '~') {
-            *c = '?'; /* a part of the key's value */
+            *c = '?'; /* the message may quote the key's value */
         }
     }
     (void)snprintf(key, sizeof(key), "%.*s", (int)strcspn(text, ":"), text);
@@ -343,8 +349,8 @@ static void check_paths(struct config_parser *parser,
     check_path(parser, tls, "crlFile", "", tls->revoked_file);
 }
 
-/* As in ZooKeeper, the names of clients are checked only if those of servers
- * are. */
+/* Disables hostname verification for clients unless it is enabled for servers,
+ * as ZooKeeper does. */
 static void join_names(struct config_parser *parser, struct config_tls *tls)
 {
     char key[CONFIG_KEY_MAX];
@@ -387,6 +393,8 @@ void config_tls_join(struct config_parser *parser)
     buf_finish(&ids);
 }
 
+/* Creates and discards a TLS context to check the configured files. Warns if an
+ * unencrypted key is world-readable. */
 static void try_files(struct config_parser *parser,
                       const struct config_tls *tls, bool accepts)
 {

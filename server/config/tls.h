@@ -1,5 +1,5 @@
-/* TLS as zoo.cfg describes it: the keys ssl.* for clients, ssl.quorum.* for the
- * other servers. */
+/* The TLS settings in zoo.cfg. The ssl.* keys apply to clients, and the
+ * ssl.quorum.* keys apply to links between servers. */
 #ifndef CORRAL_SERVER_CONFIG_TLS_H
 #define CORRAL_SERVER_CONFIG_TLS_H
 
@@ -11,48 +11,55 @@ struct tls_context;
 struct tls_id_rule;
 
 struct config_store {
-    char *file; /* NULL: none */
+    char *file; /* NULL if not configured */
     char *password, *password_file;
 };
 
 struct config_tls {
-    const char *prefix; /* of its keys: "ssl." or "ssl.quorum." */
+    const char *prefix; /* the key prefix, "ssl." or "ssl.quorum." */
     struct config_store key_store, trust_store;
-    /* In their place, if given: the certificate for connections that we open,
-     * and the authorities for those that we accept. */
+    /* Optional overrides of the two stores above: the certificate for outgoing
+     * connections, and the CAs for incoming connections. */
     struct config_store client_key_store, server_trust_store;
     char *revoked_file; /* crlFile */
     char *protocol, *protocols, *ciphers;
-    int32_t client_auth; /* enum tls_peer */
-    /* Must names in certificates fit the host: of a server that we connect to;
-     * of a client? */
+    int32_t client_auth; /* a value of enum tls_peer */
+    /* Whether to verify the host name in the certificates of servers and of
+     * clients, respectively. */
     bool check_server_name, check_client_name;
     bool check_revoked;
-    bool cheap; /* for a thread that has other work: see io/tls/tls.h */
+    /* Keep handshakes cheap, for a thread that has other work (see
+     * io/tls/tls.h). */
+    bool cheap;
     uint32_t handshake_timeout_ms;
 };
 
-/* Which part of a client's certificate is its id: ssl.x509.*. */
+/* The ssl.x509.* keys, which select the part of a client certificate that
+ * becomes the client's identity. */
 struct config_tls_ids {
-    bool by_san;      /* an alternative name, not the subject */
-    int32_t san_type; /* enum tls_id_type */
+    bool by_san; /* use a subject alternative name instead of the subject */
+    int32_t san_type; /* a value of enum tls_id_type */
     char *match, *extract;
     uint32_t group;
 };
 
-/* Gives the password of a store, as its file has it at this moment; NULL: none.
- */
+/* Returns the store's password, reading its password file if it has one, or
+ * NULL if there is no password. The caller must free the result. */
 char *config_store_password(const struct config_store *store);
-/* Gives the rule, NULL for subjects. ERR_INVALID: why names key and cause. */
+/* Creates the rule that extracts identities from certificates. *rule is NULL if
+ * the subject is used, and otherwise the caller must destroy it. On failure,
+ * returns ERR_INVALID and writes the key and the cause to why. */
 int config_tls_id_rule(const struct config_tls_ids *ids,
                        struct tls_id_rule **rule, struct buf *why);
-/* Makes a context from the files as they are at this moment, for the end that
- * accepts connections or for the one that opens them. The caller destroys it.
- * ERR_INVALID: why names key, file and cause in one line. Any thread. */
+/* Creates a TLS context from the current contents of the files, for incoming
+ * connections if accepts is true and otherwise for outgoing ones. The caller
+ * must destroy the context. On failure, returns ERR_INVALID and writes the key,
+ * the file and the cause to why in one line. Any thread may call this
+ * function. */
 int config_tls_context(const struct config_tls *tls, bool accepts,
                        struct tls_context **context, struct buf *why);
-/* A number that changes when one of the files does: it is made of their times
- * and sizes. */
+/* Returns a hash of the files' inode numbers, sizes and modification times, for
+ * detecting that a file has changed. */
 uint64_t config_tls_stamp(const struct config_tls *tls);
 
 #endif

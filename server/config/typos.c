@@ -1,4 +1,6 @@
-/* Finds common mistakes in values. */
+/* Detects common mistakes in configuration keys, values and paths. In a
+ * properties file, everything after the key is part of the value, including
+ * quotes, comments and template variables. */
 #include <ctype.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -8,8 +10,8 @@
 
 #define SHA1_BASE64_LEN 28
 
-/* In a properties file all text behind the key belongs to the value: quotes,
- * comments and template variables, too. */
+/* Returns true if text contains any string in the NULL-terminated list
+ * parts. */
 
 static bool has_one_of(const char *text, const char *const *parts)
 {
@@ -21,7 +23,8 @@ static bool has_one_of(const char *text, const char *const *parts)
     return false;
 }
 
-/* Invisible characters, copied from a web page or the start of a file. */
+/* Returns true if text contains an invisible character, typically copied from a
+ * web page or from the start of a file. */
 bool config_has_invisible(const char *text)
 {
     static const char *const characters[] = {
@@ -165,8 +168,8 @@ const char *config_path_typo(const char *path)
     return *slip != '\0' ? slip + strlen(": ") : NULL;
 }
 
-/* True: a relative path that does not begin with a dot. ZooKeeper warns of it,
- * too. */
+/* Returns true for a relative path that does not start with "./" or "../".
+ * ZooKeeper also warns about such paths. */
 static bool is_from_anywhere(const char *path)
 {
     size_t dots = strspn(path, ".");

@@ -1,4 +1,4 @@
-/* Checks, stores and prints the value of one key. */
+/* Validates, stores and prints the value of a single configuration key. */
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -34,7 +34,8 @@ bool config_value_int(const char *text, int64_t *value)
                      INT64_MAX, value);
 }
 
-/* Bytes: k, M and G are powers of 1024; a B may follow. */
+/* Parses a byte count. The suffixes k, M and G are powers of 1024 and may be
+ * followed by B. */
 static bool parse_size(const char *text, int64_t *value)
 {
     size_t len = strspn(text, "0123456789");
@@ -71,7 +72,8 @@ static bool is_float(const char *text)
     return end != text && *end == '\0';
 }
 
-/* For autopurge.purgeInterval since 3.10; 0 or less turns purging off. */
+/* Returns true if text is a valid autopurge.purgeInterval in the syntax of
+ * ZooKeeper 3.10. Zero and negative values are valid and disable purging. */
 static bool is_duration(const char *text)
 {
     static const char *const units[] = {"", "ms", "s", "m", "h", "d"};
@@ -86,14 +88,15 @@ static bool is_duration(const char *text)
     return false;
 }
 
-/* super:<base64 of SHA-1>, to compare a digest login with. */
+/* Returns true if text has the form super:<base64 of SHA-1>, which digest
+ * credentials are compared against. */
 static bool is_digest(const char *text)
 {
     return strncmp(text, "super:", 6) == 0 &&
            config_is_sha1(slice_from_text(text + 6));
 }
 
-/* The key's field in struct config. */
+/* Returns the address of the key's field in struct config. */
 static void *field(struct config_parser *parser, const struct config_key *key)
 {
     return (char *)parser->config + key->offset;
@@ -187,8 +190,8 @@ static bool take_int(struct config_parser *parser, const struct config_key *key,
     return true;
 }
 
-/* A secret may be any text. Other texts never begin with a quote or contain a
- * comment. */
+/* Checks a text value for typos such as quotes or a trailing comment. For a
+ * secret this is only a warning, because a secret may contain any text. */
 static void check_text(struct config_parser *parser,
                        const struct config_key *key,
                        const struct config_entry *entry)
@@ -246,7 +249,8 @@ static bool take_host(struct config_parser *parser,
     return true;
 }
 
-/* An unknown word is only a warning: it may be from an older ZooKeeper. */
+/* Stores the list of allowed four-letter commands. An unknown command is only a
+ * warning, because it may come from an older ZooKeeper release. */
 static bool take_words(struct config_parser *parser,
                        const struct config_key *key,
                        const struct config_entry *entry)
@@ -294,8 +298,9 @@ static bool take_bool(struct config_parser *parser,
     return true;
 }
 
-/* ZooKeeper looks for the one word that changes something: forceSync=false and
- * skipACL=true do nothing there. */
+/* Stores a yes/no value. ZooKeeper recognizes only the exact word that changes
+ * the default, so forceSync=false and skipACL=true have no effect there. Such
+ * values are rejected here. */
 static bool take_yes_no(struct config_parser *parser,
                         const struct config_key *key,
                         const struct config_entry *entry)
@@ -497,6 +502,6 @@ void config_value_print(const struct config *config,
         case CONFIG_SERVER:
         case CONFIG_VOTES:
         case CONFIG_SOURCE:
-            return; /* they have no field */
+            return; /* these types have no field to print */
     }
 }
