@@ -1,4 +1,4 @@
-/* Opens handles with TLS and SASL. */
+/* Implements the zookeeper_init() variants that use TLS or SASL. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,8 +12,9 @@
 
 /* ---- TLS ----------------------------------------------------------------- */
 
-/* Apache's client checks no names; ours does, unless the environment says that
- * the certificates have none. */
+/* Returns the TLS verification mode. Unlike Apache's client, this library
+ * verifies host names by default. The CORRAL_TLS environment variable can relax
+ * the verification for certificates that lack the servers' names. */
 static enum corral_tls tls_mode(void)
 {
     char *wish = text_of_variable("CORRAL_TLS");
@@ -28,7 +29,8 @@ static enum corral_tls tls_mode(void)
     return mode;
 }
 
-/* The next part of "ca,cert,key,password"; NULL: none, or an empty one. */
+/* Returns the next field of a "ca,cert,key,password" string, or NULL if the
+ * field is missing or empty. */
 static const char *next_part(char **rest)
 {
     const char *part = strsep(rest, ",");
@@ -60,7 +62,7 @@ zhandle_t *zookeeper_init_ssl(const char *host, const char *cert, watcher_fn fn,
     options.tls_ca = next_part(&rest);
     options.tls_cert = next_part(&rest);
     options.tls_key = next_part(&rest);
-    options.tls_password = rest; /* it may have commas */
+    options.tls_password = rest; /* the password may contain commas */
     if (rest != NULL && rest[0] == '\0') {
         options.tls_password = NULL;
     }
@@ -72,7 +74,8 @@ zhandle_t *zookeeper_init_ssl(const char *host, const char *cert, watcher_fn fn,
 
 /* ---- SASL ---------------------------------------------------------------- */
 
-/* As <sasl/sasl.h> of Cyrus SASL has them, which programs fill. */
+/* These definitions match <sasl/sasl.h> of Cyrus SASL, which applications use
+ * to define their callbacks. */
 struct sasl_callback {
     unsigned long id;
     int (*proc)(void);
@@ -107,7 +110,8 @@ find_callback(const struct sasl_callback *callbacks, unsigned long id)
     return NULL;
 }
 
-/* Gives, or NULL. */
+/* Gets the user name from the application's SASL callbacks, or returns NULL.
+ * The caller must free the result. */
 static char *ask_user(const struct sasl_callback *callbacks)
 {
     const struct sasl_callback *callback =
@@ -126,10 +130,13 @@ static char *ask_user(const struct sasl_callback *callbacks)
     return mem_copy_text(name);
 }
 
-/* Gives, or NULL. */
+/* Gets the password from the application's SASL callbacks, or returns NULL. The
+ * caller must free the result. */
 static char *ask_password(const struct sasl_callback *callbacks)
 {
-    static char connection; /* Cyrus' is opaque to programs, but never NULL */
+    /* A placeholder for Cyrus SASL's connection, which is opaque to
+     * applications but is never NULL. */
+    static char connection;
     const struct sasl_callback *callback =
         find_callback(callbacks, CALLBACK_PASSWORD);
     struct sasl_secret *secret = NULL;
@@ -147,7 +154,8 @@ static char *ask_password(const struct sasl_callback *callbacks)
     return password;
 }
 
-/* The first one of the list that we have; NULL: none. */
+/* Returns the first supported SASL mechanism in list, or NULL if there is
+ * none. */
 static const char *choose_mechanism(const char *list)
 {
     static const char *const known[] = {"DIGEST-MD5", "GSSAPI"};
@@ -215,12 +223,12 @@ zhandle_t *zookeeper_init_sasl(const char *host, watcher_fn fn,
                                     .flags = flags,
                                     .log_callback = log_callback};
 
-    return sasl_params == NULL /* as documented: without SASL */
+    return sasl_params == NULL /* NULL disables SASL, as documented */
                ? handle_open(&opening, NULL)
                : open_with_sasl(&opening, sasl_params);
 }
 
-/* ---- callbacks that give what they were made with ------------------------ */
+/* ---- callbacks for zoo_sasl_make_basic_callbacks() ----------------------- */
 
 static int give_text(void *context, int id, const char **result, unsigned *len)
 {
@@ -237,8 +245,8 @@ static int give_text(void *context, int id, const char **result, unsigned *len)
     return CYRUS_OK;
 }
 
-/* The first line of the file. The secret lives until this thread's next call.
- */
+/* Reads the password from the first line of the file named by context. The
+ * secret is valid until this thread's next call. */
 static int give_secret(void *conn, void *context, int id,
                        struct sasl_secret **secret)
 {
@@ -256,7 +264,7 @@ static int give_secret(void *conn, void *context, int id,
     whole = context != NULL && text_file_line(context, &line, &why) == 0 &&
             line.len <= PASSWORD_MAX;
     if (whole) {
-        kept.secret.len = line.len - 1; /* without the zero byte */
+        kept.secret.len = line.len - 1; /* exclude the terminating NUL */
         memcpy(kept.room + offsetof(struct sasl_secret, data), line.data,
                line.len);
         *secret = &kept.secret;
@@ -279,7 +287,8 @@ struct sasl_callback *zoo_sasl_make_basic_callbacks(const char *user,
         {CALLBACK_PASSWORD, (int (*)(void))(void (*)(void))give_secret,
          (void *)(uintptr_t)password_file},
         {CALLBACK_END, NULL, NULL}};
-    struct sasl_callback *made = malloc(sizeof(callbacks)); /* for free() */
+    /* Use malloc(), because the application releases the result with free(). */
+    struct sasl_callback *made = malloc(sizeof(callbacks));
 
     if (made != NULL) {
         memcpy(made, callbacks, sizeof(callbacks));

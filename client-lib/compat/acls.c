@@ -1,4 +1,4 @@
-/* Converts ACLs between Apache's structs and Corral's. */
+/* Converts ACLs from the structs of Apache's C API to those of libcorral. */
 #include "base/array_size.h"
 #include "base/mem.h"
 #include "client-lib/compat/calls.h"

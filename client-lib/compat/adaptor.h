@@ -1,34 +1,38 @@
-/* The differences between libzookeeper_mt (mt.c) and libzookeeper_st (st.c). */
+/* The threading interface of the drop-in libraries. mt.c implements it for
+ * libzookeeper_mt, and st.c for libzookeeper_st. The rest of the code is
+ * shared. */
 #ifndef CORRAL_COMPAT_ADAPTOR_H
 #define CORRAL_COMPAT_ADAPTOR_H
 
 #include "client-lib/compat/handle.h"
 
-/* Sets zh->adaptor and zh->client. OK, or a corral code. */
+/* Creates zh->adaptor and zh->client. Returns CORRAL_OK or a libcorral error
+ * code. */
 int adaptor_open(zhandle_t *zh, const struct corral_options *options);
 
-/* Passes a delivery to the program, at once or soon. On the client's thread.
- * result may be NULL, and is borrowed for the call only. */
+/* Runs an application callback immediately (st) or queues it for the completion
+ * thread (mt). Must be called on the client's thread. result may be NULL, and
+ * only needs to be valid during this call. */
 void adaptor_deliver(struct delivery *delivery,
                      const struct corral_result *result);
 
-/* Called around each of the program's calls, except while it waits for an
- * answer: another thread that closes the handle waits for adaptor_leave(). The
- * calling thread cannot be canceled until it calls adaptor_leave(). zh may be
- * NULL. */
+/* These functions bracket every API call, except for the time spent waiting for
+ * a reply. Between them, the calling thread cannot be canceled, and another
+ * thread that closes the handle has to wait. zh may be NULL. */
 void adaptor_enter(zhandle_t *zh);
 void adaptor_leave(zhandle_t *zh);
 
-/* Runs fn on the client's thread and waits for it; between enter and leave.
- * False: the handle is being closed, and fn did not run. */
+/* Runs fn on the client's thread and waits for it to return. Must be called
+ * between adaptor_enter() and adaptor_leave(). Returns false without running fn
+ * if the handle is being closed. */
 bool adaptor_call(zhandle_t *zh, void (*fn)(void *arg), void *arg);
 
 /* Returns false if the calling process inherited the handle through fork() and
  * the session still belongs to the parent process. */
 bool adaptor_owned(const zhandle_t *zh);
 
-/* Ends the session and frees the handle, at once or after the callback that is
- * running. */
+/* Closes the session and frees the handle. If called from a callback, defers
+ * the cleanup until the callback returns. */
 void adaptor_close(zhandle_t *zh);
 
 #endif

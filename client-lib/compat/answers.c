@@ -1,4 +1,4 @@
-/* Copies answers into Apache's structs. */
+/* Copies libcorral results into the structs of Apache's C API. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,7 +68,8 @@ int answers_acl(const struct corral_result *from, struct ACL_vector *to)
     return 0;
 }
 
-/* The program may have freed the ops before the answer arrives. */
+/* Saves the output pointers now, because the application may free ops before
+ * the reply arrives. */
 void answers_multi_begin(int count, const zoo_op_t *ops,
                          zoo_op_result_t *results)
 {
@@ -93,7 +94,8 @@ void answers_multi(int count, zoo_op_result_t *results,
         const struct corral_result *part = &from->parts[i];
 
         results[i].err = handle_code(part->code);
-        if (from->code != CORRAL_OK) { /* no part was executed */
+        /* The multi failed, so none of its operations took effect. */
+        if (from->code != CORRAL_OK) {
             results[i].value = NULL;
             results[i].stat = NULL;
             continue;

@@ -1,11 +1,13 @@
-/* The asynchronous calls, which answer by a completion. */
+/* Implements the asynchronous ZooKeeper API calls, which report their results
+ * to a completion callback. */
 #include <string.h>
 
 #include "base/mem.h"
 #include "client-lib/compat/adaptor.h"
 #include "client-lib/compat/calls.h"
 
-/* What a completion gets; its type in the union has the same name. */
+/* The signature of a completion callback. Each value is named after the
+ * corresponding member of the union in struct completion. */
 enum answers {
     ANSWERS_nothing,
     ANSWERS_stat,
@@ -17,7 +19,7 @@ enum answers {
     ANSWERS_acl
 };
 
-/* A completion that is still to be called. */
+/* A pending completion callback. */
 struct completion {
     struct delivery base;
     enum answers answers;
@@ -32,7 +34,7 @@ struct completion {
         acl_completion_t acl;
     } fn;
     const void *data;
-    int results_count; /* of a multi */
+    int results_count; /* number of operations in a multi */
     zoo_op_result_t *results;
 };
 
@@ -60,7 +62,8 @@ static void fill_results(struct completion *completion)
     const struct corral_result *result = completion->base.result;
 
     answers_multi(completion->results_count, completion->results, result);
-    /* The multi failed as a whole: all parts did. */
+    /* If the multi failed without per-operation results, report its error for
+     * every operation. */
     for (int i = 0; result->parts_count == 0 && i < completion->results_count;
          i++) {
         completion->results[i] =
@@ -68,8 +71,8 @@ static void fill_results(struct completion *completion)
     }
 }
 
-/* Calls the completion. What it gets is borrowed from the answer: it must not
- * keep it. */
+/* Invokes the application's completion callback and frees the completion. The
+ * callback's arguments are valid only during the call. */
 static void run(struct delivery *delivery)
 {
     struct completion *completion = (struct completion *)(void *)delivery;
@@ -124,7 +127,7 @@ static void run(struct delivery *delivery)
         case ANSWERS_acl:
             completion->fn.acl(rc, ok ? &acl : NULL, ok ? &stat : NULL, data);
             break;
-        default: /* the program wants no answer */
+        default: /* the application passed no callback */
             break;
     }
     (void)deallocate_ACL_vector(&acl);
@@ -145,7 +148,8 @@ static struct completion *begin(zhandle_t *zh, enum answers answers,
     return completion;
 }
 
-/* If the call failed, its completion is not called. */
+/* Finishes an asynchronous call and returns code. If the call failed, frees the
+ * completion without invoking it. */
 static int end(zhandle_t *zh, int code, struct completion *completion)
 {
     adaptor_leave(zh);
@@ -155,8 +159,9 @@ static int end(zhandle_t *zh, int code, struct completion *completion)
     return code;
 }
 
-/* The body of a call whose parameters are zh, completion and data. type: of the
- * completion, as in the union; call: gets &answer. */
+/* Expands to the body of an asynchronous API function that has the parameters
+ * zh, completion and data. type names the completion's member of the union.
+ * call is the expression that submits the request, and must pass &answer. */
 #define ANSWER_BY(type, call)                                           \
     struct answer answer;                                               \
     struct completion *rest = begin(zh, ANSWERS_##type, data, &answer); \
@@ -202,7 +207,7 @@ int zoo_acreate2(zhandle_t *zh, const char *path, const char *value,
                             completion, data);
 }
 
-/* ---- the rest of the nodes ---- */
+/* ---- other znode operations ---- */
 
 int zoo_adelete(zhandle_t *zh, const char *path, int version,
                 void_completion_t completion, const void *data)
@@ -322,7 +327,7 @@ int zoo_amulti(zhandle_t *zh, int count, const zoo_op_t *ops,
     return end(zh, calls_multi(zh, count, ops, &answer), rest);
 }
 
-/* ---- the ensemble, the session, watches ---- */
+/* ---- configuration, authentication and watch removal ---- */
 
 int zoo_awgetconfig(zhandle_t *zh, watcher_fn watcher, void *watcherCtx,
                     data_completion_t completion, const void *data)
@@ -361,7 +366,8 @@ int zoo_add_auth(zhandle_t *zh, const char *scheme, const char *cert,
     return end(zh, calls_add_auth(zh, scheme, cert, certLen, &answer), rest);
 }
 
-/* odd: the function itself, though its type is a pointer to one. */
+/* Submits the removal of watches. Apache's API declares the completion as a
+ * pointer to a function pointer, but applications pass the function itself. */
 static int remove_watches(zhandle_t *zh, const struct removal *removal,
                           void_completion_t *odd, const void *data)
 {

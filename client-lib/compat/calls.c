@@ -1,4 +1,5 @@
-/* Checks the arguments of both forms of each call, and makes Corral's call. */
+/* Validates the arguments of ZooKeeper API calls, both synchronous and
+ * asynchronous, and submits the corresponding libcorral requests. */
 #include "client-lib/compat/calls.h"
 
 #include <stdio.h>
@@ -10,9 +11,9 @@
 #include "client-lib/compat/zookeeper/zookeeper_log.h"
 #include "client-lib/watches.h"
 
-/* Servers take this for an infinite time-out; ms. */
+/* The largest TTL that calls_create() accepts, in milliseconds. */
 #define TTL_MAX 1095216660480
-#define SHOWN_SIZE 1024 /* of a path in the log */
+#define SHOWN_SIZE 1024 /* buffer size for a path in a log message */
 
 struct watcher calls_watcher(zhandle_t *zh, int watch)
 {
@@ -33,8 +34,9 @@ static int check(zhandle_t *zh, const char *path)
     return is_unrecoverable(zh);
 }
 
-/* check() for a request with a path. At debug level it logs the name of
- * Apache's function, which programs look for. */
+/* Validates the handle and the path of a request. At debug level, also logs the
+ * request under the name of Apache's function, because some applications search
+ * the log for that name. */
 static int begin(zhandle_t *zh, const char *function, const char *path)
 {
     int code = check(zh, path);
@@ -44,7 +46,7 @@ static int begin(zhandle_t *zh, const char *function, const char *path)
         (void)snprintf(shown, sizeof(shown), "%s", path);
         for (char *at = shown; *at != '\0'; at++) {
             if ((unsigned char)*at < ' ' || *at == 0x7f) {
-                *at = '?'; /* a path must not add lines to the log */
+                *at = '?'; /* prevent log injection through the path */
             }
         }
         corral_server(zh->client, server, sizeof(server));
@@ -55,7 +57,8 @@ static int begin(zhandle_t *zh, const char *function, const char *path)
     return code;
 }
 
-/* A negative length means no data, which is not the same as empty data. */
+/* Returns the data pointer to pass to libcorral. A negative length means null
+ * data, which is distinct from empty data. */
 static const void *data_of(const char *value, int len)
 {
     return len < 0 ? NULL : len == 0 ? "" : value;
@@ -111,10 +114,10 @@ int calls_delete(zhandle_t *zh, const char *path, int version,
                                                 answer->done, answer->arg));
 }
 
-/* A call with a watcher, which its answer settles. */
+/* A pending read request that may set a watch. */
 struct watched {
     struct answer answer;
-    struct corral_watch watch; /* fn NULL: none */
+    struct corral_watch watch; /* watch.fn is NULL if no watch is set */
 };
 
 static void settled(void *arg, const struct corral_result *result)
@@ -147,7 +150,9 @@ static int ask_watched(zhandle_t *zh, const char *function, get_fn *get,
     watched->answer = *answer;
     taken = watchers_take(zh, watcher.fn, watcher.context, &watched->watch);
     if (taken != NULL) {
-        watch = *taken; /* the answer may arrive before the call returns */
+        /* Pass a copy, because the reply may arrive and free `watched` before
+         * the call returns. */
+        watch = *taken;
         taken = &watch;
     }
     code = get(zh->client, path, taken, settled, watched);
@@ -181,7 +186,7 @@ int calls_children(zhandle_t *zh, const char *path, struct watcher watcher,
                        answer);
 }
 
-/* corral_get() of a path outside the chroot. */
+/* Like corral_get(), but does not prepend the chroot to path. */
 static int get_whole(struct corral *client, const char *path,
                      const struct corral_watch *watch, corral_done_fn *done,
                      void *arg)
@@ -335,7 +340,7 @@ int calls_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
                 const struct answer *answer)
 {
     struct corral_op *converted;
-    struct acls *acls; /* of creates, freed after the call */
+    struct acls *acls; /* ACLs of the create operations */
     size_t made = 0;
     int code = check(zh, "/");
 
@@ -360,7 +365,8 @@ int calls_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
         code = handle_call_code(corral_multi(
             zh->client, converted, (size_t)count, answer->done, answer->arg));
     }
-    if (code == ZBADARGUMENTS) { /* a part is invalid: Apache's code for that */
+    /* Apache's client reports an invalid operation as a marshalling error. */
+    if (code == ZBADARGUMENTS) {
         code = ZMARSHALLINGERROR;
     }
     while (made > 0) {
@@ -371,10 +377,11 @@ int calls_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
     return code;
 }
 
-/* ---- removal ---- */
+/* ---- watch removal ---- */
 
-/* Only the client's thread knows whether such watches exist, and Apache's
- * client answers that within the call. */
+/* A check, run on the client's thread, for whether matching watches exist. Only
+ * that thread may access the watches, but Apache's API reports ZNOWATCHER
+ * synchronously. */
 struct look {
     zhandle_t *zh;
     const struct removal *removal;
@@ -398,7 +405,8 @@ static void look(void *arg)
     }
 }
 
-/* An answer for the program, and memory to free after it. */
+/* A pending watch removal: the application's callback, and the watcher
+ * reference to release when the reply arrives. */
 struct removed {
     struct answer answer;
     void *interest;

@@ -1,6 +1,7 @@
-/* What the asynchronous and the blocking form of each call share: checks
- * arguments and makes Corral's call. Any thread. ZOK: answer->done follows; any
- * other code: it does not. */
+/* The code shared by the asynchronous and synchronous forms of each ZooKeeper
+ * API call. Each calls_*() request function validates its arguments and submits
+ * the corresponding libcorral request. The reply callback is invoked later if,
+ * and only if, the function returns ZOK. These functions are thread-safe. */
 #ifndef CORRAL_COMPAT_CALLS_H
 #define CORRAL_COMPAT_CALLS_H
 
@@ -12,10 +13,11 @@ struct answer {
 };
 
 struct watcher {
-    watcher_fn fn; /* NULL: none */
+    watcher_fn fn; /* NULL if no watch should be set */
     void *context;
 };
-/* The handle's own watcher if watch is nonzero. */
+/* Returns the handle's default watcher if watch is nonzero, or an empty watcher
+ * otherwise. */
 struct watcher calls_watcher(zhandle_t *zh, int watch);
 
 struct create {
@@ -38,7 +40,8 @@ int calls_get_config(zhandle_t *zh, struct watcher watcher,
                      const struct answer *answer);
 int calls_reconfig(zhandle_t *zh, const struct corral_reconfig *change,
                    const struct answer *answer);
-/* Of create only path, value and len. */
+/* Submits a setData request. Uses only the path, value and len fields of
+ * node. */
 int calls_set(zhandle_t *zh, const struct create *node, int version,
               const struct answer *answer);
 int calls_children(zhandle_t *zh, const char *path, struct watcher watcher,
@@ -54,24 +57,26 @@ int calls_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
 
 struct removal {
     const char *path;
-    int type; /* ZooWatcherType */
-    bool all; /* of all watchers */
+    int type; /* a ZooWatcherType value */
+    bool all; /* remove the watches of all watchers */
     struct watcher watcher;
     int local;
 };
 int calls_remove_watches(zhandle_t *zh, const struct removal *removal,
                          const struct answer *answer);
 
-/* ---- answers.c: what was answered, in Apache's structs ---- */
+/* ---- answers.c: copying results into the structs of Apache's API ---- */
 
 void answers_stat(const struct corral_stat *from, struct Stat *to);
-/* Cuts the text to fit, with its NUL; size 0: writes nothing. */
+/* Copies a string into a buffer of the given size, truncating it if necessary
+ * and adding a terminating NUL. Writes nothing if size is 0. */
 void answers_text(const char *from, char *to, int size);
-/* Makes copies that the program deallocates. 0 or -ENOMEM. */
+/* These functions copy the child names and the ACL, respectively, from a
+ * result. The caller must deallocate the vector. They return 0 or -ENOMEM. */
 int answers_strings(const struct corral_result *from, struct String_vector *to);
 int answers_acl(const struct corral_result *from, struct ACL_vector *to);
-/* answers_multi_begin() sets where in results the answers go, answers_multi()
- * copies them there. */
+/* answers_multi_begin() saves the output pointers of ops in results before the
+ * multi is sent. answers_multi() later copies the reply to those locations. */
 void answers_multi_begin(int count, const zoo_op_t *ops,
                          zoo_op_result_t *results);
 void answers_multi(int count, zoo_op_result_t *results,
@@ -79,13 +84,14 @@ void answers_multi(int count, zoo_op_result_t *results,
 
 /* ---- acls.c ---- */
 
-/* Apache's list of ACLs, converted. */
+/* An ACL_vector converted to libcorral's representation. */
 struct acls {
     struct corral_acl_list list;
     struct corral_acl small[4];
     struct corral_acl *items;
 };
-/* NULL is an empty list, which servers refuse. */
+/* Converts an ACL_vector, borrowing its strings. NULL yields an empty list,
+ * which servers reject. The caller must call acls_finish(). */
 void acls_init(struct acls *acls, const struct ACL_vector *from);
 void acls_finish(struct acls *acls);
 

@@ -1,5 +1,5 @@
-/* The interface's constants, which Apache's libraries export as objects, and
- * its texts. */
+/* Defines the API constants, which Apache's libraries export as variables, and
+ * the error messages. */
 #include <string.h>
 
 #include "base/array_size.h"
@@ -41,7 +41,8 @@ const int ZOO_CHILD_EVENT = 4;
 const int ZOO_SESSION_EVENT = -1;
 const int ZOO_NOTWATCHING_EVENT = -2;
 
-/* The fields are char *, not const, though no code writes to them. */
+/* These strings are not const, because the fields of struct Id are char *. They
+ * are never modified. */
 static char world[] = "world", anyone[] = "anyone", auth[] = "auth",
             none[] = "";
 
@@ -56,7 +57,8 @@ struct ACL_vector ZOO_OPEN_ACL_UNSAFE = {1, &open_acl};
 struct ACL_vector ZOO_READ_ACL_UNSAFE = {1, &read_acl};
 struct ACL_vector ZOO_CREATOR_ALL_ACL = {1, &creator_acl};
 
-/* Programs print these, and some compare them. */
+/* These messages must match Apache's, because some applications compare
+ * them. */
 static const struct {
     int code;
     const char *text;

@@ -1,4 +1,4 @@
-/* Opens, reads and closes a handle. */
+/* Creates and closes handles, and implements their accessor functions. */
 #include "client-lib/compat/handle.h"
 
 #include <errno.h>
@@ -11,7 +11,8 @@
 #include "client-lib/compat/adaptor.h"
 #include "client-lib/compat/zookeeper/zookeeper_log.h"
 
-/* The servers alone limit the size of requests and answers. */
+/* Effectively unlimited, so that only the servers limit the size of requests
+ * and replies. */
 #define REQUEST_SIZE_MAX 0x3fffffff
 
 static _Atomic int keep_order;
@@ -46,7 +47,8 @@ void handle_free(zhandle_t *zh)
     mem_free(zh);
 }
 
-/* Takes hosts and zh. */
+/* Resolves the hosts and starts the handle's client. Takes ownership of hosts.
+ * On failure, frees zh, sets errno and returns NULL. */
 static zhandle_t *open_handle(char *hosts, const struct corral_options *given,
                               zhandle_t *zh)
 {
@@ -180,7 +182,7 @@ zhandle_t *zookeeper_init(const char *host, watcher_fn fn, int recv_timeout,
                            NULL);
 }
 
-/* ---- what it says ---- */
+/* ---- closing and accessors ---- */
 
 int zookeeper_close(zhandle_t *zh)
 {
@@ -212,7 +214,7 @@ int zoo_state(zhandle_t *zh)
     int state;
 
     if (zh == NULL || zh->client == NULL) {
-        return 0; /* closed in a callback of zookeeper_interest() */
+        return 0; /* a callback closed the handle during zookeeper_interest() */
     }
     if (process_inherited(zh->stamp)) {
         return ZOO_EXPIRED_SESSION_STATE;
@@ -227,7 +229,7 @@ int zoo_state(zhandle_t *zh)
                 return ZOO_SSL_CONNECTING_STATE;
             case CONN_HANDSHAKE:
             case CONN_LOGIN:
-            case CONN_UP: /* the state follows in a moment */
+            case CONN_UP: /* the connected state is about to be published */
                 return ZOO_ASSOCIATING_STATE;
             case CONN_IDLE:
             case CONN_OVER:
@@ -272,7 +274,8 @@ watcher_fn zoo_set_watcher(zhandle_t *zh, watcher_fn newFn)
     return zh == NULL ? NULL : atomic_exchange(&zh->watcher, newFn);
 }
 
-/* Apache's libraries export these two, without a declaration. */
+/* Apache's libraries export these two functions without declaring them in a
+ * header. */
 int zoo_lock_auth(zhandle_t *zh);
 int zoo_unlock_auth(zhandle_t *zh);
 
@@ -286,9 +289,10 @@ int zoo_unlock_auth(zhandle_t *zh)
     return zh == NULL ? ZBADARGUMENTS : pthread_mutex_unlock(&zh->auth_lock);
 }
 
-/* ---- codes ---- */
+/* ---- error codes ---- */
 
-/* The numbers are equal, except for codes that only Corral has. */
+/* libcorral uses ZooKeeper's numbers, so only Corral-specific codes need to be
+ * mapped. */
 int handle_code(int code)
 {
     return code < -1000 ? ZSYSTEMERROR : code;

@@ -1,11 +1,12 @@
-/* Inside the drop-in libraries. A handle is a client (client-lib/corral) with
- * what Apache's interface adds: state, session and log callback that can be
- * read at any time, and watchers that are functions with a context.
+/* The internal definition of zhandle_t. A handle wraps a libcorral client and
+ * adds what Apache's C API requires: a state, session ID and log callback that
+ * can be read at any time, and watchers that consist of a function and a
+ * context.
  *
- * Threads. libzookeeper_mt: the program may call from any thread. The client's
- * thread makes deliveries, and the completion thread passes them to the
- * program, one at a time. libzookeeper_st: there is one thread, and deliveries
- * are passed on at once. See adaptor.h. */
+ * In libzookeeper_mt, the application may call the API from any thread. The
+ * client's thread queues callbacks (struct delivery), and the completion thread
+ * runs them one at a time. In libzookeeper_st, there is only one thread, and
+ * callbacks run immediately. See adaptor.h. */
 #ifndef CORRAL_COMPAT_HANDLE_H
 #define CORRAL_COMPAT_HANDLE_H
 
@@ -26,76 +27,95 @@ struct _zhandle {
     _Atomic(watcher_fn) watcher;
     _Atomic(void *) context;
     _Atomic(log_callback_fn) log_callback;
-    _Atomic int state; /* ZOO_..._STATE; not connected: zoo_state() */
+    /* A ZOO_*_STATE value. While the handle is disconnected, zoo_state()
+     * derives a more specific state from the connection. */
+    _Atomic int state;
     _Atomic int recv_timeout;
-    clientid_t session; /* written before state announces it */
+    clientid_t session; /* written before state changes to connected */
     pthread_mutex_t lock;
-    struct map interests;      /* of watchers; under the lock */
-    char server[64];           /* of zoo_get_current_server(); under the lock */
-    char *chroot;              /* "" for none */
-    pthread_mutex_t auth_lock; /* zoo_lock_auth() */
+    struct map interests; /* registered watchers; protected by lock */
+    /* The address that zoo_get_current_server() returns. Protected by lock. */
+    char server[64];
+    char *chroot;              /* "" if there is no chroot */
+    pthread_mutex_t auth_lock; /* used only by zoo_lock_auth() */
 };
 
-/* A callback for the program; run frees it. */
+/* A pending application callback. run() invokes the callback and frees the
+ * delivery. */
 struct delivery {
     struct list link;
     zhandle_t *zh;
     void (*run)(struct delivery *delivery);
-    const struct corral_result *result; /* of an answer; valid during run */
+    /* The reply for a completion callback. Valid only during run(). */
+    const struct corral_result *result;
 };
 
-/* What all of zookeeper_init() and its like are given. */
+/* The arguments common to zookeeper_init() and its variants. */
 struct opening {
     const char *host;
     watcher_fn watcher;
     int recv_timeout;
-    const clientid_t *session; /* NULL: a new one */
+    const clientid_t *session; /* the session to resume, or NULL */
     void *context;
     int flags;
     log_callback_fn log_callback;
 };
-/* access: with tls..., sasl... only; NULL: plain. NULL and errno. */
+/* Creates a handle. access may be NULL, or may supply the tls* and sasl*
+ * options; its other fields must be unset. Returns NULL and sets errno on
+ * failure. */
 zhandle_t *handle_open(const struct opening *opening,
                        const struct corral_options *access);
 
-/* A corral_log_fn. */
+/* Forwards a libcorral log line to the handle's log. This is a corral_log_fn
+ * whose arg is the handle. */
 void handle_log(void *arg, enum corral_log_level level, const char *line);
 static inline bool handle_is_connected(int state)
 {
     return state == 3 || state == 5;
 }
-/* Frees the handle's own part. */
+/* Frees the handle itself, but not its client or adaptor. */
 void handle_free(zhandle_t *zh);
-/* From a corral code, of a call and of an answer. */
+/* These functions convert a libcorral code to a ZooKeeper error code. Use
+ * handle_call_code() for the return value of a call, and handle_code() for the
+ * code in a reply. */
 int handle_call_code(int code);
 int handle_code(int code);
 
 /* ---- servers.c ---- */
 
-/* Converts a list that Apache's client accepts to one that libcorral does, with
- * a port for each host. NULL: malformed; else mem_free() it. */
+/* Converts a host list in the syntax of Apache's client to libcorral's syntax,
+ * with a port for each host. Returns NULL if the list is malformed. The caller
+ * must free the result with mem_free(). */
 char *servers_normalize(const char *hosts);
-/* 0 if at least one name is known: its address is in first, the chroot in
- * chroot ("": none). Otherwise EINVAL (malformed) or ENOENT. */
+/* Checks that at least one host in the list resolves. On success, returns 0,
+ * writes that host's address to first, and sets *chroot to the chroot or "",
+ * which the caller must free. Returns EINVAL if the list is malformed, or
+ * ENOENT if no host resolves. */
 int servers_resolve(const char *text, char *first, size_t size, char **chroot);
 
 /* ---- watchers.c ---- */
 
-/* Fills *watch for watcher and context (watch->release reports that it is no
- * longer used); NULL: there is no watcher. It counts as set only after
- * watchers_settled(): the request was answered, or never made. */
+/* Acquires a reference to the watcher (a function and its context), fills in
+ * *watch and returns watch. Returns NULL if watcher is NULL. watch->release
+ * drops the reference. The watch is considered pending until watchers_settled()
+ * is called. */
 struct corral_watch *watchers_take(zhandle_t *zh, watcher_fn watcher,
                                    void *context, struct corral_watch *watch);
-void watchers_settled(void *arg); /* watch->arg */
-/* The same for removing a watch: release is NULL, and watchers_release() ends
- * the use. NULL: there is no such watch. */
+/* Marks a watch as no longer pending, because its request has completed or
+ * could not be submitted. arg is watch->arg. */
+void watchers_settled(void *arg);
+/* Looks up a registered watcher in order to remove its watches, fills in *watch
+ * and returns watch, or NULL if there is no such watcher. watch->release is
+ * NULL, so the caller must call watchers_release(watch->arg). */
 struct corral_watch *watchers_find(zhandle_t *zh, watcher_fn watcher,
                                    void *context, struct corral_watch *watch);
 void watchers_release(void *arg);
-/* A corral_event_fn: the client's state has changed. */
+/* Delivers a change of the client's state to the watchers as a session event.
+ * This is a corral_event_fn whose arg is the handle. */
 void watchers_session(void *arg, const struct corral_event *event);
-/* Before an answer is delivered: reports its news of the session, if the
- * client's own event has not come yet. */
+/* Delivers the session event implied by a reply's code (connection loss or
+ * session expiry), unless the client has already reported that event. Call this
+ * function before delivering the reply. */
 void watchers_answered(zhandle_t *zh, int code);
 
 #endif

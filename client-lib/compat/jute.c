@@ -1,12 +1,13 @@
-/* The functions of zookeeper.jute.h, all made from jute_records.def. */
+/* Generates the serialization functions of zookeeper.jute.h from the record
+ * definitions in jute_records.def. */
 #include "client-lib/compat/zookeeper/zookeeper.jute.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Number of elements that are allocated by a vector's count alone; the array
- * then grows with the elements. */
+/* The maximum number of elements to allocate up front for a vector's untrusted
+ * count. Beyond that, the array grows as elements are actually read. */
 #define TRUSTED_COUNT 64
 
 static int serialize_String(struct oarchive *out, const char *tag, char **v)
@@ -19,7 +20,8 @@ static int deserialize_String(struct iarchive *in, const char *tag, char **v)
     return in->deserialize_String(in, tag, v);
 }
 
-/* Makes room for one more element; *room is the capacity. */
+/* Grows a vector's array, if necessary, to hold one more element, and updates
+ * the capacity in *room. Returns the array, or NULL if the allocation fails. */
 static void *grown(void *data, int32_t used, int32_t *room, int32_t count,
                    size_t size)
 {
@@ -88,7 +90,8 @@ static void *grown(void *data, int32_t used, int32_t *room, int32_t count,
 
 /* ---- serialize, deserialize ---- */
 
-/* ARCHIVE and DO() say which. */
+/* These macros are expanded twice. ARCHIVE and DO() select serialization or
+ * deserialization. */
 #define FIELD(call) \
     if (rc == 0) {  \
         rc = call;  \
@@ -125,8 +128,8 @@ static void *grown(void *data, int32_t used, int32_t *room, int32_t count,
 
 #define ARCHIVE iarchive
 #define DO(type) deserialize_##type
-/* After an error the vector has the elements read until then, to be
- * deallocated. */
+/* After an error, the vector contains the elements read so far, and the caller
+ * must deallocate it. */
 #define VECTOR(type, element)                                               \
     int deserialize_##type(struct iarchive *in, const char *tag,            \
                            struct type *v)                                  \

@@ -1,5 +1,6 @@
-# Drop-ins for Apache's C client: libzookeeper_mt.so.2 and libzookeeper_st.so.2.
-# Always built, since tests want them; installed with --enable-zookeeper-compat.
+# Drop-in replacements for Apache's C client: libzookeeper_mt.so.2 and
+# libzookeeper_st.so.2. They are always built, because the tests need them, but
+# are installed only with --enable-zookeeper-compat.
 compat_headers = \
 	client-lib/compat/zookeeper/proto.h \
 	client-lib/compat/zookeeper/recordio.h \
@@ -25,8 +26,9 @@ client_lib_compat_libcompat_la_SOURCES = \
 	client-lib/compat/servers.c \
 	client-lib/compat/watchers.c
 compat_libs = client-lib/compat/libcompat.la $(client_libs)
-# Functions call one another without a detour; data may be copied into programs.
-# No static ones: those would show the program what is inside.
+# Bind calls within the library directly. Data symbols stay interposable,
+# because programs may use copy relocations. Static libraries are not built,
+# because they would expose internal symbols.
 compat_ldflags = $(AM_LDFLAGS) -shared -version-info 2:0:0 \
 	-Wl,-Bsymbolic-functions $(client_ldflags)
 
@@ -42,6 +44,7 @@ libzookeeper_st_la_LIBADD = $(compat_libs)
 libzookeeper_st_la_LDFLAGS = $(compat_ldflags) $(compat_rpath) \
 	-Wl,--version-script=$(srcdir)/client-lib/compat/st.map
 EXTRA_libzookeeper_st_la_DEPENDENCIES = $(srcdir)/client-lib/compat/st.map
+EXTRA_DIST += client-lib/compat/README
 EXTRA_DIST += client-lib/compat/mt.map client-lib/compat/st.map
 
 if ZOOKEEPER_COMPAT
@@ -50,7 +53,7 @@ lib_LTLIBRARIES += libzookeeper_mt.la libzookeeper_st.la
 compatincludedir = $(includedir)/zookeeper
 compatinclude_HEADERS = $(compat_headers)
 else
-# Without one they would be for static linking only.
+# Without -rpath, libtool would build only static convenience libraries.
 compat_rpath = -rpath $(libdir)
 noinst_LTLIBRARIES += libzookeeper_mt.la libzookeeper_st.la
 noinst_HEADERS += $(compat_headers)

@@ -1,4 +1,5 @@
-/* Formats log lines as Apache's client does, for programs that parse them. */
+/* Writes log lines in the format of Apache's client, because some applications
+ * parse them. */
 #include <pthread.h>
 #include <stdarg.h>
 #include <sys/types.h>

@@ -1,5 +1,6 @@
-/* libzookeeper_mt: the client has a thread, and the program's callbacks have
- * another one, so that they may wait for answers. */
+/* The adaptor for libzookeeper_mt. The client performs I/O on its own thread.
+ * Application callbacks run on a separate completion thread, so that they can
+ * make synchronous calls. */
 #include <pthread.h>
 #include <semaphore.h>
 
@@ -15,15 +16,17 @@ struct adaptor {
     pthread_t thread;
     pthread_mutex_t lock;
     pthread_cond_t some;
-    struct list deliveries; /* under the lock */
-    bool closing;           /* under the lock: no more deliveries will come */
-    /* Closed by a callback: the thread frees everything. */
+    struct list deliveries; /* queued callbacks; protected by lock */
+    bool closing; /* no more callbacks will be queued; protected by lock */
+    /* True if a callback closed the handle, in which case the completion thread
+     * frees the handle when it exits. */
     bool orphan;
-    pthread_rwlock_t calls; /* held for reading during a call */
-    bool stopping;          /* under calls: the client's thread is ending */
+    pthread_rwlock_t calls; /* read-locked during each API call */
+    bool stopping; /* the client's thread is stopping; protected by calls */
 };
 
-/* Takes all deliveries, and waits for the first. False: no more will come. */
+/* Waits until a callback is queued, and then moves the whole queue to
+ * deliveries. Returns false if the queue is empty and the handle is closing. */
 static bool take(struct adaptor *adaptor, struct list *deliveries)
 {
     bool some;
@@ -166,7 +169,8 @@ bool adaptor_call(zhandle_t *zh, void (*fn)(void *arg), void *arg)
 {
     struct call call = {.fn = fn, .arg = arg};
 
-    if (corral_on_thread(zh->client)) { /* from a log callback */
+    /* A log callback can call the API from the client's thread. */
+    if (corral_on_thread(zh->client)) {
         fn(arg);
         return true;
     }
@@ -175,7 +179,8 @@ bool adaptor_call(zhandle_t *zh, void (*fn)(void *arg), void *arg)
     }
     (void)sem_init(&call.done, 0, 0);
     corral_post(zh->client, 0, run_call, &call);
-    while (sem_wait(&call.done) != 0) { /* interrupted by a signal */
+    /* Retry if a signal interrupted the wait. */
+    while (sem_wait(&call.done) != 0) {
     }
     (void)sem_destroy(&call.done);
     return true;
@@ -187,15 +192,17 @@ static void close_now(struct delivery *delivery)
     mem_free(delivery);
 }
 
-/* Calls all callbacks that are left before the handle and its client are freed:
- * within this call or, if a callback closes its own handle, after it returns.
- * Calls from those callbacks are refused. */
+/* Runs all remaining callbacks, and then frees the handle and its client. If a
+ * callback closes its own handle, this happens after that callback returns. API
+ * calls made by the remaining callbacks are rejected. */
 void adaptor_close(zhandle_t *zh)
 {
     struct adaptor *adaptor = zh->adaptor;
     bool orphan = pthread_equal(pthread_self(), adaptor->thread) != 0;
 
-    if (corral_on_thread(zh->client)) { /* zoo_add_auth()'s completion */
+    /* The completion of zoo_add_auth() runs on the client's thread, which
+     * cannot stop itself. Defer the close to the completion thread. */
+    if (corral_on_thread(zh->client)) {
         struct delivery *delivery = MEM_NEW(struct delivery);
 
         *delivery = (struct delivery){.zh = zh, .run = close_now};

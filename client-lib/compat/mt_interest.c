@@ -1,5 +1,6 @@
-/* libzookeeper_mt's zookeeper_interest() and zookeeper_process(): the handle
- * has a thread, so the program need not wait for anything. */
+/* Stubs of zookeeper_interest() and zookeeper_process() for libzookeeper_mt.
+ * The handle has its own I/O thread, so the application has no descriptor to
+ * poll. */
 #include "client-lib/compat/handle.h"
 
 int zookeeper_interest(zhandle_t *zh, int *fd, int *interest,

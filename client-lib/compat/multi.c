@@ -1,13 +1,14 @@
-/* Fills in the parts of a multi for the program. */
+/* Implements the zoo_*_op_init() functions, which initialize the operations of
+ * a multi. */
 #include "client-lib/compat/zookeeper/zookeeper.h"
 
 static int create_type(int mode)
 {
     switch (mode) {
-        case 4: /* container */
+        case 4: /* ZOO_CONTAINER */
             return ZOO_CREATE_CONTAINER_OP;
-        case 5: /* with a time to live */
-        case 6: /* and sequential */
+        case 5: /* ZOO_PERSISTENT_WITH_TTL */
+        case 6: /* ZOO_PERSISTENT_SEQUENTIAL_WITH_TTL */
             return ZOO_CREATE_TTL_OP;
         default:
             return ZOO_CREATE_OP;
@@ -32,7 +33,7 @@ void zoo_create_op_init(zoo_op_t *op, const char *path, const char *value,
     op->create_op.ttl = 0;
 }
 
-/* Apache's libraries export it, too, without a declaration. */
+/* Apache's libraries export this function without declaring it in a header. */
 void zoo_create2_op_init(zoo_op_t *op, const char *path, const char *value,
                          int valuelen, const struct ACL_vector *acl, int mode,
                          char *path_buffer, int path_buffer_len);

@@ -1,5 +1,5 @@
-/* The archives of recordio.h: big-endian, in a buffer that grows or in the
- * caller's. */
+/* Implements the big-endian archives of recordio.h. An output archive writes to
+ * a growing buffer, and an input archive reads from the caller's buffer. */
 #include "client-lib/compat/zookeeper/recordio.h"
 
 #include <endian.h>
@@ -218,7 +218,8 @@ static int in_bool(struct iarchive *ia, const char *name, int32_t *v)
     return rc;
 }
 
-/* Appends a NUL, for texts. */
+/* Reads a length-prefixed buffer, and appends a NUL so that it can be used as a
+ * string. */
 static int in_buffer(struct iarchive *ia, const char *name, struct buffer *b)
 {
     b->buff = NULL;

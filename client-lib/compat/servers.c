@@ -1,6 +1,6 @@
-/* Parses lists of servers as Apache's client does: "host:port" with commas
- * between them, IPv6 addresses with or without brackets; empty entries are
- * skipped. hosts.c checks the chroot. */
+/* Parses and updates a handle's server list. As in Apache's client, the list
+ * consists of comma-separated "host:port" entries, IPv6 addresses may omit the
+ * brackets, and empty entries are skipped. hosts.c validates the chroot. */
 #include <ctype.h>
 #include <errno.h>
 #include <netdb.h>
@@ -15,9 +15,10 @@
 
 #define ADDRESSES_MAX 16
 
-/* The port follows the last colon. As in Apache's client, a port that is too
- * large loses its upper bits, and blanks may precede a host but not follow it.
- */
+/* Appends a normalized "host:port" entry to out, or returns false if the entry
+ * is malformed. The port follows the last colon. As in Apache's client, the
+ * port is truncated to 16 bits, and whitespace may precede the host but not
+ * follow it. */
 static bool add_host(struct buf *out, struct slice host)
 {
     char *text, *colon, *end = NULL;
@@ -85,7 +86,8 @@ int servers_resolve(const char *text, char *first, size_t size, char **chroot)
     for (size_t i = 0; i < count && found == 0; i++) {
         found =
             hosts_resolve(&names[i], AF_INET, addresses, ADDRESSES_MAX, &error);
-        /* One family is enough: a server for the other may never answer. */
+        /* Try IPv6 only if IPv4 found nothing, because some DNS servers never
+         * reply to queries for the other address family. */
         if (found == 0 && error != EAI_AGAIN) {
             found = hosts_resolve(&names[i], AF_INET6, addresses, ADDRESSES_MAX,
                                   &error);
@@ -120,7 +122,8 @@ static int set_servers(zhandle_t *zh, const char *hosts)
     adaptor_enter(zh);
     code = handle_call_code(corral_set_hosts(zh->client, whole));
     adaptor_leave(zh);
-    /* The change has no effect, and does no harm. */
+    /* Report success on a dead session, where changing the servers is a
+     * harmless no-op. */
     if (code == ZINVALIDSTATE) {
         code = ZOK;
     }
@@ -145,7 +148,8 @@ int zoo_set_servers(zhandle_t *zh, const char *hosts)
     return code;
 }
 
-/* Names are resolved at each round of attempts only. */
+/* Only validates its arguments, because libcorral resolves host names only at
+ * the start of each round of connection attempts. */
 int zoo_set_servers_resolution_delay(zhandle_t *zh, int delay_ms)
 {
     return zh == NULL || delay_ms < -1 ? ZBADARGUMENTS : ZOK;
@@ -195,7 +199,7 @@ const char *zoo_get_current_server(zhandle_t *zh)
     return text;
 }
 
-/* Parses the text of host_address_text(). */
+/* Parses an address formatted by host_address_text(). */
 static bool parse_address(const char *text, struct host_address *address)
 {
     const char *reason;

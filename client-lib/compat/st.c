@@ -1,22 +1,23 @@
-/* libzookeeper_st: no thread. The program drives the client by
- * zookeeper_interest() and zookeeper_process(), which run its callbacks. */
+/* The adaptor for libzookeeper_st, which has no I/O thread. The application
+ * drives the client by calling zookeeper_interest() and zookeeper_process(),
+ * and its callbacks run inside those calls. */
 #include "base/mem.h"
 #include "client-lib/client.h"
 #include "client-lib/compat/adaptor.h"
 #include "client-lib/drive.h"
 
-/* While another thread resolves names or does a step of SASL, the program has
- * no descriptor to wait for. */
+/* The polling interval while a background thread resolves host names or runs a
+ * SASL step. The application has no descriptor to wait on for those jobs. */
 #define RESOLVING_POLL_MS 10
 
 struct adaptor {
     /* The process that used the handle last. A daemon may open the handle, fork
      * and continue to use it in the child. */
     struct process_stamp user;
-    int depth;    /* steps in progress: callbacks may call us */
-    bool closing; /* requested inside a step */
-    bool broken;  /* a connection was lost in this step */
-    bool closed;  /* zh->client is gone, the handle is not */
+    int depth;    /* nonzero while the client is running callbacks or I/O */
+    bool closing; /* a callback has called zookeeper_close() */
+    bool broken;  /* the connection was lost during the current step */
+    bool closed;  /* zh->client has been freed, but the handle has not */
 };
 
 static void fd_closing(void *arg)
@@ -26,8 +27,9 @@ static void fd_closing(void *arg)
     zh->adaptor->broken = true;
 }
 
-/* The program may be about to wait for what zookeeper_interest() returned
- * before this request. */
+/* Tries to send a newly submitted request immediately, because the application
+ * may be about to poll for the events that zookeeper_interest() returned before
+ * the request was made. */
 static void asked(void *arg)
 {
     zhandle_t *zh = arg;
@@ -69,7 +71,7 @@ bool adaptor_owned(const zhandle_t *zh)
 
 void adaptor_enter(zhandle_t *zh)
 {
-    (void)zh; /* there is one thread */
+    (void)zh; /* no lock is needed with a single thread */
     cancel_block();
 }
 
@@ -90,7 +92,8 @@ static void step(zhandle_t *zh, bool readable, bool writable)
 {
     struct adaptor *adaptor = zh->adaptor;
 
-    /* Called by a callback: the outer step will do it. */
+    /* Do not recurse when called from a callback. The outer call will do the
+     * work. */
     if (adaptor->depth > 0) {
         return;
     }
@@ -103,7 +106,8 @@ static void step(zhandle_t *zh, bool readable, bool writable)
     adaptor->depth--;
 }
 
-/* Of the step that has ended. */
+/* Returns the ZooKeeper error code that describes the outcome of the last I/O
+ * step. */
 static int step_code(const zhandle_t *zh)
 {
     int state = atomic_load(&zh->state);
@@ -117,7 +121,8 @@ static int step_code(const zhandle_t *zh)
                                               : ZOK;
 }
 
-/* The client takes at most a second to close its session. */
+/* Closes the session and frees the client, but not the handle. Blocks for at
+ * most one second. */
 static void end_client(zhandle_t *zh)
 {
     zh->adaptor->depth++;
@@ -129,7 +134,8 @@ static void end_client(zhandle_t *zh)
     drive_free(zh->client);
     cancel_unblock();
     zh->client = NULL;
-    atomic_store(&zh->state, ZOO_EXPIRED_SESSION_STATE); /* refuses calls */
+    /* Make further API calls fail. */
+    atomic_store(&zh->state, ZOO_EXPIRED_SESSION_STATE);
     zh->adaptor->closed = true;
     zh->adaptor->depth--;
 }
@@ -171,8 +177,9 @@ int zookeeper_interest(zhandle_t *zh, int *fd, int *interest,
                                .tv_usec = wait_ms % 1000 * 1000L};
     }
     code = step_code(zh);
-    /* Apache's runs completions in zookeeper_process() alone: a program that
-     * closes its handle in one calls that first, and then notices. */
+    /* If a callback closed the handle, free only the client for now. Apache's
+     * client runs completions only in zookeeper_process(), so the application
+     * will call that function once more before it notices the close. */
     if (zh->adaptor->depth == 0 && zh->adaptor->closing) {
         end_client(zh);
     }

@@ -1,4 +1,5 @@
-/* libzookeeper_mt's blocking calls. */
+/* Implements the synchronous ZooKeeper API calls, which only libzookeeper_mt
+ * provides. */
 #define THREADED
 #include <string.h>
 
@@ -20,7 +21,8 @@ struct wait {
     struct waiter *waiter;
 };
 
-/* On the client's thread. */
+/* Passes a copy of the reply to the waiting thread. Runs on the client's
+ * thread. */
 static void answered(void *arg, const struct corral_result *result)
 {
     struct wait *wait = arg;
@@ -40,20 +42,21 @@ static struct answer begin(zhandle_t *zh, struct waiter **waiter)
     return (struct answer){.done = answered, .arg = wait};
 }
 
-/* Where the parts of an answer go; NULL: nowhere. */
+/* The caller's output buffers for a synchronous call. NULL fields are
+ * skipped. */
 struct places {
     struct Stat *stat;
     char *path;
     int path_size;
     char *data;
-    int *data_len; /* the size of data, then its length */
+    int *data_len; /* in: the buffer's size; out: the data's length */
     struct String_vector *strings;
     struct ACL_vector *acl;
-    zoo_op_result_t *results; /* of a multi */
+    zoo_op_result_t *results; /* per-operation results of a multi */
     int results_count;
 };
 
-/* Copies as much of the data as fits. */
+/* Copies as much of the znode's data as fits into the caller's buffer. */
 static void take_data(const struct corral_result *result,
                       const struct places *to)
 {
@@ -86,7 +89,8 @@ static int take(const struct corral_result *result, const struct places *to)
     return ZOK;
 }
 
-/* Waits for the answer if the call succeeded. Returns the final code. */
+/* Waits for the reply if the request was submitted successfully, and copies the
+ * reply to the output buffers. Returns the call's final error code. */
 static int end(zhandle_t *zh, int code, struct waiter *waiter,
                const struct answer *answer, const struct places *to)
 {
@@ -110,8 +114,10 @@ static int end(zhandle_t *zh, int code, struct waiter *waiter,
     return code;
 }
 
-/* The body of a call on zh. call: gets &answer. Then come the struct places
- * that are not NULL, or 0. */
+/* Expands to the body of a synchronous API function that has the parameter zh.
+ * call is the expression that submits the request, and must pass &answer. The
+ * remaining arguments initialize the output buffers; pass 0 if there are
+ * none. */
 #define BLOCK_ON(call, ...)                    \
     struct waiter *waiter;                     \
     struct answer answer = begin(zh, &waiter); \
@@ -155,7 +161,7 @@ int zoo_create(zhandle_t *zh, const char *path, const char *value, int valuelen,
                            path_buffer, path_buffer_len, NULL);
 }
 
-/* ---- the rest of the nodes ---- */
+/* ---- other znode operations ---- */
 
 int zoo_delete(zhandle_t *zh, const char *path, int version)
 {
@@ -264,7 +270,7 @@ int zoo_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
              .results_count = count);
 }
 
-/* ---- the ensemble, watches ---- */
+/* ---- configuration and watch removal ---- */
 
 int zoo_wgetconfig(zhandle_t *zh, watcher_fn watcher, void *watcherCtx,
                    char *buffer, int *buffer_len, struct Stat *stat)

@@ -1,13 +1,14 @@
-/* Watchers, as in Apache's client: a function and its context count once,
- * however often they are set, and get each event once. A session event goes to
- * all watchers, then to the handle's own, before requests fail with the lost
- * connection. */
+/* Implements watchers with the semantics of Apache's client. A watcher is a
+ * function and a context, and receives each event once, regardless of how often
+ * it was set. Session events are delivered to all watchers and then to the
+ * handle's default watcher, before pending requests fail with a connection
+ * loss. */
 #include <string.h>
 
 #include "base/mem.h"
 #include "client-lib/compat/adaptor.h"
 
-/* A function and its context, with the number of watches that use them. */
+/* A registered watcher, with a reference count of the watches that use it. */
 struct interest {
     struct map_link link;
     struct key {
@@ -16,10 +17,10 @@ struct interest {
     } key;
     zhandle_t *zh;
     size_t refs;
-    size_t unsettled; /* of refs: watches whose request has no answer yet */
+    size_t unsettled; /* number of refs whose request is still pending */
 };
 
-/* The watchers of a session event. */
+/* The watchers to notify of a session event. */
 struct round {
     struct key *items;
     size_t count, capacity;
@@ -65,11 +66,13 @@ static void deliver(zhandle_t *zh, const struct key *to,
 static void told(void *arg, const struct corral_event *event)
 {
     const struct interest *interest = arg;
-    /* Servers put this state into every event, even read-only ones. */
+    /* Servers report this state in every watch event, even in read-only
+     * mode. */
     struct event what = {.type = (int)event->type,
                          .state = ZOO_CONNECTED_STATE};
 
-    /* Of others Apache's watchers do not hear, or by tell_session(). */
+    /* Forward only znode events. tell_session() delivers session events, and
+     * Apache's API has no equivalent of the other types. */
     if (event->type >= CORRAL_EVENT_CREATED &&
         event->type <= CORRAL_EVENT_CHILDREN) {
         deliver(interest->zh, &interest->key, &what, event->path);
@@ -101,7 +104,8 @@ static struct interest *find(zhandle_t *zh, const struct key *key)
     return link == NULL ? NULL : MAP_ENTRY(link, struct interest, link);
 }
 
-/* Keys are compared as bytes. */
+/* Builds a map key. The key is zeroed first, because keys are compared byte by
+ * byte. */
 static struct key make_key(watcher_fn watcher, void *context)
 {
     struct key key;
@@ -147,7 +151,9 @@ struct corral_watch *watchers_find(zhandle_t *zh, watcher_fn watcher,
     (void)pthread_mutex_lock(&zh->lock);
     interest = find(zh, &key);
     if (interest != NULL) {
-        interest->refs++; /* its address is compared, so it must not be freed */
+        /* Keep the watcher alive, because watches are matched by its
+         * address. */
+        interest->refs++;
     }
     (void)pthread_mutex_unlock(&zh->lock);
     *watch = (struct corral_watch){.fn = told, .arg = interest};
@@ -163,7 +169,8 @@ void watchers_settled(void *arg)
     (void)pthread_mutex_unlock(&interest->zh->lock);
 }
 
-/* Collects the watchers first, as callbacks may change them. */
+/* Copies the watchers that have an active watch into round. A copy is needed
+ * because the callbacks may add or remove watchers. */
 static void collect(zhandle_t *zh, struct round *round)
 {
     (void)pthread_mutex_lock(&zh->lock);
@@ -181,7 +188,8 @@ static void collect(zhandle_t *zh, struct round *round)
     (void)pthread_mutex_unlock(&zh->lock);
 }
 
-/* 0: no event. */
+/* Updates the handle's state and delivers a session event to all watchers. Does
+ * nothing if state is 0. */
 static void tell_session(zhandle_t *zh, int state)
 {
     struct event what = {.type = ZOO_SESSION_EVENT, .state = state};
@@ -206,8 +214,8 @@ static void tell_session(zhandle_t *zh, int state)
     mem_free(round.items);
 }
 
-/* The state to report; 0: it has not changed, or Apache's client has no event
- * for it. */
+/* Returns the ZooKeeper state to report for a libcorral state. Returns 0 if the
+ * state has not changed or Apache's client has no event for it. */
 static int session_state(const zhandle_t *zh, enum corral_state state)
 {
     switch (state) {
