@@ -1,4 +1,5 @@
-/* Keeps the file and the helper up to date with a client's session. */
+/* Keeps the state file and the helper process up to date with a client's
+ * session. */
 #include "client-lib/guard/guarded.h"
 
 #include <string.h>
@@ -83,8 +84,8 @@ int guarded_init(struct guarded *guarded, const struct corral_options *options,
         }
         buf_finish(&doubts);
     }
-    /* Something that the last run has started may live on for ever. That must
-     * not keep the program from starting. */
+    /* A process started by the previous run may hold the lock indefinitely.
+     * Only warn, so that the program can still start. */
     if (code == CORRAL_BUSY) {
         buf_printf(warning, "%s; the next start will not know this session",
                    corral_reason());
@@ -96,7 +97,8 @@ int guarded_init(struct guarded *guarded, const struct corral_options *options,
     if (code != CORRAL_OK) {
         guarded_finish(guarded);
     } else if (options->resume != NULL && guarded->own != NULL) {
-        /* It is no ghost, and may be another program's until it is resumed. */
+        /* Do not close the session to be resumed as a stale session. It may
+         * also belong to another program until it has been resumed. */
         own_sessions_remove(guarded->own, (uint64_t)options->resume->id);
     }
     return code;

@@ -1,5 +1,8 @@
-/* What lets a client's session end soon after its program's death: the file for
- * the next start, and the helper. Without both, all calls do nothing. */
+/* Closes a client's session soon after its program dies, instead of waiting for
+ * the session timeout. There are two mechanisms: a state file, from which the
+ * program's next run closes stale sessions, and a helper process, which closes
+ * the session immediately. If neither is configured, these functions do
+ * nothing. */
 #ifndef CORRAL_CLIENT_GUARDED_H
 #define CORRAL_CLIENT_GUARDED_H
 
@@ -9,24 +12,34 @@
 #include "client-lib/guard/own_sessions.h"
 
 struct guarded {
-    struct own_sessions *own;        /* NULL: no file */
-    _Atomic(struct helper *) helper; /* NULL: none; `corral` adds one later */
-    _Atomic uint64_t session;        /* that both know; 0: none */
-    bool ghosts_only; /* the helper's own client: it wants no session */
+    struct own_sessions *own; /* NULL if there is no state file */
+    /* The helper process, or NULL. The corral command may attach a helper after
+     * the client has been created. */
+    _Atomic(struct helper *) helper;
+    /* The ID of the session recorded in the state file and the helper, or 0. */
+    _Atomic uint64_t session;
+    /* True for the helper process's own client, which only closes stale
+     * sessions and never creates a session. */
+    bool ghosts_only;
 };
 
-/* By options.state_file and options.helper. If it has to do without one of
- * them, it appends the reason to warning. BAD_ARGUMENTS, SYSTEM_ERROR: see
- * corral_reason(). */
+/* Opens the state file and starts the helper, according to options->state_file
+ * and options->helper. If the client can continue without one of them, appends
+ * the reason to warning. Otherwise, returns BAD_ARGUMENTS or SYSTEM_ERROR on
+ * failure, with details in corral_reason(). */
 int guarded_init(struct guarded *guarded, const struct corral_options *options,
                  struct buf *warning);
-/* A session that was not forgotten is left as a ghost. */
+/* Stops the helper and closes the state file. A session that is still recorded
+ * remains in the file as a stale session. */
 void guarded_finish(struct guarded *guarded);
 
-/* The client has this session. False: the file was not written; errno. */
+/* Records the client's current session in the state file and the helper.
+ * Returns false and sets errno if the file could not be written. */
 bool guarded_keep(struct guarded *guarded, const struct corral_session *session,
                   int timeout_ms);
-/* The session has ended, or is left to somebody else. Any thread. */
+/* Removes the session from the state file and the helper, because the session
+ * has ended or has been handed over to another client. This function is
+ * thread-safe. */
 void guarded_forget(struct guarded *guarded);
 
 #endif

@@ -1,4 +1,5 @@
-/* Starts the helper, and tells it what it needs to end a session. */
+/* Starts the helper process and sends it the information that it needs to close
+ * a session. */
 #include "client-lib/guard/helper.h"
 
 #include <errno.h>
@@ -21,7 +22,8 @@
 
 #define START_MS 10000
 
-/* The texts among the options that it needs, each as NAME=VALUE and a NUL. */
+/* The string options that the helper needs. Each is sent as a NUL-terminated
+ * NAME=VALUE. */
 #define TEXT_OPTIONS(X) \
     X(hosts)            \
     X(tls_ca)           \
@@ -37,7 +39,7 @@
 
 struct helper {
     int fd;
-    pid_t child; /* 0: it is none */
+    pid_t child; /* 0 if the helper is not a child of this process */
 };
 
 /* ---- messages ------------------------------------------------------------ */
@@ -73,7 +75,8 @@ void helper_take_options(struct buf *text, struct corral_options *options)
     options->tls = (enum corral_tls)strtol(tls, NULL, 10);
 }
 
-/* If the helper has been killed, the session waits for its time-out. */
+/* Sends a message to the helper, ignoring errors. If the helper has been
+ * killed, the session simply expires after its timeout. */
 static void send_message(const struct helper *helper, enum helper_message type,
                          struct slice bytes, int flags)
 {
@@ -111,7 +114,8 @@ void helper_tell_session(const struct helper *helper,
         session_file_add(&file, session);
     }
     session_file_format(&file, &text);
-    /* That a session is not ours any more must not get lost. */
+    /* Block when withdrawing the session. If that message were dropped, the
+     * helper could close a session that now belongs to another client. */
     send_message(helper, HELPER_SESSION, buf_bytes(&text),
                  session == NULL ? 0 : MSG_DONTWAIT);
     buf_wipe(&text);
@@ -133,8 +137,9 @@ static void tell_options(const struct helper *helper,
 
 /* ---- the process --------------------------------------------------------- */
 
-/* With the socket as its standard input. It takes no signals, and has left our
- * process group: both are meant for the program. 0, or an errno. */
+/* Spawns the helper with fd as its standard input. The helper blocks all
+ * signals and leaves the process group, so that signals meant for the program
+ * do not kill it. Returns 0 or an errno value. */
 static int spawn(const char *program, enum helper_kind kind, int fd, pid_t *pid)
 {
     char name[] = "corral", word[] = HELPER_WORD, detach[] = HELPER_DETACH;
@@ -144,7 +149,8 @@ static int spawn(const char *program, enum helper_kind kind, int fd, pid_t *pid)
     sigset_t all;
     int err;
 
-    /* The caller of a set-user-ID program chooses its PATH and directory. */
+    /* Require an absolute path in a set-user-ID program, whose PATH and working
+     * directory are controlled by an untrusted user. */
     if (program[0] != '/' && getauxval(AT_SECURE) != 0) {
         return EPERM;
     }
@@ -162,14 +168,16 @@ static int spawn(const char *program, enum helper_kind kind, int fd, pid_t *pid)
     return err;
 }
 
-/* The program may have collected it already. */
+/* Waits for a child process to exit. Ignores errors, because the application
+ * may already have reaped the child. */
 static void collect(pid_t child)
 {
     while (waitpid(child, NULL, 0) < 0 && errno == EINTR) {
     }
 }
 
-/* It sends a byte when it has detached itself. */
+/* Waits for the byte that the helper sends once it has detached. Returns false
+ * on a timeout or an unexpected reply. */
 static bool has_answered(const struct helper *helper)
 {
     struct pollfd answer = {.fd = helper->fd, .events = POLLIN};
@@ -188,9 +196,11 @@ void helper_dismiss(struct helper *helper)
         return;
     }
     helper_tell_session(helper, NULL);
-    (void)shutdown(helper->fd, SHUT_WR); /* also for our children */
+    /* Shut down the socket, because child processes may also have it open. */
+    (void)shutdown(helper->fd, SHUT_WR);
     (void)close(helper->fd);
-    /* It may not even have begun to read. */
+    /* Kill the helper instead of waiting, because it may not have started
+     * reading yet. */
     if (helper->child != 0 && waitpid(helper->child, NULL, WNOHANG) == 0) {
         (void)kill(helper->child, SIGKILL);
         collect(helper->child);

@@ -1,9 +1,10 @@
-/* The process that ends a client's session when its program is dead: the
- * program `corral`, as tools/guard/helper_main.c. This is the client's end of
- * the socket between them, and what they say there.
+/* The client's interface to the helper process, which closes the client's
+ * session when the program dies. The helper is the corral executable, running
+ * tools/guard/helper_main.c, and is connected to the client by a socket.
  *
- * The helper begins when nobody has that end open any more. Nothing of it is in
- * a file, an argument or the environment, as it includes passwords. */
+ * The helper closes the session once every process has closed the client's end
+ * of the socket. Its settings include passwords, so they are sent only through
+ * the socket, and never through a file, the command line or the environment. */
 #ifndef CORRAL_CLIENT_HELPER_H
 #define CORRAL_CLIENT_HELPER_H
 
@@ -11,20 +12,23 @@
 
 #include "proto/session_file.h"
 
-/* Its arguments. Another release of `corral` may be asked: a change of the
- * messages that older ones must not ignore needs another word. */
+/* The helper's command-line arguments. The corral executable may be from a
+ * different release, so a protocol change that older helpers must not ignore
+ * requires a new HELPER_WORD. */
 #define HELPER_WORD "_helper"
 #define HELPER_DETACH "detach"
 #define HELPER_MESSAGE_MAX ((size_t)128 * 1024)
 
-/* The first byte of a message. */
+/* The message type, which is the first byte of each message to the helper. */
 enum helper_message {
-    HELPER_OPTIONS = 'o', /* the first one; helper_take_options() */
-    HELPER_HOSTS = 'h',   /* text, in the place of those before */
-    HELPER_SESSION = 's', /* the text of a file of sessions: one, or none */
-    HELPER_AUTHS = 'a',   /* the frames of all credentials */
-    HELPER_DELAY = 'd',   /* ms to wait first, as text */
-    /* From a keeper (tools/guard/reaper.h), before and after its processes. */
+    HELPER_OPTIONS = 'o', /* client options; always the first message */
+    HELPER_HOSTS = 'h',   /* a replacement host list, as text */
+    /* The session to close, if any, in the format of the state file. */
+    HELPER_SESSION = 's',
+    HELPER_AUTHS = 'a', /* the auth frames of all credentials */
+    HELPER_DELAY = 'd', /* ms to wait before closing, as text */
+    /* Sent by a reaper process (tools/guard/reaper.h) before it starts its
+     * child processes and after they have exited. */
     HELPER_KEEPER_BEGINS = '+',
     HELPER_KEEPER_ENDS = '-'
 };
@@ -32,28 +36,36 @@ enum helper_message {
 struct helper;
 
 enum helper_kind {
-    /* For any program: it is not that one's child, which would confuse wait(),
-     * and the program's children count as the program. */
+    /* For applications. The helper detaches, so that the application's wait()
+     * calls do not see it. The application's children inherit the socket, so
+     * the session stays open until they have exited too. */
     HELPER_DETACHED,
-    /* For `corral`: it is its child, and only keepers get the socket. */
+    /* For the corral command. The helper remains a child process, and only
+     * reaper processes inherit the socket. */
     HELPER_CHILD
 };
 
-/* program: a path, or a name in PATH. SYSTEM_ERROR: see corral_reason(). */
+/* Starts a helper process. program is a path, or a name to look up in PATH.
+ * Returns SYSTEM_ERROR on failure, with details in corral_reason(). */
 int helper_start(const char *program, enum helper_kind kind,
                  const struct corral_options *options, struct helper **helper);
-/* It ends, and leaves the session alone. NULL is fine. */
+/* Stops the helper without closing the session, and frees the handle. Accepts
+ * NULL. */
 void helper_dismiss(struct helper *helper);
 int helper_fd(const struct helper *helper);
 
-/* These take NULL, too. Any thread. */
+/* Sends a message to the helper without blocking. Does nothing if helper is
+ * NULL. This function is thread-safe. */
 void helper_tell(const struct helper *helper, enum helper_message type,
                  struct slice bytes);
-/* session NULL: there is none to end. */
+/* Tells the helper which session to close if the program dies, or that there is
+ * none if session is NULL. Does nothing if helper is NULL. This function is
+ * thread-safe. */
 void helper_tell_session(const struct helper *helper,
                          const struct saved_session *session);
 
-/* For the helper: sets the options that text has, which point into it then. */
+/* Parses a HELPER_OPTIONS message in the helper process. The strings in options
+ * point into text afterward. */
 void helper_take_options(struct buf *text, struct corral_options *options);
 
 #endif

@@ -1,4 +1,4 @@
-/* Keeps the files of sessions that this process has locked. */
+/* Manages the state files that this process has locked. */
 #include "client-lib/guard/own_sessions.h"
 
 #include <corral/corral.h>
@@ -18,16 +18,16 @@
 #include "client-lib/reason.h"
 
 struct own_sessions {
-    /* Under files_lock. */
+    /* The next five fields are protected by files_lock. */
     struct list link;
     size_t clients;
-    pid_t process; /* a forked child has a copy, which is not its own */
+    pid_t process; /* the owner's PID, to detect copies inherited by fork() */
     struct stat identity;
-    bool inherited; /* the lock is on a descriptor from before an exec */
+    bool inherited; /* the file was locked before this process called exec */
 
     pthread_mutex_t lock;
-    struct state state;         /* fd -1: no file */
-    struct session_file ghosts; /* they are in state, too */
+    struct state state;         /* state.fd is -1 if there is no file */
+    struct session_file ghosts; /* stale sessions; also listed in state */
 };
 
 static pthread_mutex_t files_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -92,8 +92,9 @@ static struct own_sessions *find_open(const struct own_sessions *wanted)
     return NULL;
 }
 
-/* Makes the file this process's. After an exec in place it is that already, and
- * its sessions may be resumed: they are no ghosts. */
+/* Locks the file for this process and marks its sessions as stale. If this
+ * process already owned the file before an exec, the sessions are not marked,
+ * because the new program may resume them. */
 static int take_file(struct own_sessions *own, const char *path)
 {
     struct session_file *file = &own->state.file;
@@ -118,7 +119,8 @@ static int take_file(struct own_sessions *own, const char *path)
     if (!save(own)) {
         return reason_bad("state_file: %s: %s", errno_text(errno), path);
     }
-    CHECK(fcntl(own->state.fd, F_SETFD, 0) == 0); /* children inherit it */
+    /* Let child processes inherit the lock. */
+    CHECK(fcntl(own->state.fd, F_SETFD, 0) == 0);
     return CORRAL_OK;
 }
 
@@ -169,8 +171,11 @@ void own_sessions_close(struct own_sessions *own)
     if (--own->clients == 0) {
         if (own->state.fd >= 0 && !own->inherited) {
             own->state.file.processes[0] = (struct saved_process){0};
-            (void)save(own); /* else it is free when the process has ended */
-            (void)flock(own->state.fd, LOCK_UN); /* also of our children */
+            /* If this write fails, the file becomes available when the process
+             * exits. */
+            (void)save(own);
+            /* Unlock explicitly, because child processes share the lock. */
+            (void)flock(own->state.fd, LOCK_UN);
         }
         destroy(own);
     }
@@ -194,7 +199,7 @@ void own_sessions_remove(struct own_sessions *own, uint64_t id)
     (void)pthread_mutex_lock(&own->lock);
     (void)session_file_remove(&own->ghosts, id);
     if (session_file_remove(&own->state.file, id)) {
-        (void)save(own); /* a shorter text needs no room */
+        (void)save(own); /* shrinking the file needs no free space */
     }
     (void)pthread_mutex_unlock(&own->lock);
 }

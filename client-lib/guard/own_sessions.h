@@ -1,6 +1,7 @@
-/* The sessions of this process in its file (options.state_file), and the ghosts
- * there: sessions that nobody uses any more, and that still have to be ended.
- * Clients that name the same file share one. Any thread. */
+/* Tracks this process's sessions in its state file (options.state_file). The
+ * file also lists stale sessions, which no client uses any longer but which
+ * still have to be closed. Clients that specify the same file share one
+ * instance. These functions are thread-safe. */
 #ifndef CORRAL_CLIENT_OWN_SESSIONS_H
 #define CORRAL_CLIENT_OWN_SESSIONS_H
 
@@ -8,23 +9,30 @@
 
 struct own_sessions;
 
-/* What the last run has left in the file is ghosts. BAD_ARGUMENTS: the file
- * cannot be used; BUSY: another process has it. See corral_reason(). Appends to
- * doubts as state_doubts() does. */
+/* Opens and locks a state file, and marks the sessions left by the previous run
+ * as stale. Appends any warnings from state_doubts() to the last argument.
+ * Returns BAD_ARGUMENTS if the file is unusable, or BUSY if another process has
+ * locked it, with details in corral_reason(). */
 int own_sessions_open(const char *path, struct own_sessions **own,
                       struct buf *doubts);
-/* Without a file: has just this ghost. */
+/* Creates an instance that has no file and contains only the given stale
+ * session. */
 struct own_sessions *own_sessions_of_ghost(const struct saved_session *ghost);
-void own_sessions_close(struct own_sessions *own); /* NULL is fine */
+/* Drops a reference, and unlocks the file when the last client has closed it.
+ * Accepts NULL. */
+void own_sessions_close(struct own_sessions *own);
 
-/* A client uses it: it is no ghost. False: the file was not written; errno. */
+/* Records a session as being in use, so that it is not stale. Returns false and
+ * sets errno if the file could not be written. */
 bool own_sessions_add(struct own_sessions *own,
                       const struct saved_session *session);
-/* It has ended, or is somebody else's. */
+/* Removes a session that has ended or now belongs to another program. */
 void own_sessions_remove(struct own_sessions *own, uint64_t id);
-/* Its client is gone, and could not end it. */
+/* Marks a session as stale, because its client was destroyed without being able
+ * to close the session. */
 void own_sessions_abandon(struct own_sessions *own, uint64_t id);
-/* False: there is none. It stays one until it is removed. */
+/* Copies out one stale session, or returns false if there is none. The session
+ * stays in the list until own_sessions_remove() is called. */
 bool own_sessions_ghost(struct own_sessions *own, struct saved_session *ghost);
 
 #endif

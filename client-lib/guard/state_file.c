@@ -1,4 +1,4 @@
-/* Opens, locks and writes the file of sessions. */
+/* Opens, locks and writes the state file that records a program's sessions. */
 #include "client-lib/guard/state_file.h"
 
 #include <errno.h>
@@ -17,7 +17,8 @@
 #include "base/portable.h"
 #include "base/text_file.h"
 
-/* Programs count from 0, and shells use the numbers up to 255. */
+/* The lowest number for inherited descriptors. Programs allocate descriptors
+ * from 0 upward, and shells use numbers up to 255. */
 #define DESCRIPTOR_MIN 300
 #define DYING_MS 500
 #define READ_SIZE ((size_t)64 * 1024)
@@ -33,8 +34,10 @@ int descriptor_move_up(int fd)
     return moved;
 }
 
-/* A copy has no lock, and its sessions may be those of a living program. After
- * a boot, other processes have the same numbers and starts. */
+/* Discards recorded data that does not apply to this file or this boot. A
+ * copied file does not share the original's lock, so its sessions may belong to
+ * a running program. After a reboot, unrelated processes may have the recorded
+ * PIDs and start times. */
 static void drop_foreign(struct state *state, const struct stat *status)
 {
     struct session_file *file = &state->file;
@@ -75,7 +78,7 @@ static int read_text(struct state *state, const char **why)
     return err;
 }
 
-/* In the place of what is known. */
+/* Reads the file, replacing the contents held in state. */
 static int read_file(struct state *state, const char **why)
 {
     struct stat status;
@@ -93,7 +96,8 @@ static int read_file(struct state *state, const char **why)
     if (err != 0) {
         return err;
     }
-    /* Whoever has the passwords can use the sessions. */
+    /* Make the file private, because its passwords allow anyone to take over
+     * the sessions. */
     if ((status.st_mode & 077) != 0 && fchmod(state->fd, 0600) != 0) {
         *why = "others may read it, and it is not ours to change that";
         return ERR_IO;
@@ -143,7 +147,8 @@ void state_close(struct state *state)
     session_file_finish(&state->file);
 }
 
-/* Takes text, with which the file ends then. */
+/* Writes text at offset `at` and truncates the file after it. Wipes and frees
+ * text. */
 static int write_end(struct state *state, struct buf *text, size_t at)
 {
     size_t size = at + text->len;
@@ -196,7 +201,8 @@ int state_add(struct state *state, const struct saved_session *session)
 
 /* ---- processes ----------------------------------------------------------- */
 
-/* That of another PID namespace has other processes under our numbers. */
+/* Returns true if /proc belongs to this process's PID namespace. In another
+ * namespace's /proc, the same PIDs refer to different processes. */
 static bool proc_is_ours(void)
 {
     char self[32] = "";
@@ -241,13 +247,14 @@ bool state_lock(struct state *state)
         return false;
     }
     for (size_t i = 0; i < SESSION_FILE_PROCESSES; i++) {
-        /* It has closed the descriptor that the lock came with. */
+        /* A recorded process may still be running after closing its locked
+         * descriptor. */
         if (saved_process_lives(&state->file.processes[i])) {
             (void)flock(state->fd, LOCK_UN);
             return false;
         }
     }
-    /* Whoever had the lock may have written since. */
+    /* Reread the file, because the previous lock holder may have changed it. */
     return read_file(state, &why) == 0;
 }
 

@@ -1,6 +1,6 @@
-/* The file of a program's sessions, as libcorral and the guard keep it. The
- * program and all that it starts inherit a lock on it, so it is free when they
- * are gone. */
+/* The state file, in which libcorral and the session guard record a program's
+ * sessions. The program and all of its descendants inherit a lock on the file,
+ * so the lock is released only when all of them have exited. */
 #ifndef CORRAL_CLIENT_STATE_FILE_H
 #define CORRAL_CLIENT_STATE_FILE_H
 
@@ -8,35 +8,47 @@
 
 struct state {
     int fd;
-    struct session_file file; /* state_save() after changes */
-    size_t written; /* the size of the file, if its text is ours; else 0 */
-    bool copied;    /* from another file: file has nothing of it */
+    /* the contents; call state_save() after changes */
+    struct session_file file;
+    /* The size of the file if this process wrote its current contents, or 0. */
+    size_t written;
+    /* True if the file is a copy of another state file, in which case its
+     * contents were discarded. */
+    bool copied;
 };
 
-/* Creates the file if it is missing. ERR_IO, ERR_MALFORMED (another kind of
- * file): *why says it, static or until this thread's next error. */
+/* Opens and reads a state file, creating it if necessary. Returns ERR_IO, or
+ * ERR_MALFORMED if it is not a state file. On failure, *why is set to a message
+ * that is valid at least until this thread's next error. */
 int state_open(const char *path, struct state *state, const char **why);
-/* Appends what the user should know of the file as it was read, if anything. */
+/* Appends a warning to text if the file was a copy or contained a malformed
+ * line. */
 void state_doubts(const struct state *state, struct buf *text);
 void state_close(struct state *state);
-/* Writes the file in place, as the lock belongs to it. ERR_IO: errno. No sync:
- * after a power cut the time-outs have passed for what is lost. */
+/* Rewrites the file in place, because replacing it would lose the lock. Returns
+ * ERR_IO and sets errno on failure. The file is not synced, because any
+ * sessions lost in a power failure will have timed out by the next start. */
 int state_save(struct state *state);
-/* Adds or replaces a session, and writes no more than that needs. */
+/* Adds or replaces a session and updates the file, appending to it when
+ * possible. */
 int state_add(struct state *state, const struct saved_session *session);
-/* Takes the lock, and reads the file again. False: one of the processes, or of
- * those that they have started, lives. */
+/* Locks the file without blocking and rereads it. Returns false if a process
+ * recorded in the file, or one of its descendants, is still running. */
 bool state_lock(struct state *state);
-/* The same, but gives processes that were just killed a moment to end. */
+/* Like state_lock(), but retries briefly to let recently killed processes
+ * exit. */
 bool state_lock_wait(struct state *state);
 
-/* For a descriptor that children inherit: gives one in its place among the
- * numbers that their own files will not take, if the limit allows it. */
+/* Moves fd to a high number that child processes are unlikely to use for their
+ * own files, and returns the new descriptor. Returns fd unchanged if the
+ * descriptor limit is too low. */
 int descriptor_move_up(int fd);
 
-/* True: the process lives, and it is no later one with the same number. */
+/* Returns true if the process is still running. Compares the start time to
+ * detect a reused PID. */
 bool saved_process_lives(const struct saved_process *process);
-/* For the file; pid 0 if it has ended. */
+/* Returns the PID and start time of a process, for recording in the state file.
+ * The result's pid is 0 if the process has exited. */
 struct saved_process saved_process_of(int64_t pid);
 
 #endif
