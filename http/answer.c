@@ -1,4 +1,5 @@
-/* Answers: their first lines, whole ones, those in pieces, errors. */
+/* Writes HTTP responses: the status line and headers, complete and streamed
+ * bodies, and JSON errors. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,8 +11,9 @@
 #include "base/mem.h"
 #include "http/http_internal.h"
 
-/* Pages run scripts and styles of their own files only, and nobody may show
- * them inside his own. Data are never taken for a page. */
+/* Security headers for every response. Pages may load scripts and styles only
+ * from this server and cannot be framed, and browsers must not sniff data as
+ * HTML. */
 #define SAFE_HEADERS                                                   \
     "X-Content-Type-Options: nosniff\r\n"                              \
     "Content-Security-Policy: default-src 'none'; script-src 'self'; " \
@@ -99,9 +101,10 @@ static void append_date(struct buf *out)
     buf_printf(out, "Date: %s\r\n", text);
 }
 
-/* Clients wait for this before they send a name and a password. Browsers ask
- * for them in a window of their own, except where the scheme is none that they
- * know: our pages, which send the token, have a form for it. */
+/* Appends the WWW-Authenticate header, which clients wait for before they send
+ * credentials. The console (recognized by its token header) has its own login
+ * form, so it gets a custom scheme for which browsers do not open a password
+ * dialog. */
 static void append_challenge(const struct http_request *request,
                              struct buf *out)
 {
@@ -109,7 +112,8 @@ static void append_challenge(const struct http_request *request,
                http_header(request, GUARD_HEADER) == NULL ? "Basic" : "Corral");
 }
 
-/* length: of the body; -1: it comes in pieces. */
+/* Writes the status line and the headers. length is the size of the body, or -1
+ * for a streamed body. */
 static void begin(struct http_request *request, int status, const char *type,
                   int64_t length)
 {
@@ -129,13 +133,15 @@ static void begin(struct http_request *request, int status, const char *type,
         buf_printf(&out, "Content-Type: %s\r\n", type);
     }
     if (length < 0) {
-        /* nginx would keep the pieces until it has a bufferful of them. */
+        /* Prevent nginx from buffering the streamed response. */
         buf_append_text(&out, "X-Accel-Buffering: no\r\n");
     }
     if (length >= 0 && status != 204 && status != 304) {
         buf_printf(&out, "Content-Length: %lld\r\n", (long long)length);
     } else if (length < 0 && request->head.old) {
-        conn->closing = true; /* which marks the end */
+        /* HTTP/1.0 has no chunked encoding, so closing the connection marks the
+         * end of the body. */
+        conn->closing = true;
     } else if (length < 0) {
         request->chunked = true;
         buf_append_text(&out, "Transfer-Encoding: chunked\r\n");

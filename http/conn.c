@@ -1,4 +1,5 @@
-/* One connection: bytes in, one request at a time to its handler, bytes out. */
+/* Runs the state machine of an HTTP connection, which reads one request at a
+ * time, dispatches it to its handler and sends the response. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <string.h>
@@ -10,9 +11,9 @@
 #include "http/http_internal.h"
 
 enum {
-    IN_MAX = 64 * 1024,   /* received bytes that nobody has looked at */
-    OUT_KEPT = 4 * 1024,  /* memory that an idle connection keeps */
-    LINGER_MS = 2 * 1000, /* for the client to see the end */
+    IN_MAX = 64 * 1024,   /* limit on received bytes that are not yet parsed */
+    OUT_KEPT = 4 * 1024,  /* output buffer size that an idle connection keeps */
+    LINGER_MS = 2 * 1000, /* time to wait for the client to close */
     TLS_HANDSHAKE = 0x16, /* the first byte of a TLS connection */
 };
 
@@ -94,7 +95,7 @@ void http_conn_check_time(struct http_conn *conn, int64_t now_ms)
         case CONN_BODY:
             limit = HTTP_BODY_MS;
             break;
-        case CONN_ANSWER: /* the handler may take its time */
+        case CONN_ANSWER: /* handlers have no time limit */
         case CONN_SENT:
             limit = has_unsent(conn) ? HTTP_STALL_MS : INT64_MAX;
             break;
@@ -127,7 +128,8 @@ void http_conn_append(struct http_conn *conn, struct slice bytes)
     http_conn_wake(conn);
 }
 
-/* Is it a TLS connection? */
+/* Peeks at the first byte to detect whether the client uses TLS, and starts TLS
+ * if it does. */
 static void decide(struct http_conn *conn)
 {
     struct http *http = conn->http;
@@ -183,7 +185,8 @@ static void drop_input(struct http_conn *conn, size_t count)
     memmove(conn->in.data, conn->in.data + count, conn->in.len);
 }
 
-/* The handshake is over: something has been received. */
+/* Stores the ID from the client's certificate, if there is one. Request data
+ * has already been received, so the TLS handshake is complete. */
 static void identify(struct http_conn *conn)
 {
     if (conn->stream.tls != NULL && conn->id.len == 0 &&
@@ -192,7 +195,8 @@ static void identify(struct http_conn *conn)
     }
 }
 
-/* What follows of the request is not looked at: the connection ends. */
+/* Sends an error response and closes the connection, without reading the rest
+ * of the request. */
 static void refuse(struct http_conn *conn, int status, const char *why)
 {
     conn->closing = true;
@@ -200,7 +204,8 @@ static void refuse(struct http_conn *conn, int status, const char *why)
     http_error(conn->request, status, http_status_name(status), "%s", why);
 }
 
-/* False: the head is not complete, or the request is refused. */
+/* Parses the request line and headers from the input buffer. Returns false if
+ * they are incomplete or the request was rejected. */
 static bool take_head(struct http_conn *conn)
 {
     size_t len = http_head_length(buf_bytes(&conn->in));
@@ -231,7 +236,8 @@ static bool take_head(struct http_conn *conn)
     return true;
 }
 
-/* True: the request was handed to its handler. */
+/* Moves input into the request body. Returns true if the request is complete
+ * and has been dispatched. */
 static bool take_body(struct http_conn *conn)
 {
     struct http_request *request = conn->request;
@@ -256,7 +262,8 @@ static bool take_body(struct http_conn *conn)
     return true;
 }
 
-/* Gives the memory of what is sent back. */
+/* Removes sent bytes from the output buffer, and frees a large buffer once it
+ * is empty. */
 static void drop_output(struct http_conn *conn)
 {
     struct buf *out = &conn->out;
@@ -274,7 +281,8 @@ static void drop_output(struct http_conn *conn)
     conn->out_at = 0;
 }
 
-/* True: nothing is left to be sent. */
+/* Sends as much output as the socket accepts. Returns true if no output
+ * remains. */
 static bool send_output(struct http_conn *conn)
 {
     bool had_some = has_unsent(conn);
@@ -305,8 +313,9 @@ static bool send_output(struct http_conn *conn)
     return !has_unsent(conn);
 }
 
-/* A socket that is closed with unread bytes in it resets the connection, and
- * the client may lose the answer: so the client goes first. */
+/* Shuts down the sending side and waits for the client to close first. Closing
+ * a socket that has unread input resets the connection, and the client could
+ * lose the response. */
 static void linger(struct http_conn *conn)
 {
     tls_stream_destroy(conn->stream.tls);
@@ -316,7 +325,7 @@ static void linger(struct http_conn *conn)
     conn->since_ms = clock_monotonic_ms();
 }
 
-/* Does all that can be done without waiting. */
+/* Runs the state machine until the connection would block. */
 static void advance(struct http_conn *conn)
 {
     bool more = true;
@@ -331,7 +340,9 @@ static void advance(struct http_conn *conn)
             } else {
                 conn->state = CONN_HEAD;
                 conn->since_ms = clock_monotonic_ms();
-                http_accept_more(conn->http); /* which may end this one */
+                /* The connection is now idle, so the listener can evict it to
+                 * accept a new one. */
+                http_accept_more(conn->http);
                 more = true;
             }
         }
@@ -339,9 +350,10 @@ static void advance(struct http_conn *conn)
     if (conn->state == CONN_LINGER) {
         buf_clear(&conn->in);
     }
-    /* A client that has half closed may wait for its answer, but not for the
-     * rest of a stream, nor for something that lasts: so clients that really
-     * left are noticed. */
+    /* A client that has half-closed the connection may still wait for an
+     * ordinary response. For a streamed or long-lived response, treat the
+     * half-close as a disconnect, because otherwise a departed client would go
+     * unnoticed. */
     if (conn->ended && conn->state != CONN_SENT &&
         (conn->state != CONN_ANSWER || conn->request->begun ||
          conn->request->lasts)) {
@@ -360,7 +372,8 @@ static void on_ready(evutil_socket_t fd, short what, void *arg)
             receive(conn);
         }
         advance(conn);
-        /* What the stream holds the socket does not report. */
+        /* Repeat while the TLS layer has buffered input, because the socket
+         * will not become readable for it. */
     } while (!conn->failed && stream_has_input(&conn->stream) &&
              conn->in.len < IN_MAX && (what |= EV_READ) != 0);
     if (conn->in.len == 0) {

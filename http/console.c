@@ -1,4 +1,4 @@
-/* Serves the console's files. */
+/* Serves the static files of the web console. */
 #include "http/console.h"
 
 #include <string.h>
@@ -34,7 +34,8 @@ static void on_request(void *arg, struct http_request *request)
         http_refuse_method(request, "GET, HEAD", "METHOD");
         return;
     }
-    /* Asked each time: after an upgrade all files are of one version. */
+    /* Make browsers revalidate each file, so that they never mix files of
+     * different versions after an upgrade. */
     http_add_header(request, "Cache-Control", "no-cache");
     http_add_header(request, "ETag", file->etag);
     http_add_header(request, "Vary", "Accept-Encoding");

@@ -1,4 +1,5 @@
-/* Keeps other sites' pages away from the listener. */
+/* Implements protection against cross-site request forgery and DNS rebinding.
+ * See csrf.h for the design. */
 #include "http/csrf.h"
 
 #include <arpa/inet.h>
@@ -53,7 +54,7 @@ void guard_tick(struct guard *guard, int64_t now_ms)
     }
 }
 
-/* The name in "name:port" or "[address]:port", into name. */
+/* Copies the host part of "name:port" or "[address]:port" into name. */
 static void cut_port(const char *host, char *name, size_t size)
 {
     size_t len = *host == '[' ? strcspn(++host, "]") : strcspn(host, ":");
@@ -68,12 +69,14 @@ bool guard_host(const struct guard *guard, const char *host)
     char name[256];
     uint8_t address[sizeof(struct in6_addr)];
 
-    if (host == NULL) { /* HTTP/1.0: no browser */
+    /* Only HTTP/1.0 allows a missing Host header, and browsers always send
+     * one. */
+    if (host == NULL) {
         return true;
     }
     cut_port(host, name, sizeof(name));
-    /* Nobody can have a name without a dot resolve to our address for others,
-     * and an address cannot be rebound. */
+    /* IP addresses cannot be rebound, and an attacker cannot publish a DNS name
+     * that has no dot, so both are always safe. */
     return strchr(name, '.') == NULL ||
            inet_pton(AF_INET, name, address) == 1 ||
            inet_pton(AF_INET6, name, address) == 1 ||
@@ -82,7 +85,8 @@ bool guard_host(const struct guard *guard, const char *host)
            text_has_token(guard->names, name);
 }
 
-/* "name:port" of an Origin header, "http://name:port"; NULL: it has none. */
+/* Returns the "name:port" part of an Origin header such as "http://name:port",
+ * or NULL if there is none. */
 static const char *origin_host(const char *origin)
 {
     const char *name = strstr(origin, "://");
@@ -90,8 +94,9 @@ static const char *origin_host(const char *origin)
     return name == NULL ? NULL : name + 3;
 }
 
-/* A browser that compares sites itself says what it found: proxies may have
- * changed the Host header. */
+/* Returns true if a Sec-Fetch-Site header indicates a cross-site request. The
+ * browser computes this header, so it is reliable even if a proxy has changed
+ * the Host header. */
 static bool is_other_site(const char *site)
 {
     return site != NULL && strcmp(site, "same-origin") != 0 &&
@@ -123,9 +128,11 @@ bool guard_is_cross_site(const struct http_fields *headers)
             (name == NULL || host == NULL || strcasecmp(name, host) != 0));
 }
 
-/* Only our pages can read the token. Behind a proxy that changes the Host
- * header, they have an origin of another name: one of ours, or somebody has it
- * resolve to the proxy's address. */
+/* Returns true if the request appears to come from the console through a proxy
+ * that rewrites the Host header, so that Origin and Host differ. The request
+ * must carry a token, which only the console can read. The origin must also be
+ * an allowed name, because an attacker could point another name at the
+ * proxy. */
 static bool is_behind_proxy(const struct guard *guard,
                             const struct http_fields *headers)
 {

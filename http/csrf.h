@@ -1,14 +1,15 @@
-/* Keeps other sites' pages away from the listener. A browser that runs here may
- * show a page of anybody, and that page may send requests to 127.0.0.1.
+/* Protects the listener against cross-site request forgery (CSRF) and DNS
+ * rebinding. Any web page that is open in a browser can send requests to the
+ * listener, even if it listens only on 127.0.0.1.
  *
- * Host: a page can have its own name resolve to our address ("DNS rebinding"),
- * and then counts as the same site. So requests under a foreign name are
- * refused.
+ * In a DNS rebinding attack, a page makes its own host name resolve to the
+ * listener's address and so becomes same-origin. Requests with an unknown name
+ * in the Host header are therefore rejected.
  *
- * Requests that change something are refused when the browser says that
- * another site is behind them, and else need a token, which only a page of ours
- * can read. Programs, which send neither Origin nor Sec-Fetch-Site, need none.
- */
+ * A state-changing request is rejected if the browser reports that it is
+ * cross-site. Otherwise it requires a token that only the console can read.
+ * Non-browser clients, which send neither Origin nor Sec-Fetch-Site, do not
+ * need the token. */
 #ifndef CORRAL_HTTP_CSRF_H
 #define CORRAL_HTTP_CSRF_H
 
@@ -22,28 +23,32 @@
 enum { GUARD_TOKEN_SIZE = 33 }; /* hexadecimal digits and a NUL */
 
 struct guard {
-    char *names; /* NULL: none but those that are always fine */
+    char *names; /* Additional allowed host names, or NULL. */
     char machine[256];
-    /* Each is good for one to two periods. */
+    /* The current and the previous token. Both are accepted, so a token stays
+     * valid for one to two rotation periods. */
     char token[GUARD_TOKEN_SIZE], old_token[GUARD_TOKEN_SIZE];
     int64_t renewed_ms;
 };
 
 void guard_init(struct guard *guard, const char *names, int64_t now_ms);
 void guard_finish(struct guard *guard);
-/* To be called now and then: renews the token in time. */
+/* Rotates the token when its period has elapsed. Must be called
+ * periodically. */
 void guard_tick(struct guard *guard, int64_t now_ms);
 
-/* Random hexadecimal digits. */
+/* Generates a random hexadecimal token. */
 void guard_make_token(char token[GUARD_TOKEN_SIZE]);
-/* In a time that does not depend on where they differ. */
+/* Compares two tokens in constant time. */
 bool guard_same_token(const char *token, const char *given);
 
-/* May a request under this Host header be answered? */
+/* Returns true if requests with this Host header are allowed. */
 bool guard_host(const struct guard *guard, const char *host);
-/* Does the browser say that another site's page is behind the request? */
+/* Returns true if the browser's headers show that the request comes from
+ * another site. */
 bool guard_is_cross_site(const struct http_fields *headers);
-/* NULL: it may change something. Else what is wrong: "CROSS_SITE", "TOKEN". */
+/* Checks a state-changing request. Returns NULL if it is allowed, or else the
+ * error name "CROSS_SITE" or "TOKEN". */
 const char *guard_write(const struct guard *guard,
                         const struct http_fields *headers);
 

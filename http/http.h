@@ -1,18 +1,18 @@
-/* An HTTP/1.1 listener on a thread of its own, and what its handlers do.
+/* An HTTP/1.1 server that runs on its own thread, and the API for its request
+ * handlers.
  *
- * Threads. Handlers and all functions that take a struct http_request run on
- * the listener's thread only, and never block. Other threads reach it by
- * http_post(): a handler passes its question on, and the answer is posted back.
+ * Handlers, and all functions that take a struct http_request, run only on the
+ * listener's thread and must not block. To do work on another thread, a handler
+ * passes the work to that thread, which delivers the result with http_post().
  *
- * A request lives until it is answered: http_answer(), http_error() or
- * http_end() free it. If the client goes away before, the request stays, what
- * is written to it is dropped, and it is answered as if nothing had happened;
- * http_on_gone() is for handlers that would rather end early. So nobody ever
- * holds a request that is not there any more, until http_stop().
+ * A request remains valid until http_answer(), http_error() or http_end() frees
+ * it, or until http_stop(). If the client disconnects earlier, further output
+ * is discarded, but the handler must still complete the response. A handler
+ * that wants to stop early can register a callback with http_on_gone().
  *
- * Before a handler is called the listener has checked sizes, times, the Host
- * header, and that no other site's page is behind a request that changes
- * something (guard.h). */
+ * Before it calls a handler, the listener enforces size limits and timeouts,
+ * checks the Host header, and rejects state-changing requests from other sites
+ * (see csrf.h). */
 #ifndef CORRAL_HTTP_HTTP_H
 #define CORRAL_HTTP_HTTP_H
 
@@ -32,69 +32,76 @@ struct tls_id_rule;
 
 enum http_speaks { HTTP_PLAIN, HTTP_TLS, HTTP_EITHER };
 
-/* All zero but port is fine. */
+/* Listener settings. Every field except port can be left zero. */
 struct http_settings {
-    const char *address; /* to listen on, an IP address; NULL: all */
-    uint16_t port;       /* 0: any free one, see http_port() */
-    /* Names besides IP addresses, "localhost", names without a dot and the
-     * machine's own by which browsers may reach the listener: "a.example,
-     * b.example"; "*": any. */
+    const char *address; /* IP address to listen on, or NULL for all */
+    uint16_t port;       /* 0 selects a free port; see http_port() */
+    /* A comma-separated list of additional host names that browsers may use to
+     * reach the listener, or "*" for any name. IP addresses, names without a
+     * dot (such as "localhost") and the machine's own name are always
+     * allowed. */
     const char *names;
     enum http_speaks speaks;
-    const struct tls_context *tls; /* not for HTTP_PLAIN; see http_set_tls() */
-    const struct tls_id_rule *ids; /* for http_certificate() */
-    int nice;                      /* added to the thread's, as by nice(1) */
-    int idle_ms;                   /* a connection without request; 0: 60 s */
-    size_t connections_max;        /* 0: 1,000 */
-    size_t body_max;               /* bytes of one request; 0: 2 MB */
-    size_t bodies_max; /* of all requests that are being received or answered;
-                          0: 64 MB */
-    size_t memory_max; /* bytes that clients make the listener and its handlers
-                          hold; 0: 256 MB */
+    /* The TLS context, which HTTP_PLAIN does not use. See also
+     * http_set_tls(). */
+    const struct tls_context *tls;
+    /* The rule by which http_certificate() derives an ID from a certificate. */
+    const struct tls_id_rule *ids;
+    int nice;               /* increment to the thread's nice value */
+    int idle_ms;            /* idle connection timeout; default 60 s */
+    size_t connections_max; /* default 1,000 */
+    size_t body_max; /* Size limit for one request body. The default is 2 MB. */
+    /* Limit on the total size of the bodies of all active requests. The default
+     * is 64 MB. */
+    size_t bodies_max;
+    /* Limit on the memory that the listener and its handlers use on behalf of
+     * clients. The default is 256 MB. */
+    size_t memory_max;
 };
 
-/* Binds the port. ERR_IO, with the reason in one line in why: the port is
- * taken, the address is not ours. */
+/* Creates a listener and binds its port. If the port is in use or the address
+ * is not local, returns ERR_IO and appends a one-line reason to why. */
 int http_open(const struct http_settings *settings, struct http **opened,
               struct buf *why);
-/* Ends the thread, when it runs, and frees the listener. Answers that are
- * complete are sent for at most a second. http_on_gone() is called for all
- * other requests, and none may be used afterwards. Nobody may post any more.
- * NULL is fine. */
+/* Stops the thread if it is running, and frees the listener. Completed
+ * responses get up to one second to be sent. For all other requests, the
+ * http_on_gone() callback is called, and the request must not be used
+ * afterwards. No thread may call http_post() any more. http may be NULL. */
 void http_stop(struct http *http);
 
 typedef void http_handler_fn(void *arg, struct http_request *request);
 enum http_route_flags {
-    /* Answers under any Host header: for what machines ask for by names that
-     * nobody configures (metrics, health), and nothing else. */
+    /* Accept any Host header. Use this only for metrics and health routes,
+     * which monitoring systems request under names that are not configured. */
     HTTP_ANY_NAME = 1,
 };
-/* Requests whose path is prefix, or is below it, go to fn; the longest prefix
- * wins. Only before http_start(). prefix: as "/v1", or "/" for all others;
- * it must live as long as the listener. */
+/* Registers fn for requests whose path equals prefix or lies below it. The
+ * longest matching prefix wins, so "/" is the fallback. prefix must outlive the
+ * listener. Must be called before http_start(). */
 void http_route(struct http *http, const char *prefix, int flags,
                 http_handler_fn *fn, void *arg);
 void http_start(struct http *http);
 
 uint16_t http_port(const struct http *http);
-/* What the thread runs, for events of handlers. Used on that thread only, and
- * before http_start(). */
+/* Returns the listener's event base, to which handlers can add events. After
+ * http_start(), it may be used only on the listener's thread. */
 struct event_base *http_base(const struct http *http);
-/* Runs fn on the listener's thread, in the order of the calls. Any thread. What
- * is posted before http_stop() has run when that returns. */
+/* Schedules fn to run on the listener's thread. Can be called from any thread.
+ * Callbacks run in the order in which they were posted, and all callbacks
+ * posted before http_stop() have run by the time it returns. */
 void http_post(struct http *http, void (*fn)(void *arg), void *arg);
-/* The value that browsers must send back in the header Corral-Token. The
- * listener's thread. */
+/* Returns the CSRF token that browsers must send in the Corral-Token header.
+ * Must be called on the listener's thread. */
 const char *http_token(const struct http *http);
-/* For connections from now on. Any thread; the old context may be destroyed
- * when this has returned. */
+/* Sets the TLS context for new connections. Can be called from any thread. The
+ * old context may be destroyed once this function returns. */
 void http_set_tls(struct http *http, const struct tls_context *tls);
 
-/* ---- a request ----------------------------------------------------------- */
+/* ---- requests ---- */
 
 enum http_method {
     HTTP_GET,
-    HTTP_HEAD, /* answer it as GET: the body is left out by itself */
+    HTTP_HEAD, /* Handle it like GET. The body is omitted automatically. */
     HTTP_POST,
     HTTP_PUT,
     HTTP_DELETE,
@@ -102,80 +109,98 @@ enum http_method {
     HTTP_OPTIONS
 };
 
-/* Texts live as long as the request. */
+/* Returns the request's method. Strings that the following accessors return
+ * remain valid for the lifetime of the request. */
 enum http_method http_method(const struct http_request *request);
-/* Decoded, from its first "/"; has no NUL inside. */
+/* Returns the percent-decoded path, starting at its first "/". The path
+ * contains no NUL bytes. */
 const char *http_path(const struct http_request *request);
-/* What follows the route's prefix: "" or a text that begins with "/". */
+/* Returns the part of the path after the route's prefix, which is either empty
+ * or begins with "/". */
 const char *http_path_rest(const struct http_request *request);
-/* Decoded value of the first parameter of that name; "" for one without "=";
- * NULL: not there. */
+/* Returns the decoded value of the first query parameter with this name, or
+ * NULL if there is none. A parameter without "=" has the value "". */
 const char *http_query(const struct http_request *request, const char *name);
-/* The nth parameter's name, or NULL behind the last: for handlers that refuse
- * those that they do not know. */
+/* Returns the name of the nth query parameter, or NULL if n is out of range.
+ * Handlers use this to reject unknown parameters. */
 const char *http_query_name(const struct http_request *request, size_t n);
-/* And its value. */
+/* Returns the value of the nth query parameter. */
 const char *http_query_value(const struct http_request *request, size_t n);
 const char *http_header(const struct http_request *request, const char *name);
-/* The nth header of that name, from 0 on; or NULL. */
+/* Returns the value of the nth header with this name (counting from 0), or
+ * NULL. */
 const char *http_header_at(const struct http_request *request, const char *name,
                            size_t n);
 struct slice http_body(const struct http_request *request);
-/* "192.0.2.7" or "2001:db8::7". */
+/* Returns the client's IP address as text, such as "192.0.2.7" or
+ * "2001:db8::7". */
 const char *http_client(const struct http_request *request);
 const struct sockaddr_storage *
 http_client_address(const struct http_request *request);
 /* Returns the address of this machine that the client connected to. */
 const struct sockaddr_storage *
 http_local_address(const struct http_request *request);
-/* The x509 id of the client's certificate, or NULL: by the settings' ids. */
+/* Returns the x509 ID that the rule in http_settings.ids derives from the
+ * client's certificate, or NULL. */
 const char *http_certificate(const struct http_request *request);
 bool http_is_tls(const struct http_request *request);
-/* Does a page of another site ask? Requests by POST, PUT and DELETE are checked
- * before they are handed out: this is for a GET that changes something. */
+/* Returns true if the request comes from a page of another site. The listener
+ * already checks POST, PUT and DELETE requests, so only a GET handler with side
+ * effects needs to call this. */
 bool http_is_cross_site(const struct http_request *request);
 
-/* How many bytes the handler keeps for the answer now. Over the settings'
- * memory_max the connection that holds most ends. */
+/* Records how many bytes the handler currently holds for the response. If the
+ * total exceeds memory_max, the connection that uses the most memory is
+ * closed. */
 void http_hold(struct http_request *request, size_t bytes);
-/* For an answer that lasts as long as the client likes. False: half of all
- * connections have one, and this one is to be refused. */
+/* Marks the request as long-lived, meaning that the response continues until
+ * the client disconnects. Returns false if long-lived requests already use half
+ * of the connection limit, in which case the handler must reject the
+ * request. */
 bool http_may_last(struct http_request *request);
 
-/* ---- its answer ---------------------------------------------------------- */
+/* ---- responses ---- */
 
-/* Before the answer begins. A value from outside is cut at its first control
- * character. The listener itself sends Date, Content-Length, Cache-Control:
- * no-store (unless it is given here), and what keeps pages safe. */
+/* Adds a response header. Must be called before the response begins. The value
+ * is truncated at its first control character, because it may be untrusted. The
+ * listener itself adds Date, Content-Length, the security headers and, unless
+ * the handler sets that header, "Cache-Control: no-store". */
 void http_add_header(struct http_request *request, const char *name,
                      const char *value);
-/* The whole answer. type: as "application/json"; NULL: no body. */
+/* Sends a complete response and frees the request. type is the content type, or
+ * NULL if there is no body. */
 void http_answer(struct http_request *request, int status, const char *type,
                  struct slice body);
-/* The same, for a method that the path does not know: 405, or what OPTIONS asks
- * for. allowed: as "GET, HEAD"; name: as http_error(). */
+/* Responds to a method that the path does not support with status 405, or to
+ * OPTIONS with status 204, and frees the request. allowed is the value of the
+ * Allow header, such as "GET, HEAD". name is passed to http_error(). */
 void http_refuse_method(struct http_request *request, const char *allowed,
                         const char *name);
-/* {"error": name, "message": "..."} */
+/* Sends the JSON response {"error": name, "message": "..."} and frees the
+ * request. */
 void http_error(struct http_request *request, int status, const char *name,
                 const char *format, ...) __attribute__((format(printf, 4, 5)));
 
-/* An answer in pieces. Each piece is on its way when the handler returns. */
+/* Stream a response: call http_begin(), then http_write() for each piece, and
+ * finally http_end(). The pieces are sent once the handler returns to the event
+ * loop. */
 void http_begin(struct http_request *request, int status, const char *type);
 void http_write(struct http_request *request, struct slice piece);
 void http_end(struct http_request *request);
-/* Bytes that the client has not taken yet. A handler with much to write stops
- * at HTTP_WAITING_MAX and goes on in http_on_drained(). Without that, a client
- * that lets ten times as much wait is disconnected. So is each that takes
- * nothing for 30 s. */
+/* http_waiting() returns the number of response bytes that are not yet sent. A
+ * handler with a large response should pause at HTTP_WAITING_MAX and resume in
+ * its http_on_drained() callback. If there is no such callback, the client is
+ * disconnected at ten times this limit. A client that reads nothing for 30 s is
+ * always disconnected. */
 #define HTTP_WAITING_MAX ((size_t)256 * 1024)
 size_t http_waiting(const struct http_request *request);
-/* Called each time when all has been taken. */
+/* Sets a callback that runs whenever all pending output has been sent. */
 void http_on_drained(struct http_request *request, void (*fn)(void *arg),
                      void *arg);
 
-/* fn is called once when the client goes away before the answer is complete.
- * The request must still be answered, now or later. NULL: nobody. */
+/* Sets a callback that runs once if the client disconnects before the response
+ * is complete. The handler must still complete the response, either then or
+ * later. Pass NULL to remove the callback. */
 void http_on_gone(struct http_request *request, void (*fn)(void *arg),
                   void *arg);
 bool http_is_gone(const struct http_request *request);

@@ -1,10 +1,10 @@
-/* What the files of http/ share: the listener, its connections, a request.
+/* Internal definitions for the listener, its connections and their requests.
  *
- * Calls run one way: listener.c, conn.c, request.c, answer.c, memory.c. Only
- * http_conn_append() and http_conn_wake() are called from below: an answer goes
- * into its connection's output, and conn.c sends it later. So a handler that
- * answers never meets a failed socket, nor a connection that is destroyed under
- * it. */
+ * The files are layered, from top to bottom: listener.c, conn.c, request.c,
+ * answer.c and memory.c. The only upward calls are http_conn_append() and
+ * http_conn_wake(), which buffer output for conn.c to send later. A handler
+ * therefore never sees a socket error, and its connection cannot be destroyed
+ * while it is writing a response. */
 #ifndef CORRAL_HTTP_HTTP_INTERNAL_H
 #define CORRAL_HTTP_HTTP_INTERNAL_H
 
@@ -21,14 +21,17 @@
 
 enum {
     HTTP_ROUTES_MAX = 16,
-    HTTP_HEAD_MS = 10 * 1000,  /* for a head, from its first byte on */
-    HTTP_BODY_MS = 60 * 1000,  /* for a body */
-    HTTP_STALL_MS = 30 * 1000, /* for a client to take some of its answer */
+    /* Timeout for the request line and headers, measured from their first
+     * byte. */
+    HTTP_HEAD_MS = 10 * 1000,
+    HTTP_BODY_MS = 60 * 1000, /* timeout for the request body */
+    /* Timeout for a client that reads none of its response. */
+    HTTP_STALL_MS = 30 * 1000,
 };
 
-/* Priorities of events. A request for health must not wait for the answers of
- * all others, so these, and what handlers add to the base, run when no new
- * request is there. */
+/* Event priorities. Connections that a handler is serving, and events that
+ * handlers add, use HTTP_LATER and run only when no new request is waiting.
+ * This keeps health checks from queuing behind other responses. */
 enum { HTTP_SOON, HTTP_LATER, HTTP_PRIORITIES };
 
 struct http_route {
@@ -47,28 +50,30 @@ struct http {
     struct event_base *base;
     int fd;
     struct event *accept, *sweep, *wake;
-    struct mailbox posts; /* of struct post */
-    struct list conns;    /* of struct http_conn */
-    struct list orphans;  /* requests whose client is gone, unanswered */
+    struct mailbox posts; /* queue of struct post */
+    struct list conns;    /* list of struct http_conn */
+    struct list orphans;  /* unanswered requests of disconnected clients */
     size_t conns_count;
-    size_t bodies;  /* bytes of bodies that are received or answered */
-    size_t held;    /* bytes that connections and requests hold */
-    size_t asked;   /* requests that handlers have, but for HTTP_ANY_NAME */
-    size_t lasting; /* of them: http_may_last() */
+    size_t bodies; /* total body size of all active requests */
+    size_t held;   /* memory used by all connections and requests */
+    /* Number of requests that handlers are processing, excluding HTTP_ANY_NAME
+     * routes. */
+    size_t asked;
+    size_t lasting; /* number of long-lived requests */
     uint16_t port;
     bool started, stopping;
-    int64_t stop_ms; /* when the last answers are given up */
+    int64_t stop_ms; /* deadline for sending responses during shutdown */
     pthread_t thread;
     pthread_mutex_t tls_mutex;
-    const struct tls_context *tls; /* under the mutex */
+    const struct tls_context *tls; /* protected by tls_mutex */
 };
 
 enum http_conn_state {
-    CONN_HEAD,   /* waits for a request, or for the rest of its head */
-    CONN_BODY,   /* receives the body */
-    CONN_ANSWER, /* a handler has the request, or has answered a part */
-    CONN_SENT,   /* the answer is complete, and not yet taken by the client */
-    CONN_LINGER, /* waits for the client to close */
+    CONN_HEAD,   /* waiting for a request line and headers */
+    CONN_BODY,   /* receiving the request body */
+    CONN_ANSWER, /* a handler is producing the response */
+    CONN_SENT,   /* the response is complete but not fully sent */
+    CONN_LINGER, /* waiting for the client to close */
 };
 
 struct http_conn {
@@ -77,42 +82,48 @@ struct http_conn {
     struct stream stream;
     struct sockaddr_storage address, local_address;
     char client[ADDRESS_TEXT_MAX];
-    bool undecided; /* plain or TLS: the first byte says */
-    struct buf id;  /* of the client's certificate, with a NUL; or empty */
+    bool undecided; /* the first byte, which reveals TLS, has not arrived */
+    struct buf id;  /* NUL-terminated client certificate ID, or empty */
     struct event *event;
-    short events; /* that event waits for */
-    int priority; /* of event */
+    short events; /* the EV_READ and EV_WRITE flags that are enabled */
+    int priority; /* the current priority of the socket event */
     enum http_conn_state state;
-    int64_t since_ms; /* of the state; of the last byte taken, in an answer */
-    bool served;      /* a request has come */
-    bool closing;     /* no further request */
-    bool ended;       /* the client sends nothing more */
-    bool failed;      /* to be destroyed */
-    bool advancing;   /* its own code runs, which sends what is written */
+    /* Start of the current timeout: when the state was entered or, during a
+     * response, when output was last sent. */
+    int64_t since_ms;
+    bool served;  /* at least one request has been dispatched */
+    bool closing; /* close the connection after this response */
+    bool ended;   /* the client has closed its sending side */
+    bool failed;  /* the connection must be destroyed */
+    /* The state machine is running and will send any new output, so no wake-up
+     * is needed. */
+    bool advancing;
     struct buf in, out;
-    size_t out_at; /* bytes of out that are sent */
-    size_t held;   /* bytes of http->held that are this connection's */
+    size_t out_at; /* number of bytes of out that have been sent */
+    size_t held;   /* this connection's share of http->held */
     struct http_request *request;
 };
 
 struct http_request {
     struct http *http;
-    struct http_conn *conn; /* NULL: the client is gone */
+    struct http_conn *conn; /* NULL after the client has disconnected */
     struct list orphan;
     struct sockaddr_storage address, local_address;
     char client[ADDRESS_TEXT_MAX];
     bool tls;
-    char *certificate; /* its id; NULL: none */
-    char *text;        /* what head points into */
+    char *certificate; /* ID from the client certificate, or NULL */
+    char *text;        /* copy of the request head; head points into it */
     struct http_head head;
     const struct http_route *route;
     struct http_chunks chunks;
     struct buf body;
-    size_t counted;     /* bytes of http->bodies that are this request's */
-    size_t held;        /* the same of http->held */
-    size_t kept;        /* of held: by the handler */
-    bool asked, lasts;  /* counts in http->asked, and in http->lasting */
-    struct buf headers; /* of the answer */
+    size_t counted; /* this request's share of http->bodies */
+    size_t held;    /* this request's share of http->held */
+    size_t kept;    /* memory reported by the handler, included in held */
+    /* Whether the request is counted in http->asked and in http->lasting,
+     * respectively. */
+    bool asked, lasts;
+    struct buf headers; /* response headers added by the handler */
     bool begun, chunked, bodyless, has_caching;
     void (*gone)(void *arg);
     void *gone_arg;
@@ -121,41 +132,51 @@ struct http_request {
 };
 
 /* conn.c */
-/* Takes fd over. */
+/* Creates a connection, which takes ownership of fd. */
 void http_conn_create(struct http *http, int fd,
                       const struct sockaddr_storage *address);
 void http_conn_destroy(struct http_conn *conn);
-/* Ends the connection when it has taken too long. */
+/* Destroys the connection if the timeout of its current state has expired. */
 void http_conn_check_time(struct http_conn *conn, int64_t now_ms);
-/* A connection may end to make room, if all are taken. */
+/* Re-enables the accept event, unless the listener is stopping. At the
+ * connection limit, accepting a new connection may evict an existing one. */
 void http_accept_more(struct http *http);
-/* Output is there, or the answer is complete: goes on soon. */
+/* http_conn_append() buffers output and then calls http_conn_wake(), which
+ * schedules the connection's state machine to run. */
 void http_conn_append(struct http_conn *conn, struct slice bytes);
 void http_conn_wake(struct http_conn *conn);
 
 /* request.c */
-/* Becomes conn's request. */
+/* Creates a request and makes it the current request of conn. */
 struct http_request *http_request_create(struct http_conn *conn);
 void http_request_destroy(struct http_request *request);
-/* 0, or the status of the refusal with its reason. */
+/* Parses the request line and headers. Returns 0, or an HTTP error status with
+ * the reason in *why. */
 int http_request_parse(struct http_request *request, struct slice head,
                        const char **why);
-/* Counts size bytes of body as held. 0, or the status of the refusal. */
+/* Accounts for a body of size bytes. Returns 0, or an HTTP error status if that
+ * would exceed a limit. */
 int http_request_reserve(struct http_request *request, uint64_t size,
                          const char **why);
-/* Returns how many of the bytes belong to the body, or ERR_MALFORMED. */
+/* Appends input to the request body. Returns the number of bytes consumed, or
+ * ERR_MALFORMED. */
 ssize_t http_request_take_body(struct http_request *request,
                                struct slice bytes);
 bool http_request_is_complete(const struct http_request *request);
-/* Has it answered. */
+/* Checks a complete request, and either passes it to its route's handler or
+ * sends an error response. */
 void http_request_handle(struct http_request *request);
-/* The client is gone: calls what http_on_gone() set. */
+/* Records that the client has disconnected, and calls the http_on_gone()
+ * callback. */
 void http_request_leave(struct http_request *request);
 
 /* answer.c */
-const char *http_status_name(int status); /* of http_error(): "NOT_FOUND" */
+/* Returns the error name that http_error() uses for a status, such as
+ * "NOT_FOUND". */
+const char *http_status_name(int status);
 
-/* memory.c: to be called when buffers have changed. */
+/* memory.c. These functions update the memory accounting, and must be called
+ * after a buffer has changed size. */
 void http_memory_of_conn(struct http_conn *conn);
 void http_memory_of_request(struct http_request *request);
 

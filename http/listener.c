@@ -1,4 +1,5 @@
-/* The listener: its port, its thread, and what other threads ask of it. */
+/* Runs the listener's thread, which accepts connections, enforces timeouts and
+ * runs the callbacks that other threads post. */
 #include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -16,12 +17,13 @@
 #include "io/thread.h"
 
 enum {
-    BACKLOG = 4096,   /* the kernel's own limit is lower */
-    ACCEPTS_MAX = 64, /* per wake-up */
-    POSTS_MAX = 64,   /* per wake-up */
-    SWEEP_MS = 500,   /* how often times are looked at */
+    BACKLOG = 4096,   /* the kernel caps this at its own limit */
+    ACCEPTS_MAX = 64, /* connections accepted per wake-up */
+    POSTS_MAX = 64,   /* posted callbacks run per wake-up */
+    SWEEP_MS = 500,   /* interval between timeout checks */
     GOODBYE_MS = 1000,
-    LATER_MAX = 8, /* callbacks of HTTP_LATER before it looks for others */
+    /* Number of HTTP_LATER callbacks to run before polling for new events. */
+    LATER_MAX = 8,
 };
 
 struct post {
@@ -78,8 +80,10 @@ static int bind_port(const struct http_settings *settings, struct buf *why)
     return fd;
 }
 
-/* What the end of a connection costs its client: 0 nothing, 1 a request that is
- * not complete, 2 an answer that it does not read; -1: a handler works. */
+/* Returns how much the client would lose if the connection were closed: 0 for
+ * nothing, 1 for an incomplete request and 2 for a response that it is not
+ * reading. Returns -1 if the connection must stay open because a handler is
+ * working on it. */
 static int cost_of(const struct http_conn *conn)
 {
     switch (conn->state) {
@@ -96,8 +100,9 @@ static int cost_of(const struct http_conn *conn)
     return conn->out.len > conn->out_at ? 2 : -1;
 }
 
-/* Closes the connection whose end costs least; of several the one that has been
- * silent for longest. False: handlers work for all of them. */
+/* Closes the connection with the lowest cost, choosing the one that has been
+ * inactive longest in case of a tie. Returns false if handlers are working on
+ * all connections. */
 static bool make_room(struct http *http)
 {
     struct http_conn *chosen = NULL;
@@ -130,10 +135,13 @@ static void on_accept(evutil_socket_t fd, short what, void *arg)
 
         if (http->conns_count >= http->settings.connections_max) {
             if (i > 0) {
-                return; /* the next wake-up knows whether somebody waits */
+                /* Another client may not be waiting, so evict a connection only
+                 * if the socket becomes readable again. */
+                return;
             }
             if (!make_room(http)) {
-                (void)event_del(http->accept); /* http_accept_more() */
+                /* Pause until http_accept_more() is called. */
+                (void)event_del(http->accept);
                 return;
             }
         }
@@ -151,7 +159,9 @@ static void on_accept(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-/* Connections that have no complete answer to send end at once. */
+/* Closes connections during shutdown. A connection that is sending a complete
+ * response stays open until the deadline. Exits the event loop when no
+ * connections remain. */
 static void end_conns(struct http *http)
 {
     bool late = clock_monotonic_ms() >= http->stop_ms;
@@ -186,7 +196,7 @@ static void on_sweep(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-/* False: there is none. */
+/* Runs the next posted callback. Returns false if there is none. */
 static bool run_post(struct http *http)
 {
     struct list *link = mailbox_take(&http->posts);
@@ -259,10 +269,9 @@ void http_route(struct http *http, const char *prefix, int flags,
 
     CHECK(!http->started && http->routes_count < HTTP_ROUTES_MAX);
     http->routes[http->routes_count++] = (struct http_route){
-        .prefix = prefix,
-        .len = prefix[len - 1] == '/' ? len - 1 : len, /* "/": all */
-        .flags = flags,
-        .fn = fn,
+        /* Strip a trailing slash, so that "/" matches every path. */
+        .prefix = prefix, .len = prefix[len - 1] == '/' ? len - 1 : len,
+        .flags = flags,   .fn = fn,
         .arg = arg,
     };
 }
@@ -272,7 +281,8 @@ static void *run(void *arg)
     struct http *http = arg;
 
     (void)pthread_setname_np(pthread_self(), "http");
-    /* Linux: of this thread, and of those that it starts. */
+    /* On Linux, nice() affects only this thread and the threads that it
+     * starts. */
     (void)!nice(http->settings.nice);
     CHECK(event_base_dispatch(http->base) >= 0);
     return NULL;
@@ -290,7 +300,7 @@ void http_start(struct http *http)
     thread_start(&http->thread, run, http);
 }
 
-/* ---- other threads ------------------------------------------------------- */
+/* ---- calls from other threads ---- */
 
 void http_post(struct http *http, void (*fn)(void *arg), void *arg)
 {
@@ -323,7 +333,7 @@ struct event_base *http_base(const struct http *http)
     return http->base;
 }
 
-/* ---- the end ------------------------------------------------------------- */
+/* ---- shutdown ---- */
 
 static void begin_end(void *arg)
 {

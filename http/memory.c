@@ -1,14 +1,16 @@
-/* Limits the memory that clients make the listener hold: what is received, what
- * is not sent yet, and what handlers keep for their answers.
+/* Limits the memory that the listener uses on behalf of clients: received
+ * input, unsent output and the data that handlers hold for their responses.
  *
- * Over the limit the connection that holds most ends, and new requests are
- * refused until its request has given its memory back. */
+ * When the limit is exceeded, the connection that uses the most memory is
+ * closed, and new requests are rejected until its request has released its
+ * memory. */
 #include "base/clock.h"
 #include "base/log.h"
 #include "http/http_internal.h"
 
-/* A client that has just taken some of its answer counts for a part only: a
- * long answer on its way is normal. */
+/* When choosing a connection to close, divide the usage of one that was active
+ * within MOVING_MS by MOVING_SHARE. A large response is normal as long as the
+ * client is reading it. */
 #define MOVING_MS 1000
 #define MOVING_SHARE 16
 
@@ -17,7 +19,8 @@ static size_t held_by(const struct http_conn *conn)
     return conn->held + (conn->request == NULL ? 0 : conn->request->held);
 }
 
-/* The one that holds most; *held gets what all hold. NULL: there is none. */
+/* Returns the connection that uses the most memory, or NULL if there is none.
+ * Stores the total usage of all connections that have not failed in *held. */
 static struct http_conn *find_greediest(const struct http *http, size_t *held)
 {
     int64_t now_ms = clock_monotonic_ms();
@@ -51,6 +54,8 @@ static void log_end_of(const struct http_conn *conn)
     log_end(&line);
 }
 
+/* Changes the memory usage recorded in *counted to held, and closes connections
+ * if an increase exceeds the limit. */
 static void count(struct http *http, size_t *counted, size_t held)
 {
     bool more = held > *counted;
@@ -62,7 +67,8 @@ static void count(struct http *http, size_t *counted, size_t held)
         struct http_conn *greediest = find_greediest(http, &all);
 
         if (greediest == NULL || all <= http->settings.memory_max) {
-            return; /* the rest is held by those that are ending */
+            /* The excess belongs to connections that are already closing. */
+            return;
         }
         log_end_of(greediest);
         greediest->failed = true;

@@ -1,4 +1,4 @@
-/* Bytes of an HTTP/1.x request to a struct. */
+/* Parses HTTP/1.x request lines, headers and chunked bodies. */
 #include "http/parse.h"
 
 #include <string.h>
@@ -9,7 +9,8 @@
 #include "base/parse.h"
 #include "base/text_file.h"
 
-enum { LINE_MAX_CHUNK = 1024 }; /* bytes of a chunk's size line or trailer */
+/* Length limit for a chunk size line or a trailer line. */
+enum { LINE_MAX_CHUNK = 1024 };
 
 size_t http_head_length(struct slice bytes)
 {
@@ -19,7 +20,8 @@ size_t http_head_length(struct slice bytes)
     return end == NULL ? 0 : (size_t)(end - bytes.ptr) + 4;
 }
 
-/* Returns the line at *at, without its end, and moves *at behind it. */
+/* Returns the line at *at without its CRLF, and advances *at to the next
+ * line. */
 static char *take_line(char **at)
 {
     char *line = *at, *end = strstr(line, "\r\n");
@@ -94,7 +96,8 @@ static int parse_target(char *target, struct http_head *head, const char **why)
 {
     char *query;
 
-    /* Proxies' form, http://host/path: the Host header counts. */
+    /* Proxies use the absolute form, http://host/path. Ignore its host, because
+     * the Host header is used instead. */
     if (strncasecmp(target, "http://", 7) == 0 ||
         strncasecmp(target, "https://", 8) == 0) {
         target = strchr(strstr(target, "//") + 2, '/');
@@ -143,7 +146,7 @@ static int parse_line(char *line, struct http_head *head, const char **why)
     char *version = target == NULL ? NULL : strchr(target + 1, ' ');
     size_t i = 0;
 
-    /* Version 2 of that protocol begins with two empty lines. */
+    /* Detect the PROXY protocol. Its version 2 begins with two empty lines. */
     if (*line == '\0' || strncmp(line, "PROXY ", 6) == 0) {
         *why = "not an HTTP request: a proxy that begins with the PROXY "
                "protocol must leave it out";
@@ -171,7 +174,7 @@ static int parse_line(char *line, struct http_head *head, const char **why)
     return parse_target(target, head, why);
 }
 
-/* Characters of a header's name. */
+/* Returns true if text is a valid header name. */
 static bool is_token(const char *text)
 {
     static const char others[] = "!#$%&'*+-.^_`|~";
@@ -248,7 +251,8 @@ static bool parse_length(const char *text, uint64_t *length)
            parse_uint(slice_from_text(text), 10, UINT64_MAX, length);
 }
 
-/* How long the body is, and what comes behind it. */
+/* Validates the headers that determine the length of the body and whether the
+ * connection is kept alive. Returns 0 or an HTTP error status. */
 static int read_framing(struct http_head *head, const char **why)
 {
     const struct http_fields *headers = &head->headers;
@@ -291,7 +295,7 @@ int http_head_parse(char *text, size_t len, struct http_head *head,
         *why = "a NUL in the head";
         return 400;
     }
-    text[len - 2] = '\0'; /* the empty line */
+    text[len - 2] = '\0'; /* Cut off the final empty line. */
     status = parse_line(take_line(&at), head, why);
     if (status == 0) {
         status = parse_headers(at, head, why);
@@ -299,7 +303,8 @@ int http_head_parse(char *text, size_t len, struct http_head *head,
     return status == 0 ? read_framing(head, why) : status;
 }
 
-/* "1a;extension". False: not a size. */
+/* Parses a chunk size line such as "1a;extension". Returns false if it is
+ * invalid. */
 static bool parse_chunk_size(struct slice line, uint64_t *size)
 {
     size_t i = 0;
@@ -333,7 +338,8 @@ ssize_t http_chunks_take(struct http_chunks *chunks, struct slice bytes,
             used += rest.len;
             continue;
         }
-        if (chunks->left > 0) { /* the line end behind the contents */
+        /* Expect the CRLF that follows the chunk's data. */
+        if (chunks->left > 0) {
             if (*rest.ptr != (chunks->left == 2 ? '\r' : '\n')) {
                 return ERR_MALFORMED;
             }

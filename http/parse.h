@@ -1,5 +1,5 @@
-/* Bytes of an HTTP/1.x request to a struct, strictly: where two programs could
- * read a request in two ways, it is refused. No I/O. */
+/* A strict parser for HTTP/1.x requests, which performs no I/O. It rejects any
+ * request that two implementations could interpret differently. */
 #ifndef CORRAL_HTTP_PARSE_H
 #define CORRAL_HTTP_PARSE_H
 
@@ -7,9 +7,9 @@
 #include "http/http.h"
 
 enum {
-    HTTP_HEAD_MAX = 16 * 1024, /* bytes */
-    HTTP_FIELDS_MAX = 100,     /* headers */
-    HTTP_QUERY_MAX = 1000,     /* parameters of a query */
+    HTTP_HEAD_MAX = 16 * 1024, /* bytes in the request line and headers */
+    HTTP_FIELDS_MAX = 100,     /* headers per request */
+    HTTP_QUERY_MAX = 1000,     /* query parameters per request */
 };
 
 struct http_field {
@@ -36,39 +36,41 @@ struct http_field http_query_at(const struct http_query *query, size_t index);
 
 struct http_head {
     enum http_method method;
-    const char *path; /* decoded */
+    const char *path; /* percent-decoded */
     struct http_query query;
     struct http_fields headers;
-    bool old;        /* HTTP/1.0: no chunks, one request a connection */
+    bool old;        /* HTTP/1.0, without chunked encoding or keep-alive */
     bool keep_alive; /* more requests may follow */
-    bool chunked;    /* the body's length is not known */
-    uint64_t length; /* of the body, else */
+    bool chunked;    /* the body uses chunked encoding */
+    uint64_t length; /* length of the body, unless it is chunked */
     bool expects_continue;
 };
 
-/* Bytes of the head, its empty line included; 0: it is not complete. */
+/* Returns the length of the request line and headers, including the final empty
+ * line, or 0 if they are incomplete. */
 size_t http_head_length(struct slice bytes);
-/* Takes a complete head apart. text is changed, and head points into it.
- * 0, or the HTTP status of the refusal, with its reason in *why. */
+/* Parses a complete request head in place, so that the strings in head point
+ * into text. Returns 0, or an HTTP error status with the reason in *why. */
 int http_head_parse(char *text, size_t len, struct http_head *head,
                     const char **why);
-/* The value of the first field of that name, or NULL. Names of headers are
- * compared without case. */
+/* Returns the value of the first header with this name, or NULL. Names are
+ * case-insensitive. */
 const char *http_find_header(const struct http_fields *headers,
                              const char *name);
 
-/* Takes chunks from bytes and appends their contents to body. */
+/* The state of the decoder for a chunked body. */
 struct http_chunks {
-    uint64_t left; /* of the present chunk, with its line end */
-    bool trailer;  /* the last chunk has come */
+    uint64_t left; /* bytes left in the current chunk, including its CRLF */
+    bool trailer;  /* the last chunk has been read; trailers follow */
     bool done;
 };
-/* Returns how many bytes were used, or ERR_MALFORMED. */
+/* Decodes chunked input and appends the data to body. Returns the number of
+ * bytes consumed, or ERR_MALFORMED. */
 ssize_t http_chunks_take(struct http_chunks *chunks, struct slice bytes,
                          struct buf *body);
 
-/* Decodes %XX in place, and "+" to a space where plus is set. False: it is
- * malformed or has a NUL. */
+/* Decodes %XX escapes in place, and also converts "+" to a space if plus is
+ * true. Returns false if an escape is malformed or encodes a NUL. */
 bool http_decode(char *text, bool plus);
 
 #endif

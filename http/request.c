@@ -1,5 +1,5 @@
-/* A request: received, checked, handed to its handler, and what that may ask.
- */
+/* Receives, validates and dispatches HTTP requests, and implements the
+ * accessors that handlers use. */
 #include <string.h>
 
 #include "base/check.h"
@@ -61,11 +61,12 @@ int http_request_parse(struct http_request *request, struct slice head,
     memcpy(request->text, head.ptr, head.len);
     status = http_head_parse(request->text, head.len, &request->head, why);
     if (status != 0) {
-        /* It may be half filled. */
+        /* Discard the partially parsed head. */
         memset(&request->head, 0, sizeof(request->head));
         return status;
     }
-    /* A body counts as held when it comes, not when it is announced. */
+    /* Check only the declared length here. The body counts toward the memory
+     * limits when it arrives. */
     return check_length(request, request->head.length, why);
 }
 
@@ -128,7 +129,8 @@ static const struct http_route *find_route(const struct http *http,
     return best;
 }
 
-/* Connections and memory are reserved for requests for health and metrics. */
+/* Returns true if another ordinary request can be admitted. Some connections
+ * and memory are reserved for health and metrics requests. */
 static bool takes_one_more(const struct http *http)
 {
     size_t max = http->settings.connections_max;
