@@ -1,5 +1,5 @@
-/* Names of cipher suites: Java's are those of the standards, OpenSSL has its
- * own for TLS 1.2. */
+/* Translates and applies lists of cipher suites. Java uses the standard (IANA)
+ * names, whereas OpenSSL has its own names for the TLS 1.2 suites. */
 #include <openssl/err.h>
 #include <string.h>
 
@@ -19,9 +19,10 @@ static bool has(const SSL_CTX *ssl, const char *name)
     return false;
 }
 
-/* OpenSSL's name, or NULL. *known: it knows the name, but not the algorithms,
- * as they are old, or this machine's settings do not allow them; or it is a
- * signal in the list, which Java has among its suites. */
+/* Returns OpenSSL's name for a cipher suite, or NULL if the suite is
+ * unavailable. Sets *known if OpenSSL recognizes the standard name. A known
+ * suite can be unavailable because it is obsolete, disabled on this machine, or
+ * only a signaling value that Java lists among its suites. */
 static const char *find(SSL_CTX *all, const char *name, bool *known)
 {
     const char *found = OPENSSL_cipher_name(name);
@@ -33,8 +34,9 @@ static const char *find(SSL_CTX *all, const char *name, bool *known)
     return has(all, found) ? found : NULL;
 }
 
-/* Sorts the names into those of TLS 1.2 and of TLS 1.3. Those that are only
- * known are left out, as OpenSSL does it, if there are others. */
+/* Sorts the names into a TLS 1.2 list (lists[0]) and a TLS 1.3 list (lists[1]).
+ * As in OpenSSL, suites that are known but unavailable are skipped, provided
+ * that at least one suite remains. */
 static int split(const char *names, struct buf lists[2], struct buf *why)
 {
     SSL_CTX *all = SSL_CTX_new(TLS_method());
@@ -80,7 +82,8 @@ static int split(const char *names, struct buf lists[2], struct buf *why)
     return err;
 }
 
-/* False: OpenSSL has an error. */
+/* Sets the cipher suites, and disables a TLS version whose list is empty.
+ * Returns false on an OpenSSL error. */
 static bool apply(SSL_CTX *ssl, struct buf lists[2])
 {
     return (lists[0].len > 0

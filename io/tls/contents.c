@@ -1,5 +1,5 @@
-/* Reads files of certificates and keys: finds out the form and the password,
- * and says what is wrong. */
+/* Reads certificate and key files. Detects the file format, tries the
+ * configured passwords and reports errors. */
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -15,7 +15,7 @@
 #include "io/tls/tls_internal.h"
 
 #define FILE_SIZE_MAX ((size_t)16 * 1024 * 1024)
-#define DER_SEQUENCE 0x30 /* how all of them begin */
+#define DER_SEQUENCE 0x30 /* the first byte of all supported DER files */
 
 int contents_fail(const struct tls_store *store, const char *cause,
                   struct buf *why)
@@ -74,9 +74,10 @@ bool contents_add(struct contents *contents, X509 *certificate, bool trusted)
     return true;
 }
 
-/* ---- old methods of encryption ---- */
+/* ---- legacy encryption algorithms ---- */
 
-/* Replaces objects that belong to a library context by copies that do not. */
+/* Replaces the key and certificates with copies that do not depend on the
+ * temporary OpenSSL library context. */
 static bool copy_out(struct contents *contents)
 {
     uint8_t *bytes = NULL;
@@ -108,7 +109,7 @@ static bool copy_out(struct contents *contents)
 typedef bool read_fn(struct contents *contents, struct slice bytes,
                      const char *password, bool keys);
 
-/* A file as it is read, with one of its passwords. */
+/* The parameters of one attempt to parse a file with a particular password. */
 struct attempt {
     read_fn *read;
     struct slice bytes;
@@ -124,8 +125,9 @@ static bool read_plainly(struct contents *contents,
                          attempt->keys);
 }
 
-/* Java 8's keytool and OpenSSL 1.0 encrypt with RC2 and DES, which OpenSSL has
- * in a module that must not be there for TLS itself. */
+/* Parses a file with OpenSSL's legacy provider, which is needed for the RC2 and
+ * DES encryption of Java 8's keytool and OpenSSL 1.0. The provider is loaded
+ * into a temporary library context, so that TLS itself cannot use it. */
 static bool read_with_old_methods(struct contents *contents,
                                   const struct attempt *attempt)
 {
@@ -136,7 +138,8 @@ static bool read_with_old_methods(struct contents *contents,
     CHECK(library != NULL);
     usual = OSSL_PROVIDER_load(library, "default");
     legacy = OSSL_PROVIDER_load(library, "legacy");
-    before = OSSL_LIB_CTX_set0_default(library); /* of this thread */
+    /* This affects only the calling thread. */
+    before = OSSL_LIB_CTX_set0_default(library);
     ok = read_plainly(contents, attempt);
     (void)OSSL_LIB_CTX_set0_default(before);
     ok = ok && copy_out(contents);
@@ -164,10 +167,11 @@ static bool read_once(struct contents *contents, const struct attempt *attempt)
     return read_with_old_methods(contents, attempt);
 }
 
-/* ---- what is wrong ---- */
+/* ---- unsupported formats ---- */
 
-/* Names say less than magic numbers: newer versions of keytool write PKCS12
- * whatever a file is called. */
+/* Detects a JCEKS key store by its magic number. The file name is unreliable,
+ * because newer versions of keytool write PKCS12 regardless of the
+ * extension. */
 static bool is_jceks(struct slice bytes)
 {
     static const uint8_t magic[] = {0xce, 0xce, 0xce, 0xce};
@@ -176,7 +180,9 @@ static bool is_jceks(struct slice bytes)
            memcmp(bytes.ptr, magic, sizeof(magic)) == 0;
 }
 
-/* BCFKS looks like PKCS12, which it is not. */
+/* Returns the file's extension if it is ".bcfks", and NULL otherwise. Bouncy
+ * Castle's BCFKS format is recognized by name, because its contents resemble
+ * PKCS12. */
 static const char *bouncy_name(const char *file)
 {
     const char *dot = strrchr(file, '.');
@@ -209,10 +215,11 @@ static int fail_java(const struct tls_store *store, struct buf *why)
     return err;
 }
 
-/* ---- a file ---- */
+/* ---- format detection ---- */
 
-/* The length behind the first byte is that of the rest, or too long for a
- * text's second letter. */
+/* Returns true if the bytes look like DER. To rule out text that begins with
+ * "0", the second byte must either be non-ASCII (a long-form length) or equal
+ * the length of the remaining data. */
 static bool is_der(struct slice bytes)
 {
     return bytes.len > 1 && bytes.ptr[0] == DER_SEQUENCE &&

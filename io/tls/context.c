@@ -1,4 +1,5 @@
-/* The certificates and checks of one end of a TLS connection. */
+/* Creates TLS contexts, which hold the certificates and verification settings
+ * of one endpoint. */
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/ssl.h>
@@ -9,19 +10,21 @@
 #include "base/mem.h"
 #include "io/tls/tls_internal.h"
 
-/* X25519 first: a system's openssl.cnf may begin with P-384, whose handshake
- * costs seven times the CPU. The client chooses. A client with TLS 1.2 also
- * says by this list which curves the server's certificate may have. */
+/* Key exchange groups, in order of preference. X25519 comes first because a
+ * system's openssl.cnf may prefer P-384, whose handshake takes seven times as
+ * much CPU time. The client's order decides. In TLS 1.2, a client's list also
+ * limits the curves that the server's certificate may use. */
 static const char *const groups[] = {"X25519", "P-256", "P-384", "P-521"};
 #define GROUPS ARRAY_SIZE(groups)
 #define CHEAP_GROUPS 2
 
-/* For clients that resume without a ticket, such as Java 8. */
+/* Size of the session cache, which serves clients that resume without a ticket,
+ * such as Java 8. */
 #define SESSIONS_MAX 2000
 
 static const char session_id_context[] = "corral";
 
-/* Takes the key from a file of its own. */
+/* Reads the private key from the separate key file into contents. */
 static int read_key(const struct tls_settings *settings,
                     struct contents *contents, struct buf *why)
 {
@@ -84,7 +87,8 @@ static int load_own(SSL_CTX *ssl, const struct tls_settings *settings,
         X509_free(first);
     }
     if (err == 0) {
-        /* Issuer after issuer, without the root: a file may have any order. */
+        /* Sort the chain and omit the root, because the file may list the
+         * certificates in any order. */
         (void)SSL_CTX_build_cert_chain(
             ssl, SSL_BUILD_CHAIN_FLAG_UNTRUSTED | SSL_BUILD_CHAIN_FLAG_NO_ROOT |
                      SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR |
@@ -114,15 +118,16 @@ static int load_trust(SSL_CTX *ssl, const struct tls_settings *settings,
          err == 0 && i < count; i++) {
         X509 *certificate = sk_X509_value(contents.certificates, i);
 
-        /* Clients with several certificates choose by these names. */
+        /* Advertise the CA's name, so that a client with several certificates
+         * can choose the right one. */
         if (X509_STORE_add_cert(store, certificate) != 1 ||
             (settings->server &&
              SSL_CTX_add_client_CA(ssl, certificate) != 1)) {
             err = contents_fail(&settings->trust, NULL, why);
         }
     }
-    /* As in Java, each certificate there is trusted itself, also one that
-     * another has signed. */
+    /* As in Java, treat every certificate in the trust store as a trust anchor,
+     * even if it is not self-signed. */
     (void)X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
     contents_finish(&contents);
     return err;
@@ -156,14 +161,15 @@ static int load_revoked(SSL_CTX *ssl, const struct tls_settings *settings,
     return err;
 }
 
-/* Which algorithms there are is up to the machine: in FIPS mode X25519 may be
- * missing. Without any of ours OpenSSL's own list stays. */
+/* Enables the first count key exchange groups, skipping any that are
+ * unavailable (X25519 may be missing in FIPS mode). Keeps OpenSSL's default
+ * list if none is available. */
 static void offer_groups(SSL_CTX *ssl, size_t count)
 {
     struct buf list = {0};
 
     for (size_t i = 0; i < count; i++) {
-        /* The macro takes no constant. */
+        /* The OpenSSL macro does not accept a const string. */
         if (SSL_CTX_set1_groups_list(ssl, (char *)(uintptr_t)groups[i]) == 1) {
             buf_printf(&list, "%s%s", list.len > 0 ? ":" : "", groups[i]);
         }
@@ -175,7 +181,8 @@ static void offer_groups(SSL_CTX *ssl, size_t count)
     ERR_clear_error();
 }
 
-/* NULL: this machine's OpenSSL is not fit for TLS. */
+/* Creates an SSL_CTX without certificates. Returns NULL if this machine's
+ * OpenSSL cannot provide the requested TLS versions. */
 static SSL_CTX *create(const struct tls_settings *settings)
 {
     SSL_CTX *ssl = SSL_CTX_new(settings->server ? TLS_server_method()
@@ -195,8 +202,9 @@ static SSL_CTX *create(const struct tls_settings *settings)
     offer_groups(ssl,
                  settings->server && settings->cheap ? CHEAP_GROUPS : GROUPS);
     (void)SSL_CTX_sess_set_cache_size(ssl, SESSIONS_MAX);
-    /* Each costs a sixth of a handshake, as OpenSSL reads the client's
-     * certificate again for it. A client that resumes gets the next one. */
+    /* Issue only one session ticket. Each ticket costs a sixth of a handshake,
+     * because OpenSSL parses the client's certificate again. A client gets a
+     * new ticket when it resumes. */
     CHECK(SSL_CTX_set_num_tickets(ssl, 1) == 1);
     (void)SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION |
                                        SSL_OP_IGNORE_UNEXPECTED_EOF);
@@ -206,14 +214,16 @@ static SSL_CTX *create(const struct tls_settings *settings)
         mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
     }
     verify_prepare(ssl, mode);
-    /* Else a client with a certificate cannot resume. */
+    /* Clients with certificates cannot resume sessions unless a session ID
+     * context is set. */
     CHECK(SSL_CTX_set_session_id_context(
               ssl, (const unsigned char *)session_id_context,
               sizeof(session_id_context) - 1) == 1);
     return ssl;
 }
 
-/* name: what is wrong; or NULL. cause NULL: OpenSSL's. */
+/* Appends "NAME: CAUSE" to why and returns ERR_INVALID. name may be NULL. If
+ * cause is NULL, OpenSSL's error is used. */
 static int fail(const char *name, const char *cause, struct buf *why)
 {
     if (name != NULL) {
@@ -233,7 +243,7 @@ static int create_context(const struct tls_settings *settings,
     SSL_CTX *ssl;
     int err;
 
-    ERR_clear_error(); /* of others on this thread */
+    ERR_clear_error(); /* Discard errors that other code left on this thread. */
     ssl = create(settings);
     if (ssl == NULL) {
         return fail(settings->own.name, NULL, why);
@@ -310,7 +320,8 @@ int tls_context_days_left(const struct tls_context *context)
     int days = 0, seconds = 0;
 
     CHECK(own != NULL);
-    /* From now on. It fails only for a time that is none. */
+    /* Compare with the current time. This fails only if the expiry time is
+     * invalid. */
     (void)ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(own));
     return days < 0 || seconds < 0 ? -1 : days;
 }

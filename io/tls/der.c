@@ -1,4 +1,5 @@
-/* Reads files of DER: PKCS12, and what Windows and authorities give out. */
+/* Parses DER files: PKCS12 key stores, and the certificates, CRLs, PKCS7
+ * bundles and keys that Windows and certificate authorities produce. */
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
@@ -7,7 +8,7 @@
 #include "base/check.h"
 #include "io/tls/tls_internal.h"
 
-/* An attribute of Oracle's. */
+/* The OID of the Oracle attribute that marks a certificate as trusted. */
 #define TRUSTED_KEY_USAGE "2.16.840.1.113894.746875.1.1"
 
 int password_give(char *to, int size, int writing, void *arg)
@@ -19,7 +20,8 @@ int password_give(char *to, int size, int writing, void *arg)
     if (password == NULL || len > (size_t)size) {
         return -1;
     }
-    for (size_t i = 0; i < len; i++) { /* without the zero */
+    /* OpenSSL does not expect a terminating NUL. */
+    for (size_t i = 0; i < len; i++) {
         to[i] = password[i];
     }
     return (int)len;
@@ -45,8 +47,9 @@ static bool take_hidden_key(struct contents *contents,
     return ok;
 }
 
-/* By Java, which does not trust the others in the same file: a server's own
- * chain may end at an authority that anybody can ask. */
+/* Returns true if Java has marked the certificate as trusted. Java does not
+ * trust the other certificates in the file, because the server's own chain may
+ * end at a public CA that issues certificates to anyone. */
 static bool is_marked(const PKCS12_SAFEBAG *bag)
 {
     const STACK_OF(X509_ATTRIBUTE) *all = PKCS12_SAFEBAG_get0_attrs(bag);
@@ -81,7 +84,8 @@ static bool take_list(struct contents *contents, const PKCS12_SAFEBAG *bag)
     return list != NULL && sk_X509_CRL_push(contents->revoked, list) > 0;
 }
 
-/* Of several keys the first counts. Secrets of other kinds are passed over. */
+/* Adds the contents of PKCS12 bags. Only the first private key is used, and
+ * other kinds of secrets are skipped. */
 static bool take_bags(struct contents *contents,
                       const STACK_OF(PKCS12_SAFEBAG) * bags,
                       const char *password, bool keys)
@@ -106,9 +110,10 @@ static bool take_bags(struct contents *contents,
     return ok;
 }
 
-/* Some programs take no password for the empty one, others a text of no length.
- * Without a MAC, or with one of a method that OpenSSL has not, the password is
- * not verified: anyone who can change the file could also remove the MAC. */
+/* Verifies the password against the store's MAC. Programs encode an empty
+ * password either as NULL or as "", so both are tried and *password is updated.
+ * The password is not verified if the MAC is missing or uses an unavailable
+ * algorithm, since anyone who can modify the file could also remove the MAC. */
 static bool check_password(PKCS12 *store, const char **password)
 {
     if (!PKCS12_mac_present(store) ||
@@ -150,7 +155,7 @@ static bool take_pkcs12(struct contents *contents, PKCS12 *store,
     return ok;
 }
 
-/* ---- others ---- */
+/* ---- other DER formats ---- */
 
 void der_take_pkcs7(struct contents *contents, const PKCS7 *bag)
 {
@@ -170,7 +175,8 @@ void der_take_pkcs7(struct contents *contents, const PKCS7 *bag)
     }
 }
 
-/* False: it is none of these. */
+/* Parses a certificate, a CRL or a PKCS7 bundle. Returns false if the bytes are
+ * none of these. */
 static bool take_one(struct contents *contents, struct slice bytes)
 {
     const uint8_t *at = bytes.ptr;
@@ -226,7 +232,8 @@ bool der_read(struct contents *contents, struct slice bytes,
     ok = take_one(contents, bytes) ||
          (keys && der_take_key(contents, bytes, password));
     if (ok) {
-        ERR_clear_error(); /* of the forms that it has not */
+        /* Discard the errors from the formats that did not match. */
+        ERR_clear_error();
     }
     return ok;
 }

@@ -1,6 +1,6 @@
-/* One sentence from the errors that OpenSSL collects for a thread. Each
- * function on the way out adds one, such as "EVP lib", which only names the
- * function below it. */
+/* Reduces OpenSSL's per-thread error queue to a single message. Each function
+ * in the failing call chain adds an entry, but most entries, such as "EVP lib",
+ * only name the layer in which the failure occurred. */
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
@@ -11,7 +11,7 @@
 #include "base/portable.h"
 #include "io/tls/tls_internal.h"
 
-/* OpenSSL's words for these do not say what to do. */
+/* Replacement messages for errors whose OpenSSL text does not help the user. */
 static const struct {
     int library, reason;
     const char *text;
@@ -65,7 +65,7 @@ static bool is_about_password(int library, int reason)
             (reason == PEM_R_BAD_DECRYPT || reason == PEM_R_BAD_PASSWORD_READ));
 }
 
-/* NULL: OpenSSL's words are the best. */
+/* Returns a replacement message for an error, or NULL to use OpenSSL's text. */
 static const char *find(unsigned long error, const char *password)
 {
     int library = ERR_GET_LIB(error), reason = ERR_GET_REASON(error);
@@ -81,7 +81,8 @@ static const char *find(unsigned long error, const char *password)
     return password == NULL ? "needs a password" : "the password is wrong";
 }
 
-/* Says an error more than those that came before it? */
+/* How informative an error is, in increasing order. The first error with the
+ * highest weight is reported. */
 enum weight { NOTHING, OTHER_LIBRARY, COMMON, SPECIFIC, KNOWN };
 
 static enum weight weigh(unsigned long error)
@@ -116,7 +117,7 @@ void errors_take(const char *password, struct buf *out)
         }
         buf_clear(&text);
         buf_append_text(&text, words != NULL ? words : "unknown to OpenSSL");
-        /* Such as the algorithm that is missing. */
+        /* Append the details, such as the name of a missing algorithm. */
         if (weight == COMMON && (flags & ERR_TXT_STRING) != 0 && *data != 0) {
             buf_printf(&text, " (%s)", data);
         }

@@ -53,7 +53,8 @@ static void admit_users(void)
     restore_read_lock();
 }
 
-/* A child has a new thread ID, so it cannot release the write lock. */
+/* Reinitializes the lock after fork(). The child has a new thread ID, so it
+ * cannot release the inherited write lock. */
 static void admit_users_in_child(void)
 {
     init_lock();
@@ -108,7 +109,8 @@ void host_leave(bool hosted)
     errno = error;
 }
 
-/* OpenSSL would free the state by itself, but outside the lock. */
+/* Frees the thread's OpenSSL state explicitly, because OpenSSL's own cleanup at
+ * thread exit would run without the lock. */
 void tls_thread_finish(void)
 {
     if (used) {

@@ -1,4 +1,5 @@
-/* Takes a client's id from the alternative names of its certificate. */
+/* Derives a client's ID from the subject alternative names or the subject of
+ * its certificate. */
 #include <openssl/x509v3.h>
 #include <regex.h>
 #include <string.h>
@@ -9,7 +10,7 @@
 #include "base/utf8.h"
 #include "io/tls/tls_internal.h"
 
-#define MATCHES_MAX 10 /* the whole and nine groups */
+#define MATCHES_MAX 10 /* the whole match and nine capture groups */
 
 struct tls_id_rule {
     enum tls_id_type type;
@@ -17,7 +18,8 @@ struct tls_id_rule {
     size_t group;
 };
 
-/* POSIX takes what these mean in Java for something else, without a word. */
+/* Returns an error message if the regular expression uses Java syntax that
+ * POSIX would silently interpret differently, and NULL otherwise. */
 static const char *java_only(const char *expression)
 {
     for (const char *c = expression; *c != '\0'; c++) {
@@ -96,8 +98,8 @@ void tls_id_rule_destroy(struct tls_id_rule *rule)
     }
 }
 
-/* The text of a name, or NULL if it is not of this type or holds a byte that no
- * text has. */
+/* Returns the text of an alternative name, or NULL if the name has a different
+ * type or contains a NUL or UTF8_NEVER byte. */
 static const char *text_of(const GENERAL_NAME *name, enum tls_id_type type)
 {
     int found;
@@ -114,7 +116,8 @@ static const char *text_of(const GENERAL_NAME *name, enum tls_id_type type)
                : NULL;
 }
 
-/* Appends the part of a name that is the id. False: there is none. */
+/* Appends the part of name that the rule's capture group matches to id. Returns
+ * false if that part is missing or empty. */
 static bool extract(const char *name, const struct tls_id_rule *rule,
                     struct buf *id)
 {
@@ -130,7 +133,8 @@ static bool extract(const char *name, const struct tls_id_rule *rule,
     return true;
 }
 
-/* False: not exactly one name fits. */
+/* Extracts the ID from the alternative name that matches the rule. Returns
+ * false unless exactly one name matches and yields an ID. */
 static bool find_in_names(const GENERAL_NAMES *names,
                           const struct tls_id_rule *rule, struct buf *id)
 {

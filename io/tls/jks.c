@@ -1,5 +1,5 @@
-/* Reads Java's key stores of the form JKS, which keytool wrote before Java 9,
- * and which tools for ZooKeeper write to this day. */
+/* Parses Java key stores in the JKS format. This was keytool's default before
+ * Java 9, and ZooKeeper tools still produce it. */
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pkcs12.h>
@@ -16,7 +16,8 @@
 #define TAG_CERTIFICATE 2
 #define DATE_SIZE 8
 
-/* What is left of the file; ptr NULL: it is damaged. */
+/* The unread part of the file. ptr is NULL after an attempt to read past the
+ * end. */
 struct rest {
     const uint8_t *ptr;
     size_t len;
@@ -49,7 +50,8 @@ static void skip_text(struct rest *rest)
     (void)take(rest, len.ptr != NULL ? bytes_load16(len.ptr) : 0);
 }
 
-/* Java's hash of a password, and of what belongs to it. */
+/* Computes the SHA-1 digest of the UTF-16 password followed by first and
+ * second, as JKS requires. */
 static void hash(const char *password, struct slice first, struct slice second,
                  uint8_t digest[SHA_DIGEST_LENGTH])
 {
@@ -57,7 +59,8 @@ static void hash(const char *password, struct slice first, struct slice second,
     uint8_t *wide = NULL;
     int wide_len = 0;
 
-    /* UTF-16 with a zero at its end. */
+    /* Convert the password to UTF-16. The result includes a two-byte
+     * terminator, which is not hashed. */
     CHECK(OPENSSL_utf82uni(password, -1, &wide, &wide_len) != NULL);
     CHECK(context != NULL &&
           EVP_DigestInit_ex(context, EVP_sha1(), NULL) == 1 &&
@@ -69,8 +72,9 @@ static void hash(const char *password, struct slice first, struct slice second,
     OPENSSL_clear_free(wide, (size_t)wide_len);
 }
 
-/* Behind the entries is a hash of the password and all before. Without a
- * password it is not verified, as in Java: certificates are no secrets. */
+/* Verifies the digest at the end of the file, which covers the password and all
+ * preceding bytes. As in Java, the check is skipped if there is no password,
+ * because certificates are not secret. */
 static bool check_password(struct slice entries, struct slice expected,
                            const char *password)
 {
@@ -83,7 +87,8 @@ static bool check_password(struct slice entries, struct slice expected,
     return memcmp(digest, expected.ptr, sizeof(digest)) == 0;
 }
 
-/* bytes: a salt, the key XOR a chain of hashes, and the key's hash. */
+/* Decrypts a private key. bytes contains a salt, the key XORed with a chain of
+ * digests, and a digest of the key. */
 static bool decrypt(struct slice bytes, const char *password, struct buf *key)
 {
     uint8_t digest[SHA_DIGEST_LENGTH];
@@ -106,7 +111,8 @@ static bool decrypt(struct slice bytes, const char *password, struct buf *key)
                   sizeof(digest)) == 0;
 }
 
-/* Once the store's password is known to be right. */
+/* Decrypts and stores the private key. The caller must have verified the
+ * store's password already. */
 static bool take_key(struct contents *contents, struct slice bytes,
                      const char *password)
 {
@@ -141,7 +147,7 @@ static bool take_certificate(struct contents *contents, struct rest *rest,
     struct slice bytes;
 
     if (version > 1) {
-        skip_text(rest); /* "X.509" */
+        skip_text(rest); /* Skip the certificate type, "X.509". */
     }
     bytes = take(rest, take32(rest));
     at = bytes.ptr;
@@ -150,13 +156,14 @@ static bool take_certificate(struct contents *contents, struct rest *rest,
                         trusted);
 }
 
-/* Of several keys the first counts. */
+/* Parses one key store entry. Stores the encrypted private key in *key, unless
+ * an earlier entry had a key. */
 static bool take_entry(struct contents *contents, struct rest *rest,
                        uint32_t version, struct slice *key)
 {
     uint32_t tag = take32(rest), count = 1;
 
-    skip_text(rest); /* its name */
+    skip_text(rest); /* Skip the entry's alias. */
     (void)take(rest, DATE_SIZE);
     if (tag == TAG_KEY) {
         struct slice bytes = take(rest, take32(rest));

@@ -1,5 +1,6 @@
-/* Prints a certificate's subject as Java does (X500Principal.getName()), since
- * ZooKeeper's users have that text in their ACLs. OpenSSL's is another one. */
+/* Formats a certificate's subject as Java's X500Principal.getName() does.
+ * Existing ZooKeeper ACLs contain that text, and OpenSSL's format differs from
+ * it. */
 #include <string.h>
 
 #include "base/array_size.h"
@@ -7,7 +8,8 @@
 #include "base/utf8.h"
 #include "io/tls/tls_internal.h"
 
-/* The attributes that Java names; others are shown by their number. */
+/* The attributes that Java prints by name. All other attributes are printed as
+ * numeric OIDs. */
 static const struct {
     int nid;
     const char *name;
@@ -19,9 +21,10 @@ static const struct {
     {NID_userId, "UID"},
 };
 
-/* ---- UTF-8 as Java's String reads it ---- */
+/* ---- Java-compatible UTF-8 decoding ---- */
 
-/* The byte at i; behind the end one that continues no character. */
+/* Returns the byte at index i, or 0 (which is not a continuation byte) if i is
+ * out of range. */
 static uint8_t at(struct slice text, size_t i)
 {
     return i < text.len ? text.ptr[i] : 0;
@@ -32,7 +35,8 @@ static bool goes_on(uint8_t c)
     return (c & 0xc0) == 0x80;
 }
 
-/* How many bytes Java takes for a character that begins here, broken or not. */
+/* Returns the number of bytes that Java consumes for the invalid UTF-8 sequence
+ * at the start of text. */
 static size_t broken_len(struct slice text)
 {
     uint8_t first = text.ptr[0], second = at(text, 1);
@@ -42,14 +46,15 @@ static size_t broken_len(struct slice text)
         (first == 0xf4 && second >= 0x90)) {
         return 1;
     }
-    /* The half of a pair of UTF-16 is one. */
+    /* An encoded UTF-16 surrogate counts as a single invalid character. */
     if (first == 0xed && second >= 0xa0 && goes_on(at(text, 2))) {
         return 3;
     }
     return first >= 0xf0 && goes_on(at(text, 2)) ? 3 : 2;
 }
 
-/* Takes a character; what is none becomes U+FFFD. */
+/* Removes the first character from text and returns it. Returns U+FFFD for an
+ * invalid sequence. */
 static struct slice take_character(struct slice *text)
 {
     uint32_t character;
@@ -97,7 +102,7 @@ static void append_text(struct buf *out, struct slice text)
     }
 }
 
-/* "#" and the value's DER in hexadecimal. */
+/* Appends "#" followed by the value's DER encoding in hexadecimal. */
 static void append_bytes(struct buf *out, const ASN1_STRING *value)
 {
     ASN1_TYPE *any = ASN1_TYPE_new();
@@ -127,7 +132,7 @@ static const char *keyword(const ASN1_OBJECT *type)
     return NULL;
 }
 
-/* Others have no text in Java, either. */
+/* Returns true for the ASN.1 string types that Java prints as text. */
 static bool is_text(int type)
 {
     return type == V_ASN1_UTF8STRING || type == V_ASN1_PRINTABLESTRING ||
@@ -142,11 +147,13 @@ static void append_number(struct buf *out, const ASN1_OBJECT *type)
     CHECK(len > 0);
     (void)OBJ_obj2txt((char *)buf_extend(out, (size_t)len + 1), len + 1, type,
                       1);
-    out->len--; /* without the zero byte */
+    out->len--; /* Remove the terminating NUL. */
 }
 
-/* Before Java 25 a BMPString of the right characters reads like another name.
- * Such a value stays exact. */
+/* Appends a string value. Versions before Java 25 decode every string type as
+ * UTF-8, so a crafted BMPString could read as a different name. A value whose
+ * raw bytes are valid text is therefore always decoded according to its real
+ * type. */
 static void append_value(struct buf *out, const ASN1_STRING *value,
                          enum name_form form)
 {
@@ -192,7 +199,8 @@ void name_print(const X509_NAME *name, enum name_form form, struct buf *out)
 {
     int end = X509_NAME_entry_count(name);
 
-    /* The last part comes first; the order within a part stays. */
+    /* Print the relative distinguished names in reverse order, but keep the
+     * order of the attributes within each one. */
     while (end > 0) {
         int set = X509_NAME_ENTRY_set(X509_NAME_get_entry(name, end - 1));
         int begin = end - 1;

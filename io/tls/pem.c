@@ -1,6 +1,7 @@
-/* Reads PEM as people paste and save it: a block may begin anywhere in a line,
- * with blanks, quotes or the end of another block before it, and its lines may
- * be indented, empty, of any length, or all one. */
+/* Parses PEM leniently, to tolerate text that was copied and pasted. A block
+ * may start anywhere in a line, after whitespace, quotes or the end of another
+ * block. Its lines may be indented, empty, of any length, or joined into
+ * one. */
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <stdio.h>
@@ -10,17 +11,18 @@
 #include "base/text_file.h"
 #include "io/tls/tls_internal.h"
 
-#define LINE_SIZE 64 /* OpenSSL takes no long ones */
+#define LINE_SIZE 64 /* OpenSSL does not accept long base64 lines */
 
 struct block {
-    struct slice before; /* in the line where it begins */
+    struct slice before; /* text before the BEGIN marker on the same line */
     struct slice label;  /* such as CERTIFICATE */
     struct slice body;
 };
 
 /* ---- blocks ---- */
 
-/* False: the mark is not there. */
+/* Splits text at the first occurrence of mark. Returns false if mark does not
+ * occur. */
 static bool split(struct slice text, const char *mark, struct slice *before,
                   struct slice *behind)
 {
@@ -62,7 +64,9 @@ static bool is_comment(struct slice text)
     return text.len > 0 && strchr("#;/", text.ptr[0]) != NULL;
 }
 
-/* False: none begins, or the next one has no end, and text stays before it. */
+/* Finds the next PEM block and advances text past it. Returns false if there is
+ * no further block or if the next block is unterminated, in which case text
+ * still contains its BEGIN marker. */
 static bool take_block(struct slice *text, struct block *block)
 {
     struct slice before, inside, rest, behind, other;
@@ -80,12 +84,13 @@ static bool take_block(struct slice *text, struct block *block)
         if (!is_comment(block->before)) {
             return false;
         }
-        *text = inside; /* a remark that mentions a block */
+        *text = inside; /* Skip a BEGIN marker inside a comment. */
     }
     return false;
 }
 
-/* Appends the base64 of a line. Text from JSON has \n for the end of one. */
+/* Appends the base64 characters of a line, wrapped at LINE_SIZE columns. Skips
+ * the escapes \n and \r, which occur in text that was copied from JSON. */
 static void print_base64(struct slice line, size_t *column, struct buf *out)
 {
     for (size_t i = 0; i < line.len; i++) {
@@ -103,13 +108,15 @@ static void print_base64(struct slice line, size_t *column, struct buf *out)
     }
 }
 
-/* Appends the block as OpenSSL wants it. */
+/* Appends the block in the canonical form that OpenSSL accepts. */
 static void print_block(const struct block *block, const char *label,
                         struct buf *out)
 {
     struct slice rest = block->body, line;
     size_t column = 0;
-    bool headers = false; /* of a key that is encrypted in the old way */
+    /* A key with legacy encryption has header lines, which must be followed by
+     * an empty line. */
+    bool headers = false;
 
     buf_printf(out, "-----BEGIN %s-----\n", label);
     while (text_take_line(&rest, &line)) {
@@ -127,7 +134,7 @@ static void print_block(const struct block *block, const char *label,
     buf_printf(out, "\n-----END %s-----\n", label);
 }
 
-/* ---- what they hold ---- */
+/* ---- block contents ---- */
 
 static bool take_certificate(struct contents *contents, BIO *in)
 {
@@ -156,7 +163,7 @@ static bool take_pkcs7(struct contents *contents, BIO *in)
 }
 
 static const struct {
-    const char *label, *plain; /* plain: what OpenSSL looks for */
+    const char *label, *plain; /* plain is the label that OpenSSL expects */
     bool (*take)(struct contents *contents, BIO *in);
 } kinds[] = {
     {"CERTIFICATE", "CERTIFICATE", take_certificate},
@@ -182,8 +189,8 @@ static bool take_key(struct contents *contents, const struct block *block,
     print_block(block, label, &plain);
     in = BIO_new_mem_buf(plain.data, (int)plain.len);
     CHECK(in != NULL);
-    /* PEM_read_bio_PrivateKey() leaves memory behind in a library context that
-     * is not the process's. */
+    /* Avoid PEM_read_bio_PrivateKey(), which leaks memory when it is used with
+     * a non-default library context. */
     if (PEM_bytes_read_bio(&der, &len, NULL, PEM_STRING_EVP_PKEY, in,
                            password_give, (void *)(uintptr_t)password) == 1) {
         (void)der_take_key(contents, slice_make(der, (size_t)len), password);
@@ -191,7 +198,8 @@ static bool take_key(struct contents *contents, const struct block *block,
     }
     if (contents->key == NULL && password != NULL &&
         memmem(plain.data, plain.len, "ENCRYPTED", 9) != NULL) {
-        /* A wrong password may also give bytes that are no key. */
+        /* Report a password error, because decryption with a wrong password can
+         * succeed and produce an invalid key. */
         ERR_raise(ERR_LIB_PEM, PEM_R_BAD_DECRYPT);
     }
     BIO_free(in);
@@ -199,7 +207,8 @@ static bool take_key(struct contents *contents, const struct block *block,
     return contents->key != NULL;
 }
 
-/* Other blocks, such as a key's parameters, are passed over. */
+/* Parses a block that contains a certificate, a CRL or a PKCS7 bundle. Other
+ * blocks, such as key parameters, are skipped. */
 static bool take_other(struct contents *contents, const struct block *block)
 {
     struct buf plain = {0};

@@ -1,4 +1,4 @@
-/* One TLS connection, read and written like a socket. */
+/* Implements a TLS connection with the interface of a non-blocking socket. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <openssl/err.h>
@@ -14,31 +14,32 @@
 #include "base/portable.h"
 #include "io/tls/tls_internal.h"
 
-/* Encrypted bytes that are collected for one send(). */
+/* Limit on the encrypted bytes that are buffered for one send(). */
 #define OUTPUT_MAX ((size_t)64 * 1024)
-#define NAME_SIZE 256 /* of a host, which has 253 characters at most */
+#define NAME_SIZE 256 /* a host name has at most 253 characters */
 
 struct tls_stream {
     SSL *ssl; /* NULL if OpenSSL was shut down before the stream was created */
     int fd;
     bool hosted;
     bool established; /* application data has been received */
-    struct buf out;   /* encrypted, from out_at on not yet sent */
+    struct buf out;   /* encrypted output; unsent from out_at onward */
     size_t out_at;
-    bool ended;        /* the other end closed its socket */
-    bool drained;      /* what was received is no whole record */
-    int error;         /* errno of the socket; 0: none */
-    struct buf reason; /* text with its end; empty: nothing failed */
+    bool ended;        /* the peer has closed its socket */
+    bool drained;      /* the buffered input is not a complete record */
+    int error;         /* errno of a socket error, or 0 */
+    struct buf reason; /* NUL-terminated error message, or empty */
 };
 
-/* OpenSSL's own socket BIO raises SIGPIPE, which must not end a program that
- * uses our client library. Writing always succeeds: the bytes wait in the
- * stream for tls_flush(). */
+/* A custom BIO, used because OpenSSL's socket BIO raises SIGPIPE, which could
+ * kill a program that uses the client library. Writes always succeed, because
+ * they are buffered until tls_flush(). */
 static BIO_METHOD *method;
 static pthread_once_t method_once = PTHREAD_ONCE_INIT;
 
-/* SSL_get_error() looks at the thread's list of errors. To clear it takes as
- * long as to decrypt a small record, even if it is empty. */
+/* Clears the thread's error queue, which SSL_get_error() consults. Checks the
+ * queue first, because clearing even an empty queue takes as long as decrypting
+ * a small record. */
 static void forget_errors(void)
 {
     if (ERR_peek_error() != 0) {
@@ -61,7 +62,8 @@ static int bio_read(BIO *bio, char *bytes, int size)
 
     BIO_clear_retry_flags(bio);
     stream->ended = got == 0;
-    stream->drained = got <= 0; /* OpenSSL reads only when it needs more */
+    /* OpenSSL reads only when its buffered input is insufficient. */
+    stream->drained = got <= 0;
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
         BIO_set_retry_read(bio);
     } else if (got < 0) {
@@ -90,7 +92,8 @@ static void make_method(void)
     CHECK(BIO_meth_set_ctrl(method, bio_control) == 1);
 }
 
-/* Its length; 0: the host is a name. */
+/* Parses host as an IP address. Returns the length of the address in bytes, or
+ * 0 if host is a name. */
 static size_t read_address(const char *host, uint8_t address[16])
 {
     return inet_pton(AF_INET, host, address) == 1    ? 4
@@ -98,8 +101,9 @@ static size_t read_address(const char *host, uint8_t address[16])
                                                      : 0;
 }
 
-/* A name as certificates have it: without the dot of the root (RFC 6066, 3). To
- * OpenSSL an empty name means any: a dot alone is no name. */
+/* Returns the host name without a trailing dot, as it appears in certificates
+ * (RFC 6066, section 3). Returns "." for an empty name, so that it matches
+ * nothing; OpenSSL would treat an empty name as matching any host. */
 static const char *plain_name(const char *host, char name[NAME_SIZE])
 {
     size_t len = strlen(host);
@@ -128,7 +132,7 @@ static void expect_host(SSL *ssl, const char *host)
     }
     host = plain_name(host, name);
     CHECK(SSL_set1_host(ssl, host) == 1);
-    /* The macro takes no constant. */
+    /* The OpenSSL macro does not accept a const string. */
     (void)SSL_set_tlsext_host_name(ssl, (char *)(uintptr_t)host);
 }
 
@@ -172,7 +176,7 @@ struct tls_stream *tls_stream_create(const struct tls_context *context, int fd,
     return stream;
 }
 
-/* text NULL: OpenSSL's. */
+/* Sets the stream's error message. If text is NULL, OpenSSL's error is used. */
 static void set_reason(struct tls_stream *stream, const char *text)
 {
     buf_clear(&stream->reason);
@@ -246,7 +250,8 @@ void tls_stream_destroy(struct tls_stream *stream)
     mem_free(stream);
 }
 
-/* The result of a call of OpenSSL. 0: end of the stream; -1: errno says why. */
+/* Translates the result of a failed OpenSSL call. Returns 0 at the end of the
+ * stream, and otherwise -1 with errno set. */
 static int outcome(struct tls_stream *stream, int returned)
 {
     int error = SSL_get_error(stream->ssl, returned);
@@ -299,7 +304,7 @@ static int handshake(struct tls_stream *stream)
         }
         result = result < 0 && errno == EAGAIN ? ERR_BUSY : ERR_CLOSED;
     }
-    (void)tls_flush(stream); /* an alert, too */
+    (void)tls_flush(stream); /* Flush even on failure, to send the alert. */
     return result;
 }
 
@@ -325,7 +330,7 @@ static ssize_t decrypt(struct tls_stream *stream, void *bytes, size_t size)
             int result = got > 0 ? 0 : outcome(stream, ok);
             int error = errno;
 
-            /* The handshake's bytes, or an alert. */
+            /* Send any handshake messages or alert that the read produced. */
             (void)tls_flush(stream);
             errno = error;
             return got > 0 ? (ssize_t)got : result;
@@ -429,7 +434,7 @@ bool tls_peer_id(const struct tls_stream *stream,
     if (certificate != NULL) {
         id_find(certificate, rule, id);
     }
-    /* An empty subject is that of many. */
+    /* Reject an empty subject, because it does not identify a client. */
     return id->len > before;
 }
 

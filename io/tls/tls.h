@@ -1,13 +1,15 @@
-/* TLS for everything that has sockets: clients' and servers' connections, HTTP,
- * the client library.
+/* TLS support for client connections, connections between servers, HTTP and the
+ * client library.
  *
- * A tls_context has the certificates and checks of one end. It is made from
- * files, never changes, and any thread may use it. To use other certificates
- * make a new one: streams live on without the context they came from.
+ * A tls_context holds the certificates and verification settings of one
+ * endpoint. It is loaded from files, is immutable, and can be used by any
+ * thread. To change certificates, create a new context. Streams remain valid
+ * after their context is destroyed.
  *
- * A tls_stream is one connection. It reads and writes like recv() and send() on
- * a non-blocking socket, errno included, but may hold bytes itself: see
- * tls_has_input() and tls_has_output(). One thread at a time. */
+ * A tls_stream is one connection, and must be used by only one thread at a
+ * time. It behaves like recv() and send() on a non-blocking socket, including
+ * errno, but it can buffer data internally (see tls_has_input() and
+ * tls_has_output()). */
 #ifndef CORRAL_IO_TLS_TLS_H
 #define CORRAL_IO_TLS_TLS_H
 
@@ -19,22 +21,25 @@
 struct tls_context;
 struct tls_stream;
 
-/* Without TLS, too, passwords and shared secrets need SHA-1 and SHA-256, which
- * a machine's settings may keep from programs. ERR_INVALID: why says it. */
+/* Checks that SHA-1 and SHA-256 are available, since a machine's OpenSSL
+ * configuration can disable them. Passwords and shared secrets need them even
+ * without TLS. On failure, returns ERR_INVALID with the reason in why. */
 int tls_digests_check(struct buf *why);
 
-/* Does the other end need a certificate? One that is given must be valid,
- * except with TLS_PEER_ANY, which checks nothing. */
+/* Whether the peer's certificate is not checked at all (ANY), verified if it is
+ * presented (MAY), or required and verified (MUST). */
 enum tls_peer { TLS_PEER_ANY, TLS_PEER_MAY, TLS_PEER_MUST };
 
-/* Certificates, keys and lists of revoked certificates in one file: PEM, in any
- * order, PKCS12, or one of them as DER. */
+/* A file that contains certificates, keys or certificate revocation lists
+ * (CRLs). The format can be PEM in any order, PKCS12, JKS, or a single DER
+ * object. */
 struct tls_store {
-    const char *file;           /* NULL: none */
-    const char *password;       /* NULL: none */
-    const char *other_password; /* tried when that one is wrong; NULL: none */
-    const char *name; /* what messages call it, such as a key of zoo.cfg;
-                         NULL: only the file */
+    const char *file;           /* path, or NULL if there is no file */
+    const char *password;       /* NULL if there is no password */
+    const char *other_password; /* fallback password, or NULL */
+    /* The name of the setting for error messages, such as a zoo.cfg key. If
+     * NULL, messages show only the path. */
+    const char *name;
 };
 
 enum tls_versions { TLS_1_2_AND_1_3, TLS_1_2, TLS_1_3 };
@@ -42,94 +47,109 @@ enum tls_versions { TLS_1_2_AND_1_3, TLS_1_2, TLS_1_3 };
 struct tls_settings {
     bool server; /* this end accepts connections */
     bool hosted; /* runs in a program that may fork or exit at any time */
-    struct tls_store own; /* our certificate, its chain and its key */
-    const char *own_key;  /* PEM file with the key; NULL: it is in own */
-    struct tls_store
-        trust; /* authorities that we trust; file NULL: the system's */
-    /* The lists of revoked certificates of all authorities concerned; file
-     * NULL: revoked ones are accepted. */
+    struct tls_store own; /* this endpoint's certificate, chain and key */
+    const char *own_key;  /* separate PEM key file, or NULL to use own */
+    /* The trusted CAs. If the file is NULL, the system's CAs are used. */
+    struct tls_store trust;
+    /* The CRLs of all CAs involved. If the file is NULL, revocation is not
+     * checked. */
     struct tls_store revoked;
     enum tls_peer peer;
     enum tls_versions versions;
-    bool cheap; /* only key exchanges that cost little: without P-384 */
-    /* Cipher suites as Java or OpenSSL names them, separated by commas; NULL:
-     * OpenSSL's. Without one for a version, that version is off. */
+    bool cheap; /* offer only fast key exchanges (X25519 and P-256) */
+    /* A comma-separated list of cipher suites by their Java or OpenSSL names,
+     * or NULL for OpenSSL's defaults. A TLS version for which the list has no
+     * suite is disabled. */
     const char *ciphers;
-    const char *ciphers_name; /* what messages call them; or NULL */
+    /* The name of the ciphers setting for error messages, or NULL. */
+    const char *ciphers_name;
 };
 
-/* ERR_INVALID: why says it in one line, with the file. */
+/* Creates a context. On failure, returns ERR_INVALID and appends a one-line
+ * reason, including the file name, to why. */
 int tls_context_create(const struct tls_settings *settings,
                        struct tls_context **context, struct buf *why);
 /* Frees OpenSSL's state of the calling thread. A thread that may have used a
  * hosted context calls this before it exits. */
 void tls_thread_finish(void);
-/* ERR_INVALID: why names the cipher suite that is unknown. */
+/* Validates a list of cipher suites. If a suite is unknown, returns ERR_INVALID
+ * and names it in why. */
 int tls_ciphers_check(const char *ciphers, struct buf *why);
-/* Gives another one like it, for a thread or an object of its own. */
+/* Returns a copy of the context for another thread or object to own. The caller
+ * must destroy the copy. */
 struct tls_context *tls_context_copy(const struct tls_context *context);
-void tls_context_destroy(struct tls_context *context); /* NULL is fine */
-/* In how many whole days our own certificate expires; -1: it has. The context
- * must have one. */
+void tls_context_destroy(struct tls_context *context); /* accepts NULL */
+/* Returns the number of whole days until the context's own certificate expires,
+ * or -1 if it has expired. The context must have a certificate. */
 int tls_context_days_left(const struct tls_context *context);
 
-/* Does not take the socket over. host: the name or address that a server's
- * certificate must have; NULL: any. */
+/* Creates a stream on a socket, without taking ownership of fd. host is the
+ * name or address that the server's certificate must match, or NULL to skip
+ * that check. */
 struct tls_stream *tls_stream_create(const struct tls_context *context, int fd,
                                      const char *host);
-/* Sends close_notify if the socket takes it at once. NULL is fine. */
+/* Frees the stream, after sending close_notify if that is possible without
+ * blocking. stream may be NULL. */
 void tls_stream_destroy(struct tls_stream *stream);
 
-/* Goes on with the handshake. 0: it is done; ERR_BUSY: it waits for the socket;
- * ERR_CLOSED: it failed, see tls_reason(). tls_recv() and tls_send() do this
- * too: a caller that need not know when it is done may leave it out. */
+/* Continues the handshake. Returns 0 when it is complete, ERR_BUSY if it is
+ * waiting for the socket, or ERR_CLOSED on failure (see tls_reason()). Calling
+ * this is optional, because tls_recv() and tls_send() also perform the
+ * handshake. */
 int tls_handshake(struct tls_stream *stream);
-/* Fewer bytes than size: the stream holds no more. */
+/* Reads like recv(). A result smaller than size means that the stream has no
+ * more buffered input. */
 ssize_t tls_recv(struct tls_stream *stream, void *bytes, size_t size);
-/* What it takes it will send, and needs no second call with the same bytes. */
+/* Writes like send(). Accepted bytes are sent or buffered, so unlike with
+ * SSL_write(), the caller never has to pass them again. */
 ssize_t tls_send(struct tls_stream *stream, const void *bytes, size_t size);
 /* Like tls_send(), but buffers the encrypted bytes until tls_flush(), so that
  * several calls can share one send(). Each call completes a TLS record after
  * the last byte that it accepts. The stream is flushed early only when its
  * output buffer is full. */
 ssize_t tls_encrypt(struct tls_stream *stream, const void *bytes, size_t size);
-/* Sends what the stream still holds. 0, or -1 with errno. */
+/* Sends the buffered output. Returns 0, or -1 with errno set. */
 int tls_flush(struct tls_stream *stream);
-/* Received bytes are in the stream: call tls_recv(), as no poll will say so. */
+/* Returns true if the stream has buffered input. The caller must then call
+ * tls_recv(), because polling the socket will not report that input. */
 bool tls_has_input(const struct tls_stream *stream);
-/* Bytes wait for the socket: call tls_flush() when it is writable. */
+/* Returns true if the stream has buffered output. The caller must then call
+ * tls_flush() when the socket is writable. */
 bool tls_has_output(const struct tls_stream *stream);
-/* Bytes of memory that such output takes. */
+/* Returns the allocated size of the output buffer in bytes. */
 size_t tls_memory(const struct tls_stream *stream);
 
-/* After the handshake. Has the other end shown a certificate for this name or
- * address? */
+/* Returns true if the peer's certificate is valid for this host name or
+ * address. The handshake must be complete. */
 bool tls_peer_matches(const struct tls_stream *stream, const char *host);
 
-/* Which part of the other end's certificate is its id, by ZooKeeper's rules:
- * the one alternative name of this type that fits the expression match, and of
- * it what a group of the expression extract finds; else the subject. */
+/* Determines the peer's ID from its certificate, following ZooKeeper's rules.
+ * If exactly one subject alternative name of the given type matches the regular
+ * expression "match", the ID is the part of that name captured by a group of
+ * the regular expression "extract". Otherwise, the ID is the subject. */
 struct tls_id_rule;
 enum tls_id_type { TLS_SUBJECT, TLS_EMAIL = 1, TLS_DNS = 2, TLS_URI = 6 };
-/* An expression is one of POSIX (extended); NULL: all. ERR_INVALID: why says
- * what is wrong with it, without its name. */
+/* Creates a rule. match and extract are POSIX extended regular expressions, and
+ * NULL matches everything. If one is invalid, returns ERR_INVALID and appends
+ * the reason, without the setting's name, to why. */
 int tls_id_rule_create(enum tls_id_type type, const char *match,
                        const char *extract, size_t group,
                        struct tls_id_rule **rule, struct buf *why);
-void tls_id_rule_destroy(struct tls_id_rule *rule); /* NULL is fine */
-/* Appends the id, the subject as Java prints it; rule NULL: always that. Where
- * Java 25 and those before print it differently both are there, with UTF8_NEVER
- * between them. False: the other end has shown no certificate, or one without a
- * name. */
+void tls_id_rule_destroy(struct tls_id_rule *rule); /* accepts NULL */
+/* Appends the peer's ID to id. If rule is NULL, the ID is always the subject in
+ * Java's format. If Java 25 and earlier versions format the subject
+ * differently, both forms are appended, separated by UTF8_NEVER. Returns false
+ * if the peer presented no certificate or one without a name. */
 bool tls_peer_id(const struct tls_stream *stream,
                  const struct tls_id_rule *rule, struct buf *id);
 
-/* The same bytes at both ends of this connection, and at no other's: what is
- * proven with them cannot be passed on (RFC 9266). */
+/* The channel binding (RFC 9266) is identical at both ends of a connection and
+ * unique to that connection. An authentication proof that includes it cannot be
+ * relayed to another connection. */
 #define TLS_BINDING_SIZE 32
 void tls_binding(struct tls_stream *stream, uint8_t binding[TLS_BINDING_SIZE]);
 
-/* Why a call failed: text that lives as long as the stream. */
+/* Returns the reason for the last failure. The string belongs to the stream. */
 const char *tls_reason(const struct tls_stream *stream);
 
 #endif

@@ -1,4 +1,4 @@
-/* The parts of a context, for this folder only. */
+/* Internal declarations shared by the files in io/tls/. */
 #ifndef CORRAL_IO_TLS_TLS_INTERNAL_H
 #define CORRAL_IO_TLS_TLS_INTERNAL_H
 
@@ -8,7 +8,7 @@
 #include "io/tls/tls.h"
 
 struct tls_context {
-    SSL_CTX *ssl; /* each stream holds a reference of its own */
+    SSL_CTX *ssl; /* each stream also holds its own reference */
     bool server;
     bool hosted;
 };
@@ -23,40 +23,48 @@ struct tls_context {
 bool host_enter(bool hosted);
 void host_leave(bool hosted);
 
-/* What a file holds. */
+/* The certificates, private key and CRLs that were read from a file. */
 struct contents {
-    STACK_OF(X509) * certificates; /* the key's first, if there is a key */
-    /* So many of them, the last ones, are marked as trusted, which Java does in
-     * its key stores. 0: the file marks none. */
+    /* If there is a private key, contents_sort() moves its certificate to the
+     * front. */
+    STACK_OF(X509) * certificates;
+    /* The number of certificates at the end of the stack that a Java key store
+     * marks as trusted, or 0 if the file marks none. */
     int trusted;
-    EVP_PKEY *key; /* NULL: none */
+    EVP_PKEY *key; /* the private key, or NULL */
     STACK_OF(X509_CRL) * revoked;
 };
 
-/* Reads a file of certificates, keys and lists of revoked certificates: PEM, in
- * any order, PKCS12, JKS, or one of them as DER. Without keys none is
- * decrypted. ERR_INVALID: why says it. Finish it in any case. */
+/* Reads certificates, keys and CRLs from a PEM, PKCS12, JKS or DER file.
+ * Private keys are decrypted only if keys is true. On failure, returns
+ * ERR_INVALID with the reason in why. The caller must call contents_finish() in
+ * either case. */
 int contents_read(struct contents *contents, const struct tls_store *store,
                   bool keys, struct buf *why);
 void contents_finish(struct contents *contents);
-/* Takes the certificate. False: it is NULL. */
+/* Adds a certificate and takes ownership of it. Returns false if certificate is
+ * NULL. */
 bool contents_add(struct contents *contents, X509 *certificate, bool trusted);
-/* Puts the certificate that belongs to the key first. False: there is none. */
+/* Moves the certificate that matches the private key to the front. Returns
+ * false if there is no such certificate. */
 bool contents_sort(struct contents *contents);
-/* Appends "NAME: FILE: CAUSE"; cause NULL: OpenSSL's. Gives ERR_INVALID. */
+/* Appends "NAME: FILE: CAUSE" to why and returns ERR_INVALID. If cause is NULL,
+ * OpenSSL's error is used. */
 int contents_fail(const struct tls_store *store, const char *cause,
                   struct buf *why);
 
-/* For OpenSSL; arg is the password. Without one an encrypted key is an error:
- * OpenSSL would ask at the terminal. */
+/* Supplies the password in arg to OpenSSL. Fails if arg is NULL, so that
+ * OpenSSL does not prompt on the terminal for an encrypted key. */
 int password_give(char *to, int size, int writing, void *arg);
-/* A key alone. False: it is none, or needs another password. */
+/* Parses a DER private key. Returns false if the bytes are not a key or the
+ * password is wrong. */
 bool der_take_key(struct contents *contents, struct slice bytes,
                   const char *password);
-/* Adds the certificates and lists of a PKCS7, as authorities send them. */
+/* Adds the certificates and CRLs of a PKCS7 bundle, a format in which CAs
+ * deliver certificates. */
 void der_take_pkcs7(struct contents *contents, const PKCS7 *bag);
-/* Add what a text in PEM, DER, or a file of the form JKS holds. False: OpenSSL
- * has the errors. */
+/* These functions parse a PEM, DER or JKS file into contents. On failure, they
+ * return false and leave the reason in OpenSSL's error queue. */
 bool pem_read(struct contents *contents, struct slice text,
               const char *password, bool keys);
 bool der_read(struct contents *contents, struct slice bytes,
@@ -65,32 +73,37 @@ bool jks_read(struct contents *contents, struct slice bytes,
               const char *password, bool keys);
 bool jks_is(struct slice bytes);
 
-/* Appends the id that the rule finds in a certificate. */
+/* Appends the ID that the rule derives from a certificate. */
 void id_find(const X509 *certificate, const struct tls_id_rule *rule,
              struct buf *id);
-/* Appends a name as Java's X500Principal.getName() gives it: exactly from Java
- * 25 on. Those before take each kind of text for UTF-8, also UTF-16 (BMPString)
- * and Latin-1 (T61String); a value that would read as other text so stays
- * exact. */
+/* Selects which Java version name_print() imitates. From Java 25 on,
+ * X500Principal.getName() decodes each string type correctly. Earlier versions
+ * decode all types as UTF-8, including UTF-16 (BMPString) and Latin-1
+ * (T61String). A value that would thereby turn into different valid text is
+ * decoded correctly in both forms. */
 enum name_form { NAME_EXACT, NAME_BEFORE_JAVA_25 };
 void name_print(const X509_NAME *name, enum name_form form, struct buf *out);
 
-/* Errors of ours among OpenSSL's, of ERR_LIB_USER. */
+/* Corral's own reason codes in OpenSSL's error queue, under ERR_LIB_USER. */
 enum {
     ERROR_NOT_WHOLE = 1,
-    ERROR_KEY_PASSWORD /* a key has another password than its store */
+    ERROR_KEY_PASSWORD /* the key's password differs from the store's */
 };
-/* Appends what the errors that OpenSSL has collected for this thread come to,
- * and clears them. password: that of the file that was read, or NULL. */
+/* Appends a message that summarizes this thread's OpenSSL error queue, and
+ * clears the queue. password is the password of the file being read, or
+ * NULL. */
 void errors_take(const char *password, struct buf *out);
 
-/* Decides which certificates are valid; mode: SSL_VERIFY_... */
+/* Installs the callbacks for certificate verification and session tickets. mode
+ * is a combination of SSL_VERIFY_* flags. */
 void verify_prepare(SSL_CTX *ssl, int mode);
 
-/* Takes names of cipher suites as Java, the standards or OpenSSL write them,
- * separated by commas. ERR_INVALID: why names the unknown one. */
+/* Enables a comma-separated list of cipher suites, given by their Java (IANA)
+ * or OpenSSL names. If a suite is unknown, returns ERR_INVALID and names it in
+ * why. */
 int ciphers_apply(SSL_CTX *ssl, const char *names, struct buf *why);
-/* Is there one that the versions and the machine's settings allow? */
+/* Returns true if the enabled TLS versions and the machine's configuration
+ * allow at least one cipher suite. */
 bool ciphers_are_left(SSL_CTX *ssl);
 
 #endif

@@ -1,5 +1,5 @@
-/* What makes a certificate valid, beyond OpenSSL's own rules, and for how long
- * a connection may be resumed without looking at it again. */
+/* Adjusts OpenSSL's certificate verification to match Java's, and limits how
+ * long a session can be resumed without verifying the certificate again. */
 #include <openssl/ssl.h>
 #include <openssl/x509_vfy.h>
 #include <string.h>
@@ -10,9 +10,9 @@
 
 /* ---- trusted certificates ---- */
 
-/* A trusted certificate is where a chain begins, and is itself not checked (RFC
- * 5280, 6.1; Java does the same): OpenSSL wants a list of revoked certificates
- * for it, too, signed by the authority above it. */
+/* Returns true for errors that concern a CRL. These are ignored for the trust
+ * anchor, which is not itself checked (RFC 5280, section 6.1, and as in Java).
+ * OpenSSL would otherwise require a CRL from the anchor's issuer. */
 static bool is_about_lists(int error)
 {
     return error == X509_V_ERR_UNABLE_TO_GET_CRL ||
@@ -33,9 +33,11 @@ static bool is_about_authority(int error)
            error == X509_V_ERR_CERT_REVOKED;
 }
 
-/* OpenSSL calls it for each error, and for each certificate without one. These
- * errors come up only when the chain has been found to end in a trusted
- * certificate. That of the other end itself still has an end. */
+/* The verification callback, which OpenSSL calls for each error and for each
+ * valid certificate. Ignores CRL, expiry and revocation errors of the trust
+ * anchor; these occur only after the chain is known to end in a trusted
+ * certificate. The peer's own certificate can still expire, even if it is the
+ * trust anchor. */
 static int on_verify_error(int ok, X509_STORE_CTX *store)
 {
     int error = X509_STORE_CTX_get_error(store);
@@ -50,10 +52,11 @@ static int on_verify_error(int ok, X509_STORE_CTX *store)
     return 1;
 }
 
-/* ---- resumed connections ---- */
+/* ---- session resumption ---- */
 
-/* Seconds until the first certificate of the chain ends; the last one, which is
- * trusted, counts only if it is the other end's own. */
+/* Returns the number of seconds until the earliest expiry in the chain, limited
+ * to most. The trust anchor is ignored unless it is the peer's own
+ * certificate. */
 static long seconds_left(STACK_OF(X509) * chain, long most)
 {
     int count = sk_X509_num(chain);
@@ -72,9 +75,10 @@ static long seconds_left(STACK_OF(X509) * chain, long most)
     return most > 0 ? most : 0;
 }
 
-/* In TLS 1.2 the list of groups for the key exchange is also that of the curves
- * that certificates may have. The key exchange is over, and the curve was the
- * choice of the authority. */
+/* Allows the curve of the client's certificate. In TLS 1.2, the list of key
+ * exchange groups also restricts the curves of certificates. Changing the list
+ * is safe here, because the key exchange group has already been chosen and the
+ * CA has approved the curve. */
 static void allow_curve(SSL *ssl, const X509 *certificate)
 {
     char name[64];
@@ -82,7 +86,8 @@ static void allow_curve(SSL *ssl, const X509 *certificate)
 
     if (EVP_PKEY_get_group_name(X509_get0_pubkey(certificate), name,
                                 sizeof(name), &len) == 1) {
-        (void)SSL_set1_groups_list(ssl, name); /* or it stays refused */
+        /* On failure, the certificate's curve remains disallowed. */
+        (void)SSL_set1_groups_list(ssl, name);
     }
 }
 
@@ -104,8 +109,9 @@ static int verify(X509_STORE_CTX *store, void *arg)
     return ok;
 }
 
-/* A ticket of TLS 1.3 is good for another one, which starts a new lifetime. So
- * all of them say when the first one ends. */
+/* Stores the original session's expiry time in a ticket. In TLS 1.3, each
+ * resumption issues a new ticket with a fresh lifetime, so a session could
+ * otherwise be extended indefinitely. */
 static int mark_ticket(SSL *ssl, void *arg)
 {
     SSL_SESSION *session = SSL_get_session(ssl);
