@@ -1,4 +1,5 @@
-/* Reads the options of TLS and SASL. */
+/* Parses the TLS and SASL options and environment variables of the command-line
+ * tools. */
 #include "tools/security_options.h"
 
 #include <stdio.h>
@@ -17,7 +18,7 @@ static void set_tls(struct access *access, enum corral_tls tls)
     access->tls_chosen = true;
 }
 
-/* MECHANISM or MECHANISM:USER */
+/* Parses the value of --sasl, which is MECHANISM or MECHANISM:USER. */
 static bool set_sasl(struct access *access, const char *text)
 {
     char *colon;
@@ -47,7 +48,8 @@ static void take_password(char **password, const char *text)
     *password = mem_copy_text(text);
 }
 
-/* The first line. */
+/* Reads a password from the first line of a file. On failure, returns false
+ * with the reason in access->why. */
 static bool read_password(struct access *access, const char *path,
                           char **password)
 {
@@ -115,7 +117,7 @@ bool access_set(struct access *access, enum access_option option,
         case ACCESS_OPTIONS:
             return true;
     }
-    /* A file for TLS turns TLS on. */
+    /* Specifying a TLS file implicitly enables TLS. */
     if (!access->tls_chosen) {
         options->tls = CORRAL_TLS_ON;
     }
@@ -133,7 +135,8 @@ void access_finish(struct access *access)
     *access = (struct access){.tls_chosen = false};
 }
 
-/* A password of the environment is used if one is needed and none is given. */
+/* Falls back to a password from the environment if one is needed and no option
+ * supplied it. */
 struct corral_options access_options(const struct access *access)
 {
     struct corral_options options = access->options;
@@ -169,7 +172,7 @@ void access_ask(struct access *access)
     }
 }
 
-/* ---- the environment ----------------------------------------------------- */
+/* ---- environment variables ---- */
 
 static bool choose_tls(struct access *access, const char *text)
 {
@@ -192,7 +195,8 @@ static bool choose_tls(struct access *access, const char *text)
     return false;
 }
 
-/* Passwords are kept for access_options(); the others are set. */
+/* The supported environment variables. Passwords are only saved for
+ * access_options(), whereas the other variables are applied immediately. */
 static const struct {
     const char *name;
     enum access_option option;

@@ -1,11 +1,12 @@
-/* TLS and SASL of the tools: the same options and variables for all of them,
- * made into the client library's options. */
+/* The TLS and SASL options and environment variables that all command-line
+ * tools share, and their conversion into client library options. */
 #ifndef CORRAL_TOOLS_SECURITY_OPTIONS_H
 #define CORRAL_TOOLS_SECURITY_OPTIONS_H
 
 #include <corral/corral.h>
 
-/* option, its name, its value (NULL: a flag) */
+/* Lists each option as X(ID, long name, name of its value or NULL for a
+ * flag). */
 #define ACCESS_MAP(X)                                     \
     X(ACCESS_TLS, "tls", NULL)                            \
     X(ACCESS_TLS_CA, "tls-ca", "FILE")                    \
@@ -25,7 +26,7 @@ enum access_option {
 #undef X
 };
 
-/* For --help. */
+/* The part of the --help text that describes these options. */
 #define ACCESS_USAGE                                                           \
     "TLS, by any of these, or by the environment's CORRAL_TLS_CA and so on:\n" \
     "      --tls               servers need a certificate for their name\n"    \
@@ -40,25 +41,29 @@ enum access_option {
     "                          --sasl-service NAME[/HOST]: the servers\n"
 
 struct access {
-    struct corral_options options; /* by access_options() */
+    struct corral_options options; /* read this through access_options() */
     bool tls_chosen;
-    char *mechanism, *tls_password, *sasl_password; /* owned */
-    char *variables[ACCESS_OPTIONS]; /* of the environment; owned */
+    char *mechanism, *tls_password, *sasl_password; /* owned by this struct */
+    /* Owned copies of the environment variables, indexed by option. */
+    char *variables[ACCESS_OPTIONS];
     char why[256];
 };
 
-/* False: why says what is wrong with it. value is borrowed for the life of
- * access. What is set later counts. */
+/* Applies an option, overriding any earlier value. value is not copied and must
+ * outlive access. On failure, returns false with the reason in access->why. */
 bool access_set(struct access *access, enum access_option option,
                 const char *value);
-/* Takes what the environment says. */
+/* Applies the CORRAL_TLS* and CORRAL_SASL* environment variables. Returns false
+ * if one is invalid. */
 bool access_take_environment(struct access *access);
-/* Is NAME=VALUE one of the variables that it takes? */
+/* Returns true if item, which has the form NAME=VALUE, is one of the TLS or
+ * SASL environment variables. */
 bool access_is_variable(const char *item);
-/* With what is set: tls, tls_... and sasl..., for corral_open(). Lives as long
- * as access. */
+/* Returns options for corral_open() with the TLS and SASL fields filled in. The
+ * strings remain valid as long as access does. */
 struct corral_options access_options(const struct access *access);
-/* Asks at the terminal, if there is one, for a password that SASL lacks. */
+/* Prompts for the SASL password if it is missing and standard input is a
+ * terminal. */
 void access_ask(struct access *access);
 void access_finish(struct access *access);
 

@@ -1,7 +1,7 @@
-/* corral-dump: prints a data directory as text, or verifies it.
+/* corral-dump, which prints a data directory as text or verifies it.
  *
- * It changes nothing there, and never prints session passwords or the digests
- * and addresses in ACLs. */
+ * It never modifies the directory, and never prints session passwords or the
+ * digests and addresses in ACLs. */
 #include "config.h"
 
 #include <getopt.h>
@@ -33,7 +33,7 @@ enum option_id {
 
 struct dump {
     const char *dir, *log_dir;
-    const char *path; /* prefix, or NULL */
+    const char *path; /* the --path prefix that filters znodes, or NULL */
     zxid_t from, to;
     bool verify, state, checkpoint, log, no_data;
     struct store *store;
@@ -121,7 +121,7 @@ static int parse_one(struct dump *dump, int option)
     }
 }
 
-/* An exit status, or -1 to continue. */
+/* Parses the command line. Returns an exit status, or -1 to continue. */
 static int parse(struct dump *dump, int argc, char **argv)
 {
     static const struct option options[] = {
@@ -197,7 +197,7 @@ static int verify(const struct dump *dump)
 static void flush(struct dump *dump)
 {
     buf_append_text(&dump->line, "\n");
-    /* main() checks for errors. */
+    /* Ignore write errors here, because main() checks for them. */
     (void)fwrite(dump->line.data, 1, dump->line.len, stdout);
     buf_clear(&dump->line);
 }
@@ -222,7 +222,8 @@ static void print_state(struct dump *dump)
     flush(dump);
 }
 
-/* Prints schemes and permissions; the id only for world. */
+/* Appends the scheme and permissions of each ACL entry. IDs are hidden, except
+ * for the world scheme. */
 static void append_acl(struct dump *dump, const struct znode_record *znode)
 {
     static const char letters[] = "rwcda";
@@ -352,7 +353,7 @@ static int print_record(struct dump *dump, zxid_t zxid, struct slice payload)
         txn_text(&txn, &dump->line);
         buf_printf(&dump->line, " time_ms=%" PRId64, txn.time_ms);
     } else {
-        /* The checksum is right, but the kind of record is unknown. */
+        /* The checksum is valid, but the record type is unknown. */
         buf_printf(&dump->line, "unknown size=%zu", payload.len);
     }
     flush(dump);
