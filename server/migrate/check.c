@@ -1,5 +1,6 @@
-/* Compares our tree with ZooKeeper's, by the digest that comes with each of its
- * transactions (from 3.6 on): now and then the sum over all nodes. */
+/* Periodically verifies that our tree matches ZooKeeper's. It sums the digests
+ * of all znodes, and compares the result with the digest that ZooKeeper 3.6 and
+ * later attaches to each transaction. */
 #include "base/clock.h"
 #include "base/log.h"
 #include "proto/apache/digest.h"
@@ -9,7 +10,7 @@
 
 #define FIRST_MS 1000
 #define EVERY_MS 60000
-#define SHARE 100 /* checks take at most one part in this many of the time */
+#define SHARE 100 /* Checks use at most 1/SHARE of the elapsed time. */
 #define NODES_PER_SLICE 1000
 #define KNOWN_MAX 100000
 
@@ -42,7 +43,8 @@ static struct replica *replica_of(const struct migrate *migrate)
     return view.replica;
 }
 
-/* Drops those before zxid. False: its own is not known. */
+/* Looks up ZooKeeper's digest for zxid, and discards all earlier digests.
+ * Returns false if it is not known. */
 static bool find(struct check *check, zxid_t zxid, uint64_t *digest)
 {
     const struct known_digest *first = NULL;
@@ -74,7 +76,8 @@ void check_tick(struct migrate *migrate)
         point.zxid == check->zxid) {
         return;
     }
-    inspect_hold(replica); /* the tree stands still until the walk is over */
+    /* Freeze the tree until the traversal is complete. */
+    inspect_hold(replica);
     check->walking = true;
     check->place = NULL;
     check->sum = 0;

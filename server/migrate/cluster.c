@@ -1,4 +1,5 @@
-/* Reads and makes the ids of clusters, which show how far a migration is. */
+/* Builds and interprets the cluster ids that record the state of a
+ * migration. */
 #include "server/migrate/cluster.h"
 
 #include <string.h>
@@ -6,13 +7,15 @@
 #include "base/bytes.h"
 #include "proto/cluster_id.h"
 
-#define MARK_SIZE ((size_t)4) /* at the start of an ensemble's id */
+/* length of the prefix that marks a joined ensemble's id */
+#define MARK_SIZE ((size_t)4)
 #define ATTEMPT_AT CLUSTER_ID_KIN
 
-/* Each pair: of attempt 0, which earlier releases know; of the later ones. The
- * number of the attempt is in the half that proto/cluster_id.h counts up: an
- * ensemble that is made of a follower follows no more, and those of two
- * attempts are of no kin. */
+/* Each state has two patterns: one for attempt 0, which earlier releases
+ * recognize, and one for later attempts. The attempt number is stored in the
+ * half of the id that proto/cluster_id.h increments. As a result, an ensemble
+ * rebuilt from a following server no longer counts as following, and the
+ * ensembles of different attempts are unrelated. */
 static const uint8_t follows_first[PEER_CLUSTER_ID_SIZE] = {
     'c', 'o', 'r', 'r', 'a', 'l', ' ', 'm',
     'i', 'g', 'r', 'a', 't', 'i', 'n', 'g'};

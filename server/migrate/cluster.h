@@ -1,17 +1,18 @@
-/* ZooKeeper's ensemble or ours, but never both.
+/* Encodes the state of a migration in the cluster id, to guarantee that the
+ * ZooKeeper ensemble and the Corral ensemble never both serve clients.
  *
- * The cluster id of a server's data says on its disk what the server does, and
- * in which attempt to move in, a number:
+ * The cluster id on a server's disk records the number of the migration attempt
+ * and one of two states:
  *
- *   follows  it copies ZooKeeper's ensemble
- *   joined   it belongs to an ensemble that takes ZooKeeper's place
+ * - following: the server replicates the ZooKeeper ensemble.
+ * - joined: the server belongs to the ensemble that replaces ZooKeeper.
  *
- * A server that follows joins only an ensemble of its own attempt, or one that
- * a majority of its servers has joined. Before ZooKeeper gets the service back
- * a majority begins another attempt: then no ensemble of an earlier one can get
- * a majority any more.
+ * A following server joins only an ensemble of its own attempt, or one that a
+ * majority of the servers has already joined. Before a rollback to ZooKeeper, a
+ * majority starts a new attempt, so that no ensemble of an earlier attempt can
+ * reach a majority.
  *
- * Pure. */
+ * These functions are pure. */
 #ifndef CORRAL_SERVER_MIGRATE_CLUSTER_H
 #define CORRAL_SERVER_MIGRATE_CLUSTER_H
 
@@ -23,14 +24,18 @@
 bool cluster_is_none(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
 bool cluster_follows(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
 bool cluster_has_joined(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
-/* 0: before the first abort, and for all other ids. */
+/* Returns the attempt number in id. It is 0 before the first abort, and for ids
+ * unrelated to a migration. */
 uint32_t cluster_attempt(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
 
-/* Makes the id of a server that follows. */
+/* Writes the cluster id of a server that follows ZooKeeper in the given
+ * attempt. */
 void cluster_put_follower(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE]);
-/* Makes the id of an ensemble of random bytes, unless it is one already. */
+/* Turns a random id into the id of a joined ensemble of the given attempt,
+ * unless it already is a joined id. */
 void cluster_mark(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE]);
-/* most: a majority has joined it. */
+/* Returns true if a server whose cluster id is own may join the ensemble id.
+ * most is true if a majority has already joined that ensemble. */
 bool cluster_may_join(const uint8_t own[PEER_CLUSTER_ID_SIZE],
                       const uint8_t id[PEER_CLUSTER_ID_SIZE], bool most);
 

@@ -1,4 +1,4 @@
-/* The messages between an observer of ZooKeeper's and its leader. */
+/* Implements the observer's side of ZooKeeper's quorum protocol. */
 #include <stdio.h>
 #include <string.h>
 
@@ -14,7 +14,9 @@
 #include "server/migrate/source_internal.h"
 #include "server/migrate/translate.h"
 
-#define GREET_MS 3000 /* a server that leads has its epoch */
+/* Timeout for LEADERINFO. An established leader replies at once, because it
+ * already knows its epoch. */
+#define GREET_MS 3000
 #define ARENA_SIZE ((size_t)64 * 1024)
 #define COPY_LOOK_MS 10
 
@@ -23,13 +25,15 @@ struct follow {
     struct link *link;
     uint64_t server_id;
     int sync_ms, init_ms;
-    zxid_t epoch_zxid;    /* the first of the leader's epoch: it has no txn */
-    zxid_t last;          /* what we have */
-    struct ring proposed; /* struct blob *: not known to be committed */
-    struct ring held;     /* struct source_event: until UP_TO_DATE */
+    /* first zxid of the leader's epoch, which has no transaction */
+    zxid_t epoch_zxid;
+    zxid_t last; /* the last zxid that we have */
+    /* proposals (struct blob *) not yet known to be committed */
+    struct ring proposed;
+    struct ring held; /* struct source_events held back until UP_TO_DATE */
     bool up_to_date;
     zxid_t copy_zxid;
-    struct copy *copy; /* until it is handed over; NULL: none is needed */
+    struct copy *copy; /* snapshot not yet passed to the loop, or NULL */
     struct arena *arena;
     struct buf bytes;
 };
@@ -88,7 +92,7 @@ static int fail(struct follow *follow, const char *why)
     return ERR_MALFORMED;
 }
 
-/* ---- the leader and its epoch ---- */
+/* ---- Leader discovery ---- */
 
 int follow_greet(struct follow *follow, uint32_t *epoch)
 {
@@ -102,7 +106,8 @@ int follow_greet(struct follow *follow, uint32_t *epoch)
     if (err == 0) {
         err = link_receive(follow->link, &packet, GREET_MS);
     }
-    if (err == ERR_IO) { /* a server that looks for a leader does so, too */
+    /* A server that is still electing a leader also closes the connection. */
+    if (err == ERR_IO) {
         return fail(follow, "it closed the connection unanswered (with "
                             "quorum.auth.serverRequireSasl it wants "
                             "migrateFrom.passwordFile)");
@@ -118,10 +123,10 @@ int follow_greet(struct follow *follow, uint32_t *epoch)
     return 0;
 }
 
-/* ---- transactions ---- */
+/* ---- Transactions ---- */
 
-/* Nothing goes to the loop before the leader has its quorum, and before a copy
- * is handed over. */
+/* Sends an event to the loop. The event is held back until the leader has a
+ * quorum and any snapshot has been delivered. */
 static void post(struct follow *follow, const struct source_event *event)
 {
     if (follow->up_to_date && follow->copy == NULL) {
@@ -138,7 +143,7 @@ static void post_held(struct follow *follow)
     }
 }
 
-/* A committed one. */
+/* Handles a committed transaction. */
 static int take_txn(struct follow *follow, struct slice bytes)
 {
     struct apache_txn txn;
@@ -150,7 +155,7 @@ static int take_txn(struct follow *follow, struct slice bytes)
         return fail(follow, error.text);
     }
     if (txn.zxid <= follow->last) {
-        return 0; /* a snapshot had it */
+        return 0; /* The snapshot already includes this transaction. */
     }
     if (!translate_follows(follow->last, txn.zxid)) {
         return fail(follow, "transactions are missing in what it sends");
@@ -165,13 +170,15 @@ static int take_txn(struct follow *follow, struct slice bytes)
     return 0;
 }
 
-/* Of the first one's zxid, which is in its header. */
+/* Returns the zxid from the header of a serialized transaction, or 0 if it is
+ * too short. */
 static zxid_t txn_zxid(struct slice bytes)
 {
     return bytes.len < 20 ? 0 : (zxid_t)bytes_load64(bytes.ptr + 12);
 }
 
-/* An observer may get proposals whose commit comes later, as INFORM. */
+/* Handles the pending proposals up to zxid as committed. Even an observer can
+ * receive proposals, whose commit arrives later and may be an INFORM. */
 static int commit(struct follow *follow, zxid_t zxid)
 {
     int err = 0;
@@ -193,7 +200,7 @@ static int inform(struct follow *follow, struct slice bytes)
     return take_txn(follow, bytes);
 }
 
-/* ---- packets ---- */
+/* ---- Packets ---- */
 
 static int answer(struct follow *follow, int32_t type, zxid_t zxid)
 {
@@ -203,7 +210,8 @@ static int answer(struct follow *follow, int32_t type, zxid_t zxid)
                                              .data = SLICE_LITERAL("")});
 }
 
-/* What was held is certain: the leader has its quorum. */
+/* Handles UPTODATE. The leader now has a quorum, so the data that was held back
+ * is committed. */
 static int up_to_date(struct follow *follow)
 {
     if (follow->up_to_date) {
@@ -236,13 +244,15 @@ static int take(struct follow *follow, const struct quorum_packet *packet)
             return commit(follow, packet->zxid);
         case QUORUM_INFORM:
             return inform(follow, packet->data);
-        case QUORUM_INFORM_AND_ACTIVATE: /* the next leader's id comes first */
+        /* The data starts with the 8-byte id of the next leader. */
+        case QUORUM_INFORM_AND_ACTIVATE:
             return packet->data.len < 8
                        ? fail(follow, "a packet is too short")
                        : inform(follow, slice_after(packet->data, 8));
         case QUORUM_PING:
             return answer(follow, QUORUM_PING, packet->zxid);
-        case QUORUM_NEW_LEADER: /* it counts no observer's answer */
+        /* The leader does not count an observer's ACK towards its quorum. */
+        case QUORUM_NEW_LEADER:
             return answer(follow, QUORUM_ACK, packet->zxid);
         case QUORUM_UP_TO_DATE:
             return up_to_date(follow);
@@ -251,9 +261,10 @@ static int take(struct follow *follow, const struct quorum_packet *packet)
     }
 }
 
-/* ---- synchronization ---- */
+/* ---- Synchronization ---- */
 
-/* ERR_NOT_FOUND: more bytes are needed. */
+/* Adds the sessions and znodes received so far to the snapshot copy. Returns
+ * ERR_NOT_FOUND if more input is needed. */
 static int take_items(struct follow *follow, struct apache_snapshot *snapshot)
 {
     struct apache_item item;
@@ -288,7 +299,7 @@ static int receive_snapshot(struct follow *follow)
 
         apache_snapshot_feed(snapshot, bytes);
         err = take_items(follow, snapshot);
-        if (err == 0) { /* what follows are packets */
+        if (err == 0) { /* The bytes after the snapshot are ordinary packets. */
             bytes.len -= apache_snapshot_left(snapshot).len;
         }
         link_take(follow->link, bytes.len);
@@ -302,9 +313,11 @@ static int receive_snapshot(struct follow *follow)
     return err;
 }
 
-/* We have only what was committed, or was in a log of ZooKeeper's when all its
- * servers were stopped and then started again: see order.c. The replica gives
- * up its history when it has a leader. */
+/* Handles TRUNC by making the replica discard its history. We hold only
+ * transactions that were committed, or that were taken from the logs of a
+ * stopped ZooKeeper ensemble that was later restarted (see order.c). An empty
+ * synchronization is sent first, because the replica discards its history only
+ * while it has a leader. */
 static int give_up_history(struct follow *follow)
 {
     static const enum source_event_type events[] = {
@@ -343,7 +356,8 @@ static int synchronize(struct follow *follow)
     return err;
 }
 
-/* The loop wants one chunk after the other: its disk is slower than we are. */
+/* Sends the next snapshot chunk if the loop has requested one. Flow control is
+ * needed because the disk is slower than this thread. */
 static void hand_over(struct follow *follow)
 {
     struct source_event event = {.type = SOURCE_CHUNK};
@@ -364,7 +378,8 @@ static void hand_over(struct follow *follow)
     }
 }
 
-/* One packet, or a look at whether a chunk is wanted. */
+/* Sends a snapshot chunk if one is due, and then receives and handles at most
+ * one packet. */
 static int step(struct follow *follow)
 {
     bool copies = follow->up_to_date && follow->copy != NULL;

@@ -1,4 +1,5 @@
-/* A socket with time-outs, and with TLS when ZooKeeper's servers use it. */
+/* Implements a blocking connection to a ZooKeeper server, with timeouts and
+ * optional TLS. */
 #include "server/migrate/link.h"
 
 #include <errno.h>
@@ -20,7 +21,7 @@
 #define LOOKUP_MS 5000
 #define SEND_MS 10000
 #define READ_SIZE ((size_t)128 * 1024)
-/* The most that jute.maxbuffer is known to be raised to, and a multi of it. */
+/* Large enough for a multi at the highest jute.maxbuffer known to be in use. */
 #define PACKET_MAX ((size_t)1024 * 1024 * 1024)
 
 static int fail(struct link *link, const char *why)
@@ -29,7 +30,7 @@ static int fail(struct link *link, const char *why)
     return ERR_IO;
 }
 
-/* Waits for the socket; fd -1: only for the time or the stop. */
+/* Returns a wait limit that combines the timeout with the link's stop_fd. */
 static struct wait_limit limit_of(const struct link *link, int timeout_ms)
 {
     return (struct wait_limit){.timeout_ms = timeout_ms,
@@ -49,7 +50,7 @@ static int check_result(struct link *link, int err, const char *timeout_text)
     return err;
 }
 
-/* ---- connecting ---- */
+/* ---- Connecting ---- */
 
 void link_close(struct link *link)
 {
@@ -91,7 +92,7 @@ int link_open(struct link *link, const struct server_line *server,
     return err;
 }
 
-/* ---- bytes ---- */
+/* ---- Raw input ---- */
 
 int link_fill(struct link *link, int timeout_ms)
 {
@@ -123,7 +124,7 @@ void link_take(struct link *link, size_t n)
     link->taken += n;
 }
 
-/* ---- packets ---- */
+/* ---- Packets ---- */
 
 int link_receive(struct link *link, struct quorum_packet *packet,
                  int timeout_ms)

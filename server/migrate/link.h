@@ -1,6 +1,6 @@
-/* A connection to one of ZooKeeper's servers, for the thread that follows them:
- * its calls block, until the bytes are there, the time is over, or the thread
- * is to stop. */
+/* A blocking connection to a ZooKeeper server, used by the migration thread.
+ * Each call blocks until it completes, times out, or is cancelled through
+ * stop_fd. */
 #ifndef CORRAL_SERVER_MIGRATE_LINK_H
 #define CORRAL_SERVER_MIGRATE_LINK_H
 
@@ -12,28 +12,31 @@ struct server_line;
 
 struct link {
     struct stream stream;
-    int stop_fd; /* cancels the calls when it is readable; borrowed */
+    int stop_fd; /* borrowed; cancels blocking calls when it becomes readable */
     struct buf input;
-    size_t taken; /* of input */
+    size_t taken; /* bytes of input already consumed */
     struct buf output;
-    char why[192]; /* the last call failed */
+    char why[192]; /* reason for the last failure */
 };
 
-/* Connects to the server's quorum port, with TLS unless tls is NULL. Begins
- * with a zeroed link but for stop_fd. check_name: its certificate must be for
- * its host. ERR_IO: see why; ERR_CLOSED: stopped. */
+/* Connects to the server's quorum port, using TLS unless tls is NULL. link must
+ * be zeroed except for stop_fd. If check_name is true, the server's certificate
+ * must match its host name. Returns ERR_IO with the reason in link->why, or
+ * ERR_CLOSED if cancelled. */
 int link_open(struct link *link, const struct server_line *server,
               const struct tls_context *tls, bool check_name);
-void link_close(struct link *link); /* also one that is not open */
+/* Closes the link. It is safe to call this on a link that is not open. */
+void link_close(struct link *link);
 
-/* Waits until more bytes are there. ERR_BUSY: not in time; ERR_IO; ERR_CLOSED:
- * stopped. */
+/* Waits for more input. Returns ERR_BUSY on timeout, ERR_IO on failure, or
+ * ERR_CLOSED if cancelled. */
 int link_fill(struct link *link, int timeout_ms);
-/* What was received and not taken; valid until the next link_fill(). */
+/* Returns the unconsumed input, which is valid until the next link_fill(). */
 struct slice link_bytes(const struct link *link);
 void link_take(struct link *link, size_t n);
 
-/* The next packet, borrowed until the next call. Errors as of link_fill(). */
+/* Receives the next packet, whose data is valid until the next call. Returns
+ * the same errors as link_fill(). */
 int link_receive(struct link *link, struct quorum_packet *packet,
                  int timeout_ms);
 int link_send(struct link *link, const struct quorum_packet *packet);

@@ -1,4 +1,5 @@
-/* The learner's side of an exchange of SASL, by GNU SASL. */
+/* Implements the learner's side of ZooKeeper's quorum SASL exchange, using GNU
+ * SASL. */
 #include "server/migrate/login.h"
 
 #include <gsasl.h>
@@ -10,7 +11,8 @@
 #include "proto/digest_md5.h"
 
 #define ANSWER_MS 5000
-/* ZooKeeper's names for itself, whatever the machine is called. */
+/* ZooKeeper uses these fixed service and host names, regardless of the
+ * machine's name. */
 #define SERVICE "zookeeper-quorum"
 #define HOST "zk-quorum-sasl-md5"
 
@@ -20,7 +22,8 @@ static int fail(struct link *link, const char *what, const char *why)
     return ERR_IO;
 }
 
-/* Splits the line: *password is the part behind the colon. */
+/* Reads "NAME:PASSWORD" from file and splits it in place. Afterwards, line
+ * holds the name and *password points to the password. */
 static int read_file(struct link *link, const char *file, struct buf *line,
                      char **password)
 {
@@ -49,7 +52,8 @@ static int send_token(struct link *link, struct slice token)
     return err;
 }
 
-/* Borrows the token until the next call with the link. */
+/* Receives the server's next token, which is valid until the next operation on
+ * the link. */
 static int receive_token(struct link *link, int32_t *status,
                          struct slice *token)
 {

@@ -1,12 +1,12 @@
-/* Logs in to a ZooKeeper server that requires it of its learners
- * (quorum.auth.*), by DIGEST-MD5. */
+/* Authenticates with DIGEST-MD5 to a ZooKeeper server that requires its
+ * learners to do so (quorum.auth.*). */
 #ifndef CORRAL_SERVER_MIGRATE_LOGIN_H
 #define CORRAL_SERVER_MIGRATE_LOGIN_H
 
 #include "server/migrate/link.h"
 
-/* On a link that was just opened. file has "NAME:PASSWORD" in its first line.
- * Errors: as link_receive(). */
+/* Authenticates on a newly opened link. The first line of file must be
+ * "NAME:PASSWORD". Returns the same errors as link_receive(). */
 int link_login(struct link *link, const char *file);
 
 #endif

@@ -1,5 +1,5 @@
-/* Plays the leader that the replica observes: translates what ZooKeeper's
- * leader sends into its messages. */
+/* Simulates the leader that the replica observes, by translating the events
+ * from ZooKeeper's leader into Corral's peer messages. */
 #include "server/migrate/migrate.h"
 
 #include <event2/event.h>
@@ -30,8 +30,9 @@ static void send_to_replica(struct migrate *migrate, enum peer_link link,
     loop_input(migrate->loop, &input);
 }
 
-/* The cluster id of NEW_EPOCH says that this server follows ZooKeeper, so that
- * no ensemble accepts it as a member. */
+/* Sends the replica a message from the simulated leader. The cluster id in
+ * NEW_EPOCH marks this server as following ZooKeeper, so that no ensemble
+ * accepts it as a member. */
 static void tell_leader(struct migrate *migrate, enum peer_msg_type type,
                         zxid_t zxid)
 {
@@ -40,13 +41,15 @@ static void tell_leader(struct migrate *migrate, enum peer_msg_type type,
     if (type == PEER_NEW_EPOCH) {
         uint8_t own[PEER_CLUSTER_ID_SIZE];
 
-        (void)loop_cluster_id(migrate->loop, own); /* also without data */
+        /* This fills in the id even if the server has no data. */
+        (void)loop_cluster_id(migrate->loop, own);
         cluster_put_follower(cluster_attempt(own), msg.new_epoch.cluster_id);
     }
     send_to_replica(migrate, PEER_LINK_LEADER, &msg);
 }
 
-/* Asks for what our history lacks, once our disk is read. */
+/* Requests the transactions that we are missing, once a leader has been found
+ * and our own data has been loaded. */
 static void begin(struct migrate *migrate)
 {
     struct loop_view view;
@@ -58,7 +61,7 @@ static void begin(struct migrate *migrate)
     }
     inspect_server(view.replica, &server);
     migrate->found = false;
-    /* The history of a recovering server is not used. */
+    /* A recovering server cannot use its history, so it requests a snapshot. */
     migrate->from = server.epoch == 0 ? 0 : server.zxid_logged;
     source_begin(migrate->source, migrate->turn, migrate->from);
     log_event(LOG_INFO, "migrate_leader", "server=%llu epoch=%u from=0x%llx",
@@ -98,7 +101,8 @@ static void report_link(struct migrate *migrate, enum peer_link link, bool up)
     loop_input(migrate->loop, &input);
 }
 
-/* Whether there is a leader to follow. */
+/* Sends the replica a vote that announces whether there is a leader to
+ * follow. */
 static void vote(struct migrate *migrate, bool leads)
 {
     struct peer_msg msg = {.type = PEER_VOTE, .zxid = migrate->last};
@@ -131,8 +135,8 @@ static void lost(struct migrate *migrate)
 
 static void found(struct migrate *migrate, const struct source_event *event)
 {
-    if (migrate->stage !=
-        MIGRATE_NO_LEADER) { /* ZooKeeper is back: see take_rest() */
+    /* ZooKeeper was restarted after migrate_take_rest(). */
+    if (migrate->stage != MIGRATE_NO_LEADER) {
         lost(migrate);
     }
     migrate->turn = event->turn;
@@ -171,7 +175,8 @@ static void send_chunk(struct migrate *migrate,
     send_to_replica(migrate, PEER_LINK_LEADER, &msg);
 }
 
-/* The replica gave up its leader: it looks for one again. */
+/* Disconnects from ZooKeeper's leader after the replica has dropped its leader
+ * link, so that synchronization starts again. */
 static void leave(struct migrate *migrate)
 {
     forget_link(migrate);
@@ -182,8 +187,9 @@ static void leave(struct migrate *migrate)
     }
 }
 
-/* The replica gets its leader only when a history is there for it, as it would
- * time out before. False: it has not promised the epoch yet. */
+/* Starts synchronizing the replica. The leader is announced only now that data
+ * is available, because the replica would otherwise time out. Returns false if
+ * the replica has not accepted the epoch yet. */
 static bool synchronize(struct migrate *migrate,
                         const struct source_event *event)
 {
@@ -197,7 +203,8 @@ static bool synchronize(struct migrate *migrate,
         return false;
     }
     if (!copy && migrate->last != migrate->from) {
-        leave(migrate); /* its history changed since we asked */
+        /* The replica's history has changed since we requested the diff. */
+        leave(migrate);
         return true;
     }
     migrate->stage = MIGRATE_SYNC;
@@ -207,7 +214,8 @@ static bool synchronize(struct migrate *migrate,
     return true;
 }
 
-/* False: the replica's disk is busy with the history. */
+/* Completes synchronization. Returns false while the replica is still making
+ * the history durable. */
 static bool end_history(struct migrate *migrate)
 {
     if (migrate->stage == MIGRATE_SYNC) {
@@ -229,11 +237,14 @@ void migrate_copy_anew(struct migrate *migrate)
     loop_input(migrate->loop, &input);
 }
 
-/* False: the event waits for the replica. */
+/* Passes one source event to the replica. Returns false if the event must be
+ * retried when the replica is ready. */
 static bool take(struct migrate *migrate, const struct source_event *event)
 {
     if (migrate->stage == MIGRATE_LEAVING && event->type != SOURCE_LOST) {
-        return migrate->server_id != 0; /* else see drop_rest() */
+        /* Discard the event, unless there is no leader, in which case
+         * drop_rest() does so. */
+        return migrate->server_id != 0;
     }
     switch (event->type) {
         case SOURCE_FOUND:
@@ -264,8 +275,8 @@ static bool take(struct migrate *migrate, const struct source_event *event)
     return true;
 }
 
-/* A million transactions can have come during a copy: they are passed on in
- * slices. */
+/* Handles the queued events in bounded slices, because a million transactions
+ * can accumulate during a snapshot transfer. */
 static void handle_events(struct migrate *migrate)
 {
     for (int i = 0; i < EVENTS_AT_ONCE && migrate->events.count > 0; i++) {
@@ -285,7 +296,8 @@ static void on_event(void *arg, struct source_event *event)
     struct migrate *migrate = arg;
 
     *(struct source_event *)ring_push(&migrate->events) = *event;
-    if (migrate->events.count == 1) { /* else migrate_work() does it */
+    /* If earlier events are queued, migrate_work() handles this one. */
+    if (migrate->events.count == 1) {
         handle_events(migrate);
     }
 }
@@ -324,7 +336,7 @@ void migrate_close(struct migrate *migrate)
     mem_free(migrate);
 }
 
-/* ---- from the replica: noted here, answered by migrate_work() ---- */
+/* ---- Requests from the replica, which migrate_work() replies to ---- */
 
 void migrate_send(struct migrate *migrate, enum peer_link link,
                   struct peer_msg *msg)
@@ -346,15 +358,17 @@ void migrate_send(struct migrate *migrate, enum peer_link link,
             case PEER_SNAP_ACK:
                 source_want_chunk(migrate->source, migrate->turn);
                 break;
-            default: /* ZooKeeper counts no ACK of ours, and has its sessions */
+            /* ZooKeeper needs no ACKs from us, and it manages the sessions
+             * itself. */
+            default:
                 break;
         }
     }
     peer_msg_finish(msg);
 }
 
-/* Ends the transactions of migrate_take_rest(), which have no leader: no
- * SOURCE_LOST will come. */
+/* Discards the events queued by migrate_take_rest() and reports the leader as
+ * lost. These events have no real leader, so no SOURCE_LOST will arrive. */
 static void drop_rest(struct migrate *migrate)
 {
     while (migrate->events.count > 0 &&
@@ -380,7 +394,7 @@ void migrate_drop(struct migrate *migrate, enum peer_link link)
     }
 }
 
-/* ---- from ZooKeeper ---- */
+/* ---- Final transactions, status and pending work ---- */
 
 void migrate_take_rest(struct migrate *migrate, uint32_t epoch, zxid_t from,
                        struct ring *events)
@@ -407,7 +421,9 @@ void migrate_take_rest(struct migrate *migrate, uint32_t epoch, zxid_t from,
     if (anew) {
         *(struct source_event *)ring_push(&migrate->events) = end;
     }
-    migrate->news = true; /* the replica may have to give up a leader first */
+    /* Defer the events, because the replica may have to drop its leader
+     * first. */
+    migrate->news = true;
 }
 
 static const char *stage_name(const struct migrate *migrate)

@@ -1,11 +1,13 @@
-/* Moving in from ZooKeeper while it runs (migrateFrom in zoo.cfg).
+/* Implements live migration from a running ZooKeeper ensemble (migrateFrom in
+ * zoo.cfg).
  *
- * Until the cut this server follows ZooKeeper's ensemble and has no clients.
- * For the replica nothing is special: it is the observer of one leader, whose
- * messages are made here of what ZooKeeper's leader sends. So transactions are
- * logged, applied and checkpointed as always, under ZooKeeper's zxids.
+ * Until the cutover, this server follows the ZooKeeper ensemble and accepts no
+ * clients. The replica runs as an ordinary observer of a simulated leader,
+ * whose messages this module generates from what ZooKeeper's leader sends.
+ * Transactions are therefore logged, applied and checkpointed as usual, and
+ * keep their ZooKeeper zxids.
  *
- * The loop's thread. */
+ * All functions must be called on the loop thread. */
 #ifndef CORRAL_SERVER_MIGRATE_MIGRATE_H
 #define CORRAL_SERVER_MIGRATE_MIGRATE_H
 
@@ -19,8 +21,8 @@ struct loop;
 struct migrate;
 struct migrate_view;
 
-/* The id by which our replica knows ZooKeeper's ensemble, its one voter: behind
- * our own unless that is the last one. */
+/* Returns the server id of the simulated leader, which is the only voter that
+ * the replica knows. It is the highest id that differs from my_id. */
 static inline uint64_t migrate_leader_id(uint64_t my_id)
 {
     return my_id == SERVER_ID_MAX ? SERVER_ID_MAX - 1 : SERVER_ID_MAX;
@@ -28,15 +30,19 @@ static inline uint64_t migrate_leader_id(uint64_t my_id)
 
 struct migrate *migrate_open(struct event_base *base,
                              const struct config *config, struct loop *loop);
-void migrate_close(struct migrate *migrate); /* NULL is fine */
+/* Stops following ZooKeeper and frees migrate, which may be NULL. */
+void migrate_close(struct migrate *migrate);
 
-/* Effects of the replica on its links, as in server/peers/. */
+/* Handles a message that the replica sends to the simulated leader. This
+ * function and the next two correspond to those in server/peers/. */
 void migrate_send(struct migrate *migrate, enum peer_link link,
                   struct peer_msg *msg);
-/* wanted: a link to the leader; else none. */
+/* Opens the link to the simulated leader if wanted is true, and closes it
+ * otherwise. */
 void migrate_connect(struct migrate *migrate, bool wanted);
 void migrate_drop(struct migrate *migrate, enum peer_link link);
-/* See loop_migrate_order() and loop_migrate_view(); migrate may be NULL. */
+/* These implement loop_migrate_order() and loop_migrate_view(). migrate may be
+ * NULL. */
 int migrate_order(struct loop *loop, struct migrate *migrate,
                   struct slice order, char why[LOOP_WHY_SIZE]);
 bool migrate_look(const struct migrate *migrate, struct migrate_view *view);

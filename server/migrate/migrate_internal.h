@@ -1,4 +1,4 @@
-/* The parts of migrate, for this folder only. */
+/* Private declarations of the migration module. */
 #ifndef CORRAL_SERVER_MIGRATE_MIGRATE_INTERNAL_H
 #define CORRAL_SERVER_MIGRATE_MIGRATE_INTERNAL_H
 
@@ -10,30 +10,35 @@
 #include "server/migrate/source.h"
 
 enum migrate_stage {
-    MIGRATE_NO_LEADER, /* ZooKeeper has no leader, or we are not up to date
-                          there */
-    MIGRATE_ELECTION,  /* our VOTE leads: waits for the replica's promise */
-    MIGRATE_SYNC,      /* it gets the history */
-    MIGRATE_SYNCED,    /* it has all of it, and makes it durable */
-    MIGRATE_FOLLOWING, /* it gets what is committed */
-    MIGRATE_LEAVING, /* the replica gave up its leader: waits for the end of the
-                        source's turn */
+    /* ZooKeeper has no leader, or we have not synchronized with it yet. */
+    MIGRATE_NO_LEADER,
+    /* We have announced a leader and are waiting for the replica to accept its
+     * epoch. */
+    MIGRATE_ELECTION,
+    MIGRATE_SYNC,   /* the replica is receiving the history */
+    MIGRATE_SYNCED, /* the replica has the history and is making it durable */
+    /* the replica is receiving newly committed transactions */
+    MIGRATE_FOLLOWING,
+    /* The replica has abandoned its leader, and we are waiting for the source
+     * thread to disconnect. */
+    MIGRATE_LEAVING,
 };
 
-/* ZooKeeper's digest of its tree after a transaction. */
+/* The digest of ZooKeeper's tree after a transaction. */
 struct known_digest {
     zxid_t zxid;
     uint64_t digest;
 };
 
 struct check {
-    struct ring known; /* struct known_digest: of the latest ones, rising */
+    /* Recent digests (struct known_digest), in zxid order. */
+    struct ring known;
     struct buf path;
     int64_t due_ms, began_ms;
     bool walking;
-    bool differs; /* the last one has failed */
-    zxid_t zxid;  /* of the one under way, or of the last one */
-    zxid_t done;  /* of the last one; 0: none yet */
+    bool differs; /* the last check found a mismatch */
+    zxid_t zxid;  /* zxid of the current or most recent check */
+    zxid_t done;  /* zxid of the last completed check, or 0 */
     const void *place;
     uint64_t sum, expected;
 };
@@ -44,30 +49,33 @@ struct migrate {
     struct source *source;
     struct event heartbeat;
     enum migrate_stage stage;
-    struct ring events; /* struct source_event: not yet passed on */
-    uint64_t turn;      /* the source's */
-    uint64_t server_id; /* of ZooKeeper's leader */
+    struct ring events; /* struct source_events not yet passed to the replica */
+    uint64_t turn;      /* the source's current generation */
+    uint64_t server_id; /* id of ZooKeeper's leader */
     uint32_t epoch;
-    zxid_t from, last; /* of the history that is passed on; its end so far */
-    zxid_t rest_last;  /* of what was given to migrate_take_rest() */
+    /* The zxid after which synchronization starts, and the last zxid passed to
+     * the replica. */
+    zxid_t from, last;
+    zxid_t rest_last; /* last zxid given to migrate_take_rest() */
     uint32_t chunks;
-    bool found;      /* the source waits for source_begin() */
-    bool started;    /* the replica knows the election link */
-    bool connecting; /* the replica dials us */
-    bool linked;     /* it has its link */
-    bool asked;      /* FOLLOWER_INFO came */
-    bool promised;   /* ACK_EPOCH came */
-    bool durable;    /* ACK_NEW_LEADER came */
-    bool news;       /* events may be passed on that had to wait */
+    bool found;      /* the source is waiting for source_begin() */
+    bool started;    /* the election link has been reported as up */
+    bool connecting; /* the replica has requested a leader link */
+    bool linked;     /* the leader link has been reported as up */
+    bool asked;      /* FOLLOWER_INFO was received and needs a reply */
+    bool promised;   /* ACK_EPOCH was received */
+    bool durable;    /* ACK_NEW_LEADER was received */
+    bool news;       /* queued events may now be able to proceed */
     struct check check;
 };
 
 /* ---- migrate.c */
 
-/* Passes these transactions on without a leader; the first one follows from.
- * Takes the events. */
+/* Passes the final transactions to the replica after ZooKeeper has stopped. The
+ * first one directly follows the zxid from. Takes ownership of the events. */
 void migrate_take_rest(struct migrate *migrate, uint32_t epoch, zxid_t from,
                        struct ring *events);
+/* Makes the replica discard its data and resynchronize from a snapshot. */
 void migrate_copy_anew(struct migrate *migrate);
 
 /* ---- check.c */
@@ -75,9 +83,9 @@ void migrate_copy_anew(struct migrate *migrate);
 void check_init(struct check *check);
 void check_finish(struct check *check);
 void check_note(struct check *check, zxid_t zxid, uint64_t digest);
-/* Begins one when it is due. */
+/* Starts a digest check if one is due. */
 void check_tick(struct migrate *migrate);
-/* One slice, while check.walking. */
+/* Runs one slice of the digest check. Call this while check.walking is true. */
 void check_work(struct migrate *migrate);
 
 #endif

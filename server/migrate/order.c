@@ -1,15 +1,19 @@
-/* Orders of 'corral migrate', when ZooKeeper's servers are stopped.
+/* Executes the commands that 'corral migrate' sends while ZooKeeper's servers
+ * are stopped.
  *
- * "append EPOCH" and a newline, then transactions as ZooKeeper logs them, each
- * after its length (32 bits, big-endian): those that were committed and did not
- * reach us. EPOCH is ZooKeeper's latest.
- * "join ZXID CLUSTER ATTEMPT": the end. ZXID is that of the last transaction,
- * or 0 for a server that the others bring up to date. CLUSTER is the new
- * ensemble's id, 32 hexadecimal digits, and ATTEMPT the one that it belongs to
- * (cluster.h); without it, the server's own. "join 0 CLUSTER ATTEMPT most": a
- * majority has joined it. "abort ATTEMPT": a server that follows begins this
- * attempt. "leave ATTEMPT CLUSTER": so does one that has joined this ensemble,
- * which a majority can no longer join. */
+ * - "append EPOCH" supplies committed transactions that did not reach this
+ *   server. EPOCH is ZooKeeper's latest epoch. After a newline come the
+ *   transactions in ZooKeeper's log format, each preceded by its 32-bit
+ *   big-endian length.
+ * - "join ZXID CLUSTER ATTEMPT" completes the migration. ZXID is the last
+ *   transaction, or 0 for a server that will catch up from the other servers.
+ *   CLUSTER is the new ensemble's id as 32 hexadecimal digits. ATTEMPT is that
+ *   ensemble's attempt number (cluster.h), and defaults to the server's own.
+ * - "join 0 CLUSTER ATTEMPT most" joins an ensemble that a majority has already
+ *   joined.
+ * - "abort ATTEMPT" makes a following server start the given attempt.
+ * - "leave ATTEMPT CLUSTER" does the same for a server that has joined CLUSTER,
+ *   which can no longer reach a majority. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -42,7 +46,8 @@ static void read_server(const struct migrate *migrate,
     inspect_server(view.replica, server);
 }
 
-/* Translates them all before the first one is passed on. */
+/* Converts the transactions after last into events. All of them are validated
+ * before any is passed to the replica. */
 static int read_txns(struct slice bytes, zxid_t last, struct ring *events,
                      char why[LOOP_WHY_SIZE])
 {
@@ -100,7 +105,8 @@ static int append(struct migrate *migrate, uint32_t epoch, struct slice bytes,
     if (epoch < server.epoch_accepted) {
         return refuse(why, "we have seen a later epoch");
     }
-    /* Our disk may not have all of the order before this one yet. */
+    /* The transactions of the previous append command may not all be logged
+     * yet. */
     last = migrate->stage == MIGRATE_NO_LEADER ? server.zxid_logged
                                                : migrate->rest_last;
     ring_init(&events, sizeof(struct source_event));
@@ -108,7 +114,8 @@ static int append(struct migrate *migrate, uint32_t epoch, struct slice bytes,
     if (err == 0) {
         migrate_take_rest(migrate, epoch, last, &events);
     }
-    for (; events.count > 0; ring_pop(&events)) { /* after an error */
+    /* Events remain here only after an error. */
+    for (; events.count > 0; ring_pop(&events)) {
         blob_unref(((struct source_event *)ring_at(&events, 0))->payload);
     }
     ring_finish(&events);
@@ -162,7 +169,8 @@ static int join(struct migrate *migrate, zxid_t zxid, const char *cluster,
     return 0;
 }
 
-/* cluster: the ensemble that the server leaves; NULL: it follows. */
+/* Makes the server follow ZooKeeper in a new attempt. cluster is the ensemble
+ * that the server leaves, or NULL if it is still following. */
 static int begin_attempt(struct loop *loop, uint32_t attempt,
                          const char *cluster, char why[LOOP_WHY_SIZE])
 {
@@ -227,7 +235,7 @@ int migrate_order(struct loop *loop, struct migrate *migrate,
     words = sscanf(line, "join %" SCNx64 " %127s %" SCNx32 " %127s", &zxid,
                    cluster, &attempt, most);
     if (words >= 2) {
-        if (words == 2) { /* by release 0.2.0, which knows no attempts */
+        if (words == 2) { /* Release 0.2.0 sends no attempt number. */
             uint8_t own[PEER_CLUSTER_ID_SIZE];
 
             (void)loop_cluster_id(loop, own);

@@ -1,4 +1,5 @@
-/* The thread that looks for ZooKeeper's leader, and its events for the loop. */
+/* Runs the thread that searches for ZooKeeper's leader and follows it, and
+ * delivers the thread's events to the event loop. */
 #include "server/migrate/source_internal.h"
 
 #include <event2/event.h>
@@ -22,15 +23,15 @@
 #include "server/config/config.h"
 #include "server/migrate/login.h"
 
-#define PAUSE_MS 100 /* after all servers were asked */
+#define PAUSE_MS 100 /* pause after every server has been tried */
 #define NOTE_EVERY_MS 30000
 #define CHUNKS_AHEAD 2
 #define EVENTS_AT_ONCE 1000
-/* Our id for ZooKeeper: no server of a configuration has such an id, as myid is
- * below 256. */
+/* The id that we present to ZooKeeper. It cannot collide with a configured
+ * server, because myid is below 256. */
 #define OBSERVER_ID(my_id) ((UINT64_C(1) << 32) + (my_id))
 
-/* An event on its way to the loop. */
+/* An event in the mailbox from the thread to the loop. */
 struct posted {
     struct list link;
     struct source_event event;
@@ -40,19 +41,19 @@ struct source {
     const struct config *config;
     source_event_fn *on_event;
     void *arg;
-    struct mailbox events; /* struct posted */
-    struct event event;    /* on events */
-    int stop_fd;           /* readable: the thread is to leave its leader */
+    struct mailbox events; /* holds struct posted */
+    struct event event;    /* fires when the mailbox has events */
+    int stop_fd; /* becomes readable when the thread must disconnect */
     pthread_t thread;
 
-    pthread_mutex_t mutex; /* over the rest of the block */
+    pthread_mutex_t mutex; /* protects the fields from here to state */
     pthread_cond_t begun_cond;
     bool stopping, leaving, begun;
     zxid_t from;
-    unsigned chunks; /* that are wanted */
+    unsigned chunks; /* number of chunks that the loop has requested */
     struct source_state state;
 
-    uint64_t turn; /* the thread's; counted up under the mutex */
+    uint64_t turn; /* incremented only by the source thread, under the mutex */
     int64_t noted_ms;
 };
 
@@ -80,7 +81,8 @@ static void on_events(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    /* The next wake-up takes the rest, so that other sockets get their turn. */
+    /* Leave the remaining events for the next wake-up, so that other sockets
+     * are served too. */
     for (int i = 0;
          i < EVENTS_AT_ONCE && (link = mailbox_take(&source->events)) != NULL;
          i++) {
@@ -106,7 +108,8 @@ void source_post(struct source *source, const struct source_event *event)
     mailbox_put(&source->events, &posted->link);
 }
 
-/* One line each half minute while no server leads. */
+/* Records why a server could not be followed, and logs that at most every 30
+ * seconds. */
 static void log_no_leader(struct source *source,
                           const struct server_line *server, const char *why)
 {
@@ -130,7 +133,7 @@ static void log_no_leader(struct source *source,
     log_end(&line);
 }
 
-/* A new turn begins with its leader. */
+/* Starts a new generation and reports its leader to the loop. */
 static void found(struct source *source, const struct server_line *server,
                   uint32_t epoch)
 {
@@ -160,7 +163,8 @@ static struct tls_context *make_tls(const struct config *config,
     return tls;
 }
 
-/* True: it led us for a while. */
+/* Connects to a server and, if it is the leader, follows it until the
+ * connection ends. Returns true if it was the leader. */
 static bool try_server(struct source *source, const struct server_line *server)
 {
     const struct config *config = source->config;
@@ -201,7 +205,8 @@ static bool try_server(struct source *source, const struct server_line *server)
     return err == 0;
 }
 
-/* False: the thread ends. */
+/* Clears a pending request to disconnect. Returns false if the thread must
+ * exit. */
 static bool keeps_running(struct source *source)
 {
     uint64_t ignored;
@@ -286,7 +291,7 @@ void source_stop(struct source *source)
     mem_free(source);
 }
 
-/* ---- the loop's thread ---- */
+/* ---- Functions called on the loop thread ---- */
 
 void source_begin(struct source *source, uint64_t turn, zxid_t zxid)
 {
@@ -325,7 +330,7 @@ void source_look(struct source *source, struct source_state *state)
     unlock(source);
 }
 
-/* ---- the source's own thread ---- */
+/* ---- Functions called on the source thread ---- */
 
 int source_wait(struct source *source, zxid_t *zxid)
 {

@@ -1,10 +1,10 @@
-/* Follows ZooKeeper's ensemble as an observer, on a thread of its own: finds
- * the leader, takes its history and every transaction that it commits. It never
- * harms the ensemble: its id is in no configuration, it acknowledges no
- * transaction, and raises no epoch.
+/* Follows the ZooKeeper ensemble as an observer on a dedicated thread. The
+ * thread finds the leader, synchronizes with it, and receives every transaction
+ * that it commits. It cannot harm the ensemble, because its id is in no
+ * configuration, it acknowledges no transactions, and it never raises an epoch.
  *
- * What comes from the ensemble reaches the loop as events, in order. Nothing
- * that is not certainly committed is among them. */
+ * The data reaches the event loop as an ordered stream of events, which
+ * contains only transactions that are known to be committed. */
 #ifndef CORRAL_SERVER_MIGRATE_SOURCE_H
 #define CORRAL_SERVER_MIGRATE_SOURCE_H
 
@@ -19,52 +19,61 @@ struct event_base;
 struct source;
 
 enum source_event_type {
-    SOURCE_FOUND, /* a leader, and its epoch: call source_begin() */
-    SOURCE_DIFF,  /* transactions follow that source_begin()'s zxid lacks */
-    SOURCE_COPY,  /* chunks follow that replace all, as of zxid */
-    SOURCE_CHUNK, /* payload: records; ask for the next one */
-    SOURCE_TXN,   /* zxid, payload: as in our log */
-    SOURCE_UP_TO_DATE, /* all that was committed when we came is here */
-    SOURCE_BEHIND, /* it lacks transactions that we have: our history is to be
-                      replaced */
-    SOURCE_LOST,   /* the leader is gone; the thread looks for one again */
+    SOURCE_FOUND, /* a leader was found; the loop must call source_begin() */
+    SOURCE_DIFF,  /* the transactions after source_begin()'s zxid follow */
+    /* a snapshot at zxid follows in chunks and replaces all data */
+    SOURCE_COPY,
+    /* payload holds snapshot records; call source_want_chunk() for more */
+    SOURCE_CHUNK,
+    SOURCE_TXN, /* payload holds transaction zxid in Corral's log format */
+    /* everything committed before we connected has been delivered */
+    SOURCE_UP_TO_DATE,
+    /* The leader lacks transactions that we have, so our history must be
+     * replaced. */
+    SOURCE_BEHIND,
+    SOURCE_LOST, /* the leader was lost, and the thread is searching again */
 };
 
 struct source_event {
     enum source_event_type type;
-    uint64_t turn;        /* counts the leaders found */
-    uint64_t server_id;   /* FOUND */
-    uint32_t epoch;       /* FOUND */
-    zxid_t zxid;          /* COPY, TXN */
-    struct blob *payload; /* CHUNK, TXN; owned by the receiver */
-    bool last;            /* CHUNK */
-    bool has_digest;      /* TXN: of the tree after it, as ZooKeeper counts */
+    uint64_t turn;      /* incremented each time a leader is found */
+    uint64_t server_id; /* the leader's id, for SOURCE_FOUND */
+    uint32_t epoch;     /* the leader's epoch, for SOURCE_FOUND */
+    zxid_t zxid;        /* for SOURCE_COPY and SOURCE_TXN */
+    /* For SOURCE_CHUNK and SOURCE_TXN. The receiver owns the reference. */
+    struct blob *payload;
+    bool last; /* marks the final SOURCE_CHUNK */
+    /* For SOURCE_TXN: digest holds ZooKeeper's digest of the tree after the
+     * transaction. */
+    bool has_digest;
     uint64_t digest;
 };
 
 typedef void source_event_fn(void *arg, struct source_event *event);
 
-/* Calls on_event on the loop's thread. */
+/* Starts the thread. on_event is called on the loop thread. */
 struct source *source_start(struct event_base *base,
                             const struct config *config,
                             source_event_fn *on_event, void *arg);
-void source_stop(struct source *source); /* NULL is fine */
+/* Stops the thread and frees source, which may be NULL. */
+void source_stop(struct source *source);
 
-/* Answers FOUND: our history ends with zxid; 0: we need a copy. */
+/* Starts synchronization after SOURCE_FOUND. zxid is our last transaction, or 0
+ * to request a snapshot. */
 void source_begin(struct source *source, uint64_t turn, zxid_t zxid);
-/* One more CHUNK may come. */
+/* Allows the thread to send one more SOURCE_CHUNK. */
 void source_want_chunk(struct source *source, uint64_t turn);
-/* Leaves this turn's leader and looks for one again. Its events that are still
- * under way come, too. */
+/* Disconnects from the leader of the given generation and searches again.
+ * Events that are already queued are still delivered. */
 void source_leave(struct source *source, uint64_t turn);
 
-/* For people. */
+/* The status of the thread, for display to operators. */
 struct source_state {
-    uint64_t leader_id; /* 0: none */
-    char address[300];  /* of the leader, or of the server last tried */
-    char why[192];      /* there is none */
-    uint64_t received;  /* transactions */
-    zxid_t zxid;        /* the last of them */
+    uint64_t leader_id; /* 0 if no leader is known */
+    char address[300];  /* address of the leader, or of the last server tried */
+    char why[192];      /* reason why there is no leader */
+    uint64_t received;  /* number of transactions received */
+    zxid_t zxid;        /* zxid of the last transaction received */
 };
 void source_look(struct source *source, struct source_state *state);
 

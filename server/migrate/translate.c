@@ -1,10 +1,11 @@
-/* Makes ZooKeeper's transactions ours. */
+/* Converts ZooKeeper's transactions and znodes to Corral's format. */
 #include "server/migrate/translate.h"
 
 #include "proto/apache/digest.h"
 #include "server/migrate/source.h"
 
-/* The leader's membership. Ours writes its own there when it leads. */
+/* Returns true for /zookeeper/config. It holds ZooKeeper's membership, which is
+ * not migrated because Corral's leader writes its own. */
 static bool is_own(struct slice path)
 {
     return slice_equal(path, SLICE_LITERAL("/zookeeper/config"));
@@ -17,7 +18,8 @@ int translate_txn(struct slice bytes, struct arena *arena,
 
     if (err == 0 && txn->txn.op == ZK_OP_SET_DATA &&
         is_own(txn->txn.set_data.path)) {
-        txn->txn.op = ZK_OP_MULTI; /* without parts it changes nothing */
+        /* An empty multi keeps the zxid but changes nothing. */
+        txn->txn.op = ZK_OP_MULTI;
         txn->txn.request_op = ZK_OP_MULTI;
         txn->txn.multi.ops = NULL;
         txn->txn.multi.count = 0;

@@ -1,4 +1,5 @@
-/* ZooKeeper's transactions as ours. Any thread. */
+/* Converts ZooKeeper's transactions and znodes to Corral's format. These
+ * functions may be called on any thread. */
 #ifndef CORRAL_SERVER_MIGRATE_TRANSLATE_H
 #define CORRAL_SERVER_MIGRATE_TRANSLATE_H
 
@@ -7,15 +8,17 @@
 
 struct source_event;
 
-/* As apache_txn_decode(), without what differs between ZooKeeper's servers: all
- * of ours must have the same tree. */
+/* Decodes a transaction like apache_txn_decode(), but removes changes that
+ * differ between ZooKeeper's servers, so that all Corral servers build the same
+ * tree. */
 int translate_txn(struct slice bytes, struct arena *arena,
                   struct apache_txn *txn, struct apache_error *error);
-/* The same for the node of a snapshot. */
+/* Removes server-specific data from a znode of a snapshot. */
 void translate_node(struct znode_record *node);
-/* The event that passes txn on. The payload is the event's. */
+/* Builds the SOURCE_TXN event for txn. The event owns its payload. */
 void translate_event(const struct apache_txn *txn, struct source_event *event);
-/* After (e, n) comes (e, n + 1), or (e', 1) of a later epoch. */
+/* Returns true if zxid directly follows last. The successor of (e, n) is (e, n
+ * + 1), or (e', 1) for a later epoch e'. */
 bool translate_follows(zxid_t last, zxid_t zxid);
 
 #endif

@@ -1,4 +1,5 @@
-/* Listens on the two ports for other servers. */
+/* Listens on the election, quorum and observer master ports, and accepts
+ * connections from other servers. */
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -22,7 +23,8 @@
 #define ACCEPTS_MAX 32 /* per port and wake-up */
 #define ACCEPT_PAUSE_MS 100
 #define LISTEN_AGAIN_MS 1000
-#define NOTE_EVERY_MS 30000 /* between lines about our own name */
+/* Minimum interval between warnings that our host name does not resolve. */
+#define NOTE_EVERY_MS 30000
 
 static void drop_oldest(struct net_peer *net, const char *why)
 {
@@ -33,8 +35,9 @@ static void drop_oldest(struct net_peer *net, const char *why)
     peer_link_free(oldest);
 }
 
-/* Sockets for both families give an IPv4 address as an IPv6 one (ipv6(7)),
- * which a machine without IPv6 cannot connect to. */
+/* Converts an IPv4-mapped IPv6 address to IPv4. Dual-stack sockets report IPv4
+ * peers in the mapped form (ipv6(7)), which a machine without IPv6 cannot
+ * connect to. */
 static struct sockaddr_storage plain(const struct sockaddr_storage *from)
 {
     const struct sockaddr_in6 *six = (const struct sockaddr_in6 *)from;
@@ -70,13 +73,15 @@ static void take(struct peer_listener *listener, int fd,
     peer_link_set_stage(conn, PEER_HANDSHAKE);
     peer_link_watch(conn, true, false);
     if (peer_secure_ready(conn)) {
-        peer_hello_read(conn); /* usually it has arrived with the connection */
+        /* The hello usually arrives together with the connection. */
+        peer_hello_read(conn);
     }
 }
 
-/* Out of descriptors, but members must get in: drop the oldest connection
- * without a hello. If there is none, accept and close one connection with the
- * spare descriptor, then pause. */
+/* Handles running out of file descriptors. Members must still be able to
+ * connect, so drops the oldest connection that has not sent a hello. If there
+ * is none, uses the reserved descriptor to accept and close one connection, and
+ * pauses accepting. */
 static void no_descriptor(struct peer_listener *listener)
 {
     static const struct timeval pause = {0, ACCEPT_PAUSE_MS * 1000L};
@@ -138,8 +143,8 @@ static void add_listener(struct net_peer *net, int fd, enum hello_link link)
                        on_accept, listener) == 0);
 }
 
-/* One IPv6 socket for all addresses; IPv4 where the machine has no IPv6. 0 or
- * -errno. */
+/* Listens on all addresses with one dual-stack socket, or an IPv4 socket if the
+ * machine has no IPv6. Returns 0 or a negative errno value. */
 static int listen_on_all(struct net_peer *net, uint16_t port,
                          enum hello_link link)
 {
@@ -159,7 +164,8 @@ static bool is_on_all(const struct net_peer *net)
            config_is_any(net->members[net->self].line.host);
 }
 
-/* Listens on those addresses of our name that this machine has. 0 or -errno. */
+/* Listens on each local address that our host name resolves to. Returns 0 or a
+ * negative errno value. */
 static int listen_on_name(struct net_peer *net, uint16_t port,
                           enum hello_link link)
 {
@@ -203,8 +209,8 @@ static void log_failed(const struct net_peer *net, uint16_t port, int err)
     log_end(&line);
 }
 
-/* Kubernetes publishes a pod's name, or its new address, only after the pod has
- * run for a while. */
+/* Periodically logs that our host name has no local address yet. Kubernetes
+ * publishes a pod's name or new address only some time after the pod starts. */
 static void wait_for_name(struct net_peer *net, int64_t now_ms)
 {
     const struct peer_member *self = &net->members[net->self];
@@ -224,7 +230,8 @@ static void wait_for_name(struct net_peer *net, int64_t now_ms)
     log_end(&line);
 }
 
-/* Voters may follow, and then feed observers. */
+/* Returns the number of ports to listen on. A voter also needs
+ * observerMasterPort, because it serves observers when it is a follower. */
 static int ports_count(const struct net_peer *net)
 {
     return net->config->observer_port != 0 && !config_is_fed(net->config) ? 3
@@ -240,7 +247,7 @@ static uint16_t port_number(const struct net_peer *net, int which)
     return ports[which];
 }
 
-/* 0 or -errno. */
+/* Opens the listeners for one port. Returns 0 or a negative errno value. */
 static int listen_on_port(struct net_peer *net, int which)
 {
     enum hello_link link = which == 0 ? HELLO_ELECTION : HELLO_QUORUM;
@@ -255,8 +262,8 @@ static int listen_on_port(struct net_peer *net, int which)
     return err;
 }
 
-/* Listens on all ports or on none. 0: it listens, or our name has no address
- * here yet. */
+/* Opens either all ports or none. Returns 0 on success, and also if our host
+ * name has no local address yet. */
 static int listen_once(struct net_peer *net)
 {
     const struct peer_member *self = &net->members[net->self];
@@ -279,7 +286,8 @@ static int listen_once(struct net_peer *net)
     return 0;
 }
 
-/* A port in use is tried again each second, electionPortBindRetry times. */
+/* Counts a failed attempt to bind, and returns true once electionPortBindRetry
+ * attempts have been made. Attempts are one second apart. */
 static bool is_last_try(struct net_peer *net)
 {
     return ++net->port.tries == net->config->election_bind_retries;
@@ -322,7 +330,8 @@ int peer_accept_listen(struct net_peer *net)
     return 0;
 }
 
-/* Do we listen for this machine alone, while members are on other ones? */
+/* Returns true if we listen only on loopback addresses although some members
+ * are on other machines. */
 static bool is_hidden(const struct net_peer *net)
 {
     if (is_on_all(net) || !peer_name_is_local(&net->members[net->self].name)) {
@@ -348,9 +357,11 @@ void peer_accept_again(struct net_peer *net)
     net->port.hidden_noted = false;
 }
 
-/* Debian's installer gives the machine's own name the address 127.0.1.1 in
- * /etc/hosts, while others know its real one. Such a name says nothing about
- * where to listen; a loopback address or "localhost" in the line does. */
+/* Warns if remote members cannot reach us, and switches to listening on all
+ * addresses if that was unintended. Debian's installer maps the machine's own
+ * name to 127.0.1.1 in /etc/hosts, while other machines see its real address.
+ * An explicit loopback address or "localhost" in the server line is
+ * respected. */
 static void check_hidden(struct net_peer *net)
 {
     const char *host = net->members[net->self].line.host;
@@ -376,8 +387,9 @@ static void check_hidden(struct net_peer *net)
     log_end(&line);
 }
 
-/* The answers for IPv4 and for IPv6 come one by one, and we listen as soon as
- * the first is there. Binding fails for the addresses that we have already. */
+/* Adds listeners for addresses that were resolved after listening began. IPv4
+ * and IPv6 results arrive separately, and we listen as soon as the first
+ * arrives. Binding an address that we already listen on fails harmlessly. */
 static void listen_on_new_addresses(struct net_peer *net)
 {
     if (!net->port.name_changed || net->port.listeners_count == 0 ||

@@ -1,4 +1,5 @@
-/* Connects to members: address by address, with pauses between attempts. */
+/* Connects to other servers. Each attempt tries all addresses of a member, and
+ * failed attempts are retried with backoff. */
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -11,7 +12,8 @@
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
 
-#define NOTE_EVERY_MS 30000 /* a log line while a member is unreachable */
+/* Interval between log lines while a member is unreachable. */
+#define NOTE_EVERY_MS 30000
 
 void peer_dial_stop(struct peer_dial *dial)
 {
@@ -24,7 +26,8 @@ void peer_dial_stop(struct peer_dial *dial)
     dial->conn = NULL;
 }
 
-/* The leader is dialled once, so that attempt gets the long time. */
+/* Returns the connect timeout for the current attempt. The leader link always
+ * gets the long timeout, because it is attempted only once. */
 static int64_t connect_ms_max(const struct peer_dial *dial)
 {
     bool is_long = dial->link == PEER_LINK_LEADER ||
@@ -33,7 +36,8 @@ static int64_t connect_ms_max(const struct peer_dial *dial)
     return is_long ? PEER_CONNECT_LONG_MS : PEER_CONNECT_MS;
 }
 
-/* True: the connect is under way. */
+/* Starts connecting to the next address. Returns false and sets *why if that
+ * fails immediately. */
 static bool dial_address(struct peer_dial *dial, const char **why)
 {
     const struct peer_member *member = &dial->net->members[dial->member];
@@ -60,7 +64,8 @@ static bool dial_address(struct peer_dial *dial, const char **why)
     conn->dial = dial;
     dial->conn = conn;
     dial->address_until_ms = clock_monotonic_ms() + connect_ms_max(dial);
-    peer_link_watch(conn, false, true); /* also when it connected at once */
+    /* Wait for writability even if the connect has already succeeded. */
+    peer_link_watch(conn, false, true);
     return true;
 }
 
@@ -97,8 +102,8 @@ void peer_dial_later(struct peer_dial *dial, size_t member)
     }
     dial->pause_ms = pause_ms;
     dial->member = member;
-    /* Half of the pause is random, so that servers do not connect all at
-     * once. */
+    /* Randomize half of the backoff, so that servers do not all reconnect at
+     * the same time. */
     pause.tv_usec =
         (suseconds_t)(pause_ms * 500) +
         (suseconds_t)prng_below(&dial->net->prng, (uint64_t)pause_ms * 500 + 1);
@@ -116,7 +121,8 @@ static void fail(struct peer_dial *dial, const char *why)
     }
 }
 
-/* why: how the previous address failed; NULL: this is the first. */
+/* Tries the remaining addresses, and fails the attempt if there are none. why
+ * is the reason that the previous address failed, or NULL for the first. */
 static void next_address(struct peer_dial *dial, const char *why)
 {
     const struct peer_name *name = &dial->net->members[dial->member].name;
@@ -176,7 +182,7 @@ void peer_dial_done(struct peer_dial *dial)
     peer_name_worked(&dial->net->members[dial->member].name, &dial->address);
 }
 
-/* ---- addresses ---- */
+/* ---- Lookup and connect results ---- */
 
 void peer_dial_named(struct peer_dial *dial, bool changed)
 {
@@ -209,7 +215,7 @@ void peer_dial_lost(struct peer_dial *dial, const char *why)
     next_address(dial, why);
 }
 
-/* ---- time, and the end ---- */
+/* ---- Timeouts ---- */
 
 void peer_dial_sweep(struct peer_dial *dial, int64_t now_ms, int64_t late_ms)
 {
@@ -234,7 +240,7 @@ void peer_dial_sweep(struct peer_dial *dial, int64_t now_ms, int64_t late_ms)
         fail(dial, "time-out");
     } else if (conn != NULL && conn->stage == PEER_CONNECTING &&
                now_ms >= dial->address_until_ms) {
-        dial->pause_ms = 0; /* the wait was pause enough */
+        dial->pause_ms = 0; /* The timeout has already served as a backoff. */
         peer_link_end(conn, "no connection in time");
     } else if (conn != NULL && conn->stage == PEER_HANDSHAKE &&
                now_ms - conn->since_ms >= PEER_HELLO_MS) {

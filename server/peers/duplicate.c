@@ -1,14 +1,16 @@
-/* Decides between two connections of one kind from the same member.
+/* Chooses between two connections of the same kind from the same member.
  *
- * Usually the member lost the first one and we have not noticed. But two
- * servers may have the same id, or a stranger may pretend to be the member: a
- * hello proves nothing, and must not cost us a link that works. So the second
- * waits until the first breaks or misses its keepalives. If the first receives
- * something meanwhile, the second is refused. */
+ * Usually, the member has lost the first connection and we have not noticed
+ * yet. However, two servers may share an id, or an attacker may impersonate the
+ * member, so a hello alone must not displace a working link. The second
+ * connection therefore waits until the first fails or misses its keepalives. If
+ * the first receives data in the meantime, the second is refused. */
 #include "base/clock.h"
 #include "server/peers/peers_internal.h"
 
-#define PROOF_AFTER_MS 100 /* bytes received later are proof */
+/* Data received at least this long after the duplicate arrived proves that the
+ * first link is alive. */
+#define PROOF_AFTER_MS 100
 
 static struct peer_conn *working_link(const struct peer_conn *duplicate)
 {
@@ -29,11 +31,13 @@ bool peer_duplicate_holds(struct peer_conn *conn)
     int64_t since_ms = clock_monotonic_ms();
 
     if (first != NULL && first->reads) {
-        peer_link_read(first); /* its end may be in the socket already */
+        /* The end of the stream may already be waiting in the socket. */
+        peer_link_read(first);
         first = working_link(conn);
     }
     if (other != NULL) {
-        since_ms = other->since_ms; /* of the first of several attempts */
+        /* Keep the start time of the earliest of the repeated attempts. */
+        since_ms = other->since_ms;
         peer_link_end(other, "replaced by a newer duplicate");
     }
     if (first == NULL) {

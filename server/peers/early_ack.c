@@ -1,13 +1,15 @@
-/* The disk thread acknowledges appends to the leader while the loop sleeps: to
- * wake the loop for that takes longer than the ACK itself. For that time the
- * loop lends it the socket. It takes it back before it writes or closes it. */
+/* Lets the disk thread acknowledge log appends to the leader while the loop
+ * sleeps, because waking the loop takes longer than sending the ACK. The loop
+ * lends the leader link's socket to the disk thread, and reclaims it before
+ * writing to it or closing it. */
 #include <sys/socket.h>
 
 #include "base/check.h"
 #include "base/clock.h"
 #include "server/peers/peers_internal.h"
 
-/* NULL: there is none, or an ACK could not be the next that it sends. */
+/* Returns the leader link if an ACK can be written directly to its socket, or
+ * NULL if it is down, uses TLS or has pending output. */
 static struct peer_conn *idle_leader_link(const struct net_peer *net)
 {
     for (size_t i = 0; i < net->members_count; i++) {

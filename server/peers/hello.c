@@ -1,4 +1,5 @@
-/* The handshake of a link: hellos are sent, checked, accepted or refused. */
+/* Implements the handshake of a peer link, in which each end sends a hello
+ * message and accepts or refuses the other's. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -16,7 +17,7 @@
 
 #define LENGTH_SIZE 4U
 
-/* Our side of the handshake on this link. */
+/* Builds the hello that this server sends on the link. */
 static struct hello our_hello(const struct peer_conn *conn, uint64_t receiver)
 {
     const struct net_peer *net = conn->net;
@@ -24,7 +25,7 @@ static struct hello our_hello(const struct peer_conn *conn, uint64_t receiver)
     uint32_t limit = net->config->peer_version_max;
     struct hello hello = {
         .version_min = least,
-        /* The limit is for an upgrade that may be undone. */
+        /* The configured limit keeps an upgrade reversible. */
         .version_max = limit > least ? limit : least,
         .link =
             conn->link == PEER_LINK_ELECTION ? HELLO_ELECTION : HELLO_QUORUM,
@@ -61,8 +62,10 @@ void peer_hello_send(struct peer_conn *conn)
     (void)peer_link_write(conn);
 }
 
-/* One of us belongs to an ensemble that was made of what was left of the other
- * one's. It is heard after the proofs. NULL: no. */
+/* Checks whether one server's ensemble was rebuilt from the remains of the
+ * other's. Returns the reason for refusing the link, or NULL. Call this only
+ * after authentication, because it notifies the loop if our ensemble has been
+ * replaced. */
 static const char *replaced(const struct peer_conn *conn,
                             const struct hello *ours, const struct hello *hello)
 {
@@ -82,7 +85,8 @@ static const char *replaced(const struct peer_conn *conn,
                : NULL;
 }
 
-/* A server without history belongs to no ensemble yet. */
+/* Returns true if the two servers belong to unrelated ensembles. A server
+ * without data does not belong to any ensemble yet. */
 static bool is_foreign(const struct hello *ours, const struct hello *hello)
 {
     return ours->has_cluster && hello->has_cluster &&
@@ -92,8 +96,8 @@ static bool is_foreign(const struct hello *ours, const struct hello *hello)
            !cluster_id_follows(hello->cluster_id, ours->cluster_id);
 }
 
-/* After some time without a link both ends dial, and one gives way: the log
- * needs no line. */
+/* The reason for a refusal when both ends connect at the same time. This is
+ * normal after a period without a link, so it is not logged. */
 static const char we_dial[] = "we dial the election link to it";
 
 static const char *no_version(const struct hello *ours,
@@ -104,7 +108,8 @@ static const char *no_version(const struct hello *ours,
                : "no common protocol version";
 }
 
-/* For REPLICA_PEER_UP. */
+/* Saves the peer's operator credential digest, which is passed to the replica
+ * with REPLICA_PEER_UP. */
 static void keep_operator(struct peer_conn *conn, const struct hello *hello)
 {
     conn->has_operator = !slice_is_absent(hello->operator_digest);
@@ -114,7 +119,8 @@ static void keep_operator(struct peer_conn *conn, const struct hello *hello)
     }
 }
 
-/* Why the server that connected is refused; NULL: accepted. */
+/* Validates the hello on an incoming connection. Returns the reason for
+ * refusing it, or NULL if it is acceptable. */
 static const char *check(const struct peer_conn *conn, const struct hello *ours,
                          const struct hello *hello)
 {
@@ -200,7 +206,7 @@ static void take_request(struct peer_conn *conn, const struct hello *hello)
     conn->member = member;
     conn->version = hello_version(&ours, hello);
     if (no == NULL && peer_secret_take_nonce(conn, hello->nonce, &ours.nonce)) {
-        send_hello(conn, &ours); /* it answers with its proofs */
+        send_hello(conn, &ours); /* The peer will reply with its proofs. */
         (void)peer_link_write(conn);
         return;
     }
@@ -223,13 +229,16 @@ static void take_request(struct peer_conn *conn, const struct hello *hello)
     }
 }
 
-/* Why we refuse the server that we dialled; NULL: accepted. */
+/* Validates the reply to our hello. Returns the reason for refusing the link,
+ * or NULL if it is acceptable. */
 static const char *check_answer(const struct peer_conn *conn,
                                 const struct hello *ours,
                                 const struct hello *hello)
 {
     if (hello_version(ours, hello) == 0) {
-        return no_version(ours, hello); /* whatever it says of that */
+        /* Report a version mismatch in our own words, whatever reason the peer
+         * gave. */
+        return no_version(ours, hello);
     }
     if (slice_equal_text(hello->refused, we_dial)) {
         return we_dial;
@@ -265,7 +274,8 @@ static void take_answer(struct peer_conn *conn, const struct hello *hello)
     if (no == NULL) {
         no = peer_secret_check(conn, hello->proofs);
     }
-    /* A server that refuses us for that proves itself, too. */
+    /* A peer that refuses us because an ensemble was replaced also sends
+     * proofs, so check for replacement in that case too. */
     if (no == NULL || (!slice_is_absent(hello->refused) &&
                        peer_secret_check(conn, hello->proofs) == NULL)) {
         const char *why = replaced(conn, &ours, hello);
@@ -306,12 +316,14 @@ static void take_frame(struct peer_conn *conn, struct slice frame)
     }
 }
 
-/* Reads no byte beyond the hello: frames follow it. */
+/* Reads only up to the end of the hello, because the frames that follow it are
+ * processed separately. */
 void peer_hello_read(struct peer_conn *conn)
 {
     size_t want = LENGTH_SIZE;
 
-    if (conn->begin > 0) { /* an earlier one was taken */
+    /* Discard the previous hello, which has been processed. */
+    if (conn->begin > 0) {
         conn->begin = 0;
         conn->end = 0;
     }
@@ -352,7 +364,8 @@ void peer_hello_read(struct peer_conn *conn)
         }
         conn->end += (size_t)n;
     }
-    conn->begin = conn->end; /* make_room() starts over */
+    /* Mark the input as consumed, so that make_room() resets the buffer. */
+    conn->begin = conn->end;
     take_frame(conn, slice_make(conn->input + LENGTH_SIZE, want - LENGTH_SIZE));
 }
 

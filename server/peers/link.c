@@ -1,4 +1,4 @@
-/* The bytes of one connection to another server, in and out. */
+/* Reads, writes and closes a single connection to another server. */
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -12,15 +12,20 @@
 
 #define LENGTH_SIZE 4U
 #define LONG_FRAME ((size_t)256 * 1024)
-#define PARTIAL_MS 40 /* the least leaderTimeoutMs is 100 */
-/* A frame's length includes these bytes, PEER_FRAME_SIZE_MAX does not. */
+/* Minimum interval between reports of a partial frame. It is well below the
+ * minimum leaderTimeoutMs of 100. */
+#define PARTIAL_MS 40
+/* Size of the prefix that a frame's length field counts but PEER_FRAME_SIZE_MAX
+ * does not. */
 #define PREFIX_SIZE 8U
 #define READ_ROOM ((size_t)16 * 1024)
-#define INPUT_SIZE ((size_t)64 * 1024) /* at first; doubled as bytes arrive */
-#define READS_MAX 8                    /* of one link, per wake-up */
+/* Initial size of the input buffer, which doubles as needed. */
+#define INPUT_SIZE ((size_t)64 * 1024)
+#define READS_MAX 8 /* per link and wake-up */
 #define WRITE_MAX ((size_t)4 * 1024 * 1024)
 
-/* A closing link ignores input up to the end of the stream. */
+/* Discards the input of a closing link, and frees the link at the end of the
+ * stream. */
 static void discard(struct peer_conn *conn)
 {
     uint8_t bytes[16 * 1024];
@@ -141,7 +146,8 @@ void peer_link_free(struct peer_conn *conn)
     if (conn == NULL) {
         return;
     }
-    peer_link_set_stage(conn, PEER_CONNECTING); /* leaves every list */
+    /* This removes the connection from its stage's list. */
+    peer_link_set_stage(conn, PEER_CONNECTING);
     list_remove(&conn->dirty);
     list_remove(&conn->behind);
     peer_link_watch(conn, false, false);
@@ -152,9 +158,11 @@ void peer_link_free(struct peer_conn *conn)
     mem_free(conn);
 }
 
-/* ---- in ---- */
+/* ---- Input ---- */
 
-/* The buffer grows with the bytes received, never by a length field. */
+/* Ensures that the input buffer has space for another read. The buffer grows
+ * only with the bytes received, never according to an untrusted length
+ * field. */
 static void make_room(struct peer_conn *conn)
 {
     if (conn->begin == conn->end) {
@@ -199,8 +207,9 @@ static void take_frame(struct peer_conn *conn, struct slice frame)
     peer_msg_finish(&msg);
 }
 
-/* Heartbeats wait behind a long frame, in both directions. So the part of it
- * that has arrived counts as one. */
+/* Reports the progress of a large frame to the replica as a heartbeat, because
+ * real heartbeats in both directions are delayed until the frame is
+ * complete. */
 static void report_partial_frame(struct peer_conn *conn)
 {
     struct net_peer *net = conn->net;
@@ -253,7 +262,7 @@ static void feed(struct peer_conn *conn)
             return;
         }
         conn->begin += LENGTH_SIZE + len;
-        if (len > 0) { /* 0: a keepalive */
+        if (len > 0) { /* A frame of length 0 is a keepalive. */
             take_frame(conn, slice_make(at + LENGTH_SIZE, len));
         }
     }
@@ -262,8 +271,8 @@ static void feed(struct peer_conn *conn)
     }
 }
 
-/* Frames are taken before the next recv(), so the end of the stream comes
- * last. */
+/* Frames are processed before the next recv(), so that all of them are
+ * delivered before the end of the stream is noticed. */
 void peer_link_read(struct peer_conn *conn)
 {
     for (unsigned i = 0; i < READS_MAX && conn->reads; i++) {
@@ -303,15 +312,16 @@ void peer_link_resume(struct peer_conn *conn)
     }
 }
 
-/* ---- out ---- */
+/* ---- Output ---- */
 
 size_t peer_link_unsent(const struct peer_conn *conn)
 {
     return evbuffer_get_length(conn->output);
 }
 
-/* Writes fail, but what the other end sent before may still arrive: keep
- * reading until the end of the stream. */
+/* Handles a failed write. A link that is up stops sending but keeps reading
+ * until the end of the stream, because data that the peer sent earlier may
+ * still arrive. Returns false if conn was freed. */
 static bool block_sending(struct peer_conn *conn)
 {
     if (conn->stage != PEER_UP) {
@@ -354,12 +364,13 @@ bool peer_link_write(struct peer_conn *conn)
     if (conn->stage == PEER_CLOSING && !conn->shut &&
         !peer_secure_has_output(conn)) {
         conn->shut = true;
-        (void)shutdown(conn->stream.fd, SHUT_WR); /* reading reports an error */
+        /* If this fails, the next read reports the error. */
+        (void)shutdown(conn->stream.fd, SHUT_WR);
     }
     return true;
 }
 
-/* ---- the end ---- */
+/* ---- Closing ---- */
 
 void peer_link_end(struct peer_conn *conn, const char *why)
 {

@@ -1,6 +1,7 @@
-/* Limits the log lines about links that come and go. Any machine that reaches
- * our ports can cause thousands a second: each member has a number of free
- * lines, then some a second, and the rest is counted. */
+/* Rate-limits the log lines about peer links, because any machine that can
+ * reach the peer ports could cause thousands per second. Each member has a
+ * token bucket that allows an initial burst and then a few lines per second.
+ * Suppressed lines are counted. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,12 +10,15 @@
 #include "base/log.h"
 #include "server/peers/peers_internal.h"
 
-#define ABOUT_MAX 80 /* of what was received */
+#define ABOUT_MAX 80 /* maximum bytes of received data to log */
 #define FREE_MAX 40
 #define ANOTHER_EVERY_MS 200
-#define HELD_MS 1000     /* then peer_flaps reports how many were left out */
-#define AGAIN_MS 30000   /* between lines about a refusal that goes on */
-#define GOES_ON_MS 10000 /* no longer pause is between its attempts */
+/* Delay before a peer_flaps event reports the number of suppressed lines. */
+#define HELD_MS 1000
+#define AGAIN_MS 30000 /* interval between log lines for a repeating refusal \
+                        */
+/* Refusals count as repetitions only if they are less than this far apart. */
+#define GOES_ON_MS 10000
 
 const char *peer_link_name(enum peer_link link)
 {
@@ -107,8 +111,9 @@ void peer_address_text(const struct sockaddr_storage *at,
     }
 }
 
-/* A server that is refused tries again several times a second, until an
- * operator adds it. True: the log has this refusal already. */
+/* Records a refusal, and returns true if it was logged recently. A refused
+ * server retries several times a second until an operator adds it to the
+ * ensemble. */
 static bool goes_on(struct net_peer *net, uint64_t id, const char *why,
                     struct slice about)
 {

@@ -1,6 +1,7 @@
-/* Looks up the members' host names. Lookups run in the background, and attempts
- * to connect use the last known addresses: a name server that is slow, or
- * failed together with the leader, delays no election. */
+/* Resolves the members' host names. Lookups run in the background while
+ * connection attempts use the last known addresses, so an election is not
+ * delayed by a name server that is slow or has failed together with the
+ * leader. */
 #include <netinet/in.h>
 #include <poll.h>
 #include <string.h>
@@ -13,12 +14,14 @@
 #include "server/peers/peers_internal.h"
 
 #define ASK_AGAIN_MS 1000
-#define START_MS 500 /* for our own name, which /etc/hosts has at once */
+/* How long to wait for our own name at startup. It usually resolves immediately
+ * from /etc/hosts. */
+#define START_MS 500
 
 enum { FAMILIES = 2 };
 static const int families[FAMILIES] = {AF_INET, AF_INET6};
 
-/* ---- addresses ---- */
+/* ---- Addresses ---- */
 
 static struct sockaddr_storage address_of(const struct addrinfo *found)
 {
@@ -108,10 +111,11 @@ void peer_name_worked(struct peer_name *name,
     }
 }
 
-/* ---- answers ---- */
+/* ---- Lookup results ---- */
 
-/* An answer without any address changes nothing. Old addresses do no harm: the
- * hello shows which server is there. True: the addresses changed. */
+/* Replaces the name's addresses of one family with a lookup result, and returns
+ * true if they changed. If no address would remain, keeps the old ones. Stale
+ * addresses are harmless, because the hello identifies the server. */
 static bool take(struct peer_name *name, int family,
                  const struct addrinfo *found)
 {
@@ -180,7 +184,8 @@ static void take_answer(struct net_peer *net, size_t member, int which)
     if (error == 0 || lookup_is_no(error)) {
         changed = take(name, families[which], found);
     }
-    /* Most names have no IPv6 address. A failed lookup is the better reason. */
+    /* Do not report a missing IPv6 address as the reason, because most names
+     * have none. */
     if (error != 0 && (which == 0 || !lookup_is_no(error))) {
         name->why = gai_strerror(error);
     }
@@ -212,10 +217,11 @@ static void on_answer(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-/* ---- questions ---- */
+/* ---- Starting lookups ---- */
 
-/* What is being asked of a silent name server is asked again when there may be
- * another one, or the name itself, in these files. */
+/* Detects changes to resolv.conf and hosts. After a change, lookups that are
+ * stuck on an unresponsive name server are restarted, because the files may now
+ * provide another name server or the address itself. */
 static void check_dns_files(struct net_peer *net)
 {
     static const char *const names[2] = {"/etc/resolv.conf", "/etc/hosts"};
@@ -223,7 +229,8 @@ static void check_dns_files(struct net_peer *net)
     for (int i = 0; i < 2; i++) {
         struct stat now = {0};
 
-        (void)stat(names[i], &now); /* a missing file counts as an empty one */
+        /* A missing file is treated as an empty one. */
+        (void)stat(names[i], &now);
         if (now.st_ino != net->dns.files[i].st_ino ||
             now.st_size != net->dns.files[i].st_size ||
             now.st_mtim.tv_sec != net->dns.files[i].st_mtim.tv_sec ||

@@ -1,4 +1,5 @@
-/* The members of the ensemble and the replica's view of the links to them. */
+/* Executes the replica's requests to connect, send and disconnect, reports
+ * links that come up or go down, and runs the periodic timeout checks. */
 #include "server/peers/peers.h"
 
 #include <inttypes.h>
@@ -15,19 +16,22 @@
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
 
-#define FRAME_PREFIX_SIZE 12U /* the head's length, the CRC, the length */
+/* Size of the frame length, CRC and header length fields. */
+#define FRAME_PREFIX_SIZE 12U
 #define COPY_MAX 2048 /* payloads up to this size are copied to each link */
-#define IDLE_INPUT_MAX ((size_t)256 * 1024) /* buffer of an idle link */
+/* An idle link frees its input buffer if it is larger than this. */
+#define IDLE_INPUT_MAX ((size_t)256 * 1024)
 
-/* ---- time ---- */
+/* ---- Timeouts ---- */
 
 int64_t peer_not_later(int64_t at_ms, int64_t late_ms, int64_t latest_ms)
 {
     return at_ms + late_ms < latest_ms ? at_ms + late_ms : latest_ms;
 }
 
-/* If this process was late, bytes may wait in the socket: read before calling
- * the link silent. */
+/* Checks a link for silence and sends a keepalive if one is due. Reads the
+ * socket before declaring the link silent, because data may be waiting if this
+ * process was stalled. */
 static void sweep_link(struct peer_conn *conn, int64_t now_ms, int64_t late_ms)
 {
     conn->received_ms = peer_not_later(conn->received_ms, late_ms, now_ms);
@@ -74,7 +78,8 @@ static void sweep_list(struct list *conns, int64_t now_ms, int64_t late_ms,
     }
 }
 
-/* If the timer is late this process was stopped: others' time-outs move. */
+/* Runs all periodic checks. A late timer means that this process was stalled,
+ * so the peers' timeouts are extended by the delay. */
 static void on_sweep(evutil_socket_t fd, short what, void *arg)
 {
     struct net_peer *net = arg;
@@ -110,7 +115,7 @@ static void on_sweep(evutil_socket_t fd, short what, void *arg)
     sweep_list(&net->closing, now_ms, late_ms, PEER_CLOSING_MS);
 }
 
-/* ---- open and close ---- */
+/* ---- Startup and shutdown ---- */
 
 static void free_all(struct list *conns)
 {
@@ -183,8 +188,8 @@ int net_peer_open(struct event_base *base, const struct config *config,
     int err;
 
     *net = NULL;
-    /* Others may join a single server of an ensemble, but not a standalone
-     * one. */
+    /* An ensemble of one server still listens if reconfiguration lets others
+     * join it. A standalone server does not. */
     if (!config_has_others(config) && !(config->ensemble && config->reconfig)) {
         return 0;
     }
@@ -222,19 +227,20 @@ int net_peer_grow(struct event_base *base, const struct config *config,
 {
     int err = create(base, config, loop, net);
 
-    net_peer_serve(*net); /* its sweep listens */
+    net_peer_serve(*net); /* The periodic sweep will open the listeners. */
     return err;
 }
 
 void net_peer_reload(struct net_peer *net)
 {
     if (net != NULL) {
-        (void)peer_secrets_read(net); /* logged; the earlier ones go on */
+        /* A failure is logged, and the old secrets stay in use. */
+        (void)peer_secrets_read(net);
         peer_secure_reload(net);
     }
 }
 
-/* ---- out: what the replica asks for ---- */
+/* ---- Requests from the replica ---- */
 
 static struct peer_conn *link_of(const struct net_peer *net, size_t member,
                                  enum peer_link link)
@@ -280,8 +286,8 @@ static void refer(struct net_peer *net, enum peer_link link, uint64_t peers,
     }
 }
 
-/* Ends the links to servers that would refuse the frame, and returns the
- * others. */
+/* Closes the links to servers whose protocol version cannot accept a frame of
+ * this size. Returns the remaining peers. */
 static uint64_t readers(struct net_peer *net, enum peer_link link,
                         uint64_t peers, const struct peer_msg *msg)
 {
@@ -303,7 +309,8 @@ static uint64_t readers(struct net_peer *net, enum peer_link link,
     return peers;
 }
 
-/* Returns the peers that it went to. */
+/* Appends an encoded message to the output of each peer's link. Returns the
+ * peers for which it was queued. */
 static uint64_t append_message(struct net_peer *net, enum peer_link link,
                                uint64_t peers, const struct peer_msg *msg)
 {
@@ -326,7 +333,8 @@ static uint64_t append_message(struct net_peer *net, enum peer_link link,
     return peers;
 }
 
-/* The subset of peers whose link is up; marks their links for the flush. */
+/* Returns the subset of peers whose link is up, and schedules those links for
+ * the next flush. */
 static uint64_t reached(struct net_peer *net, enum peer_link link,
                         uint64_t peers)
 {
@@ -367,7 +375,8 @@ void net_peer_send(struct net_peer *net, enum peer_link link, uint64_t peers,
     peer_msg_finish(msg);
 }
 
-/* The member has no link now: accept its waiting duplicate. */
+/* Accepts a member's waiting duplicate connection, if any, after its link has
+ * closed. */
 static void accept_duplicate(struct net_peer *net, size_t member,
                              enum peer_link link)
 {
@@ -449,7 +458,7 @@ void net_peer_flush(struct net_peer *net)
     }
 }
 
-/* ---- in: what the replica learns ---- */
+/* ---- Reports to the replica ---- */
 
 static bool may_resume_a_link(const struct net_peer *net)
 {
@@ -498,11 +507,12 @@ static void report_up(struct peer_conn *conn)
     if (conn->dial != NULL) {
         peer_dial_done(conn->dial);
         conn->dial = NULL;
-    } else { /* accepted: its address may have changed */
+    } else { /* The member connected to us, so its address may have changed. */
         peer_name_ask(net, conn->member);
     }
     if (link == PEER_LINK_ELECTION) {
-        peer_dial_stop(&member->dial); /* both ends may dial */
+        /* Both ends may have been connecting, so cancel our own attempt. */
+        peer_dial_stop(&member->dial);
     }
     member->links[link] = conn;
     member->connects++;
@@ -515,7 +525,8 @@ static void report_up(struct peer_conn *conn)
         list_push_back(&net->behind, &conn->behind);
     }
     report(net, REPLICA_PEER_UP, link, conn->member, conn->version);
-    if (member->slot == PEER_NO_SLOT) { /* a guest: the replica gives it one */
+    /* Let the replica assign a slot to this non-member. */
+    if (member->slot == PEER_NO_SLOT) {
         loop_run_effects(net->loop);
         if (member->slot == PEER_NO_SLOT && member->links[link] == conn) {
             peer_link_end(conn, "no room for one more server");
@@ -539,9 +550,9 @@ static void report_down(struct peer_conn *conn)
     report(net, REPLICA_PEER_DOWN, link, member, 0);
 }
 
-/* Before a link is reported as up or down, earlier effects are carried out:
- * they are for the links as they were. They may break another link or stop the
- * dial. */
+/* Pending effects are executed before each link is reported as up or down,
+ * because they refer to the links as they were. Executing them may break
+ * another link or cancel a connection attempt. */
 void net_peer_work(struct net_peer *net)
 {
     struct list behind;
@@ -580,7 +591,7 @@ void net_peer_work(struct net_peer *net)
     }
 }
 
-/* ---- views ---- */
+/* ---- Status queries ---- */
 
 bool net_peer_is_closing(const struct net_peer *net)
 {

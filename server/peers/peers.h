@@ -1,15 +1,16 @@
-/* Links to other servers (docs/peer-protocol.md): the election mesh, which is
- * kept up here, and the quorum links, dialled when the replica asks. Bytes in:
- * messages to the loop. Messages out: bytes. What a message means is not known
- * here.
+/* Manages the links to other servers (docs/peer-protocol.md). Election links
+ * are kept connected automatically, and quorum links are opened when the
+ * replica requests them. This module decodes incoming messages for the event
+ * loop and encodes outgoing ones, but does not interpret them.
  *
- * Of two servers the one with the higher id dials the election link. Names are
- * looked up in the background; an attempt uses the last known addresses. A link
- * is up, and reported to the replica, when both ends have accepted the other's
- * hello. One that breaks is reported, too; one that the replica drops or
- * replaces is not.
+ * The server with the higher id opens the election link. Host names are
+ * resolved in the background, and each connection attempt uses the last known
+ * addresses. A link is reported to the replica as up once each end has accepted
+ * the other's hello. A link that fails is reported as down, but a link that the
+ * replica drops or replaces is not.
  *
- * The loop's thread. Nothing here blocks. */
+ * Unless noted otherwise, the functions must be called on the loop thread and
+ * do not block. */
 #ifndef CORRAL_SERVER_PEERS_PEERS_H
 #define CORRAL_SERVER_PEERS_PEERS_H
 
@@ -23,64 +24,76 @@ struct event_base;
 struct config;
 struct server_line;
 
-/* Binds both ports of our own server.N line and listens; later, if its name has
- * no address of this machine yet. ERR_IO: the reason was logged. Without other
- * members *net is NULL, which every function here takes. */
+/* Listens on the quorum and election ports of this server's server.N line. If
+ * the host name does not resolve to a local address yet, listening starts
+ * later. Logs the reason and returns ERR_IO on failure. If there can be no
+ * other members, sets *net to NULL, which the other functions accept. */
 int net_peer_open(struct event_base *base, const struct config *config,
                   struct loop *loop, struct net_peer **net);
-/* The same while the server runs, which has had no other members. Ports that
- * are in use are tried again. */
+/* Starts peer networking on a running server that has had no other members so
+ * far. Unlike net_peer_open(), retries ports that are in use in the
+ * background. */
 int net_peer_grow(struct event_base *base, const struct config *config,
                   struct loop *loop, struct net_peer **net);
 void net_peer_close(struct net_peer *net);
-/* Begins to connect and accept. */
+/* Starts connecting to other servers and accepting their connections. */
 void net_peer_serve(struct net_peer *net);
 
-/* A server of the replica's table of members. */
+/* An entry of the replica's member table. */
 struct net_peer_member {
     uint64_t id;
-    size_t slot;                    /* the replica's index */
-    const struct server_line *line; /* borrowed; NULL: as it was, or unknown */
-    bool named;                     /* links to it are wanted */
+    size_t slot;                    /* index in the replica's member table */
+    const struct server_line *line; /* borrowed; NULL if unchanged or unknown */
+    bool named; /* links to this server should be maintained */
 };
-/* The table has changed: this is the whole new one. Links that are up stay. */
+/* Replaces the member table with the given complete list. Established links
+ * stay open. */
 void net_peer_members(struct net_peer *net,
                       const struct net_peer_member *members, size_t count);
 
-/* Reads secrets and certificates again; links that are up stay. */
+/* Reloads the shared secrets and certificates. Established links stay open. */
 void net_peer_reload(struct net_peer *net);
 
-/* To each of peers (one bit per member index) whose link is up. The head is
- * encoded once, payloads are referenced: takes over msg's references.
- * net_peer_flush() writes. A link with too many unsent bytes breaks. */
+/* Queues msg for each server in peers (a bitmask of member indexes) whose link
+ * is up, to be written by net_peer_flush(). Encodes the header once and takes
+ * over msg's payload references. A link with too much unsent output is closed
+ * and reported as down. */
 void net_peer_send(struct net_peer *net, enum peer_link link, uint64_t peers,
                    struct peer_msg *msg);
-/* Dials PEER_LINK_LEADER to this one member, after closing an older one; peers
- * 0: only closes. PEER_UP or PEER_DOWN follows. */
+/* Closes any existing leader link, and connects to the single member in the
+ * bitmask peers. The replica later receives PEER_UP or PEER_DOWN. If peers is
+ * 0, only closes the link. */
 void net_peer_connect(struct net_peer *net, uint64_t peers, const char *why);
-/* Closes these links after their output, without waiting for it. why: for the
- * log. An election link is dialled again. */
+/* Closes the given links after their output is sent, without waiting for that.
+ * why is the reason for the log. Election links are reconnected. */
 void net_peer_drop(struct net_peer *net, enum peer_link link, uint64_t peers,
                    const char *why);
-/* At the end of a wake-up: writes the output. Links that break here are
+/* Writes the queued output at the end of a wake-up. Links that fail here are
  * reported by the next net_peer_work(). */
 void net_peer_flush(struct net_peer *net);
-/* Before the loop sleeps. True: until it is awake, the disk thread may send the
- * leader this ACK by net_peer_ack(). */
+/* Lends the leader link to the disk thread before the loop sleeps. If this
+ * returns true, the disk thread may send ack with net_peer_ack() until the loop
+ * wakes up. */
 bool net_peer_lend(struct net_peer *net, const struct peer_msg *ack);
-bool net_peer_ack(struct net_peer *net, zxid_t zxid); /* false: not sent */
+/* Sends an ACK from the disk thread. Returns false if it was not sent
+ * completely. */
+bool net_peer_ack(struct net_peer *net, zxid_t zxid);
 bool net_peer_has_work(const struct net_peer *net);
-/* Dropped links still send their last messages, for at most a second. If the
- * process ended first, they might be lost. */
+/* Returns true while dropped links are still sending their last messages, which
+ * takes at most a second. Those messages could be lost if the process exited
+ * now. */
 bool net_peer_is_closing(const struct net_peer *net);
 void net_peer_work(struct net_peer *net);
 
-/* False: no such member. */
+/* Fills in the link statistics of a member. Returns false if there is no such
+ * member. */
 bool net_peer_info(const struct net_peer *net, size_t member_index,
                    struct net_peer_info *info);
-/* Appends which members have data of another ensemble than ours, if any. */
+/* Appends to line the ids of any members whose data belongs to a different
+ * ensemble. */
 void net_peer_foreign(const struct net_peer *net, struct line *line);
-/* Until our certificate ends; INT_MAX: without TLS. */
+/* Returns the number of days until the quorum certificate expires, or INT_MAX
+ * if TLS is not used. */
 int net_peer_certificate_days(const struct net_peer *net);
 
 #endif

@@ -1,9 +1,9 @@
-/* The parts of net_peer, for this folder only.
+/* Private declarations of the peer networking module.
  *
- * A connection is one object from its socket to its end. net_peer_work() alone
- * reports it to the replica as up or down, after the effects that were decided
- * before: so an effect never reaches a newer link than the one it was meant
- * for. */
+ * One struct peer_conn represents a connection for its entire lifetime. Only
+ * net_peer_work() reports links to the replica as up or down, and it first
+ * executes all earlier effects. An effect therefore never reaches a newer link
+ * than the one it was intended for. */
 #ifndef CORRAL_SERVER_PEERS_PEERS_INTERNAL_H
 #define CORRAL_SERVER_PEERS_PEERS_INTERNAL_H
 
@@ -26,172 +26,207 @@
 #include "server/loop_input.h"
 #include "server/peers/peers.h"
 
-#define PEER_SILENCE_MS 1500  /* without a byte received: broken */
-#define PEER_KEEPALIVE_MS 300 /* without a byte sent: four zero bytes */
-#define PEER_HELLO_MS 2000    /* from the connect to the other end's hello */
-#define PEER_DUPLICATE_MS 600 /* two keepalives */
-#define PEER_DIAL_MS 4000     /* for an attempt: the lookup and all addresses */
-/* To connect to one address. Short, because a lost SYN is sent again after a
- * second, and a link must be back soon after the network is. Every fourth
- * attempt is long, for distant servers. */
+/* A link is considered broken after receiving nothing for this long. */
+#define PEER_SILENCE_MS 1500
+/* A keepalive of four zero bytes is sent after sending nothing for this
+ * long. */
+#define PEER_KEEPALIVE_MS 300
+#define PEER_HELLO_MS 2000 /* timeout for the peer's hello after connecting */
+/* How long a duplicate connection waits: two keepalive intervals. */
+#define PEER_DUPLICATE_MS 600
+/* Timeout for one attempt, including the lookup and all addresses. */
+#define PEER_DIAL_MS 4000
+/* Timeout for connecting to one address. It is short because TCP retransmits a
+ * lost SYN only after a second, and links must recover soon after the network
+ * does. Every fourth attempt uses the long timeout, for distant servers. */
 #define PEER_CONNECT_MS 400
 #define PEER_CONNECT_LONG_MS 1300
-#define PEER_CONNECT_LONG_EVERY 4 /* attempts */
-#define PEER_CLOSING_MS 1000      /* to send the rest and read the end */
+#define PEER_CONNECT_LONG_EVERY 4 /* in attempts */
+/* Time allowed for a closing link to send its output and reach end of
+ * stream. */
+#define PEER_CLOSING_MS 1000
 #define PEER_SWEEP_MS 100
 #define PEER_REFUSALS 8
-#define PEER_PAUSE_MS_MIN 20 /* between two attempts, doubling */
+/* Initial backoff between attempts, which then doubles. */
+#define PEER_PAUSE_MS_MIN 20
 #define PEER_PAUSE_MS_MAX 100
-#define PEER_LASTED_MS 1000 /* after a link that lasted, pauses start over */
-/* Bytes waiting for a socket. A learner's window is 4 MiB of proposals or two
- * messages of any size (zab/), and outstanding_max bounds the rest. */
+/* The backoff is reset after a link has been up for this long. */
+#define PEER_LASTED_MS 1000
+/* Limit on a link's unsent bytes. A learner's window is 4 MiB of proposals or
+ * two messages of any size (see zab/), and outstanding_max bounds all other
+ * output. */
 #define PEER_UNSENT_MAX (3 * (size_t)PEER_FRAME_SIZE_MAX)
 #define PEER_UNSENT_ELECTION_MAX ((size_t)1024 * 1024)
-#define PEER_UNIDENTIFIED_MAX 256 /* accepted, hello not received */
+/* Maximum number of accepted connections that have not sent a hello. */
+#define PEER_UNIDENTIFIED_MAX 256
 #define PEER_CLOSING_MAX 64
-#define PEER_ADDRESSES_MAX 8 /* of one name */
+#define PEER_ADDRESSES_MAX 8 /* per host name */
 #define PEER_LISTENERS_MAX ((size_t)3 * PEER_ADDRESSES_MAX)
-#define PEER_ADDRESS_SIZE 64 /* of one as text */
-/* 64 of the replica's table, guests that wait for a slot, and former members
- * whose connections are closing. */
+#define PEER_ADDRESS_SIZE 64 /* buffer size for a formatted address */
+/* Capacity of the member table. It holds the replica's 64 entries, non-members
+ * waiting for a slot, and former members whose connections are closing. */
 #define PEER_MEMBERS_MAX 128
 #define PEER_NO_SLOT SIZE_MAX
-#define PEER_OTHER_WAY_MS 1000   /* without a link: both ends dial */
-#define PEER_TLS_FIRST_BYTE 0x16 /* a hello begins with a zero */
+/* If members can change, both ends try to connect after this long without an
+ * election link. */
+#define PEER_OTHER_WAY_MS 1000
+/* First byte of a TLS handshake. A plaintext hello starts with a zero byte. */
+#define PEER_TLS_FIRST_BYTE 0x16
 
 enum peer_stage {
-    PEER_CONNECTING, /* dialled, TCP connect under way */
-    PEER_HANDSHAKE,  /* waits for the other end's hello */
-    PEER_DUPLICATE,  /* its member already has a link: see duplicate.c */
-    PEER_AGREED,     /* hellos accepted; to be reported as up */
+    PEER_CONNECTING, /* the TCP connect is in progress */
+    PEER_HANDSHAKE,  /* waiting for the peer's hello */
+    PEER_DUPLICATE,  /* the member already has a link (see duplicate.c) */
+    PEER_AGREED,     /* hellos accepted, but not yet reported as up */
     PEER_UP,
-    PEER_BROKEN,  /* was up; to be reported as down */
-    PEER_CLOSING, /* sends the rest, then ends */
+    PEER_BROKEN,  /* failed, but not yet reported as down */
+    PEER_CLOSING, /* sending the remaining output before closing */
 };
 
-/* What a link's two ends prove to each other: see secret.c. */
+/* State of the shared-secret authentication of one link (see secret.c). */
 struct peer_proof {
-    uint8_t
-        nonces[2][HELLO_NONCE_SIZE]; /* of the end that dialled, of the other */
-    bool begun;                      /* both have a secret */
-    bool proven;                     /* the other end has one of ours */
+    /* The nonces of the connecting end (0) and of the accepting end (1). */
+    uint8_t nonces[2][HELLO_NONCE_SIZE];
+    bool begun;  /* both ends have a secret and have exchanged nonces */
+    bool proven; /* the peer has proved that it knows one of our secrets */
 };
 
 struct peer_proofs {
     uint8_t items[CONFIG_SECRETS_MAX][HELLO_PROOF_SIZE];
 };
 
-/* quorumSecretFile as last read. */
+/* The most recently loaded contents of quorumSecretFile. */
 struct peer_secrets {
-    struct config_secrets known; /* none: nothing is proven */
+    struct config_secrets known; /* if empty, links are not authenticated */
     struct stat status;
-    int64_t look_ms; /* when to look whether the file changed */
+    int64_t look_ms; /* time of the next check for a changed file */
 };
 
-/* TLS: see secure.c. */
+/* TLS state shared by all links (see secure.c). */
 struct peer_secure {
-    struct tls_context *dials, *accepts; /* NULL: TLS is off */
-    uint64_t stamp;                      /* of the files */
-    struct reading *reading;             /* of changed files; NULL: none */
-    bool asked;                          /* by SIGHUP */
-    int64_t look_ms;                     /* when to look at them again */
-    int64_t daily_ms;                    /* when to see how old they are */
-    int64_t
-        strangers_ms;  /* their handshakes have used up the time until then */
-    struct event turn; /* begins the handshakes that wait */
-    char why[192];     /* the last one failed */
+    /* Contexts for outgoing and incoming links, or NULL if TLS is off. */
+    struct tls_context *dials, *accepts;
+    uint64_t stamp; /* stamp of the certificate files when last loaded */
+    struct reading *reading; /* reload in progress, or NULL */
+    bool asked;              /* SIGHUP has requested a reload */
+    int64_t look_ms;         /* time of the next check for changed files */
+    int64_t daily_ms;        /* time of the next daily expiry check */
+    /* Rate limiter for handshakes from unknown addresses: the time up to which
+     * their allowance is spent. */
+    int64_t strangers_ms;
+    struct event turn; /* timer that starts rate-limited handshakes */
+    char why[192];     /* reason for the last TLS failure */
 };
 
 struct peer_conn {
     struct net_peer *net;
     struct event event;
-    struct list in;    /* by stage: net->unidentified, news, closing; or none */
+    /* Entry in net->unidentified, net->news or net->closing, depending on the
+     * stage. */
+    struct list in;
     struct list dirty; /* in net->dirty while it has output */
-    struct list behind; /* in net->behind while frames wait */
+    /* in net->behind while received frames are unprocessed */
+    struct list behind;
     struct stream stream;
-    struct sockaddr_storage at; /* the other end's address */
+    struct sockaddr_storage at; /* the peer's address */
     enum peer_stage stage;
     enum peer_link link;
-    size_t member; /* index; SIZE_MAX: no hello yet */
-    struct peer_dial
-        *dial;        /* the attempt it is part of, until it is up; else NULL */
-    uint32_t version; /* agreed */
+    size_t member; /* index in net->members, or SIZE_MAX if not yet known */
+    /* The connection attempt that owns this connection until it is up, or
+     * NULL. */
+    struct peer_dial *dial;
+    uint32_t version; /* negotiated protocol version */
     struct peer_proof proof;
-    int64_t since_ms; /* in this stage */
-    int64_t up_ms;    /* UP since */
+    int64_t since_ms; /* when the current stage began */
+    int64_t up_ms;    /* when the link came up */
     int64_t received_ms, sent_ms;
-    int64_t partial_ms; /* the last report of a partial frame to the replica */
-    uint8_t *input;     /* received, not yet decoded: begin .. end */
+    /* when a partial frame was last reported to the replica */
+    int64_t partial_ms;
+    uint8_t *input; /* the bytes from begin to end are not yet decoded */
     size_t begin, end, capacity;
     struct evbuffer *output;
-    const char *why;    /* BROKEN, CLOSING: static text */
-    bool reads, writes; /* what the event waits for */
-    bool accepted;      /* by our port; else we dialled */
-    bool to_feeder;     /* by observerMasterPort */
-    bool secured;       /* hellos may pass: plain, or TLS's handshake is done */
-    bool waits;         /* for its turn to begin that handshake */
-    bool send_blocked;  /* writes fail; what was sent to us is still read */
-    bool shut;          /* CLOSING: all sent, our direction shut down */
-    bool has_operator;  /* the other end's hello had this digest */
+    const char *why;    /* static reason for the BROKEN or CLOSING stage */
+    bool reads, writes; /* what the event is registered for */
+    bool accepted;      /* true for an incoming connection */
+    bool to_feeder;     /* accepted on observerMasterPort */
+    /* hellos may be exchanged: TLS is off or its handshake is done */
+    bool secured;
+    bool waits;        /* the TLS handshake is delayed by the rate limit */
+    bool send_blocked; /* a write has failed, but input is still read */
+    bool shut;         /* all output is sent and the write side is shut down */
+    bool has_operator; /* the peer's hello included operator_digest */
     uint8_t operator_digest[HELLO_OPERATOR_SIZE];
 };
 
-/* A member's host name. Its last known addresses are used until a lookup finds
- * others. */
+/* The resolved addresses of a member's host name. The last known addresses are
+ * used until a lookup returns different ones. */
 struct peer_name {
     struct peer_lookup {
-        struct lookup *lookup; /* under way, or NULL */
-        struct event answered; /* while it is */
-        unsigned dns_changes;  /* net->dns.changes when it began */
-    } lookups[2];              /* of IPv4 and IPv6 addresses */
+        struct lookup *lookup; /* lookup in progress, or NULL */
+        struct event answered; /* fires when the lookup completes */
+        /* value of net->dns.changes when the lookup began */
+        unsigned dns_changes;
+    } lookups[2]; /* one each for IPv4 and IPv6 */
     int64_t asked_ms;
-    /* Without ports. The last that worked comes first. */
+    /* The addresses, without ports. The one that worked most recently comes
+     * first. */
     struct sockaddr_storage at[PEER_ADDRESSES_MAX];
     size_t count;
-    const char *why; /* there is no address; static; NULL: not looked up yet */
-    bool is_number;  /* an address: needs no lookup */
+    /* Static reason why there is no address, or NULL if no lookup has
+     * failed. */
+    const char *why;
+    bool is_number; /* the host is an IP address and needs no lookup */
 };
 
-/* Attempts to connect to a member: each address in turn, then a pause. */
+/* The state of connecting to a member. Each attempt tries every address in
+ * order, and is followed by a backoff if it fails. */
 struct peer_dial {
     struct net_peer *net;
     size_t member;
-    enum peer_link link;             /* ELECTION or LEADER */
-    bool active;                     /* an attempt is under way */
-    size_t next;                     /* index of the next address to try */
-    struct sockaddr_storage address; /* the last one dialled, without a port */
-    struct peer_conn *conn;          /* NULL: waits for the first address */
-    int64_t until_ms;                /* when the attempt ends */
-    int64_t address_until_ms;        /* when this address is given up */
-    int64_t pause_ms;                /* the last pause; 0: none yet */
-    struct event again;              /* ends the pause */
-    uint64_t failed;                 /* attempts since the last link */
+    enum peer_link link; /* PEER_LINK_ELECTION or PEER_LINK_LEADER */
+    bool active;         /* an attempt is in progress */
+    size_t next;         /* index of the next address to try */
+    /* the last address tried, without a port */
+    struct sockaddr_storage address;
+    struct peer_conn *conn;   /* NULL while waiting for the first address */
+    int64_t until_ms;         /* deadline for the whole attempt */
+    int64_t address_until_ms; /* deadline for the current address */
+    int64_t pause_ms;         /* the last backoff, or 0 if there was none */
+    struct event again;       /* timer that starts the next attempt */
+    uint64_t failed; /* failed attempts since the last successful one */
     int64_t noted_ms;
 };
 
 struct peer_member {
-    uint64_t id;               /* 0: this place is free */
-    struct server_line line;   /* host "": not known */
-    size_t slot;               /* the replica's index; PEER_NO_SLOT: none yet */
-    bool named;                /* links to it are wanted; else it is a guest */
-    bool foreign;              /* its data are another ensemble's than ours */
-    int64_t unlinked_since_ms; /* since when it has no election link */
+    uint64_t id;             /* 0 if this table entry is free */
+    struct server_line line; /* line.host is "" if the address is unknown */
+    size_t slot;             /* index in the replica's table, or PEER_NO_SLOT */
+    /* True if links to this server should be maintained, and false for a
+     * non-member. */
+    bool named;
+    bool foreign; /* the server's data belongs to a different ensemble */
+    /* start of the current period without an election link */
+    int64_t unlinked_since_ms;
     struct peer_name name;
-    struct peer_conn *links[PEER_LINKS_COUNT];      /* UP or BROKEN */
-    struct peer_conn *duplicates[PEER_LINKS_COUNT]; /* DUPLICATE */
-    struct peer_dial dial; /* dials the election link */
+    /* connections in the stage PEER_UP or PEER_BROKEN */
+    struct peer_conn *links[PEER_LINKS_COUNT];
+    /* connections in the stage PEER_DUPLICATE */
+    struct peer_conn *duplicates[PEER_LINKS_COUNT];
+    struct peer_dial dial; /* connects the election link */
     char address[PEER_ADDRESS_SIZE];
-    int64_t handshakes_ms; /* its handshakes have used up the time until then:
-                              see secure.c */
+    /* Rate limiter for this member's TLS handshakes: the time up to which its
+     * allowance is spent (see secure.c). */
+    int64_t handshakes_ms;
     uint64_t bytes_in, bytes_out, connects, refused;
-    int64_t lines_ms, lines_left; /* log_lines.c */
+    /* token bucket for log lines (see log_lines.c) */
+    int64_t lines_ms, lines_left;
     uint64_t lines_held;
 };
 
-/* The last ones in the log. */
+/* A recently logged refusal, remembered to suppress repeated log lines. */
 struct peer_refusal {
     uint64_t id;
-    uint32_t reason; /* its checksum */
+    uint32_t reason; /* checksum of the reason text */
     int64_t seen_ms, noted_ms;
 };
 
@@ -200,38 +235,45 @@ struct peer_listener {
     struct event event;
     int fd;
     enum hello_link link; /* the kind of link that this port is for */
-    bool feeds;           /* it is observerMasterPort */
+    bool feeds;           /* this listener is for observerMasterPort */
 };
 
-/* Where we listen: see accept.c. */
+/* The listening sockets and their retry state (see accept.c). */
 struct peer_port {
     struct peer_listener listeners[PEER_LISTENERS_MAX];
-    size_t listeners_count; /* 0: our name has no address here yet */
-    bool must_listen;       /* or the process ends */
+    /* 0 until our host name resolves to a local address */
+    size_t listeners_count;
+    bool must_listen; /* the process exits if it cannot listen */
     uint32_t tries;
     int64_t due_ms, name_noted_ms;
-    bool name_changed;  /* our name has other addresses since the last sweep */
-    bool name_is_local; /* our name: so we listen on all addresses */
-    bool hidden_noted;  /* the log says that others cannot reach us */
-    struct event pause; /* no accept() until it ends: out of descriptors */
+    bool name_changed; /* our addresses have changed since the last sweep */
+    /* Our host name resolves only to loopback addresses, so we listen on all
+     * addresses. */
+    bool name_is_local;
+    bool hidden_noted; /* the own_name_local warning has been logged */
+    /* timer that resumes accepting after running out of descriptors */
+    struct event pause;
     int reserve_fd;
 };
 
-/* Shows that names may have other addresses: see names.c. */
+/* Detects changes to the resolver's files, which may change what names resolve
+ * to (see names.c). */
 struct peer_dns {
-    struct stat files[2]; /* resolv.conf and hosts as last seen */
-    unsigned changes;     /* how often they have changed */
+    struct stat files[2]; /* last seen status of resolv.conf and hosts */
+    unsigned changes;     /* number of changes detected */
 };
 
-/* What the disk thread uses while the loop sleeps, under the mutex: see
- * early_ack.c. */
+/* State that lets the disk thread send ACKs while the loop sleeps (see
+ * early_ack.c). It is protected by the mutex. */
 struct peer_early_ack {
     pthread_mutex_t mutex;
-    struct peer_conn *lent; /* changed by the loop's thread; NULL: none */
-    struct peer_msg ack;    /* the last one sent; zxid 0: none yet */
-    struct buf bytes;       /* its */
-    size_t rest;            /* of them, not sent */
-    size_t sent;            /* bytes, since it was lent */
+    /* the lent link or NULL; set only by the loop thread */
+    struct peer_conn *lent;
+    /* the last ACK sent; its zxid is 0 if there was none */
+    struct peer_msg ack;
+    struct buf bytes; /* the encoded ACK */
+    size_t rest;      /* number of bytes of the ACK still unsent */
+    size_t sent;      /* bytes sent since the link was lent */
 };
 
 struct net_peer {
@@ -239,24 +281,29 @@ struct net_peer {
     const struct config *config;
     struct loop *loop;
     struct prng prng;
-    struct peer_member *members; /* PEER_MEMBERS_MAX: they stay in place */
-    size_t members_count, self;  /* behind the last place in use */
-    struct buf own_address;      /* for hellos */
-    struct buf called;           /* the host by which a member knows us */
+    /* Array of PEER_MEMBERS_MAX entries, which never move. */
+    struct peer_member *members;
+    /* One past the highest index used, and the index of this server. */
+    size_t members_count, self;
+    struct buf own_address; /* our address as advertised in hellos */
+    struct buf called; /* the host name by which a member last addressed us */
     struct peer_refusal refusals[PEER_REFUSALS];
     struct peer_dial leader_dial;
-    bool leader_failed; /* dialling the leader failed: to be reported */
-    bool changes;       /* members have changed, or may: see table.c */
+    /* a failed attempt to reach the leader must be reported */
+    bool leader_failed;
+    bool changes; /* the membership has changed or may change (see table.c) */
     struct peer_port port;
     struct peer_dns dns;
     struct event sweep;
     int64_t sweep_due_ms;
     struct peer_secrets secrets;
     struct peer_secure secure;
-    struct list unidentified, news, closing; /* oldest first */
+    /* Connections that await a hello, have a state change to report, or are
+     * closing. Each list is oldest first. */
+    struct list unidentified, news, closing;
     size_t unidentified_count, closing_count;
-    struct list dirty;   /* with output */
-    struct list behind;  /* with frames that did not fit into the wake-up */
+    struct list dirty;   /* connections with output to flush */
+    struct list behind;  /* connections with received frames left to process */
     struct arena *arena; /* for decoding one frame */
     struct buf scratch;
     struct peer_early_ack early_ack;
@@ -264,134 +311,164 @@ struct net_peer {
 };
 
 /* early_ack.c */
-/* Has the disk thread sent this message since the loop fell asleep? */
+/* Returns true if the disk thread has already sent this message while the loop
+ * was asleep. */
 bool peer_early_ack_sent(struct net_peer *net, const struct peer_msg *msg);
-/* Before the socket of the link is written or closed. */
+/* Takes the link back from the disk thread. Must be called before the link's
+ * socket is written or closed. */
 void peer_early_ack_end(struct peer_conn *conn);
 
 /* table.c */
-void peer_table_init(struct net_peer *net); /* as the configuration has it */
+/* Fills the member table from the configuration. */
+void peer_table_init(struct net_peer *net);
 void peer_table_finish(struct net_peer *net);
-/* Its place; SIZE_MAX: it is unknown. */
+/* Returns the table index of a server, or SIZE_MAX if it is unknown. */
 size_t peer_table_find(const struct net_peer *net, uint64_t id);
-/* Adds a server that is in no configuration that we know. SIZE_MAX: there is
- * none. */
+/* Adds a non-member, which is a server that is in no configuration we know.
+ * Returns its index, or SIZE_MAX if there are too many. */
 size_t peer_table_guest(struct net_peer *net, uint64_t id);
-/* True: the server with this hello may be one. */
+/* Returns true if the sender of hello may connect even though it is not a
+ * member. */
 bool peer_may_be_guest(const struct net_peer *net, const struct hello *ours,
                        const struct hello *hello);
-/* A guest says where it is, and has connected from there: it may lead us. */
+/* Records the address that a non-member advertised in its hello, because that
+ * server may become our leader. from is the address it connected from. */
 void peer_table_locate(struct net_peer *net, size_t member,
                        struct slice address,
                        const struct sockaddr_storage *from);
-/* Is its bit set? */
+/* Returns true if the member's bit is set in peers. */
 static inline bool peer_is_among(const struct peer_member *member,
                                  uint64_t peers)
 {
     return member->slot < 64 && (peers >> member->slot & 1) != 0;
 }
-/* True: we dial the election link to this member, not it. */
+/* Returns true if this server is the one that should open the election link to
+ * the member. */
 bool peer_dials(const struct net_peer *net, size_t member);
-/* True: we dial it although it should dial us, as one of us may not know the
- * other's address. */
+/* Returns true if the member's incoming election link should be refused in
+ * favour of our own attempt. After a membership change, it is accepted if our
+ * attempts fail, because we may not know the member's address. */
 bool peer_dials_too(const struct net_peer *net, size_t member);
 void peer_table_sweep(struct net_peer *net, int64_t now_ms);
 
 /* peers.c */
-/* Moves a start time by the late_ms that we slept, never past latest_ms. */
+/* Postpones the time at_ms by late_ms, the time for which this process was
+ * stalled, but not beyond latest_ms. */
 int64_t peer_not_later(int64_t at_ms, int64_t late_ms, int64_t latest_ms);
 
 /* link.c */
-/* Takes over fd, which is non-blocking. Begins as CONNECTING. */
+/* Creates a connection in the stage PEER_CONNECTING. Takes ownership of fd,
+ * which must be non-blocking. */
 struct peer_conn *peer_link_create(struct net_peer *net, int fd);
-/* Without sending the rest; NULL is fine. */
+/* Closes and frees a connection, discarding unsent output. conn may be NULL. */
 void peer_link_free(struct peer_conn *conn);
 void peer_link_set_stage(struct peer_conn *conn, enum peer_stage stage);
 void peer_link_watch(struct peer_conn *conn, bool reads, bool writes);
-void peer_link_read(struct peer_conn *conn); /* UP */
+/* Reads and processes frames from a link that is up. */
+void peer_link_read(struct peer_conn *conn);
 /* Returns true if the link's frames must wait until the backlog of unapplied
  * transactions has shrunk. */
 bool peer_link_is_backlogged(const struct peer_conn *conn);
-void peer_link_resume(
-    struct peer_conn *conn); /* UP: those, then what TLS has */
-/* False: conn was freed, or is BROKEN. */
+/* Processes the postponed frames of a link that is up, and then any input
+ * buffered by TLS. */
+void peer_link_resume(struct peer_conn *conn);
+/* Writes pending output. Returns false if conn was freed or is now
+ * PEER_BROKEN. */
 bool peer_link_write(struct peer_conn *conn);
 size_t peer_link_unsent(const struct peer_conn *conn);
-/* The connection failed. An UP one becomes BROKEN; any other is freed, and its
- * struct peer_dial tries the next address. why: static text. */
+/* Handles the failure of a connection. A link that was up becomes PEER_BROKEN.
+ * Any other connection is freed, and its struct peer_dial tries the next
+ * address. why must be a static string. */
 void peer_link_end(struct peer_conn *conn, const char *why);
-/* Sends the rest of the output, then the end of the stream. */
+/* Closes a connection gracefully, after sending its remaining output. */
 void peer_link_close(struct peer_conn *conn);
 
 /* log_lines.c */
 const char *peer_link_name(enum peer_link link);
-/* event: "peer_up" and the like. With why NULL the line has the version. */
+/* Logs a link event such as "peer_up". If why is NULL, logs the protocol
+ * version instead of a reason. */
 void peer_log(struct peer_conn *conn, const char *event, const char *why);
 void peer_log_sweep(struct peer_member *member);
-/* Logs peer_refused, unless it has just done so. conn NULL, id 0: unknown;
- * about: what was received, or ptr NULL. */
+/* Logs a peer_refused event, unless the same refusal was logged recently. conn
+ * is NULL and id is 0 if unknown. about is the data received from the peer, and
+ * about.ptr may be NULL. */
 void peer_log_refused(const struct peer_conn *conn, uint64_t id,
                       const char *why, struct slice about);
 void peer_address_text(const struct sockaddr_storage *at,
                        char text[PEER_ADDRESS_SIZE]);
 
 /* hello.c */
-void peer_hello_send(struct peer_conn *conn); /* as the end that dialled */
+/* Sends the first hello on an outgoing connection. */
+void peer_hello_send(struct peer_conn *conn);
 void peer_hello_read(struct peer_conn *conn);
-/* Answers a hello: AGREED, or refused and CLOSING. why: static text. */
+/* Reply to a hello. Agreeing moves the connection to PEER_AGREED, and refusing
+ * closes it. why must be a static string. */
 void peer_hello_agree(struct peer_conn *conn);
 void peer_hello_refuse(struct peer_conn *conn, const char *why);
 
 /* secure.c */
 int peer_secure_open(struct net_peer *net);
 void peer_secure_close(struct net_peer *net);
-/* Reads the certificates on another thread and logs the result; after a failure
- * the earlier ones stay. */
+/* Requests a reload of the certificates, which runs on another thread and logs
+ * its result. The old certificates stay in use if it fails. */
 void peer_secure_reload(struct net_peer *net);
 void peer_secure_sweep(struct net_peer *net, int64_t now_ms);
-/* Connected: begins TLS if it is on, then sends our hello. */
+/* Starts the handshake on a newly connected outgoing socket: first TLS if it is
+ * enabled, and then our hello. */
 void peer_secure_dial(struct peer_conn *conn);
-/* Goes on with what comes before hellos. True: the other end's may be read;
- * false: not yet, or conn was freed. */
+/* Advances TLS detection and the TLS handshake. Returns true if the peer's
+ * hello can now be read, or false if it cannot yet or conn was freed. */
 bool peer_secure_ready(struct peer_conn *conn);
-/* False: its certificate is not for that member's host. */
+/* Returns false if the peer's certificate does not match the member's host
+ * name. */
 bool peer_secure_is(const struct peer_conn *conn, size_t member);
-/* Sends of the output: how many bytes it took, or -1 with errno. */
+/* Writes part of the output buffer. Returns the number of bytes consumed, or -1
+ * with errno set. */
 ssize_t peer_secure_send(struct peer_conn *conn);
 /* Returns true if the output buffer or TLS holds unsent bytes. */
 bool peer_secure_has_output(const struct peer_conn *conn);
-/* Why recv or send failed; until the next failure. */
+/* Returns the reason for the last failed read or write. The text is valid until
+ * the next failure. */
 const char *peer_secure_why(const struct peer_conn *conn);
 
 /* secret.c */
-/* Logs the result; after a failure the earlier secrets stay. */
+/* Loads quorumSecretFile and logs the result. The old secrets stay in use if it
+ * fails. */
 int peer_secrets_read(struct net_peer *net);
 void peer_secrets_sweep(struct net_peer *net, int64_t now_ms);
 bool peer_secret_is_set(const struct net_peer *net);
-/* The nonce of our first hello; ptr NULL: we have no secret. */
+/* Generates the nonce for our first hello. Its ptr is NULL if no secret is
+ * configured. */
 struct slice peer_secret_begin(struct peer_conn *conn);
-/* False: there is nothing to prove, or it has begun. Else our answer has this
- * nonce (an accepted link), or proofs. */
+/* Records the peer's nonce and starts authentication. Returns false if either
+ * end has no secret or authentication has already started. On an incoming link,
+ * sets *answer to the nonce for our reply. */
 bool peer_secret_take_nonce(struct peer_conn *conn, struct slice nonce,
                             struct slice *answer);
-/* What we prove to the other end; ptr NULL: nothing. */
+/* Computes our proofs into the caller's buffer and returns them. The result's
+ * ptr is NULL if authentication has not started. */
 struct slice peer_secret_prove(const struct peer_conn *conn,
                                struct peer_proofs *room);
-/* Why the other end is refused; NULL: accepted. */
+/* Verifies the peer's proofs. Returns the reason for refusing the peer, or NULL
+ * if it is accepted. */
 const char *peer_secret_check(struct peer_conn *conn, struct slice proofs);
 
 /* duplicate.c */
-/* Its hello is valid. True: its member has a link, conn waits as DUPLICATE. */
+/* Checks whether a connection with a valid hello duplicates a working link. If
+ * so, parks it as PEER_DUPLICATE and returns true. */
 bool peer_duplicate_holds(struct peer_conn *conn);
 void peer_duplicate_sweep(struct peer_conn *duplicate, int64_t now_ms,
                           int64_t late_ms);
 
 /* accept.c */
 void peer_accept_open(struct net_peer *net);
-int peer_accept_listen(struct net_peer *net); /* may wait for a port */
-/* Listens as soon as our own name has an address of this machine. */
+/* Opens the listening sockets at startup. May block while a port is in use. */
+int peer_accept_listen(struct net_peer *net);
+/* Starts listening once our host name resolves to a local address. Called
+ * periodically. */
 void peer_accept_sweep(struct net_peer *net, int64_t now_ms);
-/* Our own address has changed. */
+/* Closes the listeners after our address has changed, so that the next sweep
+ * reopens them. */
 void peer_accept_again(struct net_peer *net);
 void peer_accept_close(struct net_peer *net);
 void peer_accept_serve(struct net_peer *net);
@@ -399,43 +476,51 @@ void peer_accept_serve(struct net_peer *net);
 /* names.c */
 void peer_name_init(struct peer_name *name, const char *host);
 void peer_name_finish(struct peer_name *name);
-/* Looks up the member's host, unless that is under way or was done within a
- * second. peer_dial_named() is called when there is an answer. */
+/* Starts resolving the member's host name, unless a lookup is in progress or
+ * succeeded within the last second. peer_dial_named() is called with the
+ * result. */
 void peer_name_ask(struct net_peer *net, size_t member);
-/* Waits for that answer, but not for long. */
+/* Blocks for a short time until the member's host name has an address. */
 void peer_name_wait(struct net_peer *net, size_t member);
-/* The member has connected from there: its line may have an address that only
- * its own machine can use, as members of release 0.2.0 got it. */
+/* Uses the address that a member connected from if its configured host is a
+ * loopback address. Release 0.2.0 could record such addresses for members. */
 void peer_name_seen(struct peer_member *member,
                     const struct sockaddr_storage *from);
-/* The member answered at this address: try it first next time. */
+/* Moves an address that worked to the front, so that it is tried first next
+ * time. */
 void peer_name_worked(struct peer_name *name,
                       const struct sockaddr_storage *address);
 struct sockaddr_storage peer_name_address(const struct peer_name *name,
                                           size_t i, uint16_t port);
-/* Is an address still being looked up? */
+/* Returns true if a lookup is in progress. */
 bool peer_name_is_asked(const struct peer_name *name);
-/* Does it lead to this machine alone? False: not known yet. */
+/* Returns true if the name resolves only to local addresses, and false if it
+ * has others or is not resolved yet. */
 bool peer_name_is_local(const struct peer_name *name);
-/* Looks up members without an address, so that the next leader's is known
- * before its election. */
+/* Resolves the members that have no address yet, so that a future leader's
+ * address is known before it is elected. */
 void peer_names_sweep(struct net_peer *net, int64_t now_ms);
 
 /* dial.c */
 void peer_dial_init(struct peer_dial *dial, struct net_peer *net,
                     enum peer_link link);
 void peer_dial_start(struct peer_dial *dial, size_t member);
-void peer_dial_later(struct peer_dial *dial, size_t member); /* after a pause */
+/* Schedules the next connection attempt after a backoff. */
+void peer_dial_later(struct peer_dial *dial, size_t member);
 void peer_dial_stop(struct peer_dial *dial);
-bool peer_dial_is_idle(const struct peer_dial *dial); /* no attempt, no pause */
-/* The lookup of its member ended; changed: it found other addresses. */
+/* Returns true if no attempt is in progress or scheduled. */
+bool peer_dial_is_idle(const struct peer_dial *dial);
+/* Continues an attempt after a name lookup has completed. changed is true if
+ * the addresses have changed. */
 void peer_dial_named(struct peer_dial *dial, bool changed);
-/* The connect succeeded or failed: asks the socket. */
+/* Handles the completion of a non-blocking connect, whether it succeeded or
+ * failed. */
 void peer_dial_connected(struct peer_conn *conn);
-/* Its connection failed and was freed: tries the next address, or reports the
- * failure. why: static text. */
+/* Tries the next address after the attempt's connection has failed and been
+ * freed, or reports that the attempt failed. why must be a static string. */
 void peer_dial_lost(struct peer_dial *dial, const char *why);
-void peer_dial_done(struct peer_dial *dial); /* its connection is UP */
+/* Completes the attempt after its connection has come up. */
+void peer_dial_done(struct peer_dial *dial);
 void peer_dial_sweep(struct peer_dial *dial, int64_t now_ms, int64_t late_ms);
 
 #endif

@@ -1,6 +1,7 @@
-/* Proofs of the shared secret in hellos (docs/peer-protocol.md). Each end sends
- * one for each of its secrets, and one in common is enough: so servers change
- * from a secret to the next one after the other. */
+/* Authenticates peer links with a shared secret (docs/peer-protocol.md). Each
+ * end's hello carries one proof for each of its secrets, and one secret in
+ * common is sufficient. This allows the secret to be rotated one server at a
+ * time. */
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
 #include <string.h>
@@ -18,14 +19,16 @@
 
 static const char label[16] = "corral hello 1";
 
-/* ---- the file ---- */
+/* ---- The secret file ---- */
 
 static bool file_changed(struct peer_secrets *secrets, const char *file)
 {
     struct stat now;
 
     if (stat(file, &now) != 0) {
-        return false; /* it is being replaced, or was removed by mistake */
+        /* Keep the current secrets. The file is being replaced or was removed
+         * by mistake. */
+        return false;
     }
     if (now.st_ino == secrets->status.st_ino &&
         now.st_size == secrets->status.st_size &&
@@ -54,7 +57,7 @@ int peer_secrets_read(struct net_peer *net)
         net->secrets.known = found;
         log_begin(&line, LOG_INFO, "quorum_secret_read");
         log_int(&line, "secrets", (int64_t)found.count);
-    } else { /* the earlier ones go on */
+    } else { /* The old secrets stay in use. */
         log_begin(&line, LOG_ERROR, "quorum_secret_failed");
         log_slice(&line, "reason", buf_bytes(&why));
     }
@@ -77,9 +80,11 @@ void peer_secrets_sweep(struct net_peer *net, int64_t now_ms)
     }
 }
 
-/* ---- proofs ---- */
+/* ---- Proofs ---- */
 
-/* by_dialler: it is the dialler's. */
+/* Computes the HMAC that proves knowledge of secret on this connection.
+ * by_dialler selects the proof of the connecting end instead of the accepting
+ * end. */
 static void prove(const struct peer_conn *conn, bool by_dialler,
                   const struct config_secret *secret,
                   uint8_t proof[HELLO_PROOF_SIZE])

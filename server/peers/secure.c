@@ -1,10 +1,10 @@
-/* TLS on links: the certificates, the handshakes and how many of them run, and
- * the bytes below hellos and frames.
+/* Implements TLS for peer links: loads the certificates, runs and rate-limits
+ * handshakes, and encrypts the output.
  *
- * Links run on the loop's thread, and a handshake costs it up to half a
- * millisecond. So strangers get few of them a second. Connections from a
- * member's address have handshakes of their own, which strangers cannot use up:
- * after a failure all members connect at once. */
+ * Links run on the loop thread, where a handshake costs up to half a
+ * millisecond, so unknown addresses may start only a few handshakes per second.
+ * Each member's address has a separate allowance that other hosts cannot
+ * exhaust, because all members reconnect at once after a failure. */
 #include <errno.h>
 #include <limits.h>
 #include <netinet/in.h>
@@ -23,13 +23,17 @@
 #include "server/peers/peers_internal.h"
 
 #define LOOK_AT_FILES_MS 1000
-#define HANDSHAKE_EVERY_MS 50L /* from a member's address; from all others */
+/* Average interval between handshakes, for each member and for all unknown
+ * addresses together. */
+#define HANDSHAKE_EVERY_MS 50L
 #define MEMBERS_AT_ONCE 4
 #define STRANGERS_AT_ONCE 2
 #define RECORD_SIZE ((size_t)16 * 1024)
 
-/* ---- turns ---- */
+/* ---- Handshake rate limits ---- */
 
+/* Charges one handshake to a rate limiter that allows bursts of at_once.
+ * Returns false if the allowance is exhausted. */
 static bool pay(int64_t *paid_ms, int64_t now_ms, int at_once)
 {
     if (*paid_ms < now_ms) {
@@ -68,7 +72,8 @@ static bool is_at(const struct peer_member *member,
     return false;
 }
 
-/* Members on one host share the limit. */
+/* Returns true if the rate limit allows this connection's handshake, and
+ * charges it. Members on the same host share their allowances. */
 static bool may_begin(const struct peer_conn *conn)
 {
     struct net_peer *net = conn->net;
@@ -92,7 +97,8 @@ static void wait_for_turn(struct net_peer *net)
     }
 }
 
-/* False: it waits for its turn. */
+/* Starts the TLS handshake of an incoming connection. Returns false if the rate
+ * limit delays it. */
 static bool begin(struct peer_conn *conn)
 {
     conn->waits = !may_begin(conn);
@@ -121,7 +127,7 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-/* ---- certificates ---- */
+/* ---- Certificates ---- */
 
 static bool is_on(const struct net_peer *net)
 {
@@ -134,7 +140,8 @@ static void begin_reading(struct net_peer *net)
     net->secure.reading = certificates_begin(&net->config->peer_tls, true);
 }
 
-/* After a failure the earlier ones stay. */
+/* Installs the newly loaded certificates and logs the result. The old
+ * certificates stay in use if loading failed. */
 static int end_reading(struct peer_secure *secure)
 {
     struct tls_context *dials, *accepts;
@@ -195,7 +202,7 @@ void peer_secure_sweep(struct net_peer *net, int64_t now_ms)
                              &secure->daily_ms, now_ms);
     if (secure->reading != NULL) {
         if (certificates_are_read(secure->reading)) {
-            (void)end_reading(secure); /* logged */
+            (void)end_reading(secure); /* A failure has already been logged. */
         }
         return;
     }
@@ -217,9 +224,10 @@ int net_peer_certificate_days(const struct net_peer *net)
                : tls_context_days_left(net->secure.accepts);
 }
 
-/* ---- the handshake ---- */
+/* ---- The handshake ---- */
 
-/* Text that outlives the stream. */
+/* Copies an error message so that it outlives the TLS stream. The copy is valid
+ * until the next call. */
 static const char *keep(struct net_peer *net, const char *why)
 {
     (void)snprintf(net->secure.why, sizeof(net->secure.why), "%s", why);
@@ -239,8 +247,8 @@ static void refuse(struct peer_conn *conn, const char *why)
     peer_link_end(conn, why);
 }
 
-/* What the first byte of an accepted connection says. False: nothing yet, or
- * conn was freed. */
+/* Peeks at the first byte of an incoming connection to choose between TLS and
+ * plaintext. Returns false if the connection must wait or was freed. */
 static bool choose(struct peer_conn *conn)
 {
     const struct net_peer *net = conn->net;
@@ -289,7 +297,9 @@ bool peer_secure_ready(struct peer_conn *conn)
     conn->secured = true;
     if (!conn->accepted) {
         peer_hello_send(conn);
-        return false; /* the answer comes later; or conn was freed */
+        /* The peer's reply has not arrived yet, and conn may have been
+         * freed. */
+        return false;
     }
     return true;
 }
@@ -312,7 +322,8 @@ void peer_secure_dial(struct peer_conn *conn)
     (void)peer_secure_ready(conn);
 }
 
-/* Without a demand for certificates their names mean nothing. */
+/* The name in a certificate is checked only if client certificates are
+ * required, because it proves nothing otherwise. */
 bool peer_secure_is(const struct peer_conn *conn, size_t member)
 {
     const struct net_peer *net = conn->net;
@@ -320,13 +331,14 @@ bool peer_secure_is(const struct peer_conn *conn, size_t member)
 
     return conn->stream.tls == NULL || !tls->check_client_name ||
            tls->client_auth != TLS_PEER_MUST ||
-           *net->members[member].line.host == '\0' || /* a guest */
+           *net->members[member].line.host == '\0' || /* a non-member */
            tls_peer_matches(conn->stream.tls, net->members[member].line.host);
 }
 
-/* ---- bytes ---- */
+/* ---- Output ---- */
 
-/* Small pieces go into one record. */
+/* Encrypts and sends part of the output, combining small pieces into one TLS
+ * record. */
 static ssize_t send_some(struct peer_conn *conn)
 {
     size_t len = evbuffer_get_length(conn->output);

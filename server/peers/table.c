@@ -1,9 +1,10 @@
-/* The servers that we have links to: the members that the replica names, and
- * guests, which are in no configuration that we know. They may know a later
- * one.
+/* Maintains the table of servers that we have links to. It contains the members
+ * that the replica lists, and non-members that have connected to us.
+ * Non-members are admitted because they may know a newer configuration.
  *
- * A server keeps its place (conn->member) as long as it has a connection. The
- * replica's index for it, its slot, is another number. */
+ * A server keeps its index in this table (conn->member) for as long as it has a
+ * connection. That index is independent of its slot, which is its index in the
+ * replica's table. */
 #include <string.h>
 
 #include "base/check.h"
@@ -13,7 +14,7 @@
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
 
-#define GUESTS_MAX 16 /* without a slot */
+#define GUESTS_MAX 16 /* maximum number of servers without a slot */
 
 static size_t take_place(struct net_peer *net, uint64_t id)
 {
@@ -87,7 +88,8 @@ void peer_table_init(struct net_peer *net)
         set_line(&net->members[i], &config->servers[i]);
     }
     net->self = peer_table_find(net, config->my_id);
-    if (net->self == SIZE_MAX) { /* we were removed, and may be added again */
+    /* This server was removed from the ensemble, but may be added again. */
+    if (net->self == SIZE_MAX) {
         net->self = take_place(net, config->my_id);
         CHECK(net->self != SIZE_MAX);
         if (config->own.host != NULL) {
@@ -121,7 +123,7 @@ void peer_table_finish(struct net_peer *net)
     buf_finish(&net->called);
 }
 
-/* ---- changes ---- */
+/* ---- Membership changes ---- */
 
 static bool is_in(struct list *conns, size_t member)
 {
@@ -165,8 +167,9 @@ static void free_left(struct net_peer *net)
     }
 }
 
-/* There are more places than slots and guests; the rest is for connections that
- * end. */
+/* Allocates a table entry, freeing closing connections if the table is full.
+ * This cannot fail, because the table is larger than the number of slots and
+ * non-members together. */
 static size_t take_place_now(struct net_peer *net, uint64_t id)
 {
     size_t place = take_place(net, id);
@@ -195,9 +198,10 @@ size_t peer_table_guest(struct net_peer *net, uint64_t id)
     return guests < GUESTS_MAX ? take_place(net, id) : SIZE_MAX;
 }
 
-/* Servers of an earlier release never know more than we do, and a server
- * without data knows none. But before ZooKeeper's reconfig adds a server, that
- * one takes a copy. */
+/* A non-member is admitted only if it may know a newer configuration, which
+ * rules out older releases and servers without data. The exception is
+ * ZooKeeper-style reconfiguration, in which a new server synchronizes before it
+ * is added. */
 bool peer_may_be_guest(const struct net_peer *net, const struct hello *ours,
                        const struct hello *hello)
 {
@@ -224,7 +228,8 @@ static void move(struct net_peer *net, size_t place,
         describe_self(net);
         peer_accept_again(net);
     } else if (!same) {
-        peer_dial_stop(&member->dial); /* goes on at the new address */
+        /* The next attempt will use the new address. */
+        peer_dial_stop(&member->dial);
     }
 }
 
@@ -246,7 +251,8 @@ static void start_dials(struct net_peer *net)
     }
 }
 
-/* Its own line may have an address that only its machine can use. */
+/* Replaces a loopback host in a server's advertised line with the address that
+ * it connected from. */
 static void set_host(struct server_line *line,
                      const struct sockaddr_storage *from)
 {
@@ -301,7 +307,7 @@ void net_peer_members(struct net_peer *net,
     start_dials(net);
 }
 
-/* ---- which end dials ---- */
+/* ---- Choosing which end connects ---- */
 
 bool peer_dials(const struct net_peer *net, size_t member)
 {
@@ -315,8 +321,8 @@ bool peer_dials_too(const struct net_peer *net, size_t member)
            (!net->changes || net->members[member].dial.failed == 0);
 }
 
-/* The member that should dial us may not know yet that we are one, or our
- * address. */
+/* Connects to members that should have connected to us but have not. They may
+ * not know yet that we are a member, or may not know our address. */
 void peer_table_sweep(struct net_peer *net, int64_t now_ms)
 {
     for (size_t i = 0; i < net->members_count && net->changes; i++) {
