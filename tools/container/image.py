@@ -33,9 +33,9 @@ SOURCE = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 OURS = 'corrald', 'corral', 'corral-container'
 DEBIANS = ('/usr/bin/busybox', '/usr/bin/bash', '/usr/bin/nc.openbsd',
            '/usr/bin/getent', '/usr/bin/curl')
-USER = 1000  # of ZooKeeper's official image
+USER = 1000  # the user ID in ZooKeeper's official image
 
-# Where the images of ZooKeeper have what people call by its path.
+# The scripts of ZooKeeper's images that users invoke by their full path.
 LINKS = {
     'docker-entrypoint.sh': '/usr/bin/corral-container',
     'usr/bin/zkServer.sh': 'corral-container',
@@ -57,16 +57,16 @@ SYSTEM_LINKS = {
     'bin': 'usr/bin', 'sbin': 'usr/sbin', 'lib': 'usr/lib',
     'lib64': 'usr/lib64', 'usr/bin/nc': 'nc.openbsd',
 }
-# The official image has its release in this path, which health checks call.
+# Health checks call scripts by a path that includes the ZooKeeper release.
 LAST_RELEASES = {'3.5': 10, '3.6': 4, '3.7': 2, '3.8': 9, '3.9': 9}
 LINKS.update({'apache-zookeeper-%s.%d-bin/bin' % (release, patch): '/usr/bin'
               for release, last in LAST_RELEASES.items()
               for patch in range(last + 1)})
 VOLUMES = ['/data', '/datalog', '/var/lib/zookeeper/data',
            '/var/lib/zookeeper/log']
-# Anybody may write there: the engine gives a new volume the same mode.
+# World-writable directories. The engine gives a new volume the same mode.
 WRITABLE = [path[1:] for path in VOLUMES] + [
-    'var/lib/zookeeper',  # the dataDir of many a zoo.cfg
+    'var/lib/zookeeper',  # a common dataDir in zoo.cfg
     'conf', 'logs', 'bitnami/zookeeper/data',
     'opt/bitnami/zookeeper/conf']
 DIRECTORIES = 'dev', 'proc', 'run', 'sys', 'root', 'usr/sbin'
@@ -75,7 +75,7 @@ FILES = {
                   'zookeeper:x:%d:%d::/data:/bin/sh\n'
                   'nobody:x:65534:65534::/:/bin/false\n' % (USER, USER),
     'etc/group': 'root:x:0:\nzookeeper:x:%d:\nnogroup:x:65534:\n' % USER,
-    # Without it names of /etc/hosts are not found.
+    # Without this file, the names in /etc/hosts are not resolved.
     'etc/nsswitch.conf': 'passwd: files\ngroup: files\nhosts: files dns\n',
 }
 
@@ -91,7 +91,7 @@ def read(path: str) -> bytes:
 
 
 def built() -> str:
-    """Installs what is missing, and builds where quickstart does."""
+    """Installs missing packages, and builds in quickstart's directory."""
     build = os.path.join(SOURCE, 'build')
     subprocess.run(
         ['sh', '-eu', '-c', 'root=$1; . "$root/scripts/common.sh"\n'
@@ -102,13 +102,13 @@ def built() -> str:
 
 
 class Tree:
-    """The root file system, as entries of a tar file by their paths."""
+    """The root file system, as tar entries that are indexed by path."""
 
     def __init__(self, made: int) -> None:
         self.made = made
         self.entries: Dict[str, tarfile.TarInfo] = {}
         self.contents: Dict[str, bytes] = {}
-        self.debians: Set[str] = set()  # files of packages
+        self.debians: Set[str] = set()  # files from Debian packages
 
     def add(self, path: str, kind: bytes, mode: int, owner: int = 0) -> \
             tarfile.TarInfo:
@@ -129,8 +129,8 @@ class Tree:
         self.add(path, tarfile.SYMTYPE, 0o777).linkname = target
 
     def packages(self) -> List[str]:
-        """Those that the files are of. Debian lists some libraries without the
-        /usr that they are in."""
+        """Returns the packages that own the copied files. Debian lists some
+        libraries without their /usr prefix."""
         names = {name: path for path in self.debians
                  for name in (path, path.replace('/usr/', '/', 1))}
         found = subprocess.run(['dpkg', '-S', *names], text=True,
@@ -154,7 +154,7 @@ class Tree:
                 self.debians.add(os.path.realpath(name))
 
     def terminals(self) -> None:
-        """Those that a shell may run in."""
+        """Adds the terminfo entries of common terminals."""
         place = '/usr/lib/terminfo/'
         if not os.path.exists(place + 'x/xterm'):  # since Debian 13
             place = '/usr/share/terminfo/'
@@ -165,13 +165,13 @@ class Tree:
         self.debians.add(place + 'x/xterm')
 
     def time_zones(self) -> None:
-        """Without its file a zone in TZ means UTC: `--at 14:30` would be
-        another moment."""
+        """Adds the time zone data. Without it, TZ would fall back to UTC and
+        `--at 14:30` would select the wrong time."""
         place = '/usr/share/zoneinfo/'
         self.debians.add(place + 'Etc/UTC')
         for above, directories, names in os.walk(place):
             directories[:] = set(directories) - {'posix', 'right'}
-            for name in set(names) - {'localtime'}:  # that is this machine's
+            for name in set(names) - {'localtime'}:  # skip the host's zone
                 path = os.path.join(above, name)
                 if os.path.islink(path):
                     self.link(path[1:], os.readlink(path))
@@ -179,7 +179,7 @@ class Tree:
                     self.file(path[1:], read(path))
 
     def licences(self) -> None:
-        """Where Debian has them, and the packages for scanners of images."""
+        """Adds the licence files, and a package list for image scanners."""
         common = set()
         packages = self.packages()
         for package in packages:
@@ -196,7 +196,7 @@ class Tree:
                 self.file(path[1:], read(path))
 
     def tar(self) -> bytes:
-        """The same bytes for the same files."""
+        """Returns a reproducible tar archive of the tree."""
         out = io.BytesIO()
         with tarfile.open(fileobj=out, mode='w') as tar:
             for path in sorted(self.entries):
@@ -252,7 +252,7 @@ def tree_of(build: str, made: int) -> Tree:
         tree.file(program[1:], read(real), 0o755)
         tree.debians.add(real)
         tree.libraries(real)
-    # OpenSSL loads it for the key stores of Java 8, so ldd does not name it.
+    # ldd does not list this module, which OpenSSL loads for Java 8 key stores.
     for module in glob.glob('/usr/lib/*/ossl-modules/legacy.so'):
         tree.file(module[1:], read(module), 0o755)
         tree.debians.add(module)
@@ -266,7 +266,7 @@ def tree_of(build: str, made: int) -> Tree:
 
 
 def configuration(tree: Tree, layer: bytes, version: str) -> Dict[str, Any]:
-    """What an engine does with the root file system."""
+    """Returns the image configuration, which tells an engine how to run it."""
     second = 1000000000
     return {
         'architecture': output('dpkg', '--print-architecture').strip(),
@@ -296,8 +296,8 @@ def configuration(tree: Tree, layer: bytes, version: str) -> Dict[str, Any]:
 
 
 def archive_of(tree: Tree, version: str) -> bytes:
-    """As `docker save` writes it. Podman would lose the health check in OCI's
-    form, and may not read a compressed archive."""
+    """Uses the format of `docker save`. Podman would lose the health check in
+    the OCI format, and may be unable to read a compressed archive."""
     layer = tree.tar()
     config = json.dumps(configuration(tree, layer, version)).encode()
     name = hashlib.sha256(config).hexdigest() + '.json'

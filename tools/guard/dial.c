@@ -1,4 +1,4 @@
-/* Looks servers up and connects to the first one that accepts. */
+/* Resolves server names and connects to the first server that accepts. */
 #include "tools/guard/dial.h"
 
 #include <errno.h>
@@ -18,21 +18,23 @@
 #include "io/tls/tls.h"
 #include "tools/guard/timer.h"
 
-#define ADDRESSES_MAX 16 /* of a name, in one family */
+#define ADDRESSES_MAX 16 /* per host name and address family */
 #define LOOKUP_MS 5000
 #define CONNECT_MS 2000
-/* For each answer in its handshake: a server is slow when all clients come at
- * once. */
+/* The timeout for each step of the TLS handshake. It is long because a server
+ * is slow when all of its clients connect at once. */
 #define TLS_MS 15000
 #define TLS_HURRY_MS 3000
 
 struct servers {
-    struct servers_settings settings; /* with a reference of secure */
+    struct servers_settings settings; /* holds a reference to settings.secure */
     const struct host_name *names;
-    char **warnings; /* the last one of each server, or NULL */
+    char **warnings; /* the latest warning for each server, or NULL */
     size_t count, next;
-    bool unreachable; /* that was said, and none was reached since */
-    bool preferred;   /* next is */
+    /* "No server can be reached" has been reported, and no connection has
+     * succeeded since. */
+    bool unreachable;
+    bool preferred; /* next was chosen by servers_prefer() */
 };
 
 struct dial {
@@ -40,15 +42,18 @@ struct dial {
     dial_fn *done;
     void *arg;
     size_t first;
-    /* Each server has two, for IPv4 and IPv6. */
+    /* Progress through the server list. Each server takes two steps, one for
+     * IPv4 and one for IPv6. */
     size_t step, steps;
     struct lookup *lookup;
     struct host_address addresses[ADDRESSES_MAX];
     size_t count, at;
     struct stream stream;
     bool hurries;
-    bool only_looks; /* dial_server() */
-    const char *why; /* the last failure, unless it was said; static */
+    bool only_looks; /* only a reachability probe; see dial_server() */
+    /* A static description of the last failure, or NULL if it has already been
+     * reported. */
+    const char *why;
     struct event *event;
 };
 
@@ -61,7 +66,7 @@ struct servers *servers_create(const struct servers_settings *settings)
     servers->settings.secure = secure_ref(settings->secure);
     servers->names = hosts_names(settings->hosts, &servers->count);
     servers->warnings = MEM_ARRAY(char *, servers->count);
-    /* So that the programs of a fleet do not all use the same one. */
+    /* Start at a random server, to spread the load of many guards. */
     (void)!getrandom(&random, sizeof(random), 0);
     servers->next = random % servers->count;
     return servers;
@@ -103,7 +108,7 @@ void servers_warn(struct servers *servers, size_t server, const char *what,
     *last = text;
 }
 
-/* ---- a dial -------------------------------------------------------------- */
+/* ---- connection attempts ---- */
 
 static size_t current_server(const struct dial *dial)
 {
@@ -178,7 +183,8 @@ static void take_addresses(struct dial *dial, const struct addrinfo *found)
     }
 }
 
-/* Begins with the next server, or family of addresses. */
+/* Moves on to the next address family or the next server, and starts resolving
+ * its name. */
 static void next_step(struct dial *dial)
 {
     bool second = dial->step++ % 2 != 0;
@@ -215,7 +221,7 @@ static bool is_relay(const struct servers *servers,
     return false;
 }
 
-/* False: it has failed at once. */
+/* Starts a non-blocking connect. Returns false if it fails immediately. */
 static bool begin_connect(struct dial *dial, const struct host_address *address)
 {
     int fd;
@@ -304,7 +310,8 @@ static void on_found(evutil_socket_t fd, short what, void *arg)
     advance(dial);
 }
 
-/* Goes on until there is something to wait for, or nothing left. */
+/* Tries addresses and servers until an operation is pending or all have
+ * failed. */
 static void advance(struct dial *dial)
 {
     for (;;) {

@@ -1,5 +1,7 @@
-/* Connects to the ensemble: each time to the next server, and past those that
- * do not accept. Nothing blocks; one thread, that of the event base. */
+/* Connects to the ensemble. Each attempt (a "dial") starts at the next server
+ * in round-robin order, and skips servers that do not accept the connection.
+ * All functions are non-blocking and must be called on the event loop's
+ * thread. */
 #ifndef CORRAL_TOOLS_GUARD_DIAL_H
 #define CORRAL_TOOLS_GUARD_DIAL_H
 
@@ -15,21 +17,21 @@ struct dial;
 
 struct servers_settings {
     struct event_base *base;
-    const struct hosts *hosts; /* borrowed */
-    uint16_t own_port;         /* of the relay, which is no server */
-    struct secure *secure;     /* NULL: no TLS; borrowed */
+    const struct hosts *hosts; /* not owned */
+    uint16_t own_port;         /* the relay's own port, which is never dialed */
+    struct secure *secure;     /* TLS settings, or NULL; not owned */
     void (*warn)(void *arg, const char *text);
     void *arg;
 };
 
 struct servers *servers_create(const struct servers_settings *settings);
-void servers_destroy(struct servers *servers); /* no dial is left */
-/* The next connection goes to this one. */
+/* Frees the server list. No dial may be in progress. */
+void servers_destroy(struct servers *servers);
+/* Makes the next dial start at this server. */
 void servers_prefer(struct servers *servers, size_t server);
 const char *servers_name(const struct servers *servers, size_t server);
-/* Says what has failed with a server, unless that was the last thing said of
- * it.
- */
+/* Reports a failure of a server, unless the message is the same as the previous
+ * one for that server. */
 void servers_warn(struct servers *servers, size_t server, const char *what,
                   const char *why);
 
@@ -38,20 +40,22 @@ void servers_warn(struct servers *servers, size_t server, const char *what,
  * no server accepted the connection. */
 typedef void dial_fn(void *arg, struct stream stream, size_t server);
 
-/* Never calls back before it returns. */
+/* Starts connecting to the next server. done is never called before this
+ * function returns. */
 struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg);
-/* The same for a session that has left this server, which may be silent: that
- * one comes last. */
+/* Works like dial_start(), but tries the given server last. This is for a
+ * session that has left that server, which may be unresponsive. */
 struct dial *dial_after(struct servers *servers, size_t server, dial_fn *done,
                         void *arg);
-/* The same for one server, and without TLS: is it there? */
+/* Tests whether one server accepts TCP connections, without starting TLS. */
 struct dial *dial_server(struct servers *servers, size_t server, dial_fn *done,
                          void *arg);
-/* No client waits, which would give a silent server up: so the dial does. */
+/* Shortens the TLS handshake timeout. This is for dials that have no client,
+ * whose own timeout would otherwise abandon an unresponsive server. */
 void dial_hurry(struct dial *dial);
-/* The server that it waits for. */
+/* Returns the index of the server that is currently being tried. */
 size_t dial_current(const struct dial *dial);
-/* Before it has called back. NULL is fine. */
+/* Cancels and frees a dial whose callback has not run yet. Accepts NULL. */
 void dial_cancel(struct dial *dial);
 
 #endif

@@ -1,4 +1,5 @@
-/* Sends and keeps bytes for one socket. */
+/* Implements buffered, non-blocking I/O for one socket of a relayed
+ * connection. */
 #include "tools/guard/endpoint.h"
 
 #include <errno.h>
@@ -38,7 +39,8 @@ bool half_has_unsent(const struct half *half)
            (!half->broken && stream_has_output(&half->stream));
 }
 
-/* What TLS has taken from the socket already makes no event. */
+/* Triggers the read callback if the TLS layer has buffered input, for which the
+ * socket would not become readable. */
 static void look_for_input(const struct half *half)
 {
     if (stream_has_input(&half->stream)) {
@@ -64,12 +66,14 @@ ssize_t half_receive(struct half *half, void *bytes, size_t size)
     if (n > 0) {
         look_for_input(half);
     }
-    wait_for_room(half); /* TLS may have answered */
+    /* Reading may have produced TLS output that must be sent. */
+    wait_for_room(half);
     errno = err;
     return n;
 }
 
-/* As much as the socket takes. */
+/* Sends as much as the socket accepts, and returns the number of bytes
+ * consumed. */
 static size_t send_some(struct half *half, struct slice bytes)
 {
     ssize_t n;
@@ -79,7 +83,8 @@ static size_t send_some(struct half *half, struct slice bytes)
     } while (n < 0 && errno == EINTR);
     if ((n < 0 && errno != EAGAIN) || (n == 0 && bytes.len > 0)) {
         half->broken = true;
-        return bytes.len; /* nobody will read it */
+        /* Discard the data, because the connection is broken. */
+        return bytes.len;
     }
     return n < 0 ? 0 : (size_t)n;
 }

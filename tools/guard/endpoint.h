@@ -1,5 +1,5 @@
-/* One end of a relayed connection: its socket, what that has not taken yet, and
- * the frames that were read from it. */
+/* One end of a relayed connection. It consists of a socket, a buffer of unsent
+ * output, and the state that tracks frame boundaries in the input. */
 #ifndef CORRAL_TOOLS_GUARD_ENDPOINT_H
 #define CORRAL_TOOLS_GUARD_ENDPOINT_H
 
@@ -14,7 +14,8 @@ struct half {
     bool broken; /* a send has failed */
     struct event *readable, *writable;
     struct buf unsent;
-    size_t sent; /* of unsent */
+    /* number of bytes at the start of unsent that have been sent */
+    size_t sent;
     struct frames frames;
 };
 
@@ -28,15 +29,16 @@ struct half_events {
  * only while there is unsent data. */
 void half_open(struct half *half, struct stream stream,
                const struct half_events *events);
-void half_close(struct half *half); /* also if it is closed */
-/* As recv(). EPROTO: see tls_reason(). */
+void half_close(struct half *half); /* does nothing if already closed */
+/* Reads like recv(). If errno is EPROTO, tls_reason() describes the error. */
 ssize_t half_receive(struct half *half, void *bytes, size_t size);
-/* Sends, and keeps what the socket does not take. An error shows when it is
- * read. */
+/* Sends bytes, and buffers whatever the socket does not accept. A send error is
+ * detected by the next read. */
 void half_send(struct half *half, struct slice bytes);
-/* Sends more of what was kept. */
+/* Sends more of the buffered output. */
 void half_flush(struct half *half);
 bool half_has_unsent(const struct half *half);
+/* Enables or disables the readable callback. */
 void half_read(const struct half *half, bool on);
 
 #endif

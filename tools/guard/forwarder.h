@@ -1,5 +1,5 @@
 /* Decides which processes of a command receive a forwarded signal. This code
- * runs in the reaper process (keeper.h), which adopts orphaned processes.
+ * runs in the reaper process (reaper.h), which adopts orphaned processes.
  *
  * A signal is first sent to the command, so that the command can shut down its
  * children in an orderly way. If the signal stops the command, any remaining
@@ -16,7 +16,7 @@ struct forwarded_signal {
     int number;
     bool from_terminal; /* a key such as Ctrl-C, or a hangup */
     pid_t received_by;  /* the group that the terminal has signaled, or -1 */
-    bool from_manager;  /* systemd has sent it, perhaps to the command too */
+    bool from_manager;  /* sent by systemd, possibly to the command too */
 };
 
 struct forwarder {

@@ -1,11 +1,12 @@
-/* Follows the frames of a stream. */
+/* Tracks the boundaries of length-prefixed frames in a byte stream. */
 #include "tools/guard/frames.h"
 
 #include "base/bytes.h"
 
 #define LENGTH_SIZE 4U
 
-/* As much of the frame as is kept and known. */
+/* Returns how many bytes of the current frame belong in head. Until the frame's
+ * size is known, this is only the length prefix. */
 static size_t head_size(const struct frames *frames)
 {
     return frames->size == 0
@@ -14,7 +15,8 @@ static size_t head_size(const struct frames *frames)
                                                          : FRAMES_HEAD_MAX);
 }
 
-/* Copies into the head until it has so many bytes. False: some are missing. */
+/* Copies input into head until head contains size bytes. Returns false if more
+ * input is needed. */
 static bool fill_head(struct frames *frames, size_t size, struct slice *bytes)
 {
     size_t have = (size_t)frames->passed;

@@ -1,5 +1,6 @@
-/* Finds where frames begin in a stream that is passed on in pieces, and keeps
- * the first bytes of each. Pure. */
+/* Tracks frame boundaries in a stream that is relayed in arbitrary pieces, and
+ * saves the first bytes (the "head") of each frame. This module performs no
+ * I/O. */
 #ifndef CORRAL_TOOLS_GUARD_FRAMES_H
 #define CORRAL_TOOLS_GUARD_FRAMES_H
 
@@ -7,24 +8,26 @@
 
 #include "base/slice.h"
 
-/* With the length: all of a handshake's answer, and more than the header of any
- * request. */
+/* The size of a saved head, including the length prefix. This is enough for a
+ * complete handshake reply and for any request header. */
 #define FRAMES_HEAD_MAX 64
 
-/* Zeroed: before the first frame. */
+/* The parser's state. A zeroed struct is positioned before the first frame. */
 struct frames {
-    uint64_t size;   /* of this frame, with its length; 0: not known yet */
-    uint64_t passed; /* bytes of it */
-    uint64_t count;  /* heads so far */
+    /* Size of the current frame including its length prefix, or 0 if not yet
+     * known. */
+    uint64_t size;
+    uint64_t passed; /* bytes of the current frame consumed so far */
+    uint64_t count;  /* number of complete heads seen */
     uint8_t head[FRAMES_HEAD_MAX];
 };
 
-/* Takes bytes up to the next whole head. False: there is none in them, and all
- * were taken. */
+/* Consumes bytes up to the end of the next head. Returns false if all bytes
+ * were consumed without completing a head. */
 bool frames_next(struct frames *frames, struct slice *bytes);
-/* The frame's first bytes behind its length. */
+/* Returns the head of the current frame, without the length prefix. */
 struct slice frames_head(const struct frames *frames);
-/* True: nothing of a frame has passed without its rest. */
+/* Returns true if the stream is at a frame boundary. */
 bool frames_is_between(const struct frames *frames);
 
 #endif

@@ -1,4 +1,5 @@
-/* Waits for the death of a client's program, and ends its session. */
+/* Implements the helper process, which waits for a client program to exit and
+ * then closes its session. */
 #include "tools/guard/helper_main.h"
 
 #include <errno.h>
@@ -19,16 +20,19 @@
 #include "proto/frame.h"
 
 enum {
-    END_MS = 5000, /* to end the session: a service manager may wait for it */
-    /* A silent server gets a half of it at most. */
+    /* Time limit for closing the session. A service manager may be waiting for
+     * this process. */
+    END_MS = 5000,
+    /* The helper's session timeout. At most half of it is spent on an
+     * unresponsive server. */
     CLIENT_TIMEOUT_MS = 3000,
     LOOK_MAX_MS = 1000,
 };
 
-/* The last message of each type. */
+/* The most recent message of each type that the client has sent. */
 struct orders {
     struct buf options, hosts, session, auths, delay;
-    long keepers; /* that have not said that their processes are gone */
+    long keepers; /* reapers whose processes may still be running */
 };
 
 static void replace(struct buf *kept, struct slice bytes)
@@ -43,7 +47,8 @@ static void take_message(struct orders *orders, struct slice message)
 
     switch ((enum helper_message)message.ptr[0]) {
         case HELPER_OPTIONS:
-            /* The program may give up its rights later, and we keep ours. */
+            /* Accept only the first options, because the program may drop
+             * privileges later while the helper keeps its own. */
             if (orders->options.len == 0) {
                 replace(&orders->options, bytes);
             }
@@ -69,7 +74,9 @@ static void take_message(struct orders *orders, struct slice message)
     }
 }
 
-/* Until nobody has the other end. False: an error, which proves no death. */
+/* Reads messages until every process has closed the other end of the socket.
+ * Returns false on a read error, which does not prove that the program has
+ * exited. */
 static bool read_orders(struct orders *orders)
 {
     uint8_t *message = mem_alloc(HELPER_MESSAGE_MAX);
@@ -85,7 +92,8 @@ static bool read_orders(struct orders *orders)
     return n == 0;
 }
 
-/* It may have closed all descriptors, and live on. */
+/* Polls until the process has exited. The closed socket is not enough, because
+ * a program may close all of its descriptors and keep running. */
 static void wait_for_end(const struct saved_process *process)
 {
     for (int ms = 1; saved_process_lives(process);
@@ -94,8 +102,9 @@ static void wait_for_end(const struct saved_process *process)
     }
 }
 
-/* The next start has ended it, or the program has given it away after an exec,
- * which we did not hear of. */
+/* Returns true if the session has been removed from the state file. Either the
+ * program's next run has closed it, or the program has handed it over after an
+ * exec, when it could no longer notify the helper. */
 static bool is_out_of_file(const char *path, uint64_t id)
 {
     struct session_file file = {0};
@@ -121,7 +130,8 @@ static void add_auths(struct corral *client, struct slice frames)
            request.op == ZK_OP_AUTH) {
         char *scheme = text_copy(request.auth.scheme);
 
-        /* Without it, the session ends by the shortest time-out. */
+        /* Ignore errors. Without credentials, the session still expires after
+         * the minimum timeout. */
         (void)corral_add_auth(client, scheme, request.auth.auth.ptr,
                               request.auth.auth.len, NULL, NULL);
         mem_free(scheme);
@@ -134,7 +144,8 @@ static void give_up(void *client)
     drive_close(client, true);
 }
 
-/* As the next start would: by a client that has it as a ghost. */
+/* Closes a session in the same way as the program's next run would, by opening
+ * a client that treats it as a stale session. */
 static void end_session(struct corral_options options, struct slice auths,
                         const struct saved_session *session)
 {
@@ -180,7 +191,8 @@ int helper_main(char *const *words)
     struct orders orders = {0};
     pid_t pid;
 
-    /* Nobody shall wait for the end of a pipe or for a lock because of us. */
+    /* Close all inherited descriptors, so that the helper does not keep pipes
+     * open or locks held. */
     for (int fd = portable_close_range(STDOUT_FILENO, ~0U) == 0
                       ? STDERR_FILENO
                       : (int)sysconf(_SC_OPEN_MAX);
@@ -198,7 +210,8 @@ int helper_main(char *const *words)
         }
         (void)send(STDIN_FILENO, "", 1, MSG_NOSIGNAL);
     }
-    /* What a killed keeper has started may live on. */
+    /* Do not close the session if a reaper was killed, because the processes
+     * that it started may still be running. */
     if (read_orders(&orders) && orders.keepers == 0) {
         follow_orders(&orders);
     }

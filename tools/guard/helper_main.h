@@ -1,13 +1,15 @@
-/* The helper of a client (client-lib/guard/helper.h), as a process of its own.
- * It sleeps until the client's program and all its keepers are gone, and then
- * ends the session, with the client's own TLS and logins. */
+/* The helper process of a client (see client-lib/guard/helper.h). It waits
+ * until the client program and all of its reaper processes have exited, and
+ * then closes the session, using the client's TLS settings and credentials. */
 #ifndef CORRAL_TOOLS_GUARD_HELPER_MAIN_H
 #define CORRAL_TOOLS_GUARD_HELPER_MAIN_H
 
-/* Its name in ps. A kill of all that is called corral does not hit it. */
+/* The helper's name in ps. It does not contain "corral", so that killing
+ * processes by that name spares the helper. */
 #define HELPER_NAME "lock-helper"
 
-/* words: those behind HELPER_WORD. Gives the exit status. */
+/* Runs the helper and returns its exit status. words contains the arguments
+ * that follow HELPER_WORD. */
 int helper_main(char *const *words);
 
 #endif

@@ -1,4 +1,5 @@
-/* Passes bytes between a client and a server, and ends sessions. */
+/* Relays one connection between a client and a server, and closes the client's
+ * session on request. */
 #include "tools/guard/link.h"
 
 #include <errno.h>
@@ -13,23 +14,28 @@
 #include "proto/frame.h"
 #include "tools/guard/timer.h"
 
-/* Of the relay's own requests: clients count from 1. */
+/* The xids of the relay's own requests. They do not collide with those of
+ * clients, which count up from 1. */
 #define XID_TEST 0x7ffffffe
 #define XID_CLOSE 0x7fffffff
 #define HANDSHAKE_MAX 1024
-/* The server ends a silent session up to a tick or two after its time-out. */
+/* An allowance for the server, which expires a session up to two ticks after
+ * its timeout. */
 #define LATE_MS 5000
-/* Servers limit the connections of a machine, often to 60. */
+/* The maximum number of server connections kept open for departed clients.
+ * Servers limit the connections per host, often to 60. */
 #define HELD_MAX 5
 #define SESSIONS_FEW 64
 #define SAVE_MS 50
-#define DYING_MS 100   /* from a connection's end to that of the program */
+#define DYING_MS 100   /* expected delay from a disconnect to program exit */
 #define ANSWER_MS 1000 /* for a server to resume and close a session */
-#define BEGIN_MS 60000 /* until bytes pass: clients have given up by then */
-#define PAUSE_MS 200   /* before the next server is tried */
-/* Nothing has it, so the request changes nothing. But a leader refuses the
- * write of a connection whose session has moved, which it does not do with
- * closeSession on ZooKeeper's servers. */
+/* Time limit for starting to relay. Clients give up sooner than this. */
+#define BEGIN_MS 60000
+#define PAUSE_MS 200 /* delay before trying the next server */
+/* The path for a dummy delete that tests whether the session has moved. The
+ * znode does not exist, so nothing changes. The leader rejects a write for a
+ * session that has moved to another connection, but ZooKeeper does not apply
+ * this check to closeSession. */
 static const char no_node[] = "/zookeeper/corral-guard";
 
 struct link *link_find(const struct links *links, uint64_t session)
@@ -75,7 +81,8 @@ void links_save(struct links *links)
     links->save_failed = state_save(links->state) != 0;
 }
 
-/* This takes a write of the whole file, so a long one waits for more. */
+/* Removes a session from the state file. Saving rewrites the whole file, so
+ * changes are batched if the file has many sessions. */
 static void remove_session(struct links *links, uint64_t id)
 {
     struct session_file *file = &links->state->file;
@@ -90,7 +97,8 @@ static void remove_session(struct links *links, uint64_t id)
     }
 }
 
-/* Ended, moved or given up. */
+/* Removes the link's session from the state file and destroys the link. Used
+ * when the session has ended, has moved or is abandoned. */
 static void forget(struct link *link)
 {
     remove_session(link->links, link->session);
@@ -123,7 +131,7 @@ static struct link *make(struct links *links, enum link_phase phase)
     return link;
 }
 
-/* ---- what frames say ----------------------------------------------------- */
+/* ---- protocol handling ---- */
 
 static void send_request(struct link *link,
                          const struct client_request *request)
@@ -153,15 +161,17 @@ static void learn(struct link *link, const struct zk_connect_response *response)
 
     memcpy(session.password, response->password.ptr, SESSION_PASSWORD_SIZE);
     if (older != NULL && older != link) {
-        older->session = 0; /* its server will hang up */
+        older->session = 0; /* The server will close the older connection. */
     }
     link->session = session.id;
     link->timeout_ms = session.timeout_ms;
     remember(link->links, &session);
-    move(link, link->phase); /* one that is held can be ended from now on */
+    /* Notify the relay, because a held link can be ended now that its session
+     * is known. */
+    move(link, link->phase);
 }
 
-/* What was held back goes both ways. */
+/* Sends the data that was held back in both directions, and starts relaying. */
 static void begin_passing(struct link *link)
 {
     (void)event_del(link->timer);
@@ -177,8 +187,9 @@ static void begin_passing(struct link *link)
     move(link, LINK_PASSES);
 }
 
-/* The protocol has no way to tell a client of a failure that is not its own: to
- * the program it is a server that hangs up. */
+/* Continues after the relay has authenticated. On failure, the client is simply
+ * disconnected, because the protocol cannot report the failure of a request
+ * that the client did not send. */
 static void on_logged_in(void *arg, const char *failure)
 {
     struct link *link = arg;
@@ -186,8 +197,9 @@ static void on_logged_in(void *arg, const char *failure)
     if (failure != NULL) {
         servers_warn(link->links->servers, link->server_index, "cannot log in",
                      failure);
-        /* A ghost ends by its short time-out now. The program does not know a
-         * new session, so that holds nothing. */
+        /* Forget the session unless the client was resuming it. A stale session
+         * now expires after its shortened timeout, and a new session owns
+         * nothing because the client never learned of it. */
         if (link->asked == 0) {
             forget(link);
         } else {
@@ -220,7 +232,8 @@ static void log_in(struct link *link)
     });
 }
 
-/* False: the link is no more. */
+/* Handles the server's handshake reply. Returns false if the link was
+ * destroyed. */
 static bool take_handshake(struct link *link)
 {
     struct zk_connect_response response;
@@ -230,10 +243,11 @@ static bool take_handshake(struct link *link)
 
     if (err != 0 || response.timeout <= 0 || response.session_id == 0) {
         if (ghost) {
-            forget(link); /* it has ended before */
+            forget(link); /* The session has already expired. */
             return false;
         }
-        /* The client learns it, and the server hangs up. */
+        /* The session has expired. The client receives this reply, and then the
+         * server closes the connection. */
         remove_session(link->links, link->asked);
         if (link->phase == LINK_GREETS) {
             begin_passing(link);
@@ -245,7 +259,7 @@ static bool take_handshake(struct link *link)
     } else if (ghost) {
         close_session(link);
     }
-    /* Without a quorum, it is known to that server only. */
+    /* Do not record a read-only session, which exists only on that server. */
     if (!ghost && !read_only &&
         response.password.len == SESSION_PASSWORD_SIZE) {
         learn(link, &response);
@@ -253,7 +267,8 @@ static bool take_handshake(struct link *link)
     return true;
 }
 
-/* False: the link is no more. */
+/* Handles the head of a frame from the server. Returns false if the link was
+ * destroyed. */
 static bool take_server_frame(struct link *link)
 {
     struct zk_reply_header header;
@@ -303,7 +318,7 @@ static void look_at_client(struct link *link, struct slice bytes)
     }
 }
 
-/* ---- ends of connections ------------------------------------------------- */
+/* ---- disconnects ---- */
 
 static void on_checked(void *arg, struct stream stream, size_t server)
 {
@@ -312,16 +327,18 @@ static void on_checked(void *arg, struct stream stream, size_t server)
     (void)server;
     link->dial = NULL;
     if (stream.fd < 0) {
-        link_destroy(link); /* the session stays in the file */
+        /* The server is down, so keep the session in the state file. */
+        link_destroy(link);
         return;
     }
     stream_close(&stream);
     forget(link);
 }
 
-/* The server has hung up. If it is still there, the session has ended or moved
- * to somebody else's connection. If it is not, the program would have come back
- * to another one. */
+/* Handles a disconnect by the server. If the server is still reachable, the
+ * session has ended or has moved to another client's connection. Otherwise the
+ * session still belongs to the program, which would reconnect to another
+ * server. */
 static void server_ended(struct link *link)
 {
     if (link->login != NULL) {
@@ -358,8 +375,8 @@ static void server_ended(struct link *link)
     move(link, LINK_ASKS);
 }
 
-/* Keeps the last ones only. The sessions of the others can still be ended, by
- * resuming them. */
+/* Closes all but the newest HELD_MAX server connections of departed clients.
+ * The other sessions can still be closed later by resuming them. */
 static void spare_connections(const struct links *links)
 {
     size_t held = 0;
@@ -391,10 +408,10 @@ static void client_ended(struct link *link)
     spare_connections(link->links);
 }
 
-/* ---- bytes --------------------------------------------------------------- */
+/* ---- relaying ---- */
 
-/* Gives the other end what came from one; that one waits while the other is
- * full. */
+/* Forwards bytes to the other endpoint, and stops reading from the source while
+ * the destination has unsent data. */
 static void pass(struct half *from, struct half *to, struct slice bytes)
 {
     if (to->stream.fd >= 0) {
@@ -415,7 +432,8 @@ static void on_server_readable(evutil_socket_t fd, short what, void *arg)
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
         return;
     }
-    /* TLS 1.3 refuses our certificate after its handshake. */
+    /* In TLS 1.3, the server's rejection of the relay's certificate arrives
+     * only after the handshake. */
     if (n < 0 && link->server.stream.tls != NULL &&
         link->server.frames.count == 0) {
         servers_warn(link->links->servers, link->server_index, "TLS",
@@ -435,7 +453,8 @@ static void on_server_readable(evutil_socket_t fd, short what, void *arg)
     if (link->asks_role && slice_equal(bytes, SLICE_LITERAL("rw"))) {
         servers_prefer(link->links->servers, link->server_index);
     }
-    /* The file has the session before the program does. */
+    /* Inspect the bytes before forwarding them, so that a session is in the
+     * state file before the program learns of it. */
     if ((link->raw || look_at_server(link, bytes)) && !greets) {
         pass(&link->server, &link->client, bytes);
     }
@@ -465,8 +484,8 @@ static void on_client_writable(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-/* The program's requests wait for the login, also those that it has sent behind
- * its handshake. */
+/* Sends only the client's handshake frame. Any requests that follow it are held
+ * back until the relay has authenticated. */
 static void send_handshake(struct link *link)
 {
     struct buf all = link->first;
@@ -478,7 +497,8 @@ static void send_handshake(struct link *link)
     buf_wipe(&all);
 }
 
-/* For find_server(). */
+/* Records which server a session last used, so that find_server() can start
+ * with a different one. */
 static void note_server(const struct link *link, size_t server)
 {
     struct saved_session *saved = session_file_find(
@@ -519,7 +539,8 @@ static void on_dialled(void *arg, struct stream stream, size_t server)
     }
 }
 
-/* A session goes from server to server, as its client would. */
+/* Starts connecting to a server. A known session moves on to the next server,
+ * as its client would. */
 static void find_server(struct link *link, uint64_t session)
 {
     struct links *links = link->links;
@@ -532,8 +553,9 @@ static void find_server(struct link *link, uint64_t session)
             : dial_after(links->servers, saved->server - 1, on_dialled, link);
 }
 
-/* The program has come back for its session. An attempt that it has given up
- * must not take the session away again when a slow server has answered. */
+/* Destroys older links for the session that the client is resuming. Otherwise,
+ * an abandoned attempt could take the session back when a slow server finally
+ * replies. */
 static void drop_older(const struct link *link)
 {
     LIST_EACH (&link->links->all, at, after) {
@@ -551,9 +573,10 @@ static void drop_older(const struct link *link)
     }
 }
 
-/* Servers hang up when they lose their quorum, which looks as if the session
- * had moved. That the program asks for it shows that it is still its own, also
- * if no server answers before the program dies. */
+/* Adds the session that the client is resuming to the state file if it is
+ * missing. A server that loses its quorum disconnects its clients, which looks
+ * as if the session had moved. The request proves that the program still owns
+ * the session, even if the program dies before any server replies. */
 static void learn_request(struct links *links,
                           const struct zk_connect_request *request)
 {
@@ -567,7 +590,8 @@ static void learn_request(struct links *links,
     }
 }
 
-/* Until it is clear what they are. */
+/* Buffers the client's first bytes until they can be classified as a handshake
+ * or as raw data, and then connects to a server. */
 static void take_first_bytes(struct link *link, struct slice bytes)
 {
     struct client_connect connect;
@@ -617,7 +641,9 @@ static void on_client_readable(evutil_socket_t fd, short what, void *arg)
         return;
     }
     if (n == 0 && link->raw) {
-        /* "echo ruok | nc" waits for the answer. TLS has no half close. */
+        /* Keep the connection open, because "echo ruok | nc" waits for the
+         * reply after closing its sending side. TLS cannot forward the
+         * half-close. */
         if (link->server.stream.tls == NULL) {
             (void)shutdown(link->server.stream.fd, SHUT_WR);
         }
@@ -634,7 +660,7 @@ static void on_client_readable(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-/* ---- the relay's calls --------------------------------------------------- */
+/* ---- interface for the relay ---- */
 
 void link_create(struct links *links, int fd)
 {
@@ -649,8 +675,8 @@ void link_create(struct links *links, int fd)
 void link_resume(struct links *links, const struct saved_session *session)
 {
     struct link *link = make(links, LINK_RESUMES);
-    /* Where a login is wanted first, the session cannot be closed, but ends
-     * with the shortest time-out that the server allows. */
+    /* Request the minimum timeout. If the server requires authentication and
+     * the session cannot be closed, it then expires as soon as possible. */
     const struct client_connect connect = {
         .request = {.timeout = 1,
                     .session_id = session->id,
@@ -677,10 +703,11 @@ void link_end(struct link *link)
     if (link->closing) {
         move(link, LINK_CLOSES);
     } else if (link->session == 0) {
-        return; /* the handshake is on its way */
+        return; /* Wait for the handshake reply. */
     } else if (link->server.stream.fd < 0 ||
                !frames_is_between(&link->client.frames)) {
-        /* Or the program has died within a request: by a new connection. */
+        /* The connection is closed, or the program died in the middle of a
+         * request. The relay will resume the session on a new connection. */
         link_destroy(link);
     } else {
         move(link, LINK_TESTS);

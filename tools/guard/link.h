@@ -1,6 +1,7 @@
-/* One connection of the program, or one that the relay needs to end a session.
- * Its socket to the server may outlive the client's: as long as the server
- * keeps that open, nobody else has taken the session over. */
+/* A link is one relayed connection of the guarded program, or a connection that
+ * the relay opens itself to close a session. The server side of a link can
+ * outlive the client side. As long as the server keeps that socket open, no
+ * other client has taken over the session. */
 #ifndef CORRAL_TOOLS_GUARD_LINK_H
 #define CORRAL_TOOLS_GUARD_LINK_H
 
@@ -11,60 +12,66 @@
 #include "tools/guard/login.h"
 
 enum link_phase {
-    LINK_BEGINS,  /* reads the client's first bytes */
-    LINK_DIALS,   /* waits for a server */
-    LINK_GREETS,  /* with credentials: waits for the handshake's answer, logs in
-                   */
-    LINK_PASSES,  /* bytes go both ways */
-    LINK_HELD,    /* the client is gone; the server may not know it */
-    LINK_ASKS,    /* the server has hung up: is it still there? */
-    LINK_RESUMES, /* without a client: waits for the handshake's answer */
-    LINK_TESTS,   /* has asked the leader whether the session is still ours */
-    LINK_CLOSES   /* has closed the session */
+    LINK_BEGINS, /* reading the client's first bytes */
+    LINK_DIALS,  /* connecting to a server */
+    /* Waiting for the handshake reply and then authenticating. Used only if the
+     * relay has credentials. */
+    LINK_GREETS,
+    LINK_PASSES,  /* relaying in both directions */
+    LINK_HELD,    /* the client has left; the session is kept open */
+    LINK_ASKS,    /* probing a server that has closed the connection */
+    LINK_RESUMES, /* resuming a session, without a client, to close it */
+    LINK_TESTS,   /* checking that the session has not moved */
+    LINK_CLOSES   /* waiting for the reply to closeSession */
 };
 
-/* What all links of a relay share. */
+/* State that all links of a relay share. */
 struct links {
     struct list all;
     struct event_base *base;
     struct servers *servers;
     struct state *state;
     const struct credentials *credentials;
-    struct event *changed; /* active after a link has changed its phase */
-    struct event *save;    /* a timer for links_save() */
-    uint8_t *chunk;        /* of LINK_CHUNK bytes, for what passes */
+    struct event *changed; /* activated when a link changes its phase */
+    struct event *save;    /* timer that calls links_save() */
+    uint8_t *chunk;        /* read buffer of LINK_CHUNK bytes */
     bool save_failed;
 };
 
 #define LINK_CHUNK ((size_t)64 * 1024)
 
 struct link {
-    struct list link; /* links->all */
+    struct list link; /* entry in links->all */
     struct links *links;
     enum link_phase phase;
     struct half client, server;
     struct dial *dial;
     size_t server_index;
-    struct buf first;          /* what came before the server could take it */
-    struct relay_login *login; /* NULL: none is in progress */
-    struct buf answer;         /* to the handshake, while it is held back */
-    bool raw;         /* a four-letter word, or TLS: nothing to understand */
-    bool asks_role;   /* the word is isro */
+    struct buf first;          /* client data that is not yet forwarded */
+    struct relay_login *login; /* authentication in progress, or NULL */
+    struct buf answer;         /* handshake reply, held during authentication */
+    /* The client sent a four-letter command or TLS, which is relayed without
+     * parsing. */
+    bool raw;
+    bool asks_role;   /* the four-letter command is "isro" */
     bool closing;     /* the client has closed the session itself */
     uint64_t asked;   /* the session that the client wants to resume, or 0 */
-    uint64_t session; /* 0: none, or not known yet */
+    uint64_t session; /* session ID, or 0 if there is none or it is unknown */
     int32_t timeout_ms;
     struct event *timer;
 };
 
-/* Writes the file. */
+/* Writes the state file. */
 void links_save(struct links *links);
-/* fd: taken. */
+/* Creates a link for an accepted client connection, and takes ownership of
+ * fd. */
 void link_create(struct links *links, int fd);
-/* Resumes a session of the file and closes it. If no server gives it back, the
- * link ends after a while, and the session stays in the file. */
+/* Resumes a session from the state file in order to close it. If no server
+ * responds, the link is destroyed after a timeout and the session remains in
+ * the file. */
 void link_resume(struct links *links, const struct saved_session *session);
-/* For a link that is LINK_HELD: closes the session if it is still ours. */
+/* Closes the session of a link in phase LINK_HELD, unless another client has
+ * taken it over. */
 void link_end(struct link *link);
 void link_destroy(struct link *link);
 struct link *link_find(const struct links *links, uint64_t session);

@@ -1,4 +1,5 @@
-/* Sends credentials, and reads the server's answers to them. */
+/* Sends credentials on a relayed connection and handles the server's
+ * replies. */
 #include "tools/guard/login.h"
 
 #include <stdio.h>
@@ -13,17 +14,18 @@
 #include "proto/frame.h"
 #include "tools/guard/timer.h"
 
-#define XID_SASL 0x7ffffffd /* clients count from 1 */
+/* Clients count their xids up from 1, so this value does not collide. */
+#define XID_SASL 0x7ffffffd
 #define ANSWER_MAX ((uint32_t)256 * 1024)
 #define LOGIN_MS 10000
 
 struct relay_login {
     struct relay_login_settings settings;
     struct buf input;
-    struct sasl *sasl;        /* NULL: the job has it, or SASL is over */
-    struct blocking_job *job; /* NULL: the server's turn */
-    struct slice auths;       /* not sent yet */
-    int wake_fd;              /* of the job; -1: none */
+    struct sasl *sasl;        /* NULL while job owns it, and after SASL */
+    struct blocking_job *job; /* the SASL step that is running, or NULL */
+    struct slice auths;       /* auth requests that are not yet sent */
+    int wake_fd;              /* eventfd that job signals, or -1 */
     struct event *wake, *end;
     bool over;
     char failure[320];
@@ -52,7 +54,9 @@ static void on_end(evutil_socket_t fd, short what, void *arg)
                          login->failure[0] == '\0' ? NULL : login->failure);
 }
 
-/* One at a time: a server hangs up on the first one that it refuses. */
+/* Sends the next auth request, or finishes if none is left. Requests are sent
+ * one at a time, because the server disconnects after the first one that it
+ * rejects. */
 static void send_auth(struct relay_login *login)
 {
     struct slice frame;
@@ -70,7 +74,8 @@ static void send_auth(struct relay_login *login)
 
 /* ---- SASL ---------------------------------------------------------------- */
 
-/* On the job's thread. */
+/* Notifies the event loop that a SASL step is complete. Runs on the job's
+ * thread. */
 static void wake(void *arg)
 {
     const struct relay_login *login = arg;
@@ -99,7 +104,7 @@ static void on_turn_done(evutil_socket_t fd, short what, void *arg)
     (void)eventfd_read(fd, &(eventfd_t){0});
     status = sasl_work_result(blocking_job_arg(login->job), &login->sasl);
     if (login->over) {
-        /* Nobody waits for it. */
+        /* Authentication has already finished, so discard the result. */
     } else if (status == SASL_FAILED) {
         finish(login, "SASL", sasl_reason(login->sasl));
     } else if (status == SASL_DONE) {
@@ -131,9 +136,10 @@ static void take_token(struct relay_login *login, struct slice frame)
     }
 }
 
-/* ---- the whole ----------------------------------------------------------- */
+/* ---- server replies and lifecycle ---- */
 
-/* A new connection has no watches, so the server sends nothing else. */
+/* Handles the reply to a SASL or auth request. A new connection has no watches,
+ * so any other frame is an error. */
 static void take_answer(struct relay_login *login, struct slice frame)
 {
     bool sasl = login->sasl != NULL;

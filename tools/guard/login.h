@@ -1,7 +1,8 @@
-/* Logs a relayed connection in, for a program that does not: SASL, then other
- * credentials. It happens between the server's answer to the handshake and the
- * moment when the program gets that answer. One thread, that of the event base;
- * each step of SASL has its own, as Kerberos blocks. */
+/* Authenticates a relayed connection on behalf of the program, first with SASL
+ * and then with auth requests. This happens after the server's handshake reply
+ * has arrived and before it is forwarded to the program. The code runs on the
+ * event loop's thread, but each SASL step runs on a separate thread because
+ * Kerberos calls block. */
 #ifndef CORRAL_TOOLS_GUARD_LOGIN_H
 #define CORRAL_TOOLS_GUARD_LOGIN_H
 
@@ -11,8 +12,8 @@ struct relay_login;
 struct sasl_user;
 
 struct credentials {
-    const struct sasl_user *user; /* NULL: no SASL */
-    struct slice auths;           /* whole requests of ZK_OP_AUTH */
+    const struct sasl_user *user; /* NULL if SASL is not used */
+    struct slice auths;           /* encoded ZK_OP_AUTH request frames */
 };
 
 static inline bool credentials_exist(const struct credentials *credentials)
@@ -22,21 +23,23 @@ static inline bool credentials_exist(const struct credentials *credentials)
 
 struct relay_login_settings {
     struct event_base *base;
-    const struct credentials *credentials; /* they exist */
+    const struct credentials *credentials; /* must not be empty */
     struct half *server;
     const char *host; /* the server's name, for Kerberos */
-    /* Called once, from the loop. failure: NULL if all was accepted; else it
-     * lives until the login is destroyed, which this may do. */
+    /* Called once from the event loop when authentication is finished. failure
+     * is NULL on success, and otherwise remains valid until the login is
+     * destroyed. The callback may destroy the login. */
     void (*done)(void *arg, const char *failure);
     void *arg;
 };
 
 struct relay_login *
 relay_login_start(const struct relay_login_settings *settings);
-void relay_login_destroy(struct relay_login *login); /* NULL is fine */
-/* What the server has sent. */
+void relay_login_destroy(struct relay_login *login); /* accepts NULL */
+/* Processes bytes that were received from the server. */
 void relay_login_take(struct relay_login *login, struct slice bytes);
-/* The server has hung up. Calls back later, as ever. */
+/* Reports that the server has closed the connection. The done callback runs
+ * later, from the event loop. */
 void relay_login_server_ended(struct relay_login *login);
 
 #endif

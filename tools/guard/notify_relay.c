@@ -18,8 +18,8 @@
 enum {
     MESSAGE_MAX = 4096,    /* systemd's limit */
     DESCRIPTORS_MAX = 253, /* the kernel's limit for one message */
-    BATCH_MAX = 64,        /* messages in one turn of the event loop */
-    RETRY_US = 10000       /* while the manager's queue is full */
+    BATCH_MAX = 64,        /* messages per event loop iteration */
+    RETRY_US = 10000       /* retry delay when the manager's queue is full */
 };
 
 struct message {
@@ -35,7 +35,7 @@ struct notify_relay {
     const uid_t *users;
     size_t users_count;
     struct event *readable, *retry;
-    bool has_message; /* it was received, but not sent yet */
+    bool has_message; /* message has been received but not yet sent */
     struct message message;
     char variable[160];
 };
@@ -65,7 +65,8 @@ static bool is_allowed(const struct notify_relay *relay, uid_t user)
     return user == 0;
 }
 
-/* Takes the descriptors of a message. Returns true if its sender is allowed. */
+/* Stores the file descriptors that are attached to a message. Returns true if
+ * the sender is allowed. */
 static bool read_control(struct notify_relay *relay, struct msghdr *header)
 {
     bool allowed = false;
@@ -88,8 +89,9 @@ static bool read_control(struct notify_relay *relay, struct msghdr *header)
     return allowed;
 }
 
-/* Leaves out MAINPID=. If the command became the main process, systemd would
- * stop waiting for the guard to close the sessions. */
+/* Copies the lines of a message, except for MAINPID=. If the command became the
+ * main process, systemd would stop waiting for the guard to close the
+ * sessions. */
 static void copy_lines(struct slice text, struct buf *out)
 {
     struct slice line;

@@ -1,4 +1,4 @@
-/* Asks the kernel for the owner of a socket. */
+/* Queries the kernel for the owner of a socket. */
 #include "tools/guard/peer_user.h"
 
 #include <errno.h>
@@ -74,7 +74,8 @@ bool peer_user(int fd, uid_t *user)
         getpeername(fd, &theirs.any, &theirs_len) != 0) {
         return false;
     }
-    /* Their socket: its source is our peer. */
+    /* Look up the peer's socket, whose source address is this socket's peer
+     * address. */
     question.socket.sdiag_family = (__u8)theirs.any.sa_family;
     put_address(&theirs, &question.socket.id.idiag_sport,
                 question.socket.id.idiag_src);
@@ -91,7 +92,8 @@ bool peer_user(int fd, uid_t *user)
                     : EPROTO;
         return false;
     }
-    /* Some kernels say root of a socket that its program has closed. */
+    /* Some kernels report root as the owner of a socket that has been
+     * closed. */
     if (answer.body.socket.idiag_inode == 0) {
         errno = ENOENT;
         return false;

@@ -1,13 +1,14 @@
-/* Who is at the other end of a TCP connection within this machine: the kernel
- * tells any user whose a socket is (sock_diag). */
+/* Identifies the user at the other end of a local TCP connection through
+ * sock_diag(7), which requires no privileges. */
 #ifndef CORRAL_TOOLS_GUARD_PEER_USER_H
 #define CORRAL_TOOLS_GUARD_PEER_USER_H
 
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* The user who created the socket at the other end of fd. False: the kernel
- * does not know it (errno; ENOENT: it is closed already). */
+/* Stores the owner of the socket at the other end of fd in *user. Returns false
+ * with errno set if the owner is unknown. ENOENT means that the peer has
+ * already closed its socket. */
 bool peer_user(int fd, uid_t *user);
 
 #endif

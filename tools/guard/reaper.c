@@ -1,5 +1,5 @@
-/* Starts a command, passes signals on to it, and outlives all that it starts.
- */
+/* Implements the reaper process, which starts a command, forwards signals to
+ * it, and waits for all of its descendants. */
 #include "tools/guard/reaper.h"
 
 #include <errno.h>
@@ -20,36 +20,41 @@
 #include "tools/guard/helper_main.h"
 #include "tools/guard/service_manager.h"
 
-/* Its names in ps. A kill of all that is called corral does not hit them. */
+/* The reaper's names in ps. They do not contain "corral", so that killing
+ * processes by that name spares the reaper. */
 #define FREE_NAME "guard-keeper"
 #define BOUND_NAME "lock-keeper"
 
 enum {
-    AGAIN_MS = 20, /* no signal says that an orphan has become our child */
+    /* The polling interval while killing processes. No signal announces that an
+     * orphan has been adopted. */
+    AGAIN_MS = 20,
     /* The interval for polling for orphans during a graceful shutdown. */
     ORPHANS_MS = 100,
-    /* For keepers and helpers among the processes that are killed, which free
-     * the locks of those. */
+    /* The grace period for nested reapers and helpers when a process tree is
+     * killed, so that they can release the locks of the killed processes. */
     SPARE_MS = 1000,
-    /* For systemd to signal the rest of a unit after its main process. */
+    /* How long to wait for systemd to signal the rest of a unit after its main
+     * process. */
     MANAGER_MS = 250,
     WAIT_MAX_MS = 3600000,
 };
 
-/* The keeper's own state. */
+/* The state of the reaper process. */
 struct keeping {
     bool bound;
     pid_t starter;
-    int starter_fd; /* -1: closed */
-    int helper_fd;  /* -1: none */
+    int starter_fd; /* socket to the starter, or -1 once it is closed */
+    int helper_fd;  /* socket to the helper process, or -1 */
     struct forwarder forwarder;
     bool reported_empty;
-    bool leave_rest, kill_rest; /* set by the final order from the starter */
-    int64_t until_ms;           /* when the processes are killed */
-    int64_t killed_ms;          /* when the killing began; 0: not yet */
-    /* The signals that the keeper has received from systemd itself. */
+    bool leave_rest, kill_rest; /* set by the starter's final message */
+    int64_t until_ms;           /* deadline at which the processes are killed */
+    int64_t killed_ms;          /* when killing began, or 0 */
+    /* The signals that the reaper has received directly from systemd. */
     sigset_t from_manager;
-    /* A signal that the starter has received from systemd; number 0: none. */
+    /* A signal from systemd to the starter that has not been forwarded yet. Its
+     * number is 0 if there is none. */
     struct forwarded_signal deferred;
     int64_t deferred_until_ms;
 };
@@ -114,8 +119,9 @@ void keeper_kill_orphans(void)
     } while (killed);
 }
 
-/* The children of the killed become ours, and are killed the next time. False:
- * we can kill none. */
+/* Kills the command's process group and the reaper's children. Their children
+ * are then adopted and are killed by the next call. Returns false if no process
+ * can be killed. */
 static bool kill_tree(struct keeping *keeping)
 {
     int64_t now_ms = clock_monotonic_ms();
@@ -171,7 +177,7 @@ static bool reap(struct keeping *keeping)
 /* ---- the command --------------------------------------------------------- */
 
 /* Waits until the starter has prepared the new process group for the command.
- * The starter signals this by sending its first order, which is left in the
+ * The starter signals this by sending its first message, which is left in the
  * socket for the reaper process to read. */
 static void await_starter(const struct keeping *keeping)
 {
@@ -210,7 +216,7 @@ static void execute(const struct keeping *keeping, char *const *command,
     _exit(err == ENOENT ? 127 : 126);
 }
 
-/* Gives what the starter is told first. */
+/* Forks and executes the command. Returns its PID or a negative errno. */
 static int start_command(struct keeping *keeping, char *const *command,
                          const sigset_t *mask)
 {
@@ -244,9 +250,10 @@ static void forward(struct keeping *keeping, struct forwarded_signal signal)
     }
 }
 
-/* Forwards a signal from systemd, unless the keeper has received it too. In
- * that case systemd is signaling the whole unit (KillMode=control-group), and
- * many programs abandon their orderly shutdown at a second SIGTERM. */
+/* Forwards a deferred signal from systemd, unless the reaper has received it
+ * too. In that case systemd is signaling the whole unit
+ * (KillMode=control-group), and many programs abandon their orderly shutdown at
+ * a second SIGTERM. */
 static void settle_deferred(struct keeping *keeping, bool wait)
 {
     int number = keeping->deferred.number;
@@ -303,8 +310,8 @@ static void read_orders(struct keeping *keeping)
         } else if (n < 0 && errno == EAGAIN) {
             return;
         } else if (n >= 0 || errno != ECONNRESET) {
-            /* The starter has exited. ECONNRESET is excluded because orders may
-             * still be queued after that error. */
+            /* The starter has exited. ECONNRESET is excluded because messages
+             * may still be queued after that error. */
             (void)close(keeping->starter_fd);
             keeping->starter_fd = -1;
             keeping->kill_rest = false; /* Wait for unkillable processes. */
@@ -392,9 +399,10 @@ static void tell_helper(const struct keeping *keeping, enum helper_message type)
     }
 }
 
-/* ---- the process --------------------------------------------------------- */
+/* ---- process entry point ---- */
 
-/* False: keeper_start() has not written them. */
+/* Parses the arguments that keeper_start() passes. Returns false if they are
+ * invalid. */
 static bool take_words(struct keeping *keeping, char *const *words)
 {
     for (int i = 0; i < 4; i++) {
@@ -422,7 +430,8 @@ int keeper_main(char *const *words)
     CHECK(sigemptyset(&keeping.from_manager) == 0);
     CHECK(sigfillset(&set) == 0);
     CHECK(pthread_sigmask(SIG_BLOCK, &set, &before) == 0);
-    (void)signal(SIGCHLD, SIG_DFL); /* when ignored, children leave no status */
+    /* Children leave no exit status if SIGCHLD is ignored. */
+    (void)signal(SIGCHLD, SIG_DFL);
     (void)prctl(PR_SET_NAME, keeping.bound ? BOUND_NAME : FREE_NAME);
     keeper_adopt_orphans(true);
     signal_fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);

@@ -1,11 +1,13 @@
-/* The parent of a command and of all that it starts, as a process of its own:
- * it has no children left when their whole tree is gone, also after the process
- * that started it was killed. It needs no thread, and the program that starts
- * it may have some.
+/* The reaper is a separate process that runs a command and, as a Linux child
+ * subreaper, adopts all of the command's orphaned descendants. When the reaper
+ * has no children left, the whole process tree has exited. This works even if
+ * the process that started the reaper (the "starter") has been killed. The
+ * reaper needs no threads, and the starter may be multi-threaded.
  *
- * The command of `corral guard` outlives the starter. That of `corral lock` is
- * bound to it: it has a process group of its own, and the keeper kills the
- * whole tree when the starter is gone or has not extended its time. */
+ * The command of `corral guard` can outlive the starter. The command of `corral
+ * lock` is "bound" to the starter: it runs in its own process group, and the
+ * reaper kills the whole tree if the starter exits or fails to extend the
+ * deadline. */
 #ifndef CORRAL_TOOLS_GUARD_REAPER_H
 #define CORRAL_TOOLS_GUARD_REAPER_H
 
@@ -17,13 +19,13 @@
 
 #include "tools/guard/forwarder.h"
 
-/* The first argument of its process. */
+/* The first argument with which corral runs as the reaper process. */
 #define KEEPER_WORD "_keep"
 
-/* Whether processes whose parent is gone become the caller's children. */
+/* Sets whether the calling process adopts its orphaned descendants. */
 void keeper_adopt_orphans(bool adopt);
-/* Kills the caller's children and all that they have started, except keepers of
- * bound commands and helpers. */
+/* Kills all descendants of the calling process, except for helper processes and
+ * the reapers of bound commands. */
 void keeper_kill_orphans(void);
 /* Converts a status from waitpid() to the exit code, or to 128 plus the number
  * of the fatal signal. */
@@ -32,18 +34,21 @@ int keeper_status(int how);
  * follow KEEPER_WORD. */
 int keeper_main(char *const *words);
 
-/* ---- for the starter (keeper_start.c) ---- */
+/* ---- interface for the starter (reaper_start.c) ---- */
 
 struct keeper_options {
     char *const *command;
     char *const *env;
-    const sigset_t *mask; /* of the command */
-    int stdin_fd;         /* -1: ours */
-    /* -1: none. Not bound: the lock that keeper and command inherit. Bound: the
-     * helper's socket (client-lib/guard/helper.h), for the keeper only. */
+    const sigset_t *mask; /* the command's signal mask */
+    int stdin_fd; /* the command's standard input, or -1 to inherit it */
+    /* A descriptor to pass on, or -1. For an unbound command, this is the lock
+     * that both the reaper and the command inherit. For a bound command, it is
+     * the helper's socket (client-lib/guard/helper.h), which only the reaper
+     * inherits. */
     int fd;
     bool bound;
-    int64_t live_until_ms; /* if bound; clock_monotonic_ms() */
+    /* The initial deadline of a bound command, in clock_monotonic_ms() time. */
+    int64_t live_until_ms;
     /* Called for a bound command after its process group has been created and
      * before the command is executed. */
     void (*prepare)(void *arg, pid_t group);
@@ -51,16 +56,17 @@ struct keeper_options {
 };
 
 struct keeper {
-    pid_t pid;     /* 0: it was not started */
-    pid_t command; /* 0: it was not executed, or that is not known */
+    pid_t pid;     /* the reaper's PID, or 0 if it was not started */
+    pid_t command; /* the command's PID, or 0 if not started or unknown */
     int fd;        /* the socket to the reaper process, or -1 */
 };
 
 enum keeper_event {
-    KEEPER_FORKED,  /* value: the PID of a bound command, which awaits an order
-                     */
-    KEEPER_STARTED, /* value: the command's PID, or a negative errno */
-    KEEPER_EXITED,  /* value: the command's status from waitpid() */
+    /* The value is the PID of a bound command, which waits for the starter's
+     * first message before it is executed. */
+    KEEPER_FORKED,
+    KEEPER_STARTED,   /* value: the command's PID, or a negative errno */
+    KEEPER_EXITED,    /* value: the command's status from waitpid() */
     KEEPER_TREE_EMPTY /* the last process has exited */
 };
 
@@ -71,7 +77,8 @@ struct keeper_report {
     int stop_signal; /* the forwarded signal that stopped the command, or 0 */
 };
 
-/* How to execute this program again: static, or in path. */
+/* Returns a path with which the current program can be executed again. The
+ * result is either a static string or path. */
 const char *keeper_program(char path[PATH_MAX]);
 /* Starts the reaper process and waits until the command is running. Returns 0
  * or an errno. If keeper->pid is set after an error, the caller must still call
@@ -95,7 +102,7 @@ int keeper_read_report(const struct keeper *keeper,
  * killed first. Otherwise, they keep running. */
 int keeper_finish(struct keeper *keeper, bool kill_rest);
 
-/* ---- between the two ---- */
+/* ---- messages from the starter to the reaper ---- */
 
 /* A message to the reaper process. */
 struct keeper_order {

@@ -1,4 +1,4 @@
-/* Starts a keeper, and talks to it. */
+/* Starts a reaper process and communicates with it. */
 #include <errno.h>
 #include <poll.h>
 #include <spawn.h>
@@ -15,11 +15,13 @@
 #include "base/portable.h"
 #include "tools/guard/reaper.h"
 
-/* A killed process may hang in the kernel, such as on a lost file server. */
+/* The time limit for the reaper to exit. A killed process can hang in the
+ * kernel, for example on an unreachable file server. */
 #define KILLED_MS 5000
 
-/* Under valgrind or the dynamic loader, /proc/self/exe is that one. After an
- * upgrade it is the only way to the program that runs. */
+/* Avoids /proc/self/exe where possible, because under valgrind or an explicitly
+ * invoked dynamic loader it refers to that tool. After an upgrade has replaced
+ * the file, however, it is the only path to the running program. */
 const char *keeper_program(char path[PATH_MAX])
 {
     static const char self[] = "/proc/self/exe";
@@ -35,7 +37,8 @@ const char *keeper_program(char path[PATH_MAX])
     return access(path, X_OK) == 0 ? path : self;
 }
 
-/* corral _keep bound|free SOCKET FD COMMAND... */
+/* Spawns "corral _keep bound|free SOCKET FD COMMAND...". Returns 0 or an
+ * errno. */
 static int spawn(const struct keeper_options *options, int socket_fd,
                  pid_t *pid)
 {
@@ -61,7 +64,8 @@ static int spawn(const struct keeper_options *options, int socket_fd,
     memcpy(argv + first_count, options->command, count * sizeof(*argv));
     CHECK(posix_spawnattr_init(&attributes) == 0);
     CHECK(posix_spawnattr_setsigmask(&attributes, options->mask) == 0);
-    /* What kills or stops the starter's process group must not hit it. */
+    /* Give the reaper of a bound command its own process group, so that signals
+     * to the starter's group do not kill or stop it. */
     CHECK(posix_spawnattr_setflags(
               &attributes, options->bound
                                ? POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETPGROUP
@@ -94,7 +98,7 @@ static ssize_t receive(const struct keeper *keeper,
     ssize_t n;
 
     /* Retry after ECONNRESET, which means that the reaper process exited with
-     * unread orders. The kernel returns this error once, before any reports
+     * unread messages. The kernel returns this error once, before any reports
      * that are still queued. */
     do {
         n = recv(keeper->fd, report, sizeof(*report), flags);
@@ -102,8 +106,8 @@ static ssize_t receive(const struct keeper *keeper,
     return n;
 }
 
-/* Ignores errors, because keeper_read_report() detects that the reaper process
- * has died. */
+/* Sends a message to the reaper. Errors are ignored, because
+ * keeper_read_report() detects that the reaper has died. */
 static void send_order(const struct keeper *keeper, struct keeper_order order)
 {
     (void)send(keeper->fd, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -162,7 +166,7 @@ int keeper_read_report(const struct keeper *keeper,
 
 int keeper_finish(struct keeper *keeper, bool kill_rest)
 {
-    struct pollfd end = {.fd = keeper->fd}; /* only POLLHUP */
+    struct pollfd end = {.fd = keeper->fd}; /* Wait only for POLLHUP. */
     int ready, how = 0;
 
     send_order(keeper,

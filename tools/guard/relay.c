@@ -1,4 +1,5 @@
-/* Accepts the program's connections, and ends its sessions after it. */
+/* Accepts the guarded program's connections, and closes its sessions after it
+ * exits. */
 #include "tools/guard/relay.h"
 
 #include <errno.h>
@@ -18,12 +19,14 @@
 #include "tools/guard/timer.h"
 
 enum {
-    BACKLOG = 4096,    /* the kernel's own limit is lower */
-    ACCEPTS_MAX = 64,  /* per wake-up */
-    RESUMES_MAX = 32,  /* at the same time: servers may take 60 */
-    PORTS_TRIED = 100, /* until both addresses have a free one */
-    /* The kernel may take a moment to tell that a dead program's connection is
-     * closed. One that stays open is somebody else's. */
+    BACKLOG = 4096,   /* the kernel caps this at its own limit */
+    ACCEPTS_MAX = 64, /* connections accepted per wake-up */
+    /* Sessions that are closed concurrently. Servers often allow only 60
+     * connections per host. */
+    RESUMES_MAX = 32,
+    PORTS_TRIED = 100, /* attempts to find a port free on IPv4 and IPv6 */
+    /* How long to wait for the kernel to close an exited program's connections.
+     * A connection that is still open afterwards belongs to another process. */
     OPEN_MS = 1000,
 };
 
@@ -32,12 +35,14 @@ enum { IPV4, IPV6, FAMILIES };
 struct relay {
     struct relay_settings settings;
     struct links links;
-    int fds[FAMILIES]; /* -1: none */
+    int fds[FAMILIES]; /* listening sockets, or -1 */
     struct event *accepts[FAMILIES];
     uint16_t port;
-    bool full; /* no descriptor is left: accepts again when a link ends */
+    /* Accepting is paused until a link changes, because the process is out of
+     * file descriptors. */
+    bool full;
     bool refused, warned_of_file;
-    /* While sessions are ended: */
+    /* State of the relay_end_sessions() call that is in progress. */
     void (*done)(void *arg);
     void *done_arg;
     struct event *limit, *open_limit;
@@ -67,7 +72,8 @@ static int listen_on(int family, uint16_t port)
     return fd;
 }
 
-/* Both addresses have the same port. False: errno. */
+/* Listens on the same port for IPv4 and IPv6. Returns false with errno set on
+ * failure. */
 static bool listen_at(struct relay *relay, uint16_t port)
 {
     for (int left = port == 0 ? PORTS_TRIED : 1; left > 0; left--) {
@@ -81,7 +87,9 @@ static bool listen_at(struct relay *relay, uint16_t port)
         relay->fds[IPV6] = listen_on(AF_INET6, relay->port);
         err = errno;
         if (relay->fds[IPV6] >= 0 || err != EADDRINUSE) {
-            return true; /* or the machine has no IPv6 */
+            /* Ignore other IPv6 errors, because the machine may not support
+             * IPv6. */
+            return true;
         }
         (void)close(relay->fds[IPV4]);
         relay->fds[IPV4] = -1;
@@ -156,7 +164,7 @@ void relay_open(struct relay *relay)
     }
 }
 
-/* ---- the end of the program's sessions ----------------------------------- */
+/* ---- closing the program's sessions ---- */
 
 static void finish(struct relay *relay)
 {
@@ -168,7 +176,9 @@ static void finish(struct relay *relay)
     done(relay->done_arg);
 }
 
-/* How many links are about to be finished. */
+/* Starts closing the sessions of held links, and destroys links that are not
+ * relaying yet. Returns the number of links that the relay must still wait
+ * for. */
 static size_t end_links(struct relay *relay)
 {
     size_t busy = 0;
@@ -179,7 +189,7 @@ static size_t end_links(struct relay *relay)
         switch (link->phase) {
             case LINK_BEGINS:
             case LINK_DIALS:
-            case LINK_GREETS: /* its session is resumed then */
+            case LINK_GREETS: /* its session, if any, is resumed later */
                 link_destroy(link);
                 break;
             case LINK_PASSES:
@@ -200,7 +210,8 @@ static size_t end_links(struct relay *relay)
     return busy;
 }
 
-/* After any change of a link. */
+/* Runs after any link has changed. Resumes accepting if it was paused, and
+ * continues closing sessions. */
 static void on_changed(evutil_socket_t fd, short what, void *arg)
 {
     struct relay *relay = arg;
@@ -275,7 +286,7 @@ void relay_end_sessions(struct relay *relay, int limit_ms,
     event_active(relay->links.changed, EV_TIMEOUT, 0);
 }
 
-/* ---- the whole ----------------------------------------------------------- */
+/* ---- creation and destruction ---- */
 
 int relay_create(const struct relay_settings *settings, struct relay **relay,
                  const char **why)

@@ -1,8 +1,9 @@
-/* A relay on the loopback between a program and its ensemble. It passes all
- * bytes both ways, learns from handshakes which sessions the program has, and
- * ends those that are still the program's when that is gone.
+/* A loopback proxy between a program and its ensemble. The relay forwards all
+ * bytes in both directions and learns the program's sessions from the
+ * handshakes. After the program exits, the relay closes the sessions that no
+ * other client has taken over.
  *
- * One thread, that of the event base. */
+ * All functions must be called on the event loop's thread. */
 #ifndef CORRAL_TOOLS_GUARD_RELAY_H
 #define CORRAL_TOOLS_GUARD_RELAY_H
 
@@ -18,30 +19,32 @@ struct secure;
 
 struct relay_settings {
     struct event_base *base;
-    const struct hosts *hosts;      /* the ensemble */
-    struct secure *secure;          /* TLS to it; NULL: none */
-    struct credentials credentials; /* for each connection */
-    struct state *state;            /* has the sessions and the port */
-    uint16_t port;                  /* 0: any */
-    const uid_t *users;             /* who may connect */
+    const struct hosts *hosts;      /* the ensemble's servers */
+    struct secure *secure;          /* TLS settings for the servers, or NULL */
+    struct credentials credentials; /* sent on every connection */
+    struct state *state;            /* state file with the sessions and port */
+    uint16_t port;                  /* 0 selects a free port */
+    const uid_t *users;             /* the users who may connect */
     size_t users_count;
     void (*warn)(void *arg, const char *text);
     void *arg;
 };
 
-/* Listens on 127.0.0.1 and, if the machine has it, on ::1. Nobody is answered
- * before relay_open(). settings are copied, what they point to is borrowed.
- * ERR_IO: *why says it. */
+/* Creates a relay that listens on 127.0.0.1 and, if available, on ::1.
+ * Connections are not accepted until relay_open() is called. settings is
+ * copied, but the objects that it points to must outlive the relay. On failure,
+ * returns ERR_IO with the reason in *why. */
 int relay_create(const struct relay_settings *settings, struct relay **relay,
                  const char **why);
-void relay_destroy(struct relay *relay); /* NULL is fine */
+void relay_destroy(struct relay *relay); /* accepts NULL */
 void relay_open(struct relay *relay);
 uint16_t relay_port(const struct relay *relay);
 
-/* For when the program is gone: ends the sessions of the file that are still
- * its own, then calls done, after limit_ms at the latest. Those that are left
- * in the file could not be ended, because no server answered. Takes the place
- * of an earlier call that has not called back. */
+/* Closes the sessions in the state file that still belong to the program, which
+ * must have exited. Calls done when it has finished, or after limit_ms at the
+ * latest. Sessions that could not be closed because no server responded remain
+ * in the file. A new call replaces an earlier call that is still in
+ * progress. */
 void relay_end_sessions(struct relay *relay, int limit_ms,
                         void (*done)(void *arg), void *arg);
 

@@ -1,4 +1,4 @@
-/* Timers of libevent, in ms. */
+/* A helper for setting libevent timeouts in milliseconds. */
 #ifndef CORRAL_TOOLS_GUARD_TIMER_H
 #define CORRAL_TOOLS_GUARD_TIMER_H
 
@@ -7,7 +7,8 @@
 
 #include "base/check.h"
 
-/* Also the time-out of an event for a descriptor. */
+/* Adds an event with a timeout. The event can be a timer or a descriptor
+ * event. */
 static inline void timer_set(struct event *event, int64_t ms)
 {
     const struct timeval timeout = {.tv_sec = ms / 1000,
