@@ -1,4 +1,5 @@
-/* Jobs: what they need before they begin, their slices, and their end. */
+/* Runs admin commands as jobs: checks their preconditions and authorization,
+ * executes them in slices, and frees them. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -52,7 +53,8 @@ static struct admin_job *make(struct loop *loop,
 struct admin_job *admin_begin(struct loop *loop, const char *word,
                               struct slice rest)
 {
-    /* frame_four_letter_word() gives only words of the table. */
+    /* The lookup succeeds, because frame_four_letter_word() returns only known
+     * commands. */
     struct admin_job *job = make(loop, admin_find_word(word));
 
     CHECK(job->command != NULL);
@@ -86,7 +88,8 @@ bool admin_job_dumps(const struct admin_job *job)
     return job->command != NULL && (job->command->flags & ADMIN_DUMP) != 0;
 }
 
-/* One that held the replica for one slice only needs no break after it. */
+/* Ends a job's dump, and delays the next dump for as long as this one blocked
+ * requests. No delay is needed if it blocked them for only one slice. */
 static void end_dump(struct admin_job *job)
 {
     struct admin_state *state = loop_admin(job->loop);
@@ -112,8 +115,9 @@ static void refuse(struct admin_job *job, int status, const char *why)
     (void)snprintf(job->error, sizeof(job->error), "%s", why);
 }
 
-/* As ZooKeeper: "digest USER:PASSWORD", "ip" or "x509" in the header. HTTP's
- * own Basic is the same as digest. */
+/* Verifies that the request comes from an administrator. As in ZooKeeper, the
+ * Authorization header is "digest USER:PASSWORD", "ip" or "x509". HTTP Basic
+ * authentication is treated as digest. */
 static void authorise(struct admin_job *job)
 {
     const struct admin_request *request = job->request;
@@ -180,7 +184,8 @@ static void read_mask(struct admin_job *job)
     }
 }
 
-/* What a command asks for before it runs. */
+/* Checks an HTTP request's method, origin, authorization and parameters before
+ * the command runs. */
 static void check_request(struct admin_job *job)
 {
     int flags = job->command->flags;
@@ -202,7 +207,8 @@ static void check_request(struct admin_job *job)
     }
 }
 
-/* False: it is refused, and job->error says why. */
+/* Checks whether the job may run, and starts it. Returns false with the reason
+ * in job->error if it is rejected. */
 static bool begin(struct admin_job *job)
 {
     struct inspect_server server;
@@ -230,7 +236,8 @@ static bool begin(struct admin_job *job)
     return job->error[0] == '\0';
 }
 
-/* Every object of /commands ends so. */
+/* Closes the JSON response. Responses under /commands end with the fields
+ * "command" and "error". */
 static void end_json(struct admin_job *job)
 {
     struct json *json = &job->json;
@@ -245,7 +252,8 @@ static void end_json(struct admin_job *job)
     buf_append_text(json->out, "\n");
 }
 
-/* As admin_step(), between the begin and the end of the answer. */
+/* Starts the job if necessary and runs its command once. Returns true when the
+ * command is complete. */
 static bool step(struct admin_job *job, struct buf *out)
 {
     if (!job->begun && !begin(job)) {

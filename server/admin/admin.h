@@ -1,5 +1,5 @@
-/* What admin/ remembers between answers. The loop keeps it; it begins
- * zeroed. */
+/* Declares the state that admin/ keeps between commands. The event loop owns
+ * this state and initializes it to zero. */
 #ifndef CORRAL_SERVER_ADMIN_ADMIN_H
 #define CORRAL_SERVER_ADMIN_ADMIN_H
 
@@ -10,8 +10,9 @@
 struct loop;
 struct admin_job;
 
-/* Percentiles cover the last one or two minutes; after a longer time without a
- * request, all of that time. */
+/* Histogram snapshots from which recent percentiles are computed. They cover
+ * the last one to two minutes, or the whole interval if the metrics were not
+ * requested for longer than that. */
 struct admin_times {
     struct histogram older, newer, recent;
 };
@@ -24,9 +25,12 @@ enum admin_times_of {
 };
 
 struct admin_state {
-    uint64_t trace_mask_flipped;  /* stmk: exclusive-or with the default */
-    const struct admin_job *dump; /* the one under way, or NULL */
-    int64_t dump_again_ms; /* none before this time: requests need theirs */
+    /* the stmk trace mask, XORed with its default */
+    uint64_t trace_mask_flipped;
+    const struct admin_job *dump; /* the dump in progress, or NULL */
+    /* No dump may start before this time, so that client requests can catch
+     * up. */
+    int64_t dump_again_ms;
     struct admin_times times[TIMES_COUNT];
     int64_t times_copied_ms;
 };

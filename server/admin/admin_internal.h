@@ -1,4 +1,5 @@
-/* The parts of admin, for this folder only. */
+/* Private declarations for the admin commands. Each request runs as a job,
+ * which produces its output in slices of about 1 ms. */
 #ifndef CORRAL_SERVER_ADMIN_ADMIN_INTERNAL_H
 #define CORRAL_SERVER_ADMIN_ADMIN_INTERNAL_H
 
@@ -9,65 +10,77 @@
 #include "server/view.h"
 
 enum admin_flag {
-    ADMIN_ALWAYS = 1, /* the word answers while the server does not serve */
-    ADMIN_JSON_ALWAYS = 2, /* the command does */
-    ADMIN_DUMP = 4,        /* needs the replica unchanged, over many slices */
-    ADMIN_POST = 8,        /* changes much: only by POST */
-    ADMIN_AUTHORISED = 16, /* only for administrators */
-    ADMIN_CHANGES = 32,    /* changes little: also by GET, as in ZooKeeper */
-    ADMIN_MIGRATES = 64,   /* is for a server with migrateFrom lines */
-    ADMIN_TEXT = 128,      /* a page that is text */
+    /* The four-letter command works even while the server is not serving
+     * clients. */
+    ADMIN_ALWAYS = 1,
+    /* The HTTP command works even while the server is not serving clients. */
+    ADMIN_JSON_ALWAYS = 2,
+    /* The command needs the replica to stay unchanged across slices. */
+    ADMIN_DUMP = 4,
+    ADMIN_POST = 8,        /* makes major changes, so POST is required */
+    ADMIN_AUTHORISED = 16, /* restricted to administrators */
+    /* Makes minor changes, so GET is also accepted, as in ZooKeeper. */
+    ADMIN_CHANGES = 32,
+    ADMIN_MIGRATES = 64, /* intended for a server with migrateFrom lines */
+    ADMIN_TEXT = 128,    /* the page is plain text instead of JSON */
 };
 
-/* Appends text to out; false: more to do. */
+/* Runs one slice of a command and appends its output to out. Returns true when
+ * the command is complete. */
 typedef bool admin_fn(struct admin_job *job, struct buf *out);
 
-/* One job in its two formats: a four-letter word, and a command of
- * /commands. */
+/* A command that is available as a four-letter command, under /commands over
+ * HTTP, or both. */
 struct admin_command {
-    const char *word;     /* NULL: has none */
-    const char *names[3]; /* the command's, the first is shown; NULL: none */
-    /* In JSON it adds the fields of the answer's object: job->as_json. */
+    const char *word; /* the four-letter name, or NULL */
+    /* The HTTP name followed by its aliases. Unused entries are NULL. */
+    const char *names[3];
+    /* The implementation. If job->as_json is set, it adds fields to the
+     * response object instead of printing text. */
     admin_fn *fn;
     int flags;
 };
 
-/* What came by HTTP. Texts are NULL when they were not given. */
+/* An admin request received over HTTP. Strings that the request did not include
+ * are NULL. */
 struct admin_request {
-    const char *path; /* a page's: "/metrics"; NULL: a command */
-    const char *name; /* the command's, or an alias */
+    const char *path; /* a page such as "/metrics", or NULL for a command */
+    const char *name; /* the command's name or alias */
     bool post;
-    bool cross_site; /* a page of another site asks */
+    bool cross_site; /* the request came from a web page of another site */
     struct slice body;
-    const char *trace_mask, *verbose, *exclude; /* parameters */
-    const char *authorization; /* header: a scheme and its credentials */
-    const char *address;       /* the client's, without port */
-    const char *certificate;   /* its x509 id */
+    const char *trace_mask, *verbose, *exclude; /* query parameters */
+    const char *authorization; /* value of the Authorization header */
+    const char *address;       /* the client's address, without the port */
+    const char *certificate;   /* the client's x509 identity */
 };
-/* Gives a job. The request must live until admin_end(). */
+/* Creates a job for an HTTP request, which must remain valid until the caller
+ * frees the job with admin_end(). */
 struct admin_job *admin_ask(struct loop *loop,
                             const struct admin_request *request);
-/* After the first slice: of HTTP. */
+/* Returns the job's HTTP status code, which is valid after the first slice. */
 int admin_status(const struct admin_job *job);
 bool admin_job_dumps(const struct admin_job *job);
-/* True once a job has copied all that it shows: it has left the loop, and
- * another thread may print the rest by admin_step_apart(), which is like
- * admin_step(), and end it. */
+/* Detaches the job from the event loop if it has copied all the data it needs,
+ * and returns true in that case. Another thread may then print the remaining
+ * output with admin_step_apart(), which works like admin_step(), and free the
+ * job. */
 bool admin_part(struct admin_job *job);
 bool admin_step_apart(struct admin_job *job, struct buf *out);
 
-/* For dump: sessions or connections that expire together. */
+/* A group of sessions or connections that expire in the same interval, for the
+ * dump command. */
 struct admin_bucket {
-    int64_t time_ms; /* monotonic */
+    int64_t time_ms; /* end of the interval, on the monotonic clock */
     size_t count;
-    size_t first, last; /* rows + 1 */
+    size_t first, last; /* indexes of the first and last row, plus 1 */
 };
 struct admin_row {
     uint64_t session_id, conn_id;
-    size_t next; /* next row of the bucket + 1; 0: none */
+    size_t next; /* index of the bucket's next row plus 1, or 0 */
 };
 struct admin_table {
-    struct admin_bucket *buckets; /* by time */
+    struct admin_bucket *buckets; /* sorted by time */
     size_t buckets_count, buckets_capacity;
     struct admin_row *rows;
     size_t rows_count, rows_capacity;
@@ -76,62 +89,71 @@ struct admin_table {
 struct admin_job {
     struct loop *loop;
     struct replica *replica;
-    struct loop_view view;               /* as this slice began */
-    const struct admin_command *command; /* NULL: unknown */
-    const struct admin_request *request; /* NULL: a four-letter word */
-    struct json json;                    /* to out, when as_json */
-    char error[256];                     /* "": none */
-    uint64_t argument;                   /* the mask to set */
+    struct loop_view view; /* the loop's state at the start of this slice */
+    const struct admin_command *command; /* NULL for an unknown command */
+    const struct admin_request *request; /* NULL for a four-letter command */
+    struct json json; /* writes to the output buffer if as_json is set */
+    char error[256];  /* error message, or "" if there is none */
+    /* The trace mask to set, or the number of connections shed so far. */
+    uint64_t argument;
     int64_t slice_end_us;
-    unsigned items; /* done in this slice */
-    int status;     /* of HTTP */
+    unsigned items; /* items processed in this slice */
+    int status;     /* HTTP status code */
 
     int phase;
     bool as_json, begun;
-    bool holds;   /* the replica, for a dump */
-    bool listing; /* dump: a learner lists sessions without their expiry */
+    bool holds; /* the job has frozen the replica with admin_hold() */
+    /* The dump lists sessions without expiry times, because this server is not
+     * the leader. */
+    bool listing;
     uint64_t cursor;
     const void *place;
-    /* Dumps only. */
+    /* The remaining fields are used only by dumps. */
     int64_t held_since_ms, held_ms;
-    bool has_copied; /* nothing more is needed of the replica */
-    struct buf copy; /* of watches.c */
+    bool has_copied; /* the job no longer needs the replica */
+    struct buf copy; /* the copied watches (see watches.c) */
     size_t copy_max; /* the size limit of copy */
-    size_t copy_at;  /* printed so far */
-    uint64_t group;  /* the connection whose lines are printed */
+    size_t copy_at;  /* offset in copy of the next watch to print */
+    uint64_t group;  /* the connection whose watches are being printed */
     struct slice group_path;
     struct arena *arena;
     struct admin_table table;
-    size_t bucket, row; /* printed so far */
+    size_t bucket, row; /* position in table of the next row to print */
 };
 
-/* From here on a dump needs the replica unchanged: requests wait. At its end,
- * or by admin_release(), they go on. */
+/* Freeze and unfreeze the replica for a dump. Client requests wait from
+ * admin_hold() until admin_release() or the end of the job. */
 void admin_hold(struct admin_job *job);
 void admin_release(struct admin_job *job);
-/* This slice is over: return false to continue in the next. */
+/* Counts one item, and returns true if the slice has used up its time. The
+ * command should then return false to continue in the next slice. */
 bool admin_slice_over(struct admin_job *job);
-/* "3.10.0-corral-0.2.0, built on 2026-11-21 09:46 UTC" */
+/* Appends the version string, such as "3.10.0-corral-0.2.0, built on 2026-11-21
+ * 09:46 UTC". */
 void admin_version(struct buf *out);
-/* A number as Java prints a double rounded to four places: 0.0, 0.25,
- * 12.3457. */
+/* Appends a number rounded to four decimal places in Java's format, such as
+ * 0.0, 0.25 or 12.3457. */
 void admin_decimal(struct buf *out, double value);
 double admin_rounded(double value);
-/* inspect_server(); standalone as ZooKeeper means it. */
+/* Calls inspect_server(), but sets server->standalone by ZooKeeper's
+ * definition: no ensemble is configured. */
 void admin_look(const struct admin_job *job, struct inspect_server *server);
 const char *admin_mode(const struct inspect_server *server);
 
-/* commands.c: NULL is unknown. */
+/* Look up a command by four-letter name, HTTP name or page path. They return
+ * NULL if it is unknown. */
 const struct admin_command *admin_find_word(const char *word);
 const struct admin_command *admin_find_command(const char *name);
 const struct admin_command *admin_find_page(const char *path);
-/* In the order of their names; NULL behind the last. */
+/* Returns the name of the HTTP command at index in alphabetical order, or NULL
+ * if index is past the end. */
 const char *admin_command_name(size_t index);
 
-/* version.c: "version=\"0.2.0\",zookeeper=\"3.10.0\"" */
+/* Prometheus labels for the versions, such as
+ * version="0.2.0",zookeeper="3.10.0". Defined in version.c. */
 extern const char admin_version_labels[];
 
-/* The words and commands. */
+/* The command implementations, grouped by source file. */
 admin_fn admin_ruok, admin_isro, admin_reset_conns, admin_reset_server,
     admin_digests, admin_get_mask, admin_set_mask; /* short.c */
 admin_fn admin_srvr, admin_stat, admin_cons;       /* stat.c */
@@ -144,7 +166,7 @@ admin_fn admin_leader, admin_observers, admin_reset_observers,
     admin_voting_view, admin_zab_state, admin_last_snapshot; /* ensemble.c */
 admin_fn admin_snapshot, admin_restore, admin_shed;          /* change.c */
 admin_fn admin_migrate, admin_migrate_order;                 /* migrate.c */
-/* The pages. */
+/* The HTTP pages outside /commands. */
 admin_fn admin_live, admin_ready, admin_health; /* health.c */
 admin_fn admin_scrape;                          /* scrape.c */
 admin_fn admin_version_page;                    /* version.c */

@@ -1,4 +1,5 @@
-/* Commands that change much: snapshot, restore and shed_connections. */
+/* Implements the snapshot, restore and shed_connections commands. The first two
+ * only report that they are not supported. */
 #include <stdio.h>
 #include <string.h>
 
@@ -26,7 +27,8 @@ bool admin_restore(struct admin_job *job, struct buf *out)
                        "'corral restore' brings a backup back");
 }
 
-/* {"percentage": 10} */
+/* Parses a body of the form {"percentage": 10}. Returns the percentage, or -1
+ * if the body is invalid. */
 static int percentage(struct slice body)
 {
     char text[128];
@@ -44,8 +46,8 @@ static int percentage(struct slice body)
     return value >= 0 && value <= 100 ? value : -1;
 }
 
-/* Closes a share of the connections, so that their clients go to other servers.
- * Their sessions stay. */
+/* Closes the requested percentage of client connections, so that those clients
+ * move to other servers. Their sessions remain valid. */
 bool admin_shed(struct admin_job *job, struct buf *out)
 {
     int share = percentage(job->request->body);

@@ -1,11 +1,12 @@
-/* The table of all words and commands, and of the pages beside them. */
+/* Defines the tables of all four-letter commands, HTTP commands and other HTTP
+ * pages. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/array_size.h"
 #include "server/admin/admin_internal.h"
 
-/* By the commands' names. HACKING.md says what a new word needs. */
+/* The commands, sorted by HTTP name. HACKING.md explains how to add one. */
 static const struct admin_command commands[] = {
     {"conf", {"configuration", "conf", "config"}, admin_conf, 0},
     {"crst",

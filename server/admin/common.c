@@ -1,4 +1,4 @@
-/* What the functions of the commands have in common. */
+/* Provides helper functions shared by the admin commands. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -7,7 +7,8 @@
 #include "server/admin/admin_internal.h"
 #include "server/config/config.h"
 
-/* Reading the clock costs as much as an item or two. */
+/* The clock is read only once per this many items, because reading it costs as
+ * much as processing one or two items. */
 #define ITEMS_PER_LOOK 16
 
 void admin_hold(struct admin_job *job)

@@ -1,4 +1,5 @@
-/* dump: sessions by their expiry, ephemerals, connections. */
+/* Implements the dump command, which lists the sessions by expiry time, the
+ * ephemeral znodes and the connections. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
@@ -9,7 +10,7 @@
 #include "server/config/config.h"
 
 #define ADDRESS_SIZE 80
-/* The least width of a bucket, so that there are few. */
+/* Minimum width of an expiry bucket, which limits the number of buckets. */
 #define BUCKET_MS_MIN 1000
 /* ZooKeeper checks for idle connections this often. */
 #define CONNS_BUCKET_MS 10000
@@ -22,7 +23,7 @@ void admin_table_finish(struct admin_table *table)
     *table = (struct admin_table){0};
 }
 
-/* The first bucket at or after time_ms. */
+/* Returns the index of the first bucket at or after time_ms. */
 static size_t bucket_place(const struct admin_table *table, int64_t time_ms)
 {
     size_t low = 0, high = table->buckets_count;
@@ -59,7 +60,8 @@ static struct admin_bucket *bucket_at(struct admin_table *table,
     return &table->buckets[place];
 }
 
-/* What expires in the same interval of width_ms shares a bucket. */
+/* Adds a row to the bucket for the interval of width_ms that contains
+ * time_ms. */
 static void table_add(struct admin_table *table, int64_t time_ms,
                       int64_t width_ms, const struct admin_row *row)
 {
@@ -78,7 +80,8 @@ static void table_add(struct admin_table *table, int64_t time_ms,
     bucket->count++;
 }
 
-/* The time is printed as Java's Date does. */
+/* Prints a bucket's heading, with its expiry time in the format of Java's
+ * Date. */
 static void print_expiry(const struct admin_job *job,
                          const struct admin_bucket *bucket, struct buf *out)
 {
@@ -110,7 +113,8 @@ static void begin_bucket(struct admin_job *job,
     }
 }
 
-/* Prints all buckets and their rows; false: more to do. */
+/* Prints all buckets and their rows. Returns false if it must continue in the
+ * next slice. */
 static bool print_table(struct admin_job *job, print_row_fn *print_row,
                         struct buf *out)
 {
@@ -206,8 +210,8 @@ static void print_sets(const struct admin_job *job, const char *kind,
                job->table.buckets_count, job->table.rows_count);
 }
 
-/* With localSessionsEnabled those that only this server knows come first; in
- * JSON all are in one table. */
+/* Collects the local sessions (localSessionsEnabled). The text format lists
+ * them before the global sessions, while JSON combines both in one table. */
 static bool collect_locals(struct admin_job *job, struct buf *out)
 {
     if (!collect_sessions(job, inspect_local_session_next)) {
@@ -224,7 +228,7 @@ static bool collect_locals(struct admin_job *job, struct buf *out)
 
 static bool collect_globals(struct admin_job *job, struct buf *out)
 {
-    if (job->listing) { /* learners do not know when they expire */
+    if (job->listing) { /* Learners do not know when global sessions expire. */
         return job->as_json || list_sessions(job, out);
     }
     if (!collect_sessions(job, inspect_session_next)) {
@@ -241,7 +245,8 @@ static bool collect_globals(struct admin_job *job, struct buf *out)
     return true;
 }
 
-/* When an idle connection would be closed. */
+/* Returns the time at which the connection would be closed if it stayed
+ * idle. */
 static int64_t conn_deadline_ms(const struct admin_job *job,
                                 const struct inspect_conn *conn)
 {
@@ -275,8 +280,9 @@ static bool collect_conns(struct admin_job *job, struct buf *out)
     return true;
 }
 
-/* Collects the sessions in the table's rows: their number is printed first.
- * Those whose ephemerals are all behind fences are left out. */
+/* Collects the sessions that own ephemeral znodes, because their count is
+ * printed before the list. Omits sessions whose ephemerals are all hidden by
+ * subtree ACLs. */
 static bool collect_owners(struct admin_job *job, struct buf *out)
 {
     struct admin_table *table = &job->table;
@@ -379,7 +385,7 @@ enum phase {
     SESSION_ROWS,
     OWNERS,
     EPHEMERALS,
-    JSON_PHASES, /* without the connections */
+    JSON_PHASES, /* JSON output ends here, without the connections */
     CONNS = JSON_PHASES,
     CONN_ROWS,
     PHASES,
@@ -390,7 +396,8 @@ static bool dump_phase(struct admin_job *job, struct buf *out)
     switch ((enum phase)job->phase) {
         case LOCALS:
             return collect_locals(job, out);
-        case LOCAL_ROWS: /* in JSON they are printed with the others */
+        /* JSON prints the local sessions with the global ones. */
+        case LOCAL_ROWS:
             return job->as_json || print_table(job, print_session_row, out);
         case SESSIONS:
             return collect_globals(job, out);
@@ -407,7 +414,8 @@ static bool dump_phase(struct admin_job *job, struct buf *out)
     }
 }
 
-/* The two maps of the JSON begin behind the phases that fill their keys. */
+/* Returns the name of the JSON object that the current phase prints, or NULL if
+ * it prints none. */
 static const char *map_name(const struct admin_job *job)
 {
     if (!job->as_json) {
@@ -431,7 +439,8 @@ bool admin_dump(struct admin_job *job, struct buf *out)
         job->arena = arena_create(PATH_CHUNK);
     }
     while (job->phase < phases) {
-        bool prints = job->phase % 2 == 1; /* odd phases print the table */
+        /* Even phases fill the table, and odd phases print it. */
+        bool prints = job->phase % 2 == 1;
 
         if (!dump_phase(job, out)) {
             return false;

@@ -1,5 +1,5 @@
-/* Commands about the ensemble: leader, observers, voting_view, zabstate and
- * last_snapshot. */
+/* Implements the commands that describe the ensemble: leader, observers,
+ * voting_view, zabstate and last_snapshot. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -10,8 +10,8 @@
 #include "server/config/config.h"
 
 #define ADDRESS_SIZE 300
-/* ZooKeeper's number for what was not counted yet, and ours for what is not
- * counted. */
+/* ZooKeeper reports this for a value that is not available yet. Corral also
+ * uses it for values that it does not track. */
 #define UNKNOWN (-1)
 
 bool admin_leader(struct admin_job *job, struct buf *out)
@@ -33,7 +33,7 @@ bool admin_leader(struct admin_job *job, struct buf *out)
     return true;
 }
 
-/* "10.0.0.1:2888", "[::1]:2888" */
+/* Formats an address as "10.0.0.1:2888" or "[::1]:2888", and returns text. */
 static const char *address_text(const char *host, uint16_t port,
                                 char text[ADDRESS_SIZE])
 {
@@ -136,7 +136,8 @@ bool admin_observers(struct admin_job *job, struct buf *out)
     return true;
 }
 
-/* ZooKeeper counts by observer; here nothing is counted that could be reset. */
+/* Does nothing, because Corral keeps none of the per-observer statistics that
+ * ZooKeeper resets. */
 bool admin_reset_observers(struct admin_job *job, struct buf *out)
 {
     (void)job;
@@ -144,7 +145,7 @@ bool admin_reset_observers(struct admin_job *job, struct buf *out)
     return true;
 }
 
-/* ZooKeeper's four names for zab's phases. */
+/* Maps the server's ZAB phase to one of ZooKeeper's four state names. */
 static const char *zab_state(const struct inspect_server *server)
 {
     static const struct {
@@ -219,7 +220,7 @@ bool admin_zab_state(struct admin_job *job, struct buf *out)
     return true;
 }
 
-/* The checkpoint takes the snapshot's place. */
+/* Reports the latest checkpoint, which is Corral's equivalent of a snapshot. */
 bool admin_last_snapshot(struct admin_job *job, struct buf *out)
 {
     struct inspect_server server;

@@ -1,6 +1,7 @@
-/* /livez and /readyz, as Kubernetes and others ask for them: "ok" and status
- * 200, or what is wrong and 503. ?verbose lists every check, ?exclude=NAME
- * leaves one out. And hlth, which corral status asks for. */
+/* Implements the health checks. /livez and /readyz follow the Kubernetes
+ * conventions: they return "ok" with status 200, or the failed checks with
+ * status 503. The parameter ?verbose lists every check, and ?exclude=NAME skips
+ * one. The hlth command supplies the data for 'corral status'. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,17 +10,18 @@
 #include "server/admin/mntr.h"
 #include "server/config/config.h"
 
-/* Committed transactions that a ready server may not have applied yet: with
- * more it would show old data for long. */
+/* Maximum number of committed but unapplied transactions on a ready server.
+ * With more, clients would read stale data for too long. */
 #define BEHIND_MAX 10000
 
 struct check {
     const char *name;
-    char problem[WAITING_SIZE]; /* "": none */
+    char problem[WAITING_SIZE]; /* "" if the check passed */
 };
 
-/* Kubernetes starts the second pod when the first one is ready. So a server is
- * also ready while it waits for voters that were not started yet. */
+/* Returns true if the server counts as ready because it has waited long enough
+ * for voters that have not started. Kubernetes starts the second pod only after
+ * the first is ready. */
 static bool waits_for_voters(const struct loop_view *view)
 {
     return view->config->ready_without_voters_ms != 0 &&
@@ -63,7 +65,8 @@ static void check_disk(const struct admin_job *job,
     }
 }
 
-/* Removes that check. False: there is none of this name. */
+/* Removes the named check from the array. Returns false if there is no such
+ * check. */
 static bool exclude(const char *name, struct check *checks, size_t *count)
 {
     for (size_t i = 0; i < *count; i++) {
@@ -107,7 +110,7 @@ static void print_checks(struct admin_job *job, const char *page,
     job->status = problem == NULL ? 200 : 503;
 }
 
-/* An answer is enough: it shows that the event loop runs. */
+/* Always passes, because any response proves that the event loop is running. */
 bool admin_live(struct admin_job *job, struct buf *out)
 {
     struct check check = {.name = "loop"};
@@ -142,7 +145,8 @@ static void put_number(struct admin_job *job, struct buf *out, const char *name,
     }
 }
 
-/* Those who may not have a session do not learn the members here either. */
+/* Prints the ensemble's members, unless authentication is required. Clients
+ * that cannot open a session must not learn the membership here. */
 static void put_members(struct admin_job *job, struct buf *out)
 {
     const struct config *config = job->view.config;
@@ -215,7 +219,9 @@ bool admin_health(struct admin_job *job, struct buf *out)
         put_number(job, out, "certificate_days", days < 0 ? 0 : (uint64_t)days);
         put_number(job, out, "certificate_ended", days < 0);
     }
-    if (!job->as_json) { /* /v1/history and monitor have it as JSON */
+    /* /v1/history and /commands/monitor provide the history's status as
+     * JSON. */
+    if (!job->as_json) {
         health_history(&job->view.history, out);
     }
     put_members(job, out);

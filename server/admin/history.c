@@ -1,5 +1,5 @@
-/* How far back the history reaches, how large it is, and its gaps: for mntr and
- * hlth. */
+/* Reports the history's retention window, size and gaps for the mntr and hlth
+ * commands. */
 #include <inttypes.h>
 
 #include "base/clock.h"
@@ -17,7 +17,8 @@ static uint64_t seconds_since(int64_t ms)
     return age_ms > 0 ? (uint64_t)age_ms / 1000 : 0;
 }
 
-/* Those of the current epoch at most. */
+/* Returns the number of transactions that are not indexed yet, counting only
+ * those of the current epoch. */
 static uint64_t count_unindexed(const struct history_status *history)
 {
     const struct zk_history_chapter *live =

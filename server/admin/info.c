@@ -1,4 +1,5 @@
-/* Configuration, environment and disk use. */
+/* Implements the commands that report the configuration, the environment and
+ * disk usage. */
 #include <inttypes.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -91,7 +92,8 @@ bool admin_conf(struct admin_job *job, struct buf *out)
     return true;
 }
 
-/* The file as it is in force, with secrets only as set or not. */
+/* Returns the effective configuration. For secrets, it shows only whether they
+ * are set. */
 bool admin_initial_conf(struct admin_job *job, struct buf *out)
 {
     struct buf text = {0};
@@ -123,7 +125,8 @@ static void system_properties(struct admin_job *job, struct buf *out)
     property(job, out, "java.io.tmpdir", "/tmp");
     property(job, out, "java.compiler", NULL);
     if (uname(&system) == 0) {
-        bool amd = strcmp(system.machine, "x86_64") == 0; /* Java's name */
+        /* Java reports this architecture as amd64. */
+        bool amd = strcmp(system.machine, "x86_64") == 0;
 
         property(job, out, "os.name", system.sysname);
         property(job, out, "os.arch", amd ? "amd64" : system.machine);
@@ -135,9 +138,9 @@ static void user_properties(struct admin_job *job, struct buf *out)
 {
     struct passwd place, *user = NULL;
     char text[1024];
-    char *directory = realpath(".", NULL); /* gives */
+    char *directory = realpath(".", NULL); /* allocated with malloc() */
 
-    /* An entry that does not fit into text counts as missing. */
+    /* A passwd entry that does not fit in text is treated as missing. */
     (void)getpwuid_r(geteuid(), &place, text, sizeof(text), &user);
     property(job, out, "user.name", user != NULL ? user->pw_name : NULL);
     property(job, out, "user.home", user != NULL ? user->pw_dir : NULL);
@@ -145,7 +148,8 @@ static void user_properties(struct admin_job *job, struct buf *out)
     free(directory);
 }
 
-/* Memory of this process; 0: unknown. */
+/* Returns the resident memory of this process in bytes, or 0 if it is
+ * unknown. */
 static uint64_t resident_bytes(void)
 {
     FILE *file = fopen("/proc/self/statm", "re");
@@ -155,7 +159,7 @@ static uint64_t resident_bytes(void)
         if (fscanf(file, "%" SCNu64 " %" SCNu64, &all, &resident) != 2) {
             resident = 0;
         }
-        (void)fclose(file); /* read only */
+        (void)fclose(file); /* The file was only read. */
     }
     return resident * (uint64_t)sysconf(_SC_PAGESIZE);
 }
@@ -169,8 +173,8 @@ static void memory_property(struct admin_job *job, struct buf *out,
     property(job, out, name, text);
 }
 
-/* ZooKeeper's lines in its order, because scripts look for them; those that
- * only Java has are <NA>. */
+/* Prints the same properties in the same order as ZooKeeper, because scripts
+ * depend on them. Java-specific properties are shown as <NA>. */
 bool admin_envi(struct admin_job *job, struct buf *out)
 {
     uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
@@ -183,7 +187,8 @@ bool admin_envi(struct admin_job *job, struct buf *out)
     admin_version(&version);
     property(job, out, "zookeeper.version", buf_text(&version));
     buf_finish(&version);
-    (void)gethostname(host, sizeof(host) - 1); /* empty when it fails */
+    /* On failure, host stays empty. */
+    (void)gethostname(host, sizeof(host) - 1);
     property(job, out, "host.name", host);
     property(job, out, "java.version", NULL);
     property(job, out, "java.vendor", NULL);
@@ -200,7 +205,7 @@ bool admin_envi(struct admin_job *job, struct buf *out)
     return true;
 }
 
-/* What a Java process would have and this one has, too. */
+/* Reports the Java system properties that also apply to a native process. */
 bool admin_properties(struct admin_job *job, struct buf *out)
 {
     system_properties(job, out);

@@ -1,4 +1,4 @@
-/* Metrics in their three formats. */
+/* Formats metrics for mntr, /commands/monitor and Prometheus. */
 #include "server/admin/metrics.h"
 
 #include <inttypes.h>
@@ -15,7 +15,7 @@ static const struct {
     double share;
 } percentiles[] = {{"p50", 0.5}, {"p95", 0.95}, {"p99", 0.99}, {"p999", 0.999}};
 
-/* Those of ZooKeeper's summaries. */
+/* The quantiles that ZooKeeper's Prometheus summaries report. */
 static const struct {
     const char *label;
     double share;
@@ -61,7 +61,8 @@ void metric_signed(struct metrics *to, const char *name, int64_t value)
 
 void metric(struct metrics *to, const char *name, uint64_t value)
 {
-    /* Monitors read signed 64-bit numbers; "no limit" would not fit. */
+    /* Clamp the value, because monitoring tools parse signed 64-bit numbers and
+     * the value for "no limit" would overflow. */
     metric_signed(to, name, value < INT64_MAX ? (int64_t)value : INT64_MAX);
 }
 
@@ -128,7 +129,8 @@ void metric_labelled(struct metrics *to, const char *name, const char *labels,
     }
 }
 
-/* "avg_NAME"; a prefix of ours stays in front: "corral_avg_sync_time". */
+/* Builds a name such as "avg_NAME" in text and returns it. A "corral_" prefix
+ * stays in front, as in "corral_avg_sync_time". */
 static const char *part_name(const char *part, const char *name, char text[80])
 {
     static const char ours[] = "corral_";
@@ -194,11 +196,12 @@ void metric_times(struct metrics *to, const char *name,
     }
 }
 
-/* ---- Prometheus's text format ---- */
+/* ---- Prometheus text format ---- */
 
 static void print_value(struct buf *out, double value)
 {
-    /* Whole numbers as such, as far as a double knows them. */
+    /* Print integers in full, within the range that a double represents
+     * exactly. */
     bool whole =
         value > -1e15 && value < 1e15 && value == (double)(int64_t)value;
 
@@ -252,8 +255,8 @@ void metrics_print(struct metrics *metrics, struct buf *out)
     metrics->count = metrics->capacity = 0;
 }
 
-/* Buckets from about 0.1 ms to half a minute: shorter and longer times fall
- * into the first and the last. */
+/* Only the buckets from about 0.1 ms to 30 seconds are exported. Shorter and
+ * longer times are counted in the first and last bucket. */
 #define LEAST_S 6e-5
 #define MOST_S 40
 

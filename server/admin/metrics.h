@@ -1,9 +1,9 @@
-/* Where metrics go. One walk over all numbers (mntr.c) prints three formats:
- * the lines of mntr, the fields of /commands/monitor, and what Prometheus
- * scrapes.
+/* Writes metrics in one of three formats: the lines of mntr, the JSON fields of
+ * /commands/monitor, or the Prometheus text format. A single traversal of all
+ * metrics (mntr.c) serves all three.
  *
- * Names are ZooKeeper's, as in mntr without "zk_"; series.c says what
- * Prometheus calls them. */
+ * Metrics are identified by their ZooKeeper names, as shown by mntr but without
+ * the "zk_" prefix. series.c maps them to Prometheus names. */
 #ifndef CORRAL_SERVER_ADMIN_METRICS_H
 #define CORRAL_SERVER_ADMIN_METRICS_H
 
@@ -15,44 +15,47 @@ enum metrics_format { METRICS_MNTR, METRICS_MONITOR, METRICS_SCRAPE };
 enum series_type {
     SERIES_GAUGE,
     SERIES_COUNTER,
-    /* For those of ZooKeeper's names that break Prometheus's rules for their
-     * type: counters without "_total", gauges that end in "_count". */
+    /* Used for ZooKeeper names that violate the Prometheus naming rules for
+     * their type: counters without "_total", and gauges that end in
+     * "_count". */
     SERIES_UNTYPED,
     SERIES_SUMMARY,
 };
 struct series {
-    const char *name;    /* as in mntr */
-    const char *scraped; /* NULL: the same */
+    const char *name;    /* the name in mntr, without "zk_" */
+    const char *scraped; /* the Prometheus name, or NULL if it equals name */
     enum series_type type;
-    double unit; /* what is scraped is the value times this; 0: 1 */
+    double unit; /* scale factor for Prometheus; 0 means no scaling */
     const char *help;
 };
-/* A count of operations. ZooKeeper has one for all forms of an operation. */
+/* A request counter. As in ZooKeeper, one counter covers all variants of an
+ * operation. */
 #define OP_SERIES_OPS 4
 struct op_series {
     struct series series;
-    enum zk_op ops[OP_SERIES_OPS]; /* 0 behind the last */
+    enum zk_op ops[OP_SERIES_OPS]; /* unused entries are 0 */
 };
-extern const struct op_series op_series[]; /* name NULL behind the last */
+/* The request counters, terminated by an entry whose name is NULL. */
+extern const struct op_series op_series[];
 
-/* NULL: it is not scraped. Pointers rise in the order in which they are
- * printed. */
+/* Returns the Prometheus series for a metric, or NULL if it is not exported.
+ * Series are printed in the order of their addresses. */
 const struct series *series_find(const char *name);
 
 struct metrics_sample {
     const struct series *series;
     size_t order;
-    char suffix[8]; /* "_sum", "_count" */
+    char suffix[8]; /* "", "_sum" or "_count" */
     char labels[48];
     double value;
 };
 
 struct metrics {
     enum metrics_format format;
-    struct buf *out;   /* METRICS_MNTR */
-    struct json *json; /* METRICS_MONITOR */
-    /* METRICS_SCRAPE: kept, because all samples of a series must stand
-     * together. */
+    struct buf *out;   /* output for METRICS_MNTR */
+    struct json *json; /* output for METRICS_MONITOR */
+    /* Samples for METRICS_SCRAPE. They are buffered because all samples of a
+     * series must be printed together. */
     struct metrics_sample *samples;
     size_t count, capacity;
 };
@@ -61,35 +64,39 @@ void metric(struct metrics *to, const char *name, uint64_t value);
 void metric_signed(struct metrics *to, const char *name, int64_t value);
 void metric_decimal(struct metrics *to, const char *name, double value);
 void metric_text(struct metrics *to, const char *name, const char *value);
-/* Of the member with this number: "corral_peer_3_lag", or a label. */
+/* Writes a metric about the server with the given number. The number is part of
+ * the name ("corral_peer_3_lag"), or a label in Prometheus. */
 void metric_peer(struct metrics *to, uint64_t number, const char *name,
                  uint64_t value);
 void metric_peer_text(struct metrics *to, uint64_t number, const char *name,
                       const char *value);
-/* Only for Prometheus. labels: as "op=\"create\"". */
+/* Writes a metric with labels, such as op="create", for Prometheus only. */
 void metric_labelled(struct metrics *to, const char *name, const char *labels,
                      double value);
-/* avg_, min_, max_, cnt_ and sum_ of name, or a summary. */
+/* Writes the avg_, min_, max_, cnt_ and sum_ metrics for name, or a Prometheus
+ * summary. */
 void metric_summary(struct metrics *to, const char *name,
                     const struct inspect_summary *summary);
-/* The same of times that are counted in units of ms, and percentiles of the
- * recent ones. */
+/* A latency distribution for metric_times(), which writes its totals and recent
+ * percentiles. One histogram unit is unit_ms milliseconds. */
 struct metric_times {
     const struct histogram *all, *recent;
     double unit_ms;
-    const uint64_t *max; /* NULL: not known */
-    bool percentiles;    /* also in mntr */
+    const uint64_t *max; /* NULL if the maximum is unknown */
+    bool percentiles;    /* include percentiles in mntr and monitor too */
 };
 void metric_times(struct metrics *to, const char *name,
                   const struct metric_times *times);
 
-/* Prometheus's text format of all samples; frees them. */
+/* Prints all buffered samples in the Prometheus text format, and frees them. */
 void metrics_print(struct metrics *metrics, struct buf *out);
-/* A histogram in seconds. labels: "" or as above. */
+/* A histogram to export in seconds. labels is "" or has the same form as for
+ * metric_labelled(). */
 struct metric_histogram {
-    const char *name, *labels, *help; /* help NULL: it was printed */
+    /* help is NULL if this name's header has already been printed. */
+    const char *name, *labels, *help;
     const struct histogram *values;
-    double unit_s; /* of a value */
+    double unit_s; /* seconds per histogram unit */
 };
 void metrics_print_histogram(const struct metric_histogram *histogram,
                              struct buf *out);

@@ -1,4 +1,5 @@
-/* Moving in from ZooKeeper: what 'corral migrate' asks and orders. */
+/* Implements the HTTP commands that 'corral migrate' uses to query and control
+ * a migration from ZooKeeper. */
 #include <stdio.h>
 
 #include "proto/server_id.h"

@@ -1,4 +1,4 @@
-/* mntr, monitor and /metrics: the numbers that monitoring reads. */
+/* Collects the server's metrics for mntr, /commands/monitor and /metrics. */
 #include <dirent.h>
 #include <stdio.h>
 #include <string.h>
@@ -48,9 +48,9 @@ static uint64_t open_files(void)
     while (readdir(dir) != NULL) {
         count++;
     }
-    (void)closedir(dir); /* read only */
-    return count > 3 ? count - 3
-                     : 0; /* without ".", ".." and the directory itself */
+    (void)closedir(dir); /* The directory was only read. */
+    /* Exclude ".", ".." and the descriptor of the directory itself. */
+    return count > 3 ? count - 3 : 0;
 }
 
 static void add_files(const struct admin_job *job, struct metrics *to)
@@ -58,10 +58,11 @@ static void add_files(const struct admin_job *job, struct metrics *to)
     struct rlimit limit = {0, 0};
     size_t conns = job->view.clients;
 
-    (void)getrlimit(RLIMIT_NOFILE, &limit); /* 0 when it fails */
+    (void)getrlimit(RLIMIT_NOFILE, &limit); /* On failure, the limit stays 0. */
     metric(to, "max_file_descriptor_count", (uint64_t)limit.rlim_cur);
-    /* Counting ten thousand files takes long. With many connections the other
-     * files hardly matter. */
+    /* With many connections, report their number as an estimate, because
+     * counting thousands of descriptors is slow and the other files are
+     * negligible. */
     metric(to, "open_file_descriptor_count",
            conns > 1000 ? conns : open_files());
 }
@@ -125,7 +126,7 @@ static void add_disk(const struct admin_job *job,
 
     metric_times(to, "fsynctime", &syncs);
     metric_summary(to, "snapshottime", &server->checkpoint_ms);
-    /* Corral's own. */
+    /* The following metrics are specific to Corral. */
     metric(to, "data_dir_bytes", stats->data_bytes);
     metric(to, "log_dir_bytes", stats->log_bytes);
     metric(to, "bytes_written", stats->bytes_written);
@@ -192,9 +193,10 @@ static void add_times(struct admin_job *job,
     }
 }
 
-/* Some monitors read only 2,048 bytes (Apache's scripts for Nagios, Cacti and
- * Ganglia do). So the numbers they need come first, and lists that grow with
- * the ensemble and its quotas come later. */
+/* Writes all metrics. Some monitoring tools, such as Apache's scripts for
+ * Nagios, Cacti and Ganglia, read only 2,048 bytes. The metrics that they need
+ * therefore come before the lists that grow with the ensemble and its
+ * quotas. */
 void mntr_walk(struct admin_job *job, const struct inspect_server *server,
                struct metrics *to)
 {
@@ -209,7 +211,8 @@ void mntr_walk(struct admin_job *job, const struct inspect_server *server,
     if (!server->standalone) {
         mntr_peers(job, server, to);
     }
-    if (to->format != METRICS_SCRAPE) { /* users choose the names of quotas */
+    /* Omit quotas from Prometheus, because users control their metric names. */
+    if (to->format != METRICS_SCRAPE) {
         mntr_quotas(job, to);
     }
     add_traffic(server, to);

@@ -1,4 +1,5 @@
-/* The walk over all metrics and its parts. */
+/* Declares the traversal that writes all metrics, and the functions that write
+ * each group of them. */
 #ifndef CORRAL_SERVER_ADMIN_MNTR_H
 #define CORRAL_SERVER_ADMIN_MNTR_H
 
@@ -9,16 +10,16 @@ void mntr_walk(struct admin_job *job, const struct inspect_server *server,
                struct metrics *to);
 
 void mntr_state(const struct inspect_server *server, struct metrics *to);
-/* What only a member of an ensemble has. */
+/* Writes the metrics that exist only on a member of an ensemble. */
 void mntr_peers(const struct admin_job *job,
                 const struct inspect_server *server, struct metrics *to);
-/* The leader's learners. */
+/* Writes the leader's counts of its learners. */
 void mntr_learners(const struct inspect_server *server, struct metrics *to);
 void mntr_quotas(const struct admin_job *job, struct metrics *to);
 
 /* history.c */
 void mntr_history(const struct history_status *history, struct metrics *to);
-/* Its lines of hlth. */
+/* Prints the history lines of the hlth command. */
 void health_history(const struct history_status *history, struct buf *out);
 
 #endif

@@ -1,14 +1,14 @@
-/* Metrics of the ensemble and the other servers.
+/* Writes the metrics about the ensemble and the other servers.
  *
- * All lines of mntr begin with "zk_", Corral's own with "zk_corral_":
- * collectors of ZooKeeper's metrics stop at any other line. */
+ * Every line of mntr starts with "zk_", because collectors of ZooKeeper metrics
+ * stop at any other line. Corral's own metrics start with "zk_corral_". */
 #include "base/check.h"
 #include "proto/server_id.h"
 #include "server/admin/mntr.h"
 #include "server/config/config.h"
 
-/* mntr answers only while the server serves, so ZooKeeper's other states of
- * each role never show. */
+/* Returns ZooKeeper's peer_state text for a role. The phase is always
+ * "broadcast", because mntr works only while the server is serving. */
 static const char *peer_state(enum zab_role role)
 {
     switch (role) {
@@ -34,7 +34,8 @@ void mntr_state(const struct inspect_server *server, struct metrics *to)
     }
 }
 
-/* As in ZooKeeper: -1 before the first proposal. */
+/* Writes a proposal size metric. As in ZooKeeper, it is -1 before the first
+ * proposal. */
 static void add_size(struct metrics *to, const char *name, size_t size,
                      uint64_t proposals)
 {
@@ -51,8 +52,8 @@ static void add_leader(const struct inspect_server *server, struct metrics *to)
     add_size(to, "max_proposal_size", zab->proposal_size_max, zab->proposals);
 }
 
-/* Proposals of our log that the learner has not acknowledged, from the current
- * epoch at most. */
+/* Returns the number of logged proposals that the learner has not acknowledged,
+ * counting only those of the current epoch. */
 static uint64_t lag_of(const struct inspect_learner *learner,
                        const struct inspect_server *server)
 {
@@ -66,7 +67,7 @@ static uint64_t lag_of(const struct inspect_learner *learner,
                : zxid_counter(logged);
 }
 
-/* What the leader knows about a learner. */
+/* Writes the leader's metrics about one learner. */
 static void add_learner(const struct inspect_learner *learner,
                         const struct inspect_server *server, struct metrics *to)
 {

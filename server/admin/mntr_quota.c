@@ -1,20 +1,21 @@
-/* Metrics of quotas. As in ZooKeeper, all quotas below "/a" are added
- * up as zk_a_quota_... */
+/* Writes the quota metrics. As in ZooKeeper, the quotas are summed per
+ * top-level namespace, so all quotas below "/a" appear as zk_a_quota_*. */
 #include <stdlib.h>
 
 #include "base/mem.h"
 #include "base/parse.h"
 #include "server/admin/mntr.h"
 
-/* Quotas are added up in one slice, so with more than these none is shown. */
+/* The sums are computed in a single slice, so they are omitted if there are
+ * more quotas than this. */
 #define QUOTAS_MAX 1000
 
 struct sums {
-    struct slice space; /* "a" */
+    struct slice space; /* the namespace, such as "a" for "/a/b" */
     int64_t count_limit, bytes_limit, count, bytes;
 };
 
-/* "a" of "/a/b". */
+/* Returns the first component of a path, such as "a" for "/a/b". */
 static struct slice space_of(struct slice path)
 {
     return parse_until(slice_after(path, 1), '/');
@@ -46,7 +47,8 @@ static size_t collect(const struct admin_job *job, struct sums *sums)
     return count;
 }
 
-/* The sum. Below 0 means no limit; a sum that overflows is as good as none. */
+/* Adds two quota values, ignoring a negative value, which means no limit.
+ * Saturates at INT64_MAX. */
 static int64_t both(int64_t a, int64_t b)
 {
     int64_t sum;
@@ -57,8 +59,8 @@ static int64_t both(int64_t a, int64_t b)
     return __builtin_add_overflow(a, b, &sum) ? INT64_MAX : sum;
 }
 
-/* Adds up those of the same space. The sums are first in the array; gives their
- * number. */
+/* Merges the adjacent entries of each namespace in place. Returns the new
+ * number of entries. */
 static size_t add_up(struct sums *sums, size_t count)
 {
     size_t left = 0;
@@ -78,7 +80,9 @@ static size_t add_up(struct sums *sums, size_t count)
     return left;
 }
 
-/* Clients choose paths: a path must not look like another line or value. */
+/* Writes one quota metric. Replaces special characters in the namespace,
+ * because a path chosen by a client must not be able to forge another line or
+ * value. */
 static void add_sum(const struct sums *sums, const char *name, int64_t value,
                     struct metrics *to)
 {

@@ -1,4 +1,5 @@
-/* /metrics: everything of mntr and more, for Prometheus. */
+/* Implements /metrics, which exports the metrics of mntr and some additional
+ * ones for Prometheus. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/resource.h>
@@ -29,9 +30,9 @@ static void add_process(const struct inspect_server *server, struct metrics *to)
             metric(to, "process_virtual_memory_bytes", pages * page);
             metric(to, "process_resident_memory_bytes", resident * page);
         }
-        (void)fclose(file); /* read only */
+        (void)fclose(file); /* The file was only read. */
     }
-    (void)getrlimit(RLIMIT_NOFILE, &files); /* 0 when it fails */
+    (void)getrlimit(RLIMIT_NOFILE, &files); /* On failure, the limit stays 0. */
     metric(to, "process_max_fds", (uint64_t)files.rlim_cur);
     metric_decimal(to, "process_start_time_seconds",
                    (double)(clock_wall_ms() - server->uptime_ms) / 1000);

@@ -1,7 +1,8 @@
-/* Name, type and help of each metric for Prometheus. ZooKeeper's names are
- * those of its provider for Prometheus, so that dashboards and alerts go on
- * working; ours follow Prometheus's rules. Help is about this server unless it
- * says more. */
+/* Defines the Prometheus name, type and help text of each metric. ZooKeeper's
+ * metrics keep the names of its Prometheus provider, so that existing
+ * dashboards and alerts continue to work. Corral's own metrics follow the
+ * Prometheus naming rules. Help texts refer to this server unless they say
+ * otherwise. */
 #include <string.h>
 
 #include "base/array_size.h"
@@ -176,7 +177,7 @@ static const struct series table[] = {
     SAME("process_max_fds", GAUGE, "File descriptors that may be open"),
 };
 
-/* Each operation, by its name. */
+/* Defines the request counter op_count_NAME for the given opcodes. */
 #define OP(name, ...)                                     \
     {                                                     \
         SAME("op_count_" name, UNTYPED,                   \

@@ -1,12 +1,15 @@
-/* Words and commands whose answer is a line or two. */
+/* Implements the commands with short output, such as ruok, isro, the statistics
+ * resets and the trace mask. */
 #include <inttypes.h>
 
 #include "server/admin/admin_internal.h"
 #include "server/loop_input.h"
 
-/* ZooKeeper's default. The mask is stored but traces nothing here. */
+/* ZooKeeper's default trace mask. Corral stores the mask but does not use
+ * it. */
 #define TRACE_MASK_DEFAULT UINT64_C(306)
-/* Of the formula. ZooKeeper's is 2; ours only compares with our own. */
+/* Version of the digest algorithm. It differs from ZooKeeper's version 2,
+ * because Corral's digests can be compared only with each other. */
 #define DIGEST_VERSION 1001
 
 bool admin_ruok(struct admin_job *job, struct buf *out)

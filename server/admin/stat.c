@@ -1,11 +1,12 @@
-/* srvr, stat and cons: the server's state and its connections. */
+/* Implements srvr, stat and cons, which report the server's state and its
+ * client connections. */
 #include <inttypes.h>
 
 #include "server/admin/admin_internal.h"
 
 #define ADDRESS_SIZE 80
 
-/* In bytes; -1 before the first proposal. */
+/* Prints the proposal sizes in bytes, or -1 before the first proposal. */
 static void print_proposals(const struct zab_counts *zab, struct buf *out)
 {
     if (zab->proposals == 0) {
@@ -51,7 +52,8 @@ static void print_version(const struct inspect_server *server, struct buf *out)
     }
 }
 
-/* Sizes in bytes; ZooKeeper shows -1 before the first. */
+/* Adds an object with buffer size statistics in bytes. As in ZooKeeper, -1
+ * means that nothing has been measured. */
 static void add_sizes(struct json *json, const char *key, int64_t last,
                       int64_t min, int64_t max)
 {
@@ -62,7 +64,8 @@ static void add_sizes(struct json *json, const char *key, int64_t last,
     json_close(json, '}');
 }
 
-/* Sizes of answers are not measured. */
+/* Adds the server_stats object. Response sizes are not measured, so they are
+ * always -1. */
 static void add_numbers(struct admin_job *job,
                         const struct inspect_server *server)
 {
@@ -130,7 +133,8 @@ bool admin_srvr(struct admin_job *job, struct buf *out)
     return true;
 }
 
-/* In brackets is the set of events that Java would wait for: 1 is reading. */
+/* Returns the Java NIO interest set that ZooKeeper shows for a connection, in
+ * which 1 means reading. */
 static int interest(const struct inspect_conn *conn)
 {
     return conn->session_id != 0 ? 1 : 0;
@@ -213,8 +217,9 @@ static void show_conn(struct admin_job *job, const struct inspect_conn *conn,
     buf_append_text(out, ")\n");
 }
 
-/* Each connection, in many slices. Connections come and go meanwhile: each line
- * is true when it is written. */
+/* Prints every connection, over as many slices as needed. Connections may open
+ * and close in between, so each line reflects the time at which it was
+ * written. */
 static bool show_conns(struct admin_job *job, bool sessions, struct buf *out)
 {
     struct inspect_conn conn;
@@ -228,8 +233,8 @@ static bool show_conns(struct admin_job *job, bool sessions, struct buf *out)
     return true;
 }
 
-/* The field "connections" and its neighbour, in which ZooKeeper has those over
- * TLS. */
+/* Adds the "connections" array, which includes TLS connections, and an empty
+ * "secure_connections" array, in which ZooKeeper lists those. */
 static bool add_conns(struct admin_job *job, bool sessions, struct buf *out)
 {
     if (job->phase == 0) {

@@ -1,12 +1,13 @@
-/* The version that clients and monitoring see. */
+/* Reports the server's version to clients and monitoring tools. */
 #include <config.h>
 
 #include "server/admin/admin_internal.h"
 
-/* Clients compare what comes before the first dash. */
+/* The ZooKeeper version that Corral is compatible with. It comes first in the
+ * version string, because clients compare the text before the first dash. */
 #define ZOOKEEPER_VERSION "3.10.0"
 
-/* server/local.mk sets it. */
+/* BUILD_TIME is normally defined by server/local.mk. */
 #ifndef BUILD_TIME
 #define BUILD_TIME "1970-01-01 00:00 UTC"
 #endif

@@ -1,5 +1,5 @@
-/* wchc, wchp and wchs: the watches by connection, by path, and their
- * numbers. */
+/* Implements wchc, wchp and wchs, which list the watches by connection, list
+ * them by path, and count them. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -53,7 +53,7 @@ static void add_watch(struct admin_job *job, const struct inspect_watch *watch,
         char id[32];
 
         if (job->phase == 3) {
-            json_close(json, ']'); /* the group before */
+            json_close(json, ']'); /* Close the previous group. */
         }
         (void)snprintf(id, sizeof(id), "%" PRId64, (int64_t)watch->session_id);
         json_open_under(json, by_path ? watch->path : slice_from_text(id), '[');
@@ -65,10 +65,10 @@ static void add_watch(struct admin_job *job, const struct inspect_watch *watch,
     }
 }
 
-/* What is copied of each watch, before its path. */
+/* The header of one watch in job->copy. The path follows it. */
 struct copied {
     uint64_t session_id, conn_id;
-    uint32_t path_len; /* SAME: the path before */
+    uint32_t path_len; /* SAME if the path equals the previous watch's */
 };
 #define SAME UINT32_MAX
 
@@ -79,8 +79,9 @@ struct copied {
  * which stores a path only once for all connections that watch it. */
 #define COPY_MAX_LEAST ((size_t)16 * 1024 * 1024)
 
-/* Memory costs more when it is first touched than the copying does: that is
- * done while requests go on. */
+/* Allocates the copy buffer and touches its pages before the replica is frozen,
+ * because the page faults cost more than the copying. Returns false if it must
+ * continue in the next slice. */
 static bool make_room(struct admin_job *job)
 {
     if (job->copy.capacity == 0) {
@@ -108,7 +109,8 @@ static bool make_room(struct admin_job *job)
 static void copy_one(struct admin_job *job, const struct inspect_watch *watch,
                      bool by_path)
 {
-    /* A path's watches share its text. */
+    /* Comparing pointers is enough, because all watches on a path share one
+     * string. */
     bool same = by_path && watch->path.ptr == job->group_path.ptr;
     struct copied copied = {.session_id = watch->session_id,
                             .conn_id = watch->conn_id,
@@ -119,11 +121,13 @@ static void copy_one(struct admin_job *job, const struct inspect_watch *watch,
 
     memcpy(to, &copied, sizeof(copied));
     memcpy(to + sizeof(copied), watch->path.ptr, len);
-    job->group_path = watch->path; /* of the replica, which stands still */
+    /* This points into the replica, which is frozen. */
+    job->group_path = watch->path;
 }
 
-/* Requests wait while a million watches are looked at. So they are only copied
- * then, which takes a tenth of the time that printing does. */
+/* Copies the watches while the replica is frozen. Printing is left for later,
+ * because it takes ten times as long and requests are blocked in the meantime.
+ * Returns false if it must continue in the next slice. */
 static bool copy(struct admin_job *job, bool by_path)
 {
     struct inspect_watch watch = {0};
@@ -178,7 +182,8 @@ static void refuse_list(struct admin_job *job, struct buf *out)
     }
 }
 
-/* Phases: 0 copies, 1 begins to print, 2 prints the first, 3 the others. */
+/* Runs one slice of wchc or wchp. Phase 0 copies the watches, phase 1 starts
+ * the output, phase 2 prints the first watch, and phase 3 prints the rest. */
 static bool watches(struct admin_job *job, bool by_path, struct buf *out)
 {
     if (job->phase == 0) {
@@ -198,7 +203,9 @@ static bool watches(struct admin_job *job, bool by_path, struct buf *out)
         }
         job->phase = 1;
         job->has_copied = true;
-        return false; /* by HTTP another thread prints */
+        /* End the slice here, so that an HTTP job can be printed on another
+         * thread. */
+        return false;
     }
     if (job->phase == 1) {
         job->phase = 2;

@@ -1,11 +1,11 @@
-/* Questions by HTTP on two threads.
+/* Passes HTTP admin requests between the listener thread and the loop thread.
  *
- * The listener's thread makes a struct ask and puts it into the inbox. The loop
- * runs its job and posts pieces of text back; the last one says so. A job that
- * needs the loop no more comes along with a piece, and the listener's thread
- * prints the rest. It sends all as fast as the client takes it, and frees the
- * ask when all is sent. What the ask points to in its request stays until then.
- */
+ * The listener thread creates a struct ask for each request and puts it in the
+ * inbox. The loop runs the job and posts its output back in pieces, marking the
+ * last one. When a job no longer needs the loop, it is handed over with a
+ * piece, and the listener thread prints the remaining output itself. The
+ * listener thread sends the output as fast as the client reads it, and then
+ * frees the struct ask. The HTTP request stays valid until then. */
 #include "server/admin/web.h"
 
 #include <event2/event.h>
@@ -21,52 +21,55 @@
 
 #define PIECE ((size_t)64 * 1024)
 
-/* What a listener's handlers get. */
+/* The argument of one HTTP listener's route handlers. */
 struct web_listener {
     struct admin_web *web;
     struct http *http;
-    struct list asks; /* all that were not answered yet */
+    struct list asks; /* requests that have not been answered yet */
 };
 
 struct admin_web {
     struct loop *loop;
     struct web_listener main, metrics;
-    struct mailbox inbox; /* struct ask: for the loop */
-    struct event *wake;   /* on inbox */
-    /* The loop's. */
-    struct list jobs, dumps; /* begun or about to; dumps wait for their turn */
-    atomic_bool dump_unsent; /* one dump is in memory: no other */
+    struct mailbox inbox; /* new requests (struct ask) for the loop */
+    struct event *wake;   /* fires when the inbox has requests */
+    /* Only the loop thread uses the two lists. */
+    struct list jobs, dumps; /* runnable jobs, and dumps waiting to start */
+    /* A dump's output is still in memory, so no other dump may start. */
+    atomic_bool dump_unsent;
 };
 
 struct ask {
     struct web_listener *listener;
     struct http_request *request;
-    struct list link;            /* of inbox, jobs or dumps */
-    struct list asks;            /* of the listener's */
+    struct list link; /* in the inbox, the job list or the dump list */
+    struct list asks; /* in the listener's list of requests */
     struct admin_request wanted; /* points into request */
-    const char *type;            /* of the answer */
-    atomic_bool gone;            /* the client hung up */
-    struct admin_job *job;       /* the loop's */
-    bool dumps;                  /* set by the loop before the first piece */
+    const char *type;            /* content type of the response */
+    atomic_bool gone;            /* the client has disconnected */
+    struct admin_job *job;       /* owned by the loop thread */
+    bool dumps; /* the job is a dump; set before the first piece is posted */
 
-    /* The listener's. */
-    struct admin_job *rest; /* prints what follows; NULL: the loop does */
+    /* Only the listener thread uses the remaining fields. */
+    /* the detached job, or NULL while the loop runs it */
+    struct admin_job *rest;
     struct buf unsent;
-    size_t sent; /* of unsent */
+    size_t sent; /* bytes of unsent already written */
     bool begun, complete;
 };
 
 struct piece {
     struct ask *ask;
     struct buf text;
-    struct admin_job *rest; /* NULL: more pieces come, or this is the last */
+    /* a detached job that prints the remaining output, or NULL */
+    struct admin_job *rest;
     int status;
     bool last;
 };
 
-/* ---- the listener's thread ---- */
+/* ---- Functions that run on the listener thread ---- */
 
-/* All of it was sent, or given up. */
+/* Frees a request after its response has been sent or abandoned. */
 static void free_ask(struct ask *ask)
 {
     if (ask->dumps) {
@@ -80,7 +83,8 @@ static void free_ask(struct ask *ask)
     mem_free(ask);
 }
 
-/* The client hung up, or wants no body. */
+/* Discards the output, because the client has disconnected or sent a HEAD
+ * request. */
 static void give_up(struct ask *ask)
 {
     buf_finish(&ask->unsent);
@@ -89,7 +93,8 @@ static void give_up(struct ask *ask)
     ask->complete = ask->complete || ask->rest != NULL;
 }
 
-/* As much as the client takes now. */
+/* Sends as much of the response as the client currently accepts, and frees the
+ * request when it is complete. */
 static void send_more(void *arg)
 {
     struct ask *ask = arg;
@@ -97,7 +102,8 @@ static void send_more(void *arg)
     if (http_is_gone(ask->request) || http_method(ask->request) == HTTP_HEAD) {
         give_up(ask);
     }
-    /* One slice; when it is sent this is called again. */
+    /* Produce one slice of output. This function is called again once that has
+     * been sent. */
     while (ask->rest != NULL && ask->unsent.len == 0 && !ask->complete) {
         ask->complete = admin_step_apart(ask->rest, &ask->unsent);
     }
@@ -110,7 +116,7 @@ static void send_more(void *arg)
         ask->sent += now;
     }
     if (ask->sent < ask->unsent.len) {
-        return; /* on_drained goes on */
+        return; /* The http_on_drained() callback will continue. */
     }
     buf_clear(&ask->unsent);
     ask->sent = 0;
@@ -138,7 +144,8 @@ static void take_piece(void *arg)
     if (!ask->begun && piece->status == 405) {
         http_add_header(ask->request, "Allow", "POST");
     }
-    if (!ask->begun && piece->last) { /* most answers */
+    /* Most responses fit in a single piece. */
+    if (!ask->begun && piece->last) {
         http_answer(ask->request, piece->status, ask->type,
                     buf_bytes(&piece->text));
         free_ask(ask);
@@ -194,7 +201,7 @@ static bool is_refused(struct http_request *request)
     return true;
 }
 
-/* Links to all commands, as ZooKeeper shows them. */
+/* Responds with an HTML list of links to all commands, as ZooKeeper does. */
 static void list_commands(struct http_request *request)
 {
     const char *name, *path = http_path(request);
@@ -244,7 +251,7 @@ static void on_page(void *arg, struct http_request *request)
     put_ask(arg, request, &(struct admin_request){.path = path}, type);
 }
 
-/* ---- the loop's thread ---- */
+/* ---- Functions that run on the loop thread ---- */
 
 static void on_wake(evutil_socket_t fd, short what, void *arg)
 {
@@ -258,7 +265,8 @@ static void on_wake(evutil_socket_t fd, short what, void *arg)
 
         ask->job = admin_ask(web->loop, &ask->wanted);
         ask->dumps = admin_job_dumps(ask->job);
-        if (ask->wanted.path != NULL) { /* health does not wait for others */
+        /* Health checks and other pages go ahead of the queued commands. */
+        if (ask->wanted.path != NULL) {
             list_push_front(&web->jobs, at);
         } else {
             list_push_back(ask->dumps ? &web->dumps : &web->jobs, at);
@@ -301,7 +309,8 @@ void admin_web_route_metrics(struct admin_web *web, struct http *http)
     http_route(http, "/metrics", HTTP_ANY_NAME, on_page, &web->metrics);
 }
 
-/* One dump at a time, and none while the text of the last one is unsent. */
+/* Returns true if a waiting dump may start. Only one runs at a time, and only
+ * after the previous one's output has been sent. */
 static bool may_dump(const struct admin_web *web)
 {
     return !list_empty(&web->dumps) && admin_may_dump(web->loop) &&
@@ -343,7 +352,8 @@ void admin_web_work(struct admin_web *web)
         ask->job = NULL;
     } else {
         list_push_back(&web->jobs, at);
-        if (piece->text.len == 0) { /* let the listener's thread sleep */
+        /* Do not wake the listener thread for an empty piece. */
+        if (piece->text.len == 0) {
             buf_finish(&piece->text);
             mem_free(piece);
             return;
