@@ -1,4 +1,4 @@
-/* A connection that speaks ZooKeeper's client protocol. */
+/* Implements a minimal, non-blocking ZooKeeper client connection. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <unistd.h>
@@ -16,7 +16,8 @@
 
 #define READ_SIZE ((size_t)256 * 1024)
 #define FRAME_MAX ((uint32_t)64 * 1024 * 1024)
-/* Of one address to one server; Linux has some 28,000 ports for them. */
+/* The number of sockets per source address. Linux has about 28,000 ephemeral
+ * ports for connections from one address to one server. */
 #define ADDRESS_SOCKETS 16384
 
 struct bench_conn *bench_conn_create(struct event_base *base,
@@ -66,8 +67,8 @@ void bench_conn_destroy(struct bench_conn *conn)
     mem_free(conn);
 }
 
-/* More connections to a server on this machine than one address has ports come
- * from 127.0.0.2 and on. */
+/* Spreads connections to a loopback server over the source addresses 127.0.0.2
+ * and up, so that there can be more connections than one address has ports. */
 static void choose_source(int fd, const struct sockaddr_storage *server)
 {
     struct sockaddr_in source;
@@ -81,7 +82,8 @@ static void choose_source(int fd, const struct sockaddr_storage *server)
     source.sin_port = 0;
     source.sin_addr.s_addr =
         htonl(INADDR_LOOPBACK + (uint32_t)(fd / ADDRESS_SOCKETS));
-    /* connect() then chooses a port for each server. */
+    /* Let connect() choose the port, so that it can be reused for each
+     * server. */
     (void)setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof(on));
     /* NOLINTNEXTLINE(bugprone-unused-return-value): connect() binds it then */
     (void)bind(fd, (const struct sockaddr *)&source, sizeof(source));
@@ -131,7 +133,7 @@ void bench_conn_flush(struct bench_conn *conn)
     }
 }
 
-/* Goes on with the TLS handshake. */
+/* Continues the TLS handshake. */
 static void secure(struct bench_conn *conn)
 {
     int err = tls_handshake(conn->stream.tls);
@@ -182,7 +184,8 @@ static void on_write(evutil_socket_t fd, short what, void *arg)
     bench_conn_flush(conn);
 }
 
-/* The server closes the connection if it refuses. */
+/* Queues a digest auth request. The server closes the connection if it rejects
+ * the credentials. */
 static void send_digest(struct bench_conn *conn, const char *digest)
 {
     struct client_request request = {.op = ZK_OP_AUTH, .xid = ZK_XID_AUTH};
@@ -257,7 +260,8 @@ static void take_token(struct bench_conn *conn, struct slice frame)
     }
 }
 
-/* As a client does; -1 means none. */
+/* Tracks the highest zxid as a real client does, and counts regressions. A zxid
+ * of -1 means that the reply has none. */
 static void see_zxid(struct bench_conn *conn, zxid_t zxid)
 {
     if ((int64_t)zxid <= 0) {
@@ -335,7 +339,8 @@ static void take_frames(struct bench_conn *conn)
     if (conn->in_used == conn->in.len) {
         conn->in_used = 0;
         buf_clear(&conn->in);
-        /* Ten thousand idle connections keep no buffers. */
+        /* Free large buffers, so that thousands of idle connections use little
+         * memory. */
         if (conn->in.capacity > READ_SIZE / 4 && conn->pending.count == 0) {
             buf_finish(&conn->in);
         }

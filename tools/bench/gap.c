@@ -1,10 +1,12 @@
-/* The workload gap: measures what a fault costs.
+/* Implements the gap workload, which measures how long a fault interrupts
+ * writes.
  *
- * Each connection writes rising numbers to its own key at fixed times. When it
- * is lost, it resumes its session on the next server and sends unanswered
- * writes again. The result is the longest time in which no write was
- * acknowledged, and whether all acknowledged writes still exist: versions rise
- * with every acknowledgement, and the last number is read back. */
+ * Each connection writes increasing numbers to its own key at a fixed rate.
+ * After losing its connection, a writer resumes its session on the next server
+ * and resends its unanswered writes. The workload reports the longest period in
+ * which no write was acknowledged. It also checks that no acknowledged write
+ * was lost: the version must increase with every acknowledgement, and the final
+ * number is read back. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -19,10 +21,10 @@
 #include "tools/bench/bench.h"
 
 #define TICK_S 0.05
-#define ROUND_WAIT_MS 10 /* after all servers have failed */
-#define NUMBER_SIZE 20   /* digits at the front of a key's data */
+#define ROUND_WAIT_MS 10 /* pause after every server has failed once */
+#define NUMBER_SIZE 20   /* digits at the start of a key's data */
 #define SHOWN_NS 50000000u
-#define STAT_VERSION_AT 32 /* after four numbers of 8 bytes */
+#define STAT_VERSION_AT 32 /* offset of version in a Stat */
 
 struct item {
     uint64_t due_ns, value;
@@ -33,14 +35,14 @@ struct writer {
     struct bench_conn *conn;
     struct event *retry;
     uint64_t key, server, step;
-    uint64_t tried;        /* servers tried since it was open */
-    struct ring items;     /* struct item: due and not acknowledged */
-    size_t sent;           /* how many of these were sent on this connection */
-    uint64_t maybe;        /* sent earlier without an answer: may be applied */
-    uint64_t value;        /* the last number to write */
-    uint64_t acknowledged; /* the last one acknowledged, with its version */
-    int64_t version;       /* -1: none yet */
-    uint64_t lost_ns;      /* when the connection was lost; 0: connected */
+    uint64_t tried;        /* servers tried since the last connection */
+    struct ring items;     /* due but unacknowledged writes (struct item) */
+    size_t sent;           /* items sent on the current connection */
+    uint64_t maybe;        /* unanswered writes that may have been applied */
+    uint64_t value;        /* the most recently queued number */
+    uint64_t acknowledged; /* the most recently acknowledged number */
+    int64_t version;       /* version of that write, or -1 if none */
+    uint64_t lost_ns;      /* when the connection was lost, or 0 */
     uint64_t reads_seen, heard_ns, pinged_ns;
     bool verifying, verified;
 };
@@ -69,7 +71,7 @@ struct gap {
     bool failed;
 };
 
-/* ---- Marks: results since each line of standard input */
+/* ---- Marks, which divide the results into intervals */
 
 static struct bench_mark *mark(struct gap *gap)
 {
@@ -93,7 +95,8 @@ static void new_mark(struct gap *gap, const char *name, size_t len)
     struct bench_mark *new;
 
     if (figures->marks_count > 0) {
-        note_gap(gap, now - gap->last_ack_ns); /* counts for both */
+        /* An ongoing gap counts for both the old and the new interval. */
+        note_gap(gap, now - gap->last_ack_ns);
     }
     figures->marks =
         mem_grow(figures->marks, &figures->marks_capacity,
@@ -101,7 +104,7 @@ static void new_mark(struct gap *gap, const char *name, size_t len)
     new = &figures->marks[figures->marks_count++];
     memset(new, 0, sizeof(*new));
     new->at_ns = now;
-    /* The name will be printed as JSON. */
+    /* Replace the characters that JSON would require to be escaped. */
     for (size_t i = 0; i < len && i < sizeof(new->name) - 1; i++) {
         new->name[i] = name[i];
         if (name[i] < ' ' || name[i] == '"' || name[i] == '\\') {
@@ -126,8 +129,8 @@ static void gap_ends(struct gap *gap, uint64_t now)
     }
 }
 
-/* Unacknowledged writes count with their waiting time so far; else a server
- * that stops would look fast. */
+/* Adds unacknowledged writes to the histogram with their latency so far.
+ * Otherwise, a server that stops responding would appear fast. */
 static void count_unanswered(struct gap *gap, uint64_t now)
 {
     for (uint64_t i = 0; i < gap->options->connections; i++) {
@@ -187,7 +190,8 @@ static void drain(struct gap *gap)
     uint64_t now = bench_now_ns();
 
     if (gap->phase != GAP_RUNNING) {
-        if (gap->phase < GAP_RUNNING) { /* before the measurement began */
+        /* Input ended before the measurement began. */
+        if (gap->phase < GAP_RUNNING) {
             gap->failed = true;
             (void)event_base_loopbreak(gap->base);
         }
@@ -225,7 +229,7 @@ static void on_input(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-/* ---- At the end */
+/* ---- Final verification */
 
 static void take_value(struct writer *writer,
                        const struct zk_reply_header *header, struct slice body)
@@ -235,16 +239,18 @@ static void take_value(struct writer *writer,
     uint64_t value;
 
     if (writer->conn->pending.count > 0) {
-        return; /* of the sync, or of a write that was given up */
+        return; /* Skip replies to the sync and to abandoned writes. */
     }
     writer->verifying = false;
     if (header->err != 0 || body.len < 4 + NUMBER_SIZE) {
         gap->figures->refused++;
-        return; /* the deadline ends it: not verified */
+        /* The key remains unverified, and the run ends at the deadline. */
+        return;
     }
     memcpy(digits, body.ptr + 4, NUMBER_SIZE);
     value = strtoull(digits, NULL, 10);
-    /* An unacknowledged write may have been applied. */
+    /* Accept a value newer than the acknowledged one, because an unacknowledged
+     * write may have been applied. */
     if (writer->version >= 0 &&
         (value < writer->acknowledged || value > writer->value)) {
         gap->figures->lost++;
@@ -290,13 +296,14 @@ static void send_due(struct writer *writer)
     bench_conn_flush(writer->conn);
 }
 
-/* A write was acknowledged and created this version. */
+/* Checks the version that an acknowledged write created, to detect lost and
+ * duplicated writes. */
 static void take_version(struct writer *writer, uint64_t value, int64_t version)
 {
     struct bench_gap *figures = writer->gap->figures;
 
     if (writer->version >= 0 && version <= writer->version) {
-        figures->lost++; /* an earlier acknowledged one is gone */
+        figures->lost++; /* An earlier acknowledged write was lost. */
     } else if (writer->version >= 0 &&
                version > writer->version + 1 + (int64_t)writer->maybe) {
         figures->twice++;
@@ -330,7 +337,7 @@ static void take_ack(struct writer *writer,
     }
 }
 
-/* ---- Events of connections */
+/* ---- Connection callbacks */
 
 static void all_open(struct gap *gap)
 {
@@ -431,7 +438,8 @@ static void on_reply(struct bench_conn *conn,
     struct writer *writer = conn->owner;
 
     if (header->err == ZK_SESSION_EXPIRED || header->err == ZK_SESSION_MOVED) {
-        /* Counts this and later writes as unanswered, and sends them again. */
+        /* Treat this as a disconnect, so that this write and later ones are
+         * resent. */
         bench_conn_close(conn);
         conn->expired = header->err == ZK_SESSION_EXPIRED;
         on_closed(conn);
@@ -451,8 +459,8 @@ static void open_writer(struct writer *writer)
 {
     const struct bench_options *options = writer->gap->options;
 
-    /* Like ZooKeeper's clients: skips a server that does not answer the
-     * handshake in its share of the time-out. */
+    /* Like ZooKeeper's clients, skip a server that does not answer the
+     * handshake within its share of the session timeout. */
     again_in(writer, (uint64_t)options->timeout_ms / options->servers.count);
     bench_conn_open(writer->conn, &options->servers.items[writer->server],
                     options->timeout_ms);
@@ -468,7 +476,7 @@ static void on_retry(evutil_socket_t fd, short what, void *arg)
         open_writer(writer);
         return;
     }
-    bench_conn_close(writer->conn); /* no answer to the handshake */
+    bench_conn_close(writer->conn); /* The handshake has timed out. */
     on_closed(writer->conn);
 }
 
@@ -524,13 +532,13 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
         (void)event_base_loopbreak(gap->base);
         return;
     }
-    /* From now on marks count. */
+    /* Tell the controlling script that it can start sending marks. */
     (void)puts("running");
     (void)fflush(stdout);
 }
 
-/* Like ZooKeeper's clients: pings after a third of the time-out, and gives up
- * after two thirds. */
+/* Sends a ping after a third of the session timeout without a reply, and
+ * disconnects after two thirds, as ZooKeeper's clients do. */
 static void look_after(struct writer *writer, uint64_t now)
 {
     struct bench_conn *conn = writer->conn;
@@ -571,7 +579,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-/* ---- The whole */
+/* ---- Setup and teardown */
 
 static void open_all(struct gap *gap)
 {
@@ -588,8 +596,8 @@ static void open_all(struct gap *gap)
         writer->key = i;
         writer->version = -1;
         writer->server = i % options->servers.targets_count;
-        /* Clients shuffle their lists, so that not all try the same frozen
-         * server. */
+        /* Fail over in both directions, so that not all writers try the same
+         * frozen server. Real clients shuffle their server lists instead. */
         writer->step = i / options->servers.targets_count % 2 == 0
                            ? 1
                            : options->servers.count - 1;
@@ -598,7 +606,8 @@ static void open_all(struct gap *gap)
     }
     for (uint64_t i = 0; i < options->connections && !gap->failed; i++) {
         open_writer(&gap->writers[i]);
-        /* Listen queues are short: let the servers accept. */
+        /* Pause regularly, so that the servers' listen queues do not
+         * overflow. */
         if (i % 50 == 49) {
             (void)event_base_loop(gap->base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
         }

@@ -1,4 +1,4 @@
-/* The histogram of latencies. */
+/* Implements the latency histogram and time helpers. */
 #include <string.h>
 #include <time.h>
 
@@ -13,8 +13,9 @@ void bench_hist_clear(struct bench_hist *hist)
     hist->min = UINT64_MAX;
 }
 
-/* Values below STEPS have an index each. Above, the seven bits after the
- * highest one choose the step within its doubling. */
+/* Returns the bucket for a value. Each value below STEPS has its own bucket.
+ * For larger values, the seven bits after the highest set bit select a bucket
+ * within that power of two. */
 static size_t place_of(uint64_t ns)
 {
     unsigned high;
@@ -26,7 +27,8 @@ static size_t place_of(uint64_t ns)
     return (size_t)(high - 6) * STEPS + ((ns >> (high - 7)) & (STEPS - 1));
 }
 
-/* The highest value of an index, so that no percentile is too low. */
+/* Returns the highest value in a bucket, so that percentiles are never
+ * underestimated. */
 static uint64_t value_of(size_t place)
 {
     uint64_t doubling = place / STEPS;

@@ -1,4 +1,4 @@
-/* Creates the nodes for a benchmark, and deletes them afterwards. */
+/* Creates the znodes for a benchmark, and deletes them afterward. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -12,7 +12,8 @@
 typedef void make_fn(const struct bench_options *options, uint64_t number,
                      char text[BENCH_PATH_MAX], struct client_request *request);
 
-/* Numbered requests, sent by a few pipelined connections. */
+/* A batch of numbered requests that is sent over a few pipelined
+ * connections. */
 struct fill {
     const struct bench_options *options;
     struct event_base *base;
@@ -92,7 +93,8 @@ static int fill_run(struct fill *fill, make_fn *make, uint64_t count)
     }
     (void)event_base_dispatch(fill->base);
     for (size_t i = 0; i < FILL_CONNECTIONS; i++) {
-        /* The session will expire; it has no ephemeral nodes. */
+        /* Let the session expire instead of closing it, since it has no
+         * ephemeral znodes. */
         bench_conn_destroy(conns[i]);
     }
     return fill->failed ? 1 : 0;
@@ -112,7 +114,7 @@ struct slice bench_key(const struct bench_options *options, uint64_t key,
 {
     struct slice parent =
         bench_parent(options, key / options->per_parent, text);
-    /* Without printf, because this runs for each request. */
+    /* Avoid printf(), because this code runs for every request. */
     char *at = text + parent.len;
 
     *at++ = '/';
@@ -141,7 +143,7 @@ void bench_make_create(struct client_request *request, struct slice path,
 static void make_root(const struct bench_options *options, uint64_t number,
                       char text[BENCH_PATH_MAX], struct client_request *request)
 {
-    /* The ancestor of path with this number, from the top. */
+    /* Find the ancestor of the root path whose depth is number + 1. */
     const char *end = options->path;
 
     for (uint64_t i = 0; i <= number; i++) {

@@ -1,4 +1,5 @@
-/* corral-bench: load on any ZooKeeper server, and its latencies. */
+/* corral-bench, which generates load on any ZooKeeper-compatible server and
+ * measures latencies. */
 #include <errno.h>
 #include <getopt.h>
 #include <signal.h>
@@ -68,10 +69,11 @@ static const char usage[] =
     "      --no-progress        no line on stderr each second\n" ACCESS_USAGE
     "      --help, --version\n";
 
-/* What an option sets, at its place in struct bench_options. */
+/* The command-line options. "at" is the offset of the option's field in struct
+ * bench_options. */
 static const struct parameter {
     const char *name;
-    char letter; /* 0: none */
+    char letter; /* the short option, or 0 if there is none */
     enum {
         NUMBER,
         REAL,
@@ -85,7 +87,8 @@ static const struct parameter {
         SHOW_VERSION
     } kind;
     size_t at;
-    double min, max; /* of a number; min: of a switch */
+    /* The valid range of a number. For a switch, min is the value to set. */
+    double min, max;
 } parameters[] = {
 #define AT(member) offsetof(struct bench_options, member)
     {"server", 's', TEXT, AT(hosts), 0, 0},
@@ -119,8 +122,8 @@ static const struct parameter {
 
 enum {
     PARAMETERS = ARRAY_SIZE(parameters),
-    /* Codes of getopt_long() but for letters: an index in parameters, or an
-     * enum access_option. */
+    /* Base values for the codes of long options. getopt_long() returns the base
+     * plus either an index into parameters or an enum access_option. */
     CODE_PARAMETER = 256,
     CODE_ACCESS = 1024
 };
@@ -271,7 +274,7 @@ static void take_options(struct bench_options *options, struct access *access,
         for (int i = 0; code < CODE_PARAMETER && i < PARAMETERS; i++) {
             index = parameters[i].letter == code ? i : index;
         }
-        if (index < 0) { /* getopt_long() has said why */
+        if (index < 0) { /* getopt_long() has already printed an error. */
             (void)fputs(usage, stderr);
             exit(2);
         }
@@ -351,7 +354,8 @@ int main(int argc, char **argv)
         } else {
             bench_print_text(&options, &result);
         }
-        /* An operation that failed makes the figures worthless. */
+        /* Exit with an error if any operation failed, because the results are
+         * then meaningless. */
         code = result.errors > 0 ? 1 : 0;
     }
     mem_free(result.hist);

@@ -1,4 +1,4 @@
-/* Prints the result of a run: JSON for scripts, text for people. */
+/* Prints the results of a run as JSON or as text. */
 #include <inttypes.h>
 
 #include "base/array_size.h"

@@ -1,9 +1,9 @@
-/* The workloads.
+/* Implements the workloads, except for gap (see gap.c).
  *
- * Without a rate each connection keeps `depth` requests under way. With a rate
- * requests are due at fixed times, whatever the server does, and a latency
- * counts from when the request was due: so a stall shows in every request that
- * it delays. */
+ * Without a rate, each connection keeps `depth` requests in flight. With a
+ * rate, requests are due at fixed times regardless of the server's progress,
+ * and latency is measured from the time at which a request was due. This avoids
+ * coordinated omission: a stall shows in every request that it delays. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -13,15 +13,15 @@
 #include "tools/bench/bench.h"
 
 #define PINGS_EVERY_MS 10
-/* Until the next look for a free connection. */
+/* The delay before checking again for a free connection. */
 #define LATE_NS 1000000
 
 struct run;
 
 struct work {
     const char *name;
-    /* Builds the next request; false: nothing is left to do. NULL: a special
-     * workload (see kind). */
+    /* Builds the next request, or returns false if there are no more. NULL for
+     * the special workloads (see kind). */
     bool (*make)(struct run *run, struct client_request *request);
     enum {
         KIND_REQUESTS,
@@ -31,7 +31,7 @@ struct work {
         KIND_FILL,
         KIND_GAP,
     } kind;
-    bool whole_keys; /* all keys are created before */
+    bool whole_keys; /* create all keys before the run */
 };
 
 struct run {
@@ -42,12 +42,12 @@ struct run {
     struct bench_conn **conns;
     struct bench_result *result;
     struct prng prng;
-    struct client_request *parts; /* of a multi */
+    struct client_request *parts; /* the operations of a multi request */
     char (*texts)[BENCH_PATH_MAX];
     uint8_t *data;
     uint64_t counter, sent, answered, opened, open, due_next, due_sent;
     uint64_t last_done, last_ns, round_ns, round_left;
-    uint64_t pings_ns, pinged; /* when pings began; their number */
+    uint64_t pings_ns, pinged; /* when pinging began, and the pings so far */
     bool measuring, stopping, failed;
 };
 
@@ -179,7 +179,7 @@ static bool has_rate(const struct run *run)
     return run->work->kind == KIND_REQUESTS || run->work->kind == KIND_CONNECT;
 }
 
-/* ---- Events of connections */
+/* ---- Connection callbacks */
 
 static void all_open(struct run *run)
 {
@@ -236,7 +236,8 @@ static void on_reply(struct bench_conn *conn,
     (void)body;
     if (run->work->kind == KIND_CONNECT) {
         done_one(run, started_ns, now, header->err);
-        return; /* the server closes; then the next one begins */
+        /* The next connection starts when the server has closed this one. */
+        return;
     }
     if (run->work->kind == KIND_WATCH) {
         if (conn != run->conns[0] && --run->round_left == 0 &&
@@ -251,11 +252,12 @@ static void on_reply(struct bench_conn *conn,
         send_one(run, conn, now);
     }
     if (run->stopping && run->answered == run->sent) {
-        finish(run); /* nothing was left to ask for */
+        finish(run); /* The workload has no more requests. */
     }
 }
 
-/* The workload watch: one change, reported to all other connections. */
+/* Starts a round of the watch workload, in which one connection changes a znode
+ * and all others are notified. */
 static void next_round(struct run *run)
 {
     struct client_request request = {0};
@@ -290,7 +292,8 @@ static void on_watch(struct bench_conn *conn)
     }
 }
 
-/* The latency is that of connecting. */
+/* Connects to the next target server. started_ns is the time from which the
+ * connect workload measures latency. */
 static void open_again(struct bench_conn *conn, uint64_t started_ns)
 {
     struct run *run = conn->owner;
@@ -321,7 +324,8 @@ static void on_closed(struct bench_conn *conn)
 
 /* ---- Timers */
 
-/* False: a new connection is due, but all are still busy. */
+/* Starts the request or connection that is due. Returns false if a new
+ * connection is due but all connections are still busy. */
 static bool do_due(struct run *run, uint64_t due)
 {
     uint64_t count = run->options->connections;
@@ -390,8 +394,8 @@ static void start_measuring(struct run *run)
     }
 }
 
-/* Unanswered requests count with their waiting time so far; else a server that
- * stops would look fast. */
+/* Adds unanswered requests to the histogram with their latency so far.
+ * Otherwise, a server that stops responding would appear fast. */
 static void count_unanswered(struct run *run)
 {
     uint64_t now = bench_now_ns();
@@ -421,7 +425,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
         return;
     }
     if (run->work->kind == KIND_WATCH && run->round_left > 0) {
-        run->stopping = true; /* the round ends first */
+        run->stopping = true; /* Finish the current round first. */
         return;
     }
     count_unanswered(run);
@@ -448,8 +452,8 @@ static void on_second(evutil_socket_t fd, short what, void *arg)
     run->last_ns = now;
 }
 
-/* Each connection pings after a third of its time-out, as ZooKeeper's clients
- * do, and not all of them at once. */
+/* Sends a ping on each connection every third of the session timeout, as
+ * ZooKeeper's clients do. The pings are spread evenly over that period. */
 static void on_pings(evutil_socket_t fd, short what, void *arg)
 {
     struct run *run = arg;
@@ -471,7 +475,7 @@ static void on_pings(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-/* ---- The whole */
+/* ---- Setup and teardown */
 
 static const struct work *find_work(const char *name)
 {
@@ -502,7 +506,8 @@ static void open_all(struct run *run)
     for (uint64_t i = 0; i < count && !run->failed && !opens_when_due(run);
          i++) {
         open_again(run->conns[i], bench_now_ns());
-        /* Listen queues are short: let the server accept. */
+        /* Pause regularly, so that the server's listen queue does not
+         * overflow. */
         if (i % 50 == 49) {
             (void)event_base_loop(run->base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
         }

@@ -1,4 +1,5 @@
-/* Finds the servers of a run, their roles, and what their processes use. */
+/* Resolves the servers of a run, queries their roles, and measures the resource
+ * usage of their processes. */
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,7 +38,8 @@ static int find_address(struct bench_server *server)
     return err == 0 ? 0 : 1;
 }
 
-/* Reads "Mode: " from srvr; false: no answer, or none with a mode. */
+/* Sends "srvr" and copies the value of its "Mode:" line into mode. Returns
+ * false if there is no reply or the reply has no such line. */
 static bool ask_mode(const struct bench_server *server, char *mode, size_t size)
 {
     struct host_address address = {.addr = server->address,
@@ -86,7 +88,8 @@ static bool is_target(const struct bench_servers *servers, size_t at,
     return false;
 }
 
-/* Moves the servers that get connections to the front. */
+/* Moves the target servers to the front of the list. Returns 0, or 1 after
+ * printing an error if there are none. */
 static int choose(struct bench_servers *servers, enum bench_to to)
 {
     for (size_t i = 0; i < servers->count; i++) {
@@ -134,9 +137,10 @@ void bench_servers_finish(struct bench_servers *servers)
     mem_free(servers->items);
 }
 
-/* ---- Their processes */
+/* ---- Resource usage of the server processes */
 
-/* Its clock is exact; /proc counts in hundredths of a second. */
+/* Returns a process's CPU time in seconds, or -1. Uses the process's CPU clock,
+ * because /proc has a resolution of only 10 ms. */
 static double cpu_of(long pid)
 {
     clockid_t clock;
@@ -149,7 +153,8 @@ static double cpu_of(long pid)
     return (double)time.tv_sec + (double)time.tv_nsec / 1e9;
 }
 
-/* Of all; < 0: unknown, or no process. */
+/* Returns the total CPU time of the processes, or -1 if it is unknown or the
+ * list is empty. */
 static double sum_cpu(const struct bench_pids *pids)
 {
     double sum = pids->count == 0 ? -1 : 0;
@@ -182,7 +187,8 @@ static bool read_proc(long pid, const char *name, char *text, size_t size)
     return n > 0;
 }
 
-/* Resident bytes of all; 0: unknown. */
+/* Returns the total resident memory of the processes in bytes, or 0 if it is
+ * unknown. */
 static uint64_t sum_rss(const struct bench_pids *pids)
 {
     uint64_t sum = 0;
