@@ -1,4 +1,4 @@
-/* ACLs as people write them, and as copies of nodes have them. */
+/* Parses and formats ACL permissions, and recognizes well-known ACLs. */
 #include "client-lib/acl_text.h"
 
 #include <string.h>

@@ -1,20 +1,24 @@
-/* ACLs as people write them, and as copies of nodes have them. */
+/* Parses and formats ACL permissions, and recognizes well-known ACLs. */
 #ifndef CORRAL_CLIENT_ACL_TEXT_H
 #define CORRAL_CLIENT_ACL_TEXT_H
 
 #include <corral/corral.h>
 
-/* "cdrwa" in any order, "-" for none; -1: another letter, or no text. */
+/* Parses permission letters from "cdrwa" in any order, or "-" for no
+ * permissions. Returns the permission mask, or -1 if text is empty or contains
+ * another character. */
 int acl_perms_parse(const char *text);
 void acl_perms_format(int perms, char text[6]);
 
-/* "open", "read", "creator"; NULL: another name. */
+/* Returns the predefined ACL named "open", "read" or "creator", or NULL for any
+ * other name. */
 const struct corral_acl_list *acl_by_name(const char *name);
 
-/* Is it world:anyone:cdrwa, the ACL of a create without one? */
+/* Returns true if the ACL is world:anyone:cdrwa, the default for new znodes. */
 bool acl_is_open(const struct corral_acl *items, size_t count);
-/* Without the admin permission, servers show "name:x" for the passwords in an
- * ACL. Such an ACL, written back, would lock out all users. */
+/* Returns true if the ACL contains a masked password hash ("name:x"), which
+ * servers return to clients that lack the admin permission. Writing such an ACL
+ * back would lock its users out. */
 bool acl_is_masked(const struct corral_acl *items, size_t count);
 
 #endif

@@ -1,5 +1,6 @@
-/* The asynchronous calls: check arguments, make a request, put it into the
- * inbox. multi.c has the longest one. */
+/* Implements the asynchronous API. Each function validates its arguments,
+ * builds a request and submits it to the client's inbox. corral_multi() is in
+ * multi.c. */
 #include "client-lib/api.h"
 
 #include "base/array_size.h"
@@ -13,8 +14,8 @@
 
 SIZED_IS_FULL(struct corral_create_options, acl);
 
-/* Refuses data that are too long by themselves, before other sizes are added.
- */
+/* Checks the client and rejects oversized data early, so that later size
+ * calculations cannot overflow. */
 static int check_size(const struct corral *client, size_t size)
 {
     int code = client_check(client);
@@ -96,7 +97,7 @@ int api_create_request(const struct corral *client,
             request->op = ZK_OP_CREATE_TTL;
             request->create.ttl = options->ttl_ms;
             break;
-        default: /* the caller's number */
+        default: /* the application passed an invalid value */
             return reason_bad("no kind of node: %d", (int)options->kind);
     }
     request->create.flags = (int32_t)options->kind;
@@ -140,12 +141,13 @@ int corral_create_sized(struct corral *client, const char *path,
 /* A watch that a request sets or removes. */
 struct watching {
     enum extra_kind kind;
-    int what; /* as in struct extra */
+    int what; /* see the `what` field of struct extra */
     const struct corral_watch *watch;
 };
 
-/* Submits a request for a path, which goes into *field with the chroot.
- * watching: NULL for none. Without OK the watch stays the caller's. */
+/* Prepends the chroot to path, stores the result in the request's *field, and
+ * submits the request. watching may be NULL. On failure, the caller retains
+ * ownership of the watch. */
 static int ask(struct corral *client, struct client_request *request,
                struct slice *field, const char *path,
                const struct watching *watching, corral_done_fn *done, void *arg)
@@ -250,7 +252,8 @@ int corral_children_page(struct corral *client, const char *path,
     return ask(client, &request, &request.page.path, path, NULL, done, arg);
 }
 
-/* A prefix need not be a valid path: "/a/b" may mean "/a/bc", too. */
+/* Does not validate prefix as a path, because it is a string prefix: "/a/b"
+ * also matches "/a/bc". */
 int corral_ephemerals(struct corral *client, const char *prefix,
                       corral_done_fn *done, void *arg)
 {
@@ -263,7 +266,8 @@ int corral_ephemerals(struct corral *client, const char *prefix,
     if (code != CORRAL_OK) {
         return code;
     }
-    /* Below a chroot, all paths are those after its slash. */
+    /* Replace an empty prefix with "/", so that only paths within the chroot
+     * match. */
     if (given.len == 0) {
         given = SLICE_LITERAL("/");
     }

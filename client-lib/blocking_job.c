@@ -1,4 +1,5 @@
-/* Runs blocking work on a thread of its own: lookups, probes, logins. */
+/* Runs blocking work, such as DNS lookups, server probes and SASL steps, on
+ * separate threads. */
 #include "client-lib/blocking_job.h"
 
 #include <pthread.h>
@@ -10,9 +11,11 @@
 #include "io/tls/tls.h"
 
 struct blocking_job {
-    struct blocking_work work; /* its arg is the thread's until done is set */
+    /* work.arg belongs to the job until done is set */
+    struct blocking_work work;
     pthread_mutex_t lock;
-    void (*wake)(void *arg); /* under the lock; NULL: nobody waits any more */
+    /* Protected by lock. NULL once the owner has abandoned the job. */
+    void (*wake)(void *arg);
     void *wake_arg;
     _Atomic bool done;
     _Atomic int owners;
@@ -34,7 +37,8 @@ static void *run(void *arg)
     job->work.run(job, job->work.arg);
     atomic_store(&job->done, true);
     (void)pthread_mutex_lock(&job->lock);
-    /* The owner exists: it takes this lock before it frees the job. */
+    /* Calling wake is safe, because the owner clears it under this lock before
+     * going away. */
     if (job->wake != NULL) {
         job->wake(job->wake_arg);
     }

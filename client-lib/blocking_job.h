@@ -1,5 +1,6 @@
-/* Work that blocks, on a thread of its own. If the client is closed first, the
- * job runs to its end and its result is dropped. */
+/* Runs a blocking operation, such as a DNS lookup, on a separate thread so that
+ * it does not stall the client's thread. If the client is closed first, the job
+ * runs to completion and its result is discarded. */
 #ifndef CORRAL_CLIENT_BLOCKING_JOB_H
 #define CORRAL_CLIENT_BLOCKING_JOB_H
 
@@ -9,25 +10,29 @@ struct blocking_job;
 struct corral;
 
 struct blocking_work {
-    void (*run)(struct blocking_job *job, void *arg); /* on its thread */
-    void (*free)(void *arg); /* the last call, on either thread */
+    /* called on the job's thread */
+    void (*run)(struct blocking_job *job, void *arg);
+    void (*free)(void *arg); /* frees arg; may be called on either thread */
     void *arg;
 };
 
-/* Takes work->arg. NULL: no thread could be started, and arg is freed. */
+/* Starts a job that wakes the client when it finishes. Takes ownership of
+ * work->arg. If no thread can be started, frees work->arg and returns NULL. */
 struct blocking_job *blocking_job_start(struct corral *client,
                                         const struct blocking_work *work);
-/* The same without a client: calls wake, on the job's thread, when it is done.
- */
+/* Like blocking_job_start(), but calls wake(arg) on the job's thread when the
+ * job finishes, instead of waking a client. */
 struct blocking_job *blocking_job_start_for(void (*wake)(void *arg), void *arg,
                                             const struct blocking_work *work);
-/* For run(): does the client still want the result? */
+/* Returns false if the job's owner has abandoned the job, so that run() can
+ * stop early. */
 bool blocking_job_is_wanted(struct blocking_job *job);
-/* The client is woken when the job is done. */
+/* Returns true if the job has finished. */
 bool blocking_job_is_done(struct blocking_job *job);
-/* Of a job that is done; borrowed. */
+/* Returns the work->arg of a finished job. The job retains ownership. */
 void *blocking_job_arg(const struct blocking_job *job);
-/* Done or not; NULL is fine. On the client's thread. */
+/* Releases a job without waiting for it to finish. Accepts NULL. Must be called
+ * on the client's thread. */
 void blocking_job_destroy(struct blocking_job *job);
 
 #endif

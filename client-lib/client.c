@@ -1,4 +1,5 @@
-/* Creates and frees a client, and has what any thread may read. */
+/* Creates and frees clients, and implements logging and the thread-safe
+ * accessors. */
 #include "client-lib/client.h"
 
 #include <errno.h>
@@ -86,8 +87,8 @@ static void set_options(struct corral *client,
     if (mine->request_size_max == 0) {
         mine->request_size_max = CLIENT_REQUEST_SIZE;
     }
-    /* Lengths in the protocol are signed, and sums of several must not
-     * overflow. */
+    /* Cap the limit, because the protocol's lengths are signed 32-bit integers
+     * and their sums must not overflow. */
     if (mine->request_size_max > INT32_MAX / 2) {
         mine->request_size_max = INT32_MAX / 2;
     }
@@ -248,7 +249,8 @@ void client_wake_locked(struct corral *client)
     }
     client->wake.awake = true;
     client->wake.signaled = true;
-    /* It cannot be full: the client's thread empties it before each sleep. */
+    /* The write cannot fail on a full eventfd, because the client's thread
+     * drains it before each sleep. */
     cancel_block(); /* write() is a cancellation point */
     CHECK(write(client->wake.fd, &one, sizeof(one)) == sizeof(one));
     cancel_unblock();
@@ -292,7 +294,7 @@ void client_log(const struct corral *client, enum corral_log_level level,
     }
 }
 
-/* ---- what any thread may read -------------------------------------------- */
+/* ---- thread-safe accessors ----------------------------------------------- */
 
 enum corral_state corral_state(const struct corral *client)
 {
@@ -324,7 +326,8 @@ int client_end_code(const struct corral *client)
     return result_of_state(corral_state(client));
 }
 
-/* Locking does not change the client for its caller. */
+/* Locks a const client. The cast is safe, because locking does not change the
+ * client's observable state. */
 static void lock_const(const struct corral *client)
 {
     (void)pthread_mutex_lock((pthread_mutex_t *)(uintptr_t)&client->lock);

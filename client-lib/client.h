@@ -1,10 +1,11 @@
-/* The inside of the client. Read this and conn.h, then submit.c (from call to
- * frame), conn.c (the connection) and input.c (from answer to callback).
+/* The internal definition of struct corral. Read this file and conn.h first,
+ * then submit.c (from API call to request frame), conn.c (the connection) and
+ * input.c (from reply to callback).
  *
- * Threads: a call on any thread puts its frame and a pending entry into the
- * inbox, under the lock, and wakes the client's thread if it sleeps. That
- * thread takes the whole inbox at once. The connection belongs to it and needs
- * no lock. Callbacks run without the lock. */
+ * An API call on any thread appends its encoded request to the inbox under the
+ * client's lock, and wakes the client's thread if necessary. The client's
+ * thread takes the whole inbox at once. Only that thread uses the connection,
+ * which therefore needs no lock. Callbacks run without the lock held. */
 #ifndef CORRAL_CLIENT_CLIENT_H
 #define CORRAL_CLIENT_CLIENT_H
 
@@ -23,26 +24,31 @@
 #include "client-lib/watch_audit.h"
 #include "proto/client.h"
 
-/* Work for the client's thread. */
+/* Submitted requests that the client's thread has not processed yet. */
 struct inbox {
-    struct buf bytes; /* the frames of items, one after the other */
+    struct buf bytes; /* the items' encoded frames, concatenated */
     struct pending *items;
     size_t count, capacity;
-    bool special; /* an item needs more than sending: see take.c */
+    /* True if an item is an auth request, or sets or removes a watch. See
+     * inbox.c. */
+    bool special;
 };
 
 enum ending { ENDING_NOT, ENDING_CLOSE, ENDING_LEAVE };
 
 struct close_request {
     enum ending ending;
-    bool free_self; /* no thread joins the client's: it frees the client */
+    /* True if no thread will join the client's thread, which must therefore
+     * free the client itself. */
+    bool free_self;
     void (*closed)(void *arg);
     void *arg;
 };
 
+/* A function scheduled with corral_post() to run on the client's thread. */
 struct post {
     struct list link;
-    int64_t due_ms; /* 0: at once */
+    int64_t due_ms; /* when to run; 0 means immediately */
     void (*fn)(void *arg);
     void *arg;
 };
@@ -51,25 +57,30 @@ struct corral_listener {
     struct list link;
     corral_event_fn *fn;
     void *arg;
-    uint64_t since; /* the number of the last event before it was added */
+    /* The event count when the listener was added. Only later events are
+     * delivered. */
+    uint64_t since;
 };
 
-/* How the client is driven. */
+/* What runs the client's I/O: the caller (drive.h), a dedicated thread, or a
+ * libevent loop. */
 enum driver { DRIVER_HAND, DRIVER_THREAD, DRIVER_BASE };
 
-/* Callbacks of the driver. */
+/* Optional callbacks into the code that drives the client. */
 struct drive_hooks {
-    void (*fd_closing)(void *arg); /* before the socket is closed */
-    void (*asked)(void *arg); /* on the caller's thread: a request is in the
-                               * inbox */
+    void (*fd_closing)(void *arg); /* called before closing the socket */
+    /* Called on the submitting thread after a request has been added to the
+     * inbox. */
+    void (*asked)(void *arg);
     void *arg;
-    /* Returns a connected socket, or -1, in place of a connection to the hosts.
-     */
+    /* If set, replaces connecting to the hosts. Returns a connected socket, or
+     * -1. */
     int (*connect)(void *arg);
     void *connect_arg;
 };
 
-/* All requests until now; those that are answered are in struct done. */
+/* Running totals of submitted requests. Subtracting struct done yields the
+ * outstanding requests. */
 struct asked {
     int32_t next_xid;
     size_t count, bytes;
@@ -79,51 +90,58 @@ struct done {
     _Atomic size_t count, bytes;
 };
 
-/* Wakes the client's thread. */
+/* The state needed to wake the client's thread. */
 struct wake {
-    int fd;          /* never changes */
-    bool awake;      /* the thread checks the inbox before it sleeps */
-    bool signaled;   /* fd was written to */
-    bool step_again; /* a blocking job is done: run another step before the next
-                      * sleep */
+    int fd;        /* an eventfd; never changes */
+    bool awake;    /* the thread will check the inbox before sleeping */
+    bool signaled; /* the eventfd must be drained */
+    /* A blocking job has finished, so the thread must run another step before
+     * sleeping. */
+    bool step_again;
 };
 
 struct listeners {
     struct list all;
-    struct corral_listener *running; /* being called */
-    struct list *at;                 /* the next one to call; NULL: no round */
-    uint64_t events;                 /* reported until now */
+    struct corral_listener *running; /* the listener being called */
+    /* The next listener to call, or NULL if no event is being delivered. */
+    struct list *at;
+    uint64_t events; /* number of events delivered so far */
 };
 
-/* Work that the client's thread has taken over. */
+/* Requests and posted functions that the client's thread has taken from the
+ * shared queues. */
 struct work {
     struct inbox taken;
-    struct list timers; /* delayed posts, soonest first */
-    struct list due;    /* posts to run now */
-    bool left;          /* a step ended with work left */
+    struct list timers; /* delayed posted functions, earliest first */
+    struct list due;    /* posted functions that are ready to run */
+    bool left;          /* the last step left work unfinished */
 };
 
-/* For event loops that sleep without a time-out. */
+/* A timer that keeps running during system suspend, unlike poll() timeouts. */
 struct sleep_timer {
-    int fd;         /* see drive_sleep_fd(); never changes */
-    int64_t due_ms; /* when it fires; 0: not set */
+    int fd;         /* a timerfd (see drive_sleep_fd()); never changes */
+    int64_t due_ms; /* when the timer fires; 0 if it is not armed */
 };
 
 struct corral {
-    /* Set before the first step, then only read. */
-    struct corral_options options; /* no pointers but to callbacks */
-    char *chroot;                  /* "" for none */
+    /* These fields are set before the client starts and are read-only
+     * afterward. */
+    /* A copy of the options, in which all pointers except the callbacks and
+     * their arguments are NULL. */
+    struct corral_options options;
+    char *chroot; /* "" if there is no chroot */
     size_t chroot_len;
     enum driver driver;
     struct process_stamp stamp; /* zero unless the driver is DRIVER_THREAD */
-    pthread_t thread;           /* of DRIVER_THREAD */
-    struct loop *loop;          /* of DRIVER_BASE */
+    pthread_t thread;           /* used only by DRIVER_THREAD */
+    struct loop *loop;          /* used only by DRIVER_BASE */
     struct drive_hooks hooks;
     struct guarded guarded;
 
-    /* Under the lock. */
+    /* These fields are protected by lock. */
     pthread_mutex_t lock;
-    pthread_cond_t changed; /* state, listeners.running */
+    /* Signaled when state or listeners.running changes. */
+    pthread_cond_t changed;
     struct inbox inbox;
     struct asked asked;
     struct wake wake;
@@ -137,20 +155,21 @@ struct corral {
      * "" while the client is connected. */
     char failure[REASON_SIZE];
 
-    /* Any thread. */
+    /* Any thread may access these atomic fields. */
     _Atomic int state; /* enum corral_state */
     _Atomic int timeout_ms;
     struct done done;
-    /* When the last answered request was sent; 0: no answer yet, or the session
-     * counts as lost. */
+    /* When the most recently answered request was sent, which is the last time
+     * that the session was known to be alive. 0 before the first reply and
+     * while the session is considered lost. */
     _Atomic int64_t alive_since_ms;
     _Atomic bool stepping;
     /* True if waiter_end_within() has timed out and the client's thread has not
      * run a posted function since then. */
     _Atomic bool unresponsive;
-    _Atomic(pthread_t) stepper; /* the thread inside a step, if stepping */
+    _Atomic(pthread_t) stepper; /* the thread running the current step */
 
-    /* The client's thread. */
+    /* Only the client's thread may access these fields. */
     struct work work;
     struct watch_audit audit;
     struct sleep_timer sleep;
@@ -159,34 +178,40 @@ struct corral {
     struct conn conn;
 };
 
-/* The watch that a pending entry sets or removes. */
+/* What to do with a watch when its request completes. */
 enum extra_kind {
-    EXTRA_WATCH, /* set it if the answer allows */
-    EXTRA_REMOVE /* remove watches */
+    EXTRA_WATCH, /* register the watch if the request set it */
+    EXTRA_REMOVE /* remove the matching watches */
 };
 
+/* The watch that a pending request sets or removes. */
 struct extra {
     enum extra_kind kind;
-    int what; /* enum watch_table or enum corral_watch_kind and LOCAL */
-    bool all; /* EXTRA_REMOVE: of all watchers */
+    /* An enum watch_table for EXTRA_WATCH. For EXTRA_REMOVE, an enum
+     * corral_watch_kind, optionally with CORRAL_WATCHES_LOCAL. */
+    int what;
+    bool all; /* remove the watches of all watchers (EXTRA_REMOVE) */
     struct corral_watch watch;
-    size_t path_len; /* with the chroot */
+    size_t path_len; /* the path includes the chroot */
     char path[];
 };
 
 /* ---- client.c ------------------------------------------------------------ */
 
-/* OK, BAD_ARGUMENTS, SYSTEM_ERROR. */
+/* Creates a client without starting it. Returns OK, BAD_ARGUMENTS or
+ * SYSTEM_ERROR. */
 int client_create(const struct corral_options *options, enum driver driver,
                   struct corral **client);
-/* After drive_closed(), or if it was never driven. */
+/* Frees a client. The client must either be closed (see drive_closed()) or
+ * never have been started. */
 void client_destroy(struct corral *client);
 /* Like client_check(), but does not set the reason. */
 static inline bool client_usable(const struct corral *client)
 {
     return client != NULL && !process_inherited(client->stamp);
 }
-/* Any thread; may change at once. */
+/* Returns the connection's phase. May be called on any thread, but the phase
+ * can change at any time. */
 static inline enum conn_phase client_phase(const struct corral *client)
 {
     return atomic_load(&client->conn.phase);
@@ -198,36 +223,45 @@ static inline bool client_logs(const struct corral *client,
 {
     return level <= client->options.log_level;
 }
-/* As corral_server(), but also while connecting. */
+/* Like corral_server(), but also reports the server while the client is still
+ * connecting. */
 void client_server(const struct corral *client, char *text, size_t size);
 /* Records why the client has no connection: "WHAT: CAUSE". */
 void client_set_failure(struct corral *client, const char *what,
                         const char *cause);
 /* Copies the recorded failure to this thread's corral_reason(). */
 void client_report_failure(const struct corral *client);
-/* With the lock held. */
+/* Allocates the next request xid. The caller must hold the client's lock. */
 int32_t client_next_xid_locked(struct corral *client);
-/* For a request that does not come from the inbox; takes the lock. */
+/* Allocates an xid for an internal request that bypasses the inbox. Acquires
+ * the client's lock. */
 int32_t client_next_xid(struct corral *client);
-/* OK, or why requests are refused. */
+/* Returns OK if the client's state allows new requests, or the code with which
+ * they must fail. */
 int client_end_code(const struct corral *client);
-/* The client's thread: sets the state and calls the listeners. */
+/* Sets the client's state and notifies the listeners. Must be called on the
+ * client's thread. */
 void client_change_state(struct corral *client, enum corral_state state);
-/* The same in two steps: sets the state, then calls the listeners. */
+/* The two halves of client_change_state(), for callers that must do other work
+ * between setting the state and notifying the listeners. */
 void client_set_state(struct corral *client, enum corral_state state);
 void client_notify_state(struct corral *client);
-/* Ends a client that has a thread, from another thread. New calls get CLOSING.
- * client_destroy() frees it (thread.c). */
+/* Closes a client that has a dedicated thread and waits for that thread to
+ * exit. New calls fail with CLOSING. Must be called from another thread. The
+ * caller must then call client_destroy(). */
 void client_stop(struct corral *client);
-/* Requests the end, from any thread. Later calls have no effect. */
+/* Asks the client's thread to close the client. May be called on any thread.
+ * Only the first call has an effect. */
 void client_request_close(struct corral *client,
                           const struct close_request *wish);
 
-/* Called when a blocking job is done. The thread runs another step before it
- * sleeps, even if it has checked the job in this step. */
+/* Wakes the client's thread because a blocking job has finished. The thread
+ * runs another step before sleeping, even if it has already checked the job in
+ * the current step. */
 void client_wake(struct corral *client);
-/* Wakes the client's thread if it sleeps; with the lock held. A caller must
- * release the lock last: the client may be freed after that. */
+/* Wakes the client's thread if it is sleeping. The caller must hold the
+ * client's lock, and must not use the client after unlocking, because the
+ * client may then be freed. */
 void client_wake_locked(struct corral *client);
 
 /* ---- submit.c: any thread ---------------------------------------------------
@@ -236,51 +270,59 @@ void client_wake_locked(struct corral *client);
 struct completion {
     corral_done_fn *done;
     void *arg;
-    struct extra *extra; /* taken; NULL: none */
+    struct extra *extra; /* optional; client_submit() takes ownership */
 };
-/* Puts a request into the inbox and sets its xid. OK, or why it was refused:
- * then the watch of its extra is not released. */
+/* Assigns the request an xid and appends it to the inbox. Returns OK or an
+ * error code. On error, the completion's extra is freed, but the watch's
+ * release callback is not invoked. */
 int client_submit(struct corral *client, struct client_request *request,
                   const struct completion *asked);
-/* NULL if watch is NULL. */
+/* Creates the record of a watch to set or remove. Returns NULL for EXTRA_WATCH
+ * if watch is NULL. */
 struct extra *extra_create(enum extra_kind kind, int what, struct slice path,
                            const struct corral_watch *watch);
-/* Also releases its watch. */
+/* Frees extra, and invokes the release callback of a watch that was never
+ * registered. */
 void extra_destroy(struct extra *extra);
 
-/* A path with the chroot, for one call. */
+/* A path with the chroot prepended, valid for the duration of one call. */
 struct full_path {
     struct slice path;
     char *owned;
     char small[224];
 };
-/* OK, BAD_ARGUMENTS. */
+/* Validates path and prepends the chroot. Returns OK, after which the caller
+ * must call full_path_finish(), or BAD_ARGUMENTS. */
 int full_path_init(struct full_path *whole, const struct corral *client,
                    const char *path, bool sequential);
 void full_path_finish(struct full_path *whole);
 
-/* ---- take.c: the client's thread ----------------------------------------- */
+/* ---- inbox.c and listeners.c: on the client's thread --------------------- */
 
-/* Takes over the inbox. */
+/* Moves submitted requests to the connection's outbox, and picks up posted
+ * functions, host list changes and close requests. */
 void client_take_inbox(struct corral *client);
-/* Is the inbox empty? Then the next call must wake the thread. */
+/* Returns true if no work has been submitted, in which case the thread is
+ * marked as sleeping so that the next API call wakes it. */
 bool client_inbox_settle(struct corral *client);
-/* Runs posts that are due. */
+/* Runs the posted functions that are due. */
 void client_run_posts(struct corral *client, int64_t now_ms);
-/* ms until the next post; -1: none. */
+/* Returns the milliseconds until the next posted function is due, or -1 if
+ * there is none. */
 int client_post_wait_ms(const struct corral *client, int64_t now_ms);
-/* Runs all callbacks that are left. */
+/* Closes the connection, fails all pending requests and runs all remaining
+ * callbacks. */
 void client_finish(struct corral *client);
 
-/* ---- answer.c: the client's thread ----------------------------------------
- */
+/* ---- complete.c: on the client's thread ---------------------------------- */
 
-/* Calls back, sets or removes watches, frees the extra. */
+/* Completes a request: sets or removes its watch, invokes its callback and
+ * frees its extra. */
 void client_answer(struct corral *client, struct pending *pending,
                    const struct corral_result *result);
 void client_answer_code(struct corral *client, struct pending *pending,
                         int code);
-/* Counts a request as done that is answered in another way. */
+/* Counts a request as no longer outstanding, without invoking its callback. */
 void client_count_done(struct corral *client, const struct pending *pending);
 
 #endif

@@ -1,4 +1,5 @@
-/* The names and texts of result codes, states and events. */
+/* Converts error codes, states and event types to strings, and defines the
+ * predefined ACLs. */
 #include <corral/corral.h>
 
 #include "base/array_size.h"

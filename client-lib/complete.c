@@ -1,4 +1,5 @@
-/* Ends a request: counts it as done, sets or removes its watch, calls back. */
+/* Completes requests: updates the outstanding-request counters, sets or removes
+ * watches, and invokes callbacks. */
 #include "base/mem.h"
 #include "client-lib/client.h"
 #include "client-lib/reason.h"
@@ -11,13 +12,15 @@ void client_count_done(struct corral *client, const struct pending *pending)
     size_t bytes =
         atomic_load_explicit(&client->done.bytes, memory_order_relaxed);
 
-    /* Only this thread writes them. */
+    /* No atomic increment is needed, because only the client's thread writes
+     * these counters. */
     atomic_store_explicit(&client->done.count, count + 1, memory_order_release);
     atomic_store_explicit(&client->done.bytes, bytes + pending->size,
                           memory_order_release);
 }
 
-/* The table of watches releases the watch from here on. */
+/* Registers the request's watch if the reply's code shows that the server has
+ * set it. Ownership of the watch then passes to the watch set. */
 static void set_watch(struct corral *client, struct extra *extra, int code)
 {
     enum watch_table table = (enum watch_table)extra->what;
@@ -57,8 +60,9 @@ static int remove_watches(struct corral *client, const struct extra *extra,
     return CORRAL_OK;
 }
 
-/* The server's watch had stayed because other watchers of ours needed it. If
- * they are gone by now, remove it. */
+/* Removes the server-side watch if no local watchers remain. The original
+ * removal was sent as checkWatches because other watchers needed the watch, but
+ * they may have gone since. */
 static void remove_servers(struct corral *client, const struct extra *extra)
 {
     static const struct corral_watch nobody = {.fn = NULL};
@@ -115,7 +119,7 @@ void client_answer_code(struct corral *client, struct pending *pending,
     struct corral_result result = {.code = code};
 
     reason_set("");
-    /* Apache's servers answer a request that is too long by closing the
+    /* Apache ZooKeeper rejects an oversized request by closing the
      * connection. */
     if (code == CORRAL_CONNECTION_LOSS && pending->size > CLIENT_REQUEST_SIZE) {
         reason_maybe_too_big(pending->size - 4);

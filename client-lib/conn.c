@@ -1,4 +1,4 @@
-/* Reads and writes the connection, and ends it. */
+/* Reads from, writes to and closes the client's connection. */
 #include "client-lib/conn.h"
 
 #include <errno.h>
@@ -23,13 +23,15 @@
 #define READS_MAX 8
 #define ARENA_SIZE ((size_t)4 << 10)
 #define WINDOW_FIRST 256
-/* The window's average size of a request, and its total size: a server may
- * write everything that it has received to its disk before it answers. */
+/* The flow control window also limits the bytes in flight, per request on
+ * average and in total, because a server may write everything it has received
+ * to disk before replying. */
 #define WINDOW_ITEM_BYTES ((size_t)4 << 10)
 #define WINDOW_BYTES_MAX ((size_t)16 << 20)
 #define CLEARED_ENOUGH ((size_t)128 << 10)
 #define OUT_KEPT ((size_t)1 << 20)
-/* A connection that broke sooner may be one of many in a row. */
+/* A connection that lasts less than this is considered short-lived, and
+ * repeated short-lived connections cause a backoff. */
 #define QUICK_MS 1000
 #define QUICK_PAUSE_MS 25
 #define QUICK_PAUSE_DOUBLINGS 6
@@ -75,7 +77,7 @@ void conn_finish(struct conn *conn)
     watches_destroy(session->watches);
 }
 
-/* ---- in ------------------------------------------------------------------ */
+/* ---- receiving ----------------------------------------------------------- */
 
 const char *conn_reason(struct conn *conn)
 {
@@ -90,8 +92,8 @@ const char *conn_reason(struct conn *conn)
     return search->reason_text;
 }
 
-/* Does not trust the length that a frame claims: the buffer grows with the
- * bytes received. */
+/* Ensures that the receive buffer has free space. The buffer grows only with
+ * the bytes actually received, because a frame's length prefix is untrusted. */
 static void make_room(struct corral *client)
 {
     struct conn *conn = &client->conn;
@@ -189,7 +191,7 @@ void conn_ready(struct corral *client, bool readable, bool writable)
     }
 }
 
-/* ---- out ----------------------------------------------------------------- */
+/* ---- sending ------------------------------------------------------------- */
 
 bool conn_wants_write(const struct conn *conn)
 {
@@ -199,9 +201,9 @@ bool conn_wants_write(const struct conn *conn)
            (link->stream.fd >= 0 && link->blocked);
 }
 
-/* Sends setWatches frames one by one. The time-out of an answer begins when its
- * frame is sent, and all of them together may take longer than a session lives.
- */
+/* Queues the next setWatches frame once the previous one has been answered.
+ * Sending all frames at once could make the last reply take longer than the
+ * session timeout. */
 static void set_again(struct conn *conn)
 {
     struct link *link = &conn->link;
@@ -222,7 +224,8 @@ static void set_again(struct conn *conn)
     }
 }
 
-/* Was all of it sent? */
+/* Sends the bytes from *at to end, advancing *at. Returns true if all of them
+ * were sent. */
 static bool send_bytes(struct corral *client, const uint8_t *from, size_t *at,
                        size_t end)
 {
@@ -250,8 +253,8 @@ static bool send_bytes(struct corral *client, const uint8_t *from, size_t *at,
     return true;
 }
 
-/* Sends what TLS has encrypted and the socket did not take. False: some of it
- * still waits, or the connection is broken. */
+/* Sends encrypted data that the TLS layer has buffered. Returns false if some
+ * data is still buffered or the connection has failed. */
 static bool flush_tls(struct corral *client)
 {
     struct conn *conn = &client->conn;
@@ -268,8 +271,9 @@ static bool flush_tls(struct corral *client)
     return false;
 }
 
-/* Releases requests for sending, as far as the window allows. Not all at once:
- * they get their time here, which should be close to when they are sent. */
+/* Marks more queued requests as sent, as far as the flow control window allows.
+ * Works in small batches, so that the recorded send times stay close to the
+ * actual ones. */
 static void clear_more(struct conn *conn, int64_t now_ms)
 {
     struct outbox *outbox = &conn->outbox;
@@ -282,7 +286,8 @@ static void clear_more(struct conn *conn, int64_t now_ms)
     while (sent->unsent != sent->tail && outbox->sendable < CLEARED_ENOUGH) {
         size_t size = sent_at(sent, sent->unsent)->size;
 
-        /* A single request may always be sent. */
+        /* The byte limit never blocks a request if no other request is in
+         * flight. */
         if (sent_in_flight(sent) >= outbox->window ||
             (sent_in_flight(sent) > 0 && sent->bytes + size > bytes_max)) {
             outbox->window_was_full = true;
@@ -355,7 +360,7 @@ void conn_send_close(struct corral *client)
     sent_push(&outbox->sent, &pending);
 }
 
-/* ---- its end ------------------------------------------------------------- */
+/* ---- disconnecting ------------------------------------------------------- */
 
 void conn_hang_up(struct corral *client)
 {
@@ -403,8 +408,9 @@ void conn_attempt_failed(struct corral *client)
     }
 }
 
-/* A server that accepts each session and closes it must not be connected to
- * without pauses. */
+/* Schedules the next connection attempt, backing off after repeated short-lived
+ * connections. This prevents a busy loop against a server that accepts each
+ * session and then disconnects. */
 static void pause_after_quick(struct conn *conn, int64_t now_ms)
 {
     struct search *search = &conn->search;
@@ -425,15 +431,17 @@ static void pause_after_quick(struct conn *conn, int64_t now_ms)
     search->idle_until_ms = now_ms + pause_ms;
 }
 
+/* Handles the loss of an established connection: fails its requests, starts
+ * reconnecting and notifies the application. */
 static void break_session(struct corral *client)
 {
     struct conn *conn = &client->conn;
     bool told = corral_state(client) == CORRAL_STATE_LOST;
 
-    /* Calls made until now belong to this connection. */
+    /* Requests submitted before this point must fail with this connection. */
     client_take_inbox(client);
     if (conn->phase != CONN_UP) {
-        return; /* the change of hosts has broken it already */
+        return; /* a host list change has already disconnected */
     }
     pause_after_quick(conn, clock_boot_ms());
     conn_hang_up(client);
@@ -441,7 +449,7 @@ static void break_session(struct corral *client)
     if (!client->closing) {
         dial_ask_names(client, clock_boot_ms());
     }
-    if (!told) { /* LOST stays until there is a session again */
+    if (!told) { /* LOST persists until the client reconnects */
         client_set_state(client, CORRAL_STATE_CONNECTING);
     }
     conn_fail_all(client,
@@ -497,7 +505,8 @@ void conn_end(struct corral *client, int state, int code)
     search->names = NULL;
     search->recheck = false;
     conn->phase = CONN_OVER;
-    /* An ending is final, and LOST does not change it. */
+    /* Clear the timestamp, so that the final state cannot be replaced by
+     * LOST. */
     atomic_store(&client->alive_since_ms, 0);
     client_set_state(client, (enum corral_state)state);
     conn_fail_all(client, code);
@@ -520,7 +529,8 @@ void conn_begin_close(struct corral *client, int64_t now_ms)
     }
     conn_fail_all(client, CORRAL_CLOSING);
     handshake_fail_auths(client, CORRAL_CLOSING);
-    /* The server may have created the session that we asked for. */
+    /* Close immediately if there is no session to close. During the handshake,
+     * keep waiting, because the server may already have created the session. */
     if (client->close.ending == ENDING_LEAVE ||
         (client->session.id == 0 && conn->phase != CONN_HANDSHAKE)) {
         client->close_until_ms = 0;

@@ -1,6 +1,7 @@
-/* The connection of the session: the search for a server, the handshake, the
- * credentials and watches that each connection needs, time-outs. No threads, no
- * event loop. Used by the client's thread. */
+/* Manages the session's connection: finding a server, the handshake, resending
+ * credentials and watches after a reconnect, and timeouts. The state is grouped
+ * by lifetime into session, search, outbox and link. This code has no threads
+ * or event loop, and is used only by the client's thread. */
 #ifndef CORRAL_CLIENT_CONN_H
 #define CORRAL_CLIENT_CONN_H
 
@@ -22,224 +23,262 @@ struct secure;
 struct watches;
 
 enum conn_phase {
-    CONN_IDLE,      /* the next attempt is at idle_until_ms */
-    CONN_RESOLVING, /* names are being looked up */
+    CONN_IDLE,      /* waiting until idle_until_ms for the next attempt */
+    CONN_RESOLVING, /* resolving host names */
     CONN_DIALING,   /* connect() is in progress */
     CONN_TLS,       /* the TLS handshake is in progress */
-    CONN_HANDSHAKE, /* the handshake was sent */
-    CONN_LOGIN,     /* SASL is in progress, or the end of a ghost */
+    CONN_HANDSHAKE, /* waiting for the reply to the connect request */
+    CONN_LOGIN,     /* authenticating with SASL, or closing a stale session */
     CONN_UP,
-    CONN_OVER /* the session has expired, was refused or closed */
+    CONN_OVER /* the session has expired, or was rejected or closed */
 };
 
-/* Credentials, sent again on each connection, in this order. */
+/* Credentials from corral_add_auth(), which are resent in their original order
+ * on every connection. */
 struct auth {
     struct list link;
     struct buf frame;
-    corral_done_fn *done; /* NULL: called already, or not wanted */
+    corral_done_fn *done; /* NULL if the caller passed no callback */
     void *arg;
     int64_t asked_ms;
-    bool told;     /* done was called */
-    bool awaiting; /* sent on this connection, without an answer yet */
+    bool told;     /* the result has been reported to the caller */
+    bool awaiting; /* sent on this connection and awaiting a reply */
 };
 
-/* SASL on a new connection. */
+/* The state of the SASL exchange on a new connection. */
 struct login {
-    struct blocking_job *turn; /* NULL: the server's turn */
-    struct sasl *sasl;         /* NULL: the job has it */
-    int32_t xid;               /* of the last request */
+    /* The job that computes the client's next token, or NULL while waiting for
+     * the server. */
+    struct blocking_job *turn;
+    struct sasl *sasl; /* NULL while the job owns the exchange */
+    int32_t xid;       /* xid of the last SASL request */
 };
 
-/* While the server is read-only: looks for one that takes writes. */
+/* The periodic search for a writable server while the client is connected to a
+ * read-only server. */
 struct probe {
     struct blocking_job *job;
     int64_t at_ms;
     int pause_ms;
 };
 
-/* Pings without an answer. */
+/* Tracks pings that have not been answered yet. */
 struct pings {
     unsigned count;
-    int64_t first_ms; /* 0: none */
-    int64_t last_ms;  /* the last ping, answered or not */
+    int64_t first_ms; /* when the oldest unanswered ping was sent, or 0 */
+    int64_t last_ms;  /* when the most recent ping was sent */
 };
 
-/* setWatches frames: each is sent after the last one's answer. */
+/* The setWatches frames to send after a reconnect. Each frame is sent only
+ * after the previous one has been answered. */
 struct set_watches {
     struct buf bytes;
     size_t at;       /* bytes already sent */
-    int64_t sent_ms; /* when the one without an answer was sent; 0: none */
+    int64_t sent_ms; /* when the unanswered frame was sent, or 0 */
 };
 
-/* One connection, from connect() until the socket is closed. */
+/* The state of one connection, from connect() until the socket is closed. */
 struct link {
     struct stream stream;
     struct login login;
-    uint64_t ghost;           /* the session that it is to end; 0: none */
-    bool ghost_closes;        /* closeSession was sent for that */
-    int64_t attempt_until_ms; /* for connect and handshake */
+    /* The ID of the stale session that this connection was opened to close, or
+     * 0. */
+    uint64_t ghost;
+    bool ghost_closes;        /* closeSession was sent for the stale session */
+    int64_t attempt_until_ms; /* deadline for connect and handshake */
     int64_t handshake_ms;     /* when the handshake was sent */
     int64_t up_since_ms, heard_ms, sent_ms;
     struct pings pings;
-    int64_t answered_ms; /* when the request answered last was sent */
+    int64_t answered_ms; /* send time of the last answered request */
     bool read_only;      /* the server is read-only */
-    bool has_history;    /* it has answered ZK_HISTORY_PROBE */
-    char cluster[CLUSTER_TEXT_SIZE]; /* from its history; "": not known */
+    bool has_history;    /* the server supports history queries */
+    /* The cluster ID from the last history page, or "" if unknown. */
+    char cluster[CLUSTER_TEXT_SIZE];
     struct probe probe;
-    bool blocked;      /* the socket's buffer is full */
-    struct buf urgent; /* sent before the outbox: handshake, pings */
-    size_t urgent_at;  /* bytes of it already sent */
+    bool blocked; /* the socket's send buffer is full */
+    /* Frames that are sent ahead of the outbox, such as the handshake and
+     * pings. */
+    struct buf urgent;
+    size_t urgent_at; /* bytes of urgent already sent */
     struct set_watches set_watches;
-    bool held;            /* tls may have decrypted bytes, which poll does not
-                           * report */
-    size_t in_at, in_end; /* received, not handled yet */
-    bool input_left;      /* a step left whole frames for the next one */
+    /* True if the TLS layer may have buffered input, which poll() does not
+     * report. */
+    bool held;
+    size_t in_at, in_end; /* the range of unprocessed bytes in conn.in */
+    bool input_left;      /* complete frames remain for the next step */
 };
 
-/* The search for a server, in rounds over all addresses of the hosts. */
+/* The state of the search for a server. Each round tries every resolved address
+ * once. */
 struct search {
     struct hosts *hosts;
-    struct names *names;    /* lookups of hosts; NULL: the client has ended */
-    unsigned names_changes; /* version of the addresses in this round */
-    struct host_address *addresses; /* of this round */
+    struct names *names; /* DNS lookups; NULL once the connection is over */
+    /* The value of names_changes() when this round's addresses were
+     * collected. */
+    unsigned names_changes;
+    struct host_address *addresses; /* the addresses of the current round */
     size_t addresses_count;
     int64_t idle_until_ms;
-    bool pausing;       /* between two rounds */
-    bool succeeded;     /* a server was found in this round: the next one begins
-                         * at once */
-    bool recheck;       /* hosts have changed: check that our server is among
-                         * them */
-    int quick_breaks;   /* short connections in a row */
-    const char *warned; /* warning of the last failed rounds; NULL: none;
-                         * static */
-    const char *reason; /* why the last attempt failed; static, or: */
-    char reason_text[272]; /* of TLS or SASL */
-    const char *refused;   /* why a server accepted the connection but gave no
-                            * session, in this round; NULL: none did; static */
+    bool pausing; /* backing off between two rounds */
+    /* True if this round reached a server, so that the next round starts
+     * without a backoff. */
+    bool succeeded;
+    /* True if the host list has changed, and the client must check that it
+     * still includes the current server. */
+    bool recheck;
+    int quick_breaks; /* consecutive short-lived connections */
+    /* The static text of the last warning about failed rounds, or NULL. Used to
+     * avoid repeating the warning. */
+    const char *warned;
+    /* Why the last attempt failed. Points to a static string or to
+     * reason_text. */
+    const char *reason;
+    char reason_text[272]; /* buffer for TLS and SASL error messages */
+    /* The static error message from a server that accepted the connection in
+     * this round but granted no session, or NULL. */
+    const char *refused;
     struct prng prng;
 };
 
-/* Requests that wait for being sent, or for their answers. */
+/* Requests that are waiting to be sent or waiting for a reply. */
 struct outbox {
-    struct buf bytes; /* frames of sent's entries */
+    struct buf bytes; /* the encoded frames of the queued requests */
     size_t at;        /* bytes already sent */
-    size_t sendable;  /* bytes from at on that the window allows */
+    size_t sendable;  /* bytes after `at` that the window allows sending */
     struct sent sent;
-    size_t window; /* maximum of requests in flight */
+    size_t window; /* maximum number of requests in flight */
     bool window_was_full;
-    size_t extras; /* entries of sent that have an extra */
+    size_t extras; /* number of queued requests that set or remove watches */
 };
 
-/* What each new connection continues with. */
+/* The session state that persists across connections. */
 struct session {
-    bool seen_writable; /* the session exists on a server with a quorum */
-    bool begun;         /* the program knows of the session */
+    bool seen_writable; /* a server with a quorum has created the session */
+    bool begun;         /* the session has been reported to the application */
     uint64_t last_zxid;
-    int ghost_resumes; /* of the ghost that is ended before it begins */
+    int ghost_resumes; /* attempts to close the current stale session */
     struct watches *watches;
     struct list auths;
-    struct list bells; /* of history.h */
+    struct list bells; /* change feed listeners (see history/history.h) */
 };
 
 struct conn {
-    _Atomic(enum conn_phase) phase; /* any thread may read it */
-    struct secure *secure;          /* NULL: plain connections */
-    struct sasl_user *user;         /* NULL: no SASL */
+    _Atomic(enum conn_phase) phase; /* readable from any thread */
+    struct secure *secure;          /* TLS settings; NULL without TLS */
+    struct sasl_user *user;         /* SASL credentials; NULL without SASL */
     struct session session;
     struct search search;
     struct outbox outbox;
     struct link link;
-    bool pushing; /* inside a call of the user's thread: must not break the
-                   * connection */
-    uint8_t *in;  /* memory for received bytes */
+    /* True inside drive_push(), where a send error must not close the
+     * connection, because that would run callbacks inside an API call. */
+    bool pushing;
+    uint8_t *in; /* the receive buffer */
     size_t in_capacity;
-    struct arena *arena; /* of one frame */
+    struct arena *arena; /* memory for decoding the current frame */
 };
 
-/* Takes hosts. */
+/* Initializes conn and takes ownership of hosts. */
 void conn_init(struct conn *conn, struct hosts *hosts, uint64_t entropy);
 void conn_finish(struct conn *conn);
 
-/* Reads and writes what the socket allows, after poll. */
+/* Performs the reads and writes that the socket is ready for. */
 void conn_ready(struct corral *client, bool readable, bool writable);
-/* Handles time-outs, pings and the search for a server (dial.c). */
+/* Handles timeouts, pings and the search for a server. Defined in dial.c. */
 void conn_tick(struct corral *client, int64_t now_ms);
-/* Sends what the window allows. */
+/* Sends as many queued requests as the flow control window and the socket
+ * allow. */
 void conn_flush(struct corral *client);
-/* ms until something is due, -1: nothing (dial.c). */
+/* Returns the milliseconds until conn_tick() must be called, or -1 if nothing
+ * is scheduled. Defined in dial.c. */
 int conn_wait_ms(const struct corral *client, int64_t now_ms);
 bool conn_wants_write(const struct conn *conn);
-/* Why a call on the socket failed, from errno; lives as long as conn. */
+/* Describes the last socket or TLS error, based on errno. The string stays
+ * valid as long as conn. */
 const char *conn_reason(struct conn *conn);
 
-/* Ends the connection: its requests are lost, and another server is searched.
- * reason is for the log. */
+/* Closes the connection, fails its requests with CONNECTION_LOSS and starts
+ * searching for another server. reason is logged. */
 void conn_break(struct corral *client, const char *reason);
-/* No server was found: ends calls that must not wait longer. */
+/* Handles a failed connection attempt. With the fail_fast option, fails the
+ * requests that are waiting for a connection. */
 void conn_attempt_failed(struct corral *client);
-/* The session has ended, or will never begin: ends everything with code. */
+/* Shuts down the connection permanently, sets the client's final state and
+ * fails all pending requests with code. */
 void conn_end(struct corral *client, int state, int code);
-/* Closes the socket; reports nothing. */
+/* Closes the socket and resets the per-connection state, without notifying the
+ * application. */
 void conn_hang_up(struct corral *client);
-/* Ends all requests without an answer. */
+/* Fails all pending requests with code. */
 void conn_fail_all(struct corral *client, int code);
-/* Changes the hosts; takes them (dial.c). */
+/* Replaces the host list and takes ownership of hosts. Defined in dial.c. */
 void conn_set_hosts(struct corral *client, struct hosts *hosts);
-/* The client closes: begins to close the session. */
+/* Starts closing the client, which includes closing the session unless the
+ * client is leaving it open. */
 void conn_begin_close(struct corral *client, int64_t now_ms);
-/* Sends closeSession; must be connected. */
+/* Queues a closeSession request. The client must be connected. */
 void conn_send_close(struct corral *client);
-/* The client closes: is there nothing left to wait for? */
+/* Returns true if a closing client has nothing left to wait for. */
 bool conn_may_close(const struct corral *client, int64_t now_ms);
 
 /* ---- dial.c -------------------------------------------------------------- */
 
-/* Looks the hosts up; known addresses are tried meanwhile. */
+/* Starts resolving the host names in the background. Addresses that are already
+ * known can be tried in the meantime. */
 void dial_ask_names(struct corral *client, int64_t now_ms);
-/* connect() has succeeded or failed. */
+/* Handles the completion, successful or not, of a nonblocking connect(). */
 void dial_done(struct corral *client);
-/* Goes on with the TLS handshake. */
+/* Continues the TLS handshake. */
 void dial_secure(struct corral *client);
 
-/* ---- handshake.c: the handshake
- * ---------------------------------------------- */
+/* ---- handshake.c --------------------------------------------------------- */
 
-/* Sends the handshake on a connected socket. */
+/* Queues the ZooKeeper connect request on a newly connected socket. */
 void handshake_begin(struct corral *client, int64_t now_ms);
-/* Handles the server's first frame. */
+/* Handles the server's reply to the connect request. */
 void handshake_read(struct corral *client, struct slice frame);
-/* The session can be used: reports it to the program. */
+/* Marks the connection as established, resends credentials and watches, and
+ * notifies the application. */
 void handshake_done(struct corral *client);
-/* Handles a frame after the closeSession of a ghost. */
+/* Handles a frame received after sending closeSession for a stale session. */
 void handshake_ghost_answer(struct corral *client, struct slice frame);
-/* Tells the helper of the session and its credentials. */
+/* Records the session in the state file, and sends the session and its
+ * credentials to the helper process. */
 void handshake_tell_helper(struct corral *client);
-/* Keeps credentials for every later connection; returns them. Owned by conn. */
+/* Stores credentials so that they are resent on every later connection. The
+ * connection owns the result. */
 struct auth *handshake_keep_auth(struct corral *client, struct slice frame,
                                  const struct pending *pending);
-/* Calls back, unless that was done. */
+/* Invokes the callback of an auth request, unless it has already been
+ * invoked. */
 void handshake_answer_auth(struct auth *auth, int code);
-/* The server accepted it: drops it if an equal one is kept. */
+/* Frees credentials that the server has accepted if they duplicate earlier
+ * credentials. */
 void handshake_drop_double(struct corral *client, struct auth *auth);
 void handshake_fail_auths(struct corral *client, int code);
-/* Calls back for credentials that have waited for a connection since before
- * then. They are still kept. */
+/* Reports CONNECTION_LOSS for auth requests that were submitted at or before
+ * before_ms and are still pending. The credentials are kept for later
+ * connections. */
 void handshake_expire_auths(struct corral *client, int64_t before_ms);
-int64_t
-handshake_oldest_auth_ms(const struct conn *conn); /* 0: none is waiting */
+/* Returns when the oldest pending auth request was submitted, or 0 if there is
+ * none. */
+int64_t handshake_oldest_auth_ms(const struct conn *conn);
 
 /* ---- login.c ------------------------------------------------------------- */
 
-/* Begins SASL; handshake_done() follows, or the end of the connection. */
+/* Starts SASL authentication, which ends either by calling handshake_done() or
+ * by closing the connection. */
 void login_begin(struct corral *client);
 void login_answer(struct corral *client, struct slice frame);
-/* Is a step done? */
+/* Continues the SASL exchange if its background step has finished. */
 void login_tick(struct corral *client);
-void login_end(struct login *login); /* frees it; at any time */
+/* Frees the SASL state. May be called at any point in the exchange. */
+void login_end(struct login *login);
 
 /* ---- input.c ------------------------------------------------------------- */
 
-/* Handles the frames received, as long as the step's time allows. */
+/* Processes the received frames, stopping early if the step's time budget runs
+ * out. */
 void input_frames(struct corral *client);
 
 #endif

@@ -1,4 +1,5 @@
-/* One step of a client: reads, writes, times out, calls back. */
+/* Implements one step of the client's event loop: I/O, timeouts and
+ * callbacks. */
 #include "client-lib/drive.h"
 
 #include <poll.h>
@@ -7,9 +8,10 @@
 #include "base/clock.h"
 #include "client-lib/client.h"
 
-/* Callbacks that make new calls each time must not keep a step from ending. */
+/* Limits the iterations per step, so that callbacks that keep submitting
+ * requests cannot prevent the step from returning. */
 #define ROUNDS_MAX 16
-/* Shorter waits need no timer that runs during a suspend. */
+/* The suspend-aware timer is not armed for timeouts shorter than this. */
 #define SLEEP_LEAST_MS 100
 
 int drive_open(const struct corral_options *options, struct corral **client)
@@ -17,8 +19,9 @@ int drive_open(const struct corral_options *options, struct corral **client)
     return client_create(options, DRIVER_HAND, client);
 }
 
-/* Usually the timer is set to an earlier time, which will do: each answer to a
- * busy client moves its deadline. */
+/* Arms the suspend-aware timer. A timer that is already set to an earlier time
+ * is left alone, because a busy client's deadline moves with every reply and an
+ * early wakeup is harmless. */
 static void set_sleep(struct corral *client, int timeout_ms, int64_t now_ms)
 {
     bool is_over = client->sleep.due_ms != 0 && client->sleep.due_ms <= now_ms;

@@ -1,19 +1,22 @@
-/* A client that its caller drives: one socket, no thread, no event loop. loop.c
- * drives it with libevent, compat/ by zookeeper_interest() and
- * zookeeper_process(), tests by hand.
+/* A client without its own thread or event loop. The caller, called the driver,
+ * waits on the client's descriptors and calls drive_step(). loop.c does this
+ * with libevent, compat/ with zookeeper_interest() and zookeeper_process(), and
+ * the tests do it directly.
  *
- * Thread: the one that drives. Requests (corral.h) may come from any thread. */
+ * These functions must be called on the driver's thread. Requests (corral.h)
+ * may be submitted from any thread. */
 #ifndef CORRAL_CLIENT_DRIVE_H
 #define CORRAL_CLIENT_DRIVE_H
 
 #include <corral/corral.h>
 
-/* As corral_open(), but nothing happens before the first step. options->base
- * must be NULL. */
+/* Like corral_open(), but performs no I/O until the first drive_step().
+ * options->base must be NULL. */
 int drive_open(const struct corral_options *options, struct corral **client);
 
-/* What to wait for. *fd is -1 without a socket. timeout_ms: call drive_step()
- * within this time (0: at once); -1: no limit. */
+/* The events that the driver must wait for. fd is -1 if there is no socket. The
+ * driver must call drive_step() within timeout_ms, where 0 means immediately
+ * and -1 means no limit. */
 struct drive_wants {
     int fd;
     bool read, write;
@@ -21,30 +24,32 @@ struct drive_wants {
 };
 void drive_wants(struct corral *client, struct drive_wants *wants);
 
-/* Runs one step: connects (without blocking; other threads look up names),
- * reads, writes, handles time-outs, calls back. readable and writable: the
- * state of fd. */
+/* Runs one iteration of the client without blocking: connects, reads, writes,
+ * handles timeouts and invokes callbacks. Host names are resolved on other
+ * threads. readable and writable describe the socket's readiness. */
 void drive_step(struct corral *client, bool readable, bool writable);
 
-/* Waits for what the client wants, and runs a step: for a driver that has
- * nothing else to do. */
+/* Blocks until the client has work to do, and then runs one step. Intended for
+ * drivers that have no other descriptors to wait on. */
 void drive_wait(struct corral *client);
 
-/* Sends new requests, as far as the socket takes them at once: for a driver
- * that already waits for the socket. Runs no callbacks; the next step handles
- * errors. Not to be called inside a step. */
+/* Sends newly submitted requests without blocking, for a driver that is already
+ * waiting on the socket. Invokes no callbacks, and leaves errors to the next
+ * step. Must not be called from within a step. */
 void drive_push(struct corral *client);
 
-/* An eventfd that is readable when a call from another thread needs
- * drive_step(). Watch it with fd; drive_step() empties it. */
+/* Returns an eventfd that becomes readable when another thread has submitted
+ * work. Poll it alongside the socket. drive_step() drains it. */
 int drive_wake_fd(const struct corral *client);
 
-/* Readable when timeout_ms is over, counting time in suspend, which poll and
- * libevent do not count. Then call drive_step(), too. */
+/* Returns a timerfd that becomes readable when timeout_ms has elapsed,
+ * including time in system suspend, which poll() and libevent do not count.
+ * Call drive_step() when it is readable. */
 int drive_sleep_fd(const struct corral *client);
 
-/* Begins to close (leave: without ending the session). Drive on until
- * drive_closed(), at most a second; then call drive_free(). */
+/* Starts closing the client. If leave is true, the session stays open. Keep
+ * running steps until drive_closed() returns true, which takes at most one
+ * second, and then call drive_free(). */
 void drive_close(struct corral *client, bool leave);
 bool drive_closed(const struct corral *client);
 void drive_free(struct corral *client);

@@ -1,6 +1,6 @@
-/* Finds znodes on the server, a page for each request: for `corral find`,
- * `corral du` and the gateway. Corral's servers only: others answer
- * UNIMPLEMENTED. Not exported. */
+/* Searches for znodes on the server, one page per request, for `corral find`,
+ * `corral du` and the HTTP gateway. Servers other than Corral reply with
+ * UNIMPLEMENTED. These functions are not exported. */
 #ifndef CORRAL_CLIENT_LIB_FIND_NODES_H
 #define CORRAL_CLIENT_LIB_FIND_NODES_H
 
@@ -8,19 +8,21 @@
 
 #include "proto/find.h"
 
-/* Of a whole result. */
+/* Summary information about one page of search results. */
 struct found_page {
-    int64_t walk; /* for the next request; 0: that was all */
+    int64_t walk; /* token for the next request; 0 on the last page */
     int64_t visited, unreadable;
 };
-/* Of one of its parts, which also has path, and stat if it is readable. */
+/* Details of one znode in a page. The result part also holds the znode's path
+ * and, if the znode is readable, its stat. */
 struct found_node {
-    int32_t kind; /* enum zk_find_kind; 0: not readable */
+    int32_t kind; /* enum zk_find_kind, or 0 if the znode is unreadable */
     int64_t nodes, bytes;
 };
 
-/* Looks at path and what is below it; request->path is ignored. Gives the nodes
- * as parts. OPERATION_TIMEOUT: the server has dropped the walk; start again. */
+/* Searches the subtree at path, ignoring request->path. Each matching znode is
+ * returned as a part of the result. OPERATION_TIMEOUT means that the server has
+ * discarded the traversal, so the search must be restarted. */
 int client_find(struct corral *client, const char *path,
                 const struct zk_find_request *request, corral_done_fn *done,
                 void *arg);

@@ -1,4 +1,4 @@
-/* Looks names up, and asks servers whether they take writes. */
+/* Resolves host names and probes for writable servers on background threads. */
 #include "client-lib/find_server.h"
 
 #include <string.h>
@@ -8,16 +8,17 @@
 #include "client-lib/blocking_job.h"
 #include "client-lib/four_letter.h"
 
-#define ADDRESSES_MAX 64 /* of a name */
+#define ADDRESSES_MAX 64 /* per host name */
 #define PROBE_MS 1000
 
 struct find {
-    struct host_name name; /* to look up */
+    struct host_name name; /* the host name to resolve */
     int family;
-    struct secure *secure; /* NULL: plain connections */
-    char **hosts;          /* with secure: the names of addresses */
+    struct secure *secure; /* TLS settings; NULL without TLS */
+    char **hosts;          /* each address's host name; only with TLS */
     size_t hosts_count;
-    struct host_address *addresses; /* to ask, then the result */
+    /* The addresses to probe, which are replaced by the job's result. */
+    struct host_address *addresses;
     size_t count;
     int error;
 };

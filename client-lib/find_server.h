@@ -1,4 +1,4 @@
-/* Blocking jobs that find servers: by name, or one that takes writes. */
+/* Background jobs that resolve a host name or search for a writable server. */
 #ifndef CORRAL_CLIENT_FIND_SERVER_H
 #define CORRAL_CLIENT_FIND_SERVER_H
 
@@ -8,17 +8,19 @@ struct blocking_job;
 struct corral;
 struct secure;
 
-/* Looks up a name's addresses, AF_INET or AF_INET6. NULL: no thread could be
- * started. */
+/* Starts a job that resolves name for one address family, AF_INET or AF_INET6.
+ * Returns NULL if no thread could be started. */
 struct blocking_job *find_by_name(struct corral *client,
                                   const struct host_name *name, int family);
-/* Asks these servers which one takes writes ("isro"), by TLS unless secure is
- * NULL. NULL: no thread could be started. */
+/* Starts a job that sends "isro" to each address to find a writable server.
+ * Uses TLS unless secure is NULL. Returns NULL if no thread could be
+ * started. */
 struct blocking_job *find_writable(struct corral *client,
                                    const struct host_address *addresses,
                                    size_t count, struct secure *secure);
-/* The result of a job that is done; borrowed. find_writable() finds one or
- * none. error: why a name has no address (EAI_*), else 0. */
+/* Returns the addresses that a finished job found, which the job still owns.
+ * find_writable() finds at most one. Sets *error to an EAI_* code if a name did
+ * not resolve, and to 0 otherwise. */
 const struct host_address *find_result(const struct blocking_job *job,
                                        size_t *count, int *error);
 

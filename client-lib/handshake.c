@@ -1,5 +1,6 @@
-/* The handshake, and what follows it on each connection: credentials and
- * watches. Before the first one, the ghosts of the program's last run. */
+/* Performs the session handshake, and resends credentials and watches on each
+ * new connection. Before creating its own session, the client closes any stale
+ * sessions that the program's previous run left in the state file. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -12,17 +13,21 @@
 #include "client-lib/watches.h"
 
 #define PASSWORD_SIZE 16
-/* Limit of the paths in one setWatches frame, as in Java's client. */
+/* The maximum total size of the paths in one setWatches frame, as in the Java
+ * client. */
 #define WATCHES_BYTES_MAX ((size_t)128 << 10)
-/* Each resume renews a session's time-out. */
+/* Limits the attempts to close a stale session, because each attempt resumes
+ * the session and thereby renews its timeout. */
 #define GHOST_RESUMES_MAX 3
 #define GHOST_XID 1
 
-/* ---- ghosts -------------------------------------------------------------- */
+/* ---- stale sessions ------------------------------------------------------ */
 
-/* Takes a connection for each, as only that of a session can end it. Where the
- * server wants credentials that we do not have, the ghost ends by the shortest
- * time-out that the server allows. */
+/* Changes the connect request to resume a stale session, if there is one. A
+ * session can be closed only from its own connection, so each stale session
+ * needs a separate connection. The request asks for the minimum timeout, so
+ * that the session expires quickly even if the client lacks the credentials to
+ * close it. */
 static void ask_for_ghost(struct corral *client, struct saved_session *ghost,
                           struct zk_connect_request *request)
 {
@@ -135,8 +140,8 @@ void handshake_begin(struct corral *client, int64_t now_ms)
     static const uint8_t nothing[PASSWORD_SIZE];
     struct saved_session ghost;
 
-    /* A server without a quorum creates a session that no other server knows.
-     */
+    /* Resume the session only if a server with a quorum created it. A session
+     * from a read-only server is unknown to the other servers. */
     if (session->seen_writable) {
         connect.request.session_id = (uint64_t)client->session.id;
     } else {
@@ -156,7 +161,8 @@ static void keep_session(struct corral *client,
 {
     int timeout_ms = response->timeout;
 
-    /* A read-only server cannot extend the session. */
+    /* Do not increase the timeout, because a read-only server cannot extend the
+     * session. */
     if (read_only && client->conn.session.seen_writable &&
         timeout_ms > corral_timeout_ms(client)) {
         timeout_ms = corral_timeout_ms(client);
@@ -235,7 +241,8 @@ void handshake_read(struct corral *client, struct slice frame)
         return;
     }
     if (response.timeout <= 0 && session->seen_writable && !session->begun) {
-        /* It was made on a connection on which SASL was not done in time. */
+        /* The session expired before SASL completed, so the application has
+         * never seen it. Start over with a new session. */
         session->seen_writable = false;
         conn_break(client, "the new session has expired already");
         return;

@@ -1,4 +1,4 @@
-/* Parses connect strings, and chooses the next address. */
+/* Parses connect strings and chooses the next server address to try. */
 #include "client-lib/hosts.h"
 
 #include <arpa/inet.h>
@@ -13,20 +13,20 @@
 #include "proto/path.h"
 
 #define DEFAULT_PORT 2181
-#define NAME_MAX_LEN 255 /* of a DNS name */
+#define NAME_MAX_LEN 255 /* maximum length of a DNS name */
 
 struct hosts {
     struct host_name *names;
     size_t names_count, names_capacity;
-    char *chroot; /* "": none */
+    char *chroot; /* "" if there is no chroot */
     bool keep_order;
     struct prng prng;
     struct host_address *round;
-    size_t round_count, at; /* index of the next one to try */
+    size_t round_count, at; /* `at` indexes the next address to try */
     bool round_open;        /* hosts_next() has not returned NULL yet */
     struct host_address last;
-    bool has_last; /* `last` is the address tried last */
-    int step_ms;   /* added to the pause in each round */
+    bool has_last; /* `last` holds the most recently tried address */
+    int step_ms;   /* backoff limit, doubled after each failed round */
     int pause_ms;
 };
 
@@ -55,7 +55,8 @@ static struct slice trimmed(struct slice text)
     return text;
 }
 
-/* port is absent if there is no colon. */
+/* Splits "host:port" or "[host]:port" into its parts. *port is absent if there
+ * is no port. */
 static int split_host(struct slice text, struct slice *name, struct slice *port,
                       bool *bracketed, const char **reason)
 {
@@ -93,9 +94,10 @@ static int split_host(struct slice text, struct slice *name, struct slice *port,
     return 0;
 }
 
-/* Is this the chroot of one host and, after a semicolon or a blank, another
- * host? A chroot may contain both signs, so a host follows only if there is a
- * port, or the same chroot again. */
+/* Returns true if path looks like a chroot followed by a semicolon or space and
+ * another host, which indicates a wrong separator. A chroot may contain both
+ * characters, so the rest counts as a host only if it has a port or repeats the
+ * chroot. */
 static bool has_other_host(struct slice path)
 {
     for (size_t i = 0; i < path.len; i++) {
@@ -148,7 +150,8 @@ static bool is_name(struct slice name)
     return true;
 }
 
-/* Includes "fe80::1%eth0": a link-local address needs its interface. */
+/* Returns true if name is a numeric IPv6 address. Accepts a zone, as in
+ * "fe80::1%eth0", which link-local addresses require. */
 static bool is_address6(const char *name)
 {
     struct slice text = slice_from_text(name);
@@ -203,13 +206,15 @@ static int parse_host(struct hosts *hosts, struct slice text,
     return 0;
 }
 
-/* Accepts blanks around hosts, and extra commas, as other clients do. The
- * chroot follows the last host, or each host if they are equal. After the first
- * host only it is an error, not a node named "app,host2". */
+/* Parses a connect string. Like other clients, accepts spaces around hosts and
+ * extra commas. The chroot must follow the last host, or be repeated after
+ * every host. A chroot after only the first host is an error, rather than a
+ * znode named "app,host2". */
 static int parse(struct hosts *hosts, struct slice text, const char **reason)
 {
     struct slice chroot = SLICE_LITERAL("");
-    size_t chroots = 0, bare = 0; /* hosts with a chroot, and without */
+    /* counts of hosts with and without a chroot */
+    size_t chroots = 0, bare = 0;
     int err = 0;
 
     while (err == 0 && text.len > 0) {
@@ -326,7 +331,8 @@ static void shuffle(struct hosts *hosts)
     }
 }
 
-/* Compares family, port and address: padding differs. */
+/* Returns true if two socket addresses are equal. Compares individual fields,
+ * because the padding may differ. */
 static bool is_same(const struct sockaddr *a, socklen_t a_len,
                     const struct sockaddr *b, socklen_t b_len)
 {
@@ -352,7 +358,8 @@ static bool is_same(const struct sockaddr *a, socklen_t a_len,
     return memcmp(a, b, a_len) == 0;
 }
 
-/* Its index in the round; round_count: not found. */
+/* Returns the index of addr in the current round, or round_count if it is not
+ * there. */
 static size_t find(const struct hosts *hosts, const struct sockaddr *addr,
                    socklen_t len)
 {

@@ -1,4 +1,5 @@
-/* The client's thread: takes over the inbox, and runs the last callbacks. */
+/* Moves submitted work from the inbox to the client's thread, and runs the
+ * final callbacks when the client closes. */
 #include <unistd.h>
 
 #include "base/bytes.h"
@@ -9,10 +10,12 @@
 
 #define KEPT_BYTES ((size_t)1 << 20)
 #define KEPT_ITEMS ((size_t)16 << 10)
-/* Offset of the type in a frame, after length and xid. */
+/* The offset of the opcode in a request frame, after the length and the xid. */
 #define TYPE_AT 8
 
-/* Only pointers are swapped under the lock. */
+/* Takes the inbox, the posted functions and any new host list, swapping
+ * pointers to keep the critical section short. Returns true if a close has been
+ * requested. */
 static bool swap(struct corral *client, struct hosts **hosts)
 {
     struct inbox empty = client->work.taken;
@@ -36,13 +39,13 @@ static bool swap(struct corral *client, struct hosts **hosts)
     ends = client->close.ending != ENDING_NOT;
     (void)pthread_mutex_unlock(&client->lock);
     if (drain) {
-        /* It may be empty. */
+        /* Ignore the result, because the eventfd may already be empty. */
         (void)!read(client->wake.fd, &(uint64_t){0}, sizeof(uint64_t));
     }
     return ends;
 }
 
-/* Delayed ones go to the timers. */
+/* Moves newly posted functions that have a delay to the sorted timer list. */
 static void take_posts(struct corral *client)
 {
     LIST_EACH (&client->work.due, at, after) {
@@ -73,7 +76,7 @@ static void append_bytes(struct conn *conn, struct inbox *taken)
         taken->bytes = empty;
         return;
     }
-    /* Free the part that was sent when it is most of the buffer. */
+    /* Compact the buffer once more than half of it has been sent. */
     if (outbox->at > outbox->bytes.len / 2) {
         memmove(outbox->bytes.data, outbox->bytes.data + outbox->at,
                 outbox->bytes.len - outbox->at);
@@ -84,7 +87,8 @@ static void append_bytes(struct conn *conn, struct inbox *taken)
     buf_clear(&taken->bytes);
 }
 
-/* Would the removal on the server affect this watch of another watcher? */
+/* Returns true if sending this removal to the server would also remove the
+ * watch that `set` registers for a different watcher. */
 static bool covers(const struct extra *remove, const struct extra *set)
 {
     return !remove->all &&
@@ -96,7 +100,8 @@ static bool covers(const struct extra *remove, const struct extra *set)
                                remove->what & ~CORRAL_WATCHES_LOCAL);
 }
 
-/* Do other watchers, or requests in flight, need the server's watch? */
+/* Returns true if other watchers or pending requests still need the server-side
+ * watch. */
 static bool must_stay(const struct conn *conn, const struct extra *remove)
 {
     const struct outbox *outbox = &conn->outbox;
@@ -121,7 +126,9 @@ static bool must_stay(const struct conn *conn, const struct extra *remove)
     return false;
 }
 
-/* Must it still be sent, in its place? */
+/* Handles the bookkeeping for an auth or watch request. Converts a watch
+ * removal to checkWatches if the server-side watch must be kept. Returns false
+ * if the request must not be queued for sending. */
 static bool take_special(struct corral *client, struct pending *item,
                          uint8_t *frame)
 {
@@ -134,7 +141,7 @@ static bool take_special(struct corral *client, struct pending *item,
         item->done = NULL;
         auth->awaiting = conn->phase == CONN_UP;
         if (!auth->awaiting) {
-            /* The next handshake sends it. */
+            /* The credentials will be sent after the next handshake. */
             client_count_done(client, item);
         }
         return auth->awaiting;
@@ -149,7 +156,7 @@ static bool take_special(struct corral *client, struct pending *item,
     return true;
 }
 
-/* Frees memory after a peak. */
+/* Frees the inbox's buffers if they have grown large during a burst. */
 static void shrink(struct inbox *inbox)
 {
     if (inbox->bytes.capacity > KEPT_BYTES) {
@@ -187,7 +194,7 @@ static void take_items(struct corral *client)
         item->at_ms = now_ms;
         if (!taken->special ||
             take_special(client, item, taken->bytes.data + from)) {
-            /* Frames move only after one was left out. */
+            /* Close the gap if an earlier frame was dropped. */
             if (kept != from) {
                 memmove(taken->bytes.data + kept, taken->bytes.data + from,
                         size);
@@ -210,7 +217,8 @@ void client_take_inbox(struct corral *client)
     bool ends = swap(client, &hosts);
 
     take_posts(client);
-    /* Count first: the code below may call this again. */
+    /* Process the requests first, because the code below may call this function
+     * recursively. */
     if (client->work.taken.count > 0) {
         take_items(client);
     }
@@ -238,7 +246,7 @@ bool client_inbox_settle(struct corral *client)
     return nothing;
 }
 
-/* ---- the end of all ------------------------------------------------------ */
+/* ---- shutdown ------------------------------------------------------------ */
 
 void client_finish(struct corral *client)
 {
@@ -253,8 +261,9 @@ void client_finish(struct corral *client)
     client_take_inbox(client);
     conn_end(client, CORRAL_STATE_CLOSED, CORRAL_CLOSING);
     watches_drop_all(conn->session.watches);
-    /* Run callbacks that were posted by callbacks. Delayed ones are dropped, so
-     * periodic timers end. */
+    /* Run the functions that the final callbacks have posted. New delayed
+     * functions are dropped, so periodic timers cannot keep this loop
+     * running. */
     for (;;) {
         client_take_inbox(client);
         if (list_empty(&client->work.due) && list_empty(&client->work.timers)) {

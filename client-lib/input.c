@@ -1,5 +1,6 @@
-/* Handles the server's frames: first the session, then notifications, pongs,
- * and answers in the order of the requests. */
+/* Handles frames from the server: the handshake reply, followed by watch
+ * notifications, ping replies, and replies to requests in the order of the
+ * requests. */
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/mem.h"
@@ -10,10 +11,10 @@
 #include "client-lib/watches.h"
 #include "proto/frame.h"
 
-/* Requests in flight. */
+/* The bounds of the flow control window, in requests in flight. */
 #define WINDOW_MAX ((size_t)1 << 14)
 #define WINDOW_MIN 64
-#define CLOCK_EVERY 8 /* frames */
+#define CLOCK_EVERY 8 /* frames between checks of the clock */
 
 static const char *below_chroot(struct corral *client, struct slice path)
 {
@@ -77,9 +78,10 @@ static void on_event(struct corral *client, struct slice frame)
     watches_notify(conn->session.watches, told.path, &event);
 }
 
-/* Pings are not queued, so this one may have been sent before a request that is
- * answered already. A server without a quorum does not keep the session alive,
- * so its answers do not count. */
+/* Records that the session was alive at sent_ms. Never moves the time backward,
+ * because pings bypass the request queue and can be answered out of order.
+ * Ignores replies from a read-only server, which cannot keep the session
+ * alive. */
 static void alive_since(struct corral *client, int64_t sent_ms)
 {
     if (!client->conn.link.read_only &&
@@ -98,15 +100,15 @@ static void on_pong(struct corral *client)
         return;
     }
     if (--link->pings.count > 0) {
-        alive_since(client, link->pings.first_ms); /* or later */
+        alive_since(client, link->pings.first_ms); /* a lower bound */
         return;
     }
     alive_since(client, link->pings.last_ms);
     link->pings.first_ms = 0;
 }
 
-/* Auth packets are in the queue for their place only; they are answered
- * separately. */
+/* Removes auth requests from the head of the queue. They are queued only to
+ * preserve the send order, and on_auth() handles their replies. */
 static void skip_auths(struct corral *client)
 {
     struct outbox *outbox = &client->conn.outbox;
@@ -173,7 +175,8 @@ static void set_reason(const struct pending *pending, struct slice frame,
     } else if (code == CORRAL_MARSHALLING_ERROR) {
         const struct client_op *op = client_op_find(pending->op);
 
-        /* What we send is never malformed, so it was too long. */
+        /* The library never sends malformed requests, so a size limit must have
+         * been exceeded. */
         reason_set(op != NULL && op->kind == ZK_OP_READ
                        ? "too long an answer for the server's replySizeMax?"
                        : "too big a change for the server's jute.maxbuffer?");
@@ -199,7 +202,7 @@ static void on_answer(struct corral *client, struct slice frame,
         return;
     }
     pending = sent_pop(&outbox->sent);
-    skip_auths(client); /* their answers may have come before this one */
+    skip_auths(client); /* auth replies may have arrived before this one */
     conn->link.answered_ms = pending.at_ms;
     alive_since(client, pending.at_ms);
     if ((int64_t)header->zxid > (int64_t)session->last_zxid) {
@@ -217,7 +220,7 @@ static void on_answer(struct corral *client, struct slice frame,
     }
     if (pending.op == ZK_OP_CLOSE_SESSION) {
         guarded_forget(&client->guarded);
-        client->close_until_ms = 0; /* nothing is left to wait for */
+        client->close_until_ms = 0; /* the close can now finish */
         return;
     }
     if (result.code != CORRAL_OK) {
@@ -269,15 +272,17 @@ static void on_frame(struct corral *client, struct slice frame)
                 link->set_watches.sent_ms = 0;
             }
             return;
-        default: /* a received number */
+        default: /* the xid of an ordinary request */
             on_answer(client, frame, &header);
             return;
     }
 }
 
-/* The session's time-out counts from when a request was sent. With a slow
- * server, requests waiting in the socket would look like silence. So send no
- * more than it answers in a fraction of the time-out. */
+/* Adapts the flow control window to the server's latency. The session's
+ * liveness is measured from when each request was sent, so a long backlog on a
+ * slow server would look like a lost session. The window therefore allows only
+ * as many requests as the server can answer in a fraction of the session
+ * timeout. */
 static void learn_window(struct corral *client, int64_t now_ms)
 {
     struct outbox *outbox = &client->conn.outbox;
@@ -310,7 +315,8 @@ void input_frames(struct corral *client)
                                                link->in_end - link->in_at);
         size_t used;
 
-        /* Callbacks may take long: stop in time to send pings. */
+        /* Yield periodically, so that slow callbacks do not prevent pings from
+         * being sent. */
         if (count % CLOCK_EVERY == 0 && clock_boot_ms() >= until_ms) {
             link->input_left = true;
             break;

@@ -1,4 +1,5 @@
-/* Reports changed states to the listeners, and runs posted callbacks. */
+/* Notifies listeners of state changes, and runs functions scheduled with
+ * corral_post(). */
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/client.h"
@@ -27,8 +28,9 @@ static void explain_state(const struct corral *client, enum corral_state state)
     }
 }
 
-/* A listener may remove itself or others. The client keeps the position, so
- * that corral_unlisten() can move it. */
+/* Calls each listener that was added before this event. A listener may remove
+ * itself or others, so the iterator is stored in the client, where
+ * corral_unlisten() can advance it. */
 static void notify_listeners(struct corral *client,
                              const struct corral_event *event)
 {
@@ -121,7 +123,7 @@ void corral_unlisten(struct corral *client, struct corral_listener *listener)
     mem_free(listener);
 }
 
-/* ---- posts --------------------------------------------------------------- */
+/* ---- posted functions ---------------------------------------------------- */
 
 void corral_post(struct corral *client, int after_ms, void (*fn)(void *arg),
                  void *arg)
@@ -131,7 +133,8 @@ void corral_post(struct corral *client, int after_ms, void (*fn)(void *arg),
     if (fn == NULL || !client_usable(client)) {
         return;
     }
-    /* A periodic timer ends with the client. */
+    /* Drop delayed functions after the client has closed, so that periodic
+     * timers stop. */
     if (after_ms > 0 && corral_state(client) == CORRAL_STATE_CLOSED) {
         return;
     }
@@ -165,7 +168,8 @@ void client_run_posts(struct corral *client, int64_t now_ms)
 
     collect_due(client, now_ms);
     list_init(&now);
-    /* Runs these only: what they post runs in a later round. */
+    /* Run only the functions that are due now. Any functions that they post run
+     * in a later iteration. */
     while (!list_empty(&client->work.due)) {
         struct list *first = client->work.due.next;
 
@@ -193,6 +197,6 @@ int client_post_wait_ms(const struct corral *client, int64_t now_ms)
         return -1;
     }
     first = LIST_ENTRY(client->work.timers.next, struct post, link);
-    /* after_ms was an int, so the difference fits. */
+    /* The difference fits in an int, because the original delay was an int. */
     return first->due_ms <= now_ms ? 0 : (int)(first->due_ms - now_ms);
 }

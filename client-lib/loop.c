@@ -1,4 +1,4 @@
-/* Drives a client on the caller's event_base. */
+/* Runs a client on the caller's libevent event_base. */
 #include "client-lib/loop.h"
 
 #include <event2/event.h>
@@ -12,8 +12,8 @@ struct loop {
     struct corral *client;
     struct event_base *base;
     struct event *wake, *timer, *sleep, *socket;
-    int fd;       /* the socket's; -1: none */
-    short events; /* events that it waits for */
+    int fd;       /* the socket being watched, or -1 */
+    short events; /* the EV_* flags of the socket event */
 };
 
 static void step(struct loop *loop, bool readable, bool writable);
@@ -34,8 +34,8 @@ static void on_wake(evutil_socket_t fd, short what, void *arg)
     step(loop, false, false);
 }
 
-/* Remove the event before the socket is closed: its number may be reused at
- * once. */
+/* Removes the socket's event before the socket is closed, because the
+ * descriptor number may be reused immediately. */
 static void fd_closing(void *arg)
 {
     struct loop *loop = arg;
@@ -93,7 +93,8 @@ void loop_connect_by(struct corral *client, int (*fn)(void *arg), void *arg)
 
 void loop_abandon(struct corral *client, void (*closed)(void *arg), void *arg)
 {
-    /* A client that leaves waits for answers as long as it is connected. */
+    /* Shut down the socket, because a closing client would otherwise wait for
+     * pending replies. */
     if (client->conn.link.stream.fd >= 0) {
         (void)shutdown(client->conn.link.stream.fd, SHUT_RDWR);
     }

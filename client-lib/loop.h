@@ -1,21 +1,23 @@
-/* Drives a client on the caller's event_base, without a thread. */
+/* Runs a client on the caller's libevent event_base instead of a dedicated
+ * thread. */
 #ifndef CORRAL_CLIENT_LOOP_H
 #define CORRAL_CLIENT_LOOP_H
 
 struct corral;
 struct event_base;
 
-/* From here on the client drives itself, and frees itself when it is closed.
- * SYSTEM_ERROR. */
+/* Registers the client's events with base. The client then runs on that loop,
+ * and frees itself once it is closed. Returns OK or SYSTEM_ERROR. */
 int loop_start(struct corral *client, struct event_base *base);
 
-/* For a client of servers in this process, on the base's thread.
- *
- * Between corral_open() and the base's next turn: fn gives a connected socket,
- * or -1, and the hosts are not dialled. */
+/* Makes the client get its sockets from fn instead of connecting to its hosts.
+ * fn returns a connected socket, or -1. This is meant for clients of servers in
+ * the same process. Call it on the loop's thread, after corral_open() and
+ * before the loop's next iteration. */
 void loop_connect_by(struct corral *client, int (*fn)(void *arg), void *arg);
-/* Ends the client at once, for when the servers no longer answer. The session
- * stays until its time-out. closed is called last. */
+/* Closes the client immediately, without waiting for servers that no longer
+ * respond. The session remains until it times out. closed is the last callback
+ * to be invoked. Must be called on the loop's thread. */
 void loop_abandon(struct corral *client, void (*closed)(void *arg), void *arg);
 
 #endif

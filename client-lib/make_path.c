@@ -1,21 +1,22 @@
-/* Creates a node and its missing parents. Begins with the node, as most parents
- * exist. */
+/* Creates a znode and any missing ancestors. Tries the znode itself first,
+ * because its parent usually exists. */
 #include "client-lib/make_path.h"
 
 #include "base/mem.h"
 #include "client-lib/client.h"
 
-/* Ends if others keep removing the nodes. */
+/* Limits the retries in case other clients keep deleting the ancestors. */
 #define STEPS_MAX 10000
 
 struct making {
     struct corral *client;
-    char *path; /* absolute: the chroot's nodes are created, too */
+    char *path; /* includes the chroot, which may have to be created too */
     size_t full, len;
     size_t top; /* length of the shortest path to create */
     int steps_left;
-    enum corral_kind kind; /* of nodes with longer paths */
-    bool looking;          /* the pending request is exists, not create */
+    /* kind of the znodes whose path is longer than top */
+    enum corral_kind kind;
+    bool looking; /* the pending request is exists, not create */
     /* The error of the create request that preceded the exists request. */
     int refusal;
     corral_done_fn *done;
@@ -86,6 +87,8 @@ static void answer(struct making *making, int code)
     }
 }
 
+/* Moves to the parent of the current path. Returns false if the parent may not
+ * be created or the retry limit has been reached. */
 static bool go_up(struct making *making)
 {
     size_t len = making->len;

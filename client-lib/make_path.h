@@ -1,6 +1,7 @@
-/* corral_make_path() for recipes/: nodes below the chroot get this kind, or are
- * persistent if the server does not know it. Nodes above the chroot are not
- * created. */
+/* A variant of corral_make_path() for the recipes. It creates the znodes below
+ * the chroot with the given kind, and falls back to persistent znodes if the
+ * server does not support that kind. It does not create the ancestors of the
+ * chroot. */
 #ifndef CORRAL_CLIENT_MAKE_PATH_H
 #define CORRAL_CLIENT_MAKE_PATH_H
 

@@ -1,18 +1,19 @@
-/* Sends several operations as one request. */
+/* Implements corral_multi(), which sends several operations as one request. */
 #include "base/mem.h"
 #include "client-lib/api.h"
 #include "client-lib/client.h"
 #include "client-lib/reason.h"
 #include "client-lib/sized.h"
 
-/* A part while it is encoded. */
+/* Temporary storage for one operation while the multi is being encoded. */
 struct part {
     struct full_path whole;
     struct acl_copy acl;
     bool has_path, has_acl;
 };
 
-/* The caller's array, whose structs may be longer or shorter than ours. */
+/* The caller's array of operations. Its element size depends on the release
+ * that the caller was compiled against. */
 struct given {
     const struct corral_op *ops;
     size_t count, size;
@@ -26,7 +27,8 @@ static int read_op(const struct given *given, size_t i, struct corral_op *op)
                       (const char *)given->ops + i * given->size, given->size);
 }
 
-/* Either reads or writes, and few enough for an answer. */
+/* Checks that the operations are either all reads or all writes, and that their
+ * number and sizes are within the limits. */
 static int check_kinds(const struct corral *client, const struct given *given,
                        bool *reads)
 {
@@ -34,7 +36,7 @@ static int check_kinds(const struct corral *client, const struct given *given,
 
     *reads = false;
     if (given->count > ZK_MULTI_REPLY_PARTS_MAX) {
-        /* We could not decode the answer. */
+        /* The client could not decode a reply with this many results. */
         return reason_bad("too many: %zu operations, at most %d", given->count,
                           ZK_MULTI_REPLY_PARTS_MAX);
     }
@@ -157,7 +159,7 @@ int corral_multi_sized(struct corral *client, const struct corral_op *ops,
     for (size_t i = 0; i < count && code == CORRAL_OK; i++) {
         struct corral_op op;
 
-        (void)read_op(&given, i, &op); /* checked with the kinds */
+        (void)read_op(&given, i, &op); /* validated by check_kinds() */
         code = make_part(client, &op, &requests[i], &parts[i]);
     }
     if (code == CORRAL_OK) {

@@ -1,4 +1,5 @@
-/* Looks up host names in the background, one family at a time. */
+/* Resolves host names in the background, with a separate lookup for each
+ * address family. */
 #include "client-lib/names.h"
 
 #include <netdb.h>
@@ -8,34 +9,39 @@
 #include "client-lib/client.h"
 #include "client-lib/find_server.h"
 
-/* Lookups at the same time; others wait for their turn. */
+/* The maximum number of concurrent lookups. Further lookups are queued. */
 #define JOBS_MAX 16
-/* Once each name has an address, wait this long for the other family's, which
- * usually arrive together. */
+/* How long to wait for the other address family once every name has an address.
+ * Both results usually arrive together. */
 #define FAMILY_PATIENCE_MS 50
 
-/* Lookup of one name and family. Asking for both at once may take seconds if no
- * name server answers for one of them. */
+/* The lookup of one name for one address family. The families are resolved
+ * separately, because a combined lookup can take seconds if DNS does not reply
+ * for one of them. */
 struct lookup {
     const struct host_name *host;
     int family;
-    bool wanted; /* waits for a thread */
-    int error;   /* of the last answer, EAI_*; 0: it was an address */
-    int noted;   /* in the first of a name's two: the last error logged */
+    bool wanted; /* queued until a thread is available */
+    int error;   /* EAI_* code of the last lookup, or 0 on success */
+    /* The last error logged for this name. Used only in the name's first
+     * lookup. */
+    int noted;
     struct blocking_job *job;
     struct host_address *known;
     size_t known_count;
 };
 
 struct names {
-    /* Two for a name, AF_INET and AF_INET6; one for an address, AF_UNSPEC. */
+    /* Two lookups (AF_INET and AF_INET6) for each host name, and one
+     * (AF_UNSPEC) for each numeric address. */
     struct lookup *items;
     size_t count;
     struct corral *client;
     size_t jobs, wanted;
     int64_t patient_until_ms;
-    int64_t enough_ms; /* when the known addresses may be used; 0: not yet */
-    unsigned changes;  /* rises when the known addresses change */
+    /* when the known addresses may be used, or 0 if unknown */
+    int64_t enough_ms;
+    unsigned changes; /* incremented when the known addresses change */
     const char *reason;
 };
 
@@ -76,7 +82,8 @@ void names_destroy(struct names *names)
     mem_free(names);
 }
 
-/* Ignores the order, which name servers change each time. */
+/* Returns true if found contains the same addresses as the previous result.
+ * Ignores the order, which DNS servers rotate. */
 static bool is_same(const struct lookup *lookup,
                     const struct host_address *found, size_t count)
 {
@@ -111,22 +118,24 @@ static struct lookup *other_family(struct lookup *lookup)
     }
 }
 
-/* Could the resolver not be asked? Otherwise the name does not exist, and
- * another host may have its old address. */
+/* Returns true if error means that DNS was unavailable, in which case the old
+ * addresses are kept. If the name does not exist, its old addresses must be
+ * dropped, because they may now belong to another host. */
 static bool could_not_ask(int error)
 {
     return error != 0 && error != EAI_NONAME && error != EAI_NODATA &&
            error != EAI_ADDRFAMILY;
 }
 
-/* Most names have one family, so warn only if neither has an address. */
+/* Records and logs a failed lookup, but only if both address families have
+ * failed, because most names have only one. */
 static void note_failed(struct names *names, struct lookup *lookup, int error)
 {
     struct lookup *other = other_family(lookup);
     struct lookup *first = first_of(lookup);
 
     if (other != NULL && (other->known_count > 0 || other->error == 0)) {
-        return; /* the name has an address, or an answer is due */
+        return; /* the other family has succeeded or is still pending */
     }
     if (other != NULL && could_not_ask(other->error)) {
         error = other->error;
@@ -171,7 +180,7 @@ static void start_wanted(struct names *names)
         if (!lookup->wanted) {
             continue;
         }
-        /* A numeric address needs no lookup. */
+        /* A numeric address can be converted without blocking. */
         if (lookup->family == AF_UNSPEC) {
             struct host_address found;
             int error = 0;
@@ -236,7 +245,7 @@ void names_ask(struct names *names, struct corral *client, int64_t now_ms,
             names->wanted++;
         }
     }
-    /* Known addresses are tried while the lookups run. */
+    /* Allow connecting to already known addresses while the lookups run. */
     names->enough_ms = any_known(names) ? now_ms : 0;
     start_wanted(names);
 }

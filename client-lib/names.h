@@ -1,6 +1,7 @@
-/* Looks up the names of a connect string. Each name and family has a thread of
- * its own, so that a missing answer delays no other. Known addresses stay while
- * no name server can be reached. Used by the client's thread. */
+/* Resolves the host names of a connect string in the background. Each name and
+ * address family is resolved on a separate thread, so that one slow lookup does
+ * not delay the others. Previously resolved addresses are kept while DNS is
+ * unreachable. Only the client's thread may call these functions. */
 #ifndef CORRAL_CLIENT_NAMES_H
 #define CORRAL_CLIENT_NAMES_H
 
@@ -9,29 +10,37 @@
 struct corral;
 struct names;
 
-/* hosts is borrowed until names_destroy(). */
+/* Creates a resolver for hosts, which must remain valid until
+ * names_destroy(). */
 struct names *names_create(const struct hosts *hosts);
-void names_destroy(struct names *names); /* NULL is fine */
+void names_destroy(struct names *names); /* accepts NULL */
 
-/* Starts a lookup for each name that has none running. Each answer wakes the
- * client. Addresses known before can be used at once; otherwise, once one is
- * known, the others get patience_ms. */
+/* Starts a lookup for each name that has none in progress. Each result wakes
+ * the client. Addresses that are already known can be used immediately.
+ * Otherwise, names_ready() waits for the first address, and waits for the
+ * remaining lookups until patience_ms after this call. */
 void names_ask(struct names *names, struct corral *client, int64_t now_ms,
                int patience_ms);
-/* Takes new answers. Have all arrived? */
+/* Collects finished lookups, and returns true if all lookups have finished. */
 bool names_answered(struct names *names);
-/* Takes new answers. Are they enough for a round? */
+/* Collects finished lookups, and returns true if a round of connection attempts
+ * can start. */
 bool names_ready(struct names *names, int64_t now_ms);
-/* Did the last lookup of each name reach a name server? */
+/* Returns true if every name either has an address or is known not to exist,
+ * and false if a DNS failure left a name unresolved. */
 bool names_sure(const struct names *names);
-/* When names_ready() becomes true without another answer; 0: never. */
+/* Returns the time at which names_ready() will become true even if no further
+ * lookup finishes, or 0 if there is no such time. */
 int64_t names_due_ms(const struct names *names);
-/* All known addresses, in the order of the names; returns their number. */
+/* Copies up to max known addresses, in the order of the connect string, and
+ * returns their number. */
 size_t names_addresses(const struct names *names,
                        struct host_address *addresses, size_t max);
-/* Rises when names_addresses() changes. */
+/* Returns a counter that increases whenever the result of names_addresses()
+ * changes. */
 unsigned names_changes(const struct names *names);
-/* Why the last failed lookup failed (static text); NULL: none did. */
+/* Returns the static error message of the most recent failed lookup, or NULL if
+ * none has failed. */
 const char *names_reason(const struct names *names);
 
 #endif

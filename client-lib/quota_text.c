@@ -1,4 +1,4 @@
-/* The text of quotas. Pure. */
+/* Parses and formats the data of ZooKeeper's quota znodes. */
 #include "client-lib/quota_text.h"
 
 #include <inttypes.h>
@@ -6,7 +6,8 @@
 #include "base/array_size.h"
 #include "base/parse.h"
 
-/* Leaves *value as it is if the text is no limit. */
+/* Parses a limit into *value, which is left unchanged if the text is
+ * invalid. */
 static void parse_limit(const char *text, int64_t *value)
 {
     (void)parse_int(slice_from_text(text), PARSE_SPACE | PARSE_PLUS, -1,
@@ -32,7 +33,7 @@ static void parse_pair(struct slice pair, struct quota *quota)
             continue;
         }
         pair = slice_after(pair, name.len);
-        /* Up to a second "=", where old servers stop, too. */
+        /* Stop at a second "=", as older servers do. */
         while (len < pair.len && len < sizeof(digits) - 1 &&
                pair.ptr[len] != '=') {
             digits[len] = (char)pair.ptr[len];

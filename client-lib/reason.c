@@ -1,4 +1,4 @@
-/* Keeps the text of a thread's last refused call. */
+/* Stores the error message of each thread's most recent failed call. */
 #include "client-lib/reason.h"
 
 #include <corral/corral.h>
@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TOO_BIG "too big: " /* begins the reasons of reason_too_big() */
+#define TOO_BIG "too big: " /* prefix of reason_too_big() messages */
 #define MAYBE_TOO_BIG "too big for the server's jute.maxbuffer? "
 
 static _Thread_local char reason[REASON_SIZE];

@@ -1,6 +1,6 @@
-/* Functions that take options, in the form that older programs are linked to.
- * They know the fields of the release that introduced them, so nothing is added
- * here when options grow. */
+/* The exported entry points that older programs are linked against. Each passes
+ * the size that its options struct had in the release that introduced the
+ * function. Do not update these sizes when the structs grow. */
 #define CORRAL_NO_INLINE
 #include <corral/follow.h>
 #include <corral/recipes.h>

@@ -1,6 +1,6 @@
-/* Reports of the server that a client is connected to, and the end of other
- * sessions: for corral and the HTTP API. Corral's servers only, and only for
- * administrators. Not exported. */
+/* Fetches reports from the connected server and closes other clients' sessions,
+ * for the command-line tool and the HTTP API. These requests require a Corral
+ * server and administrator permissions. The functions are not exported. */
 #ifndef CORRAL_CLIENT_LIB_REPORT_H
 #define CORRAL_CLIENT_LIB_REPORT_H
 
@@ -8,18 +8,19 @@
 
 #include "proto/client_op.h"
 
-/* Asks for a page of a report. op: ZK_OP_SESSIONS or ZK_OP_LOAD. query: what
- * docs/wire-protocol.md says of op, or NULL. after: NULL for the first page,
- * then the path of the last result. The result has lines of JSON as its data;
- * its path is NULL in the last page. OPERATION_TIMEOUT: begin with the first
- * page again. */
+/* Fetches one page of a report. op is ZK_OP_SESSIONS or ZK_OP_LOAD, and query
+ * is NULL or a query as described in docs/wire-protocol.md. after is NULL for
+ * the first page, or the path field of the previous result. The result's data
+ * consists of JSON lines, and its path is NULL on the last page. After
+ * OPERATION_TIMEOUT, start again from the first page. */
 int client_report_wait(struct corral *client, enum zk_op op, const char *query,
                        const char *after, struct corral_result **result);
-/* The first page alone. */
+/* Requests only the first page of a report, asynchronously. */
 int client_report(struct corral *client, enum zk_op op, const char *query,
                   corral_done_fn *done, void *arg);
 
-/* NO_NODE: there is no such session, or another server alone knows it. */
+/* Closes the session with the given ID. Fails with NO_NODE if the session does
+ * not exist or is known only to another server. */
 int client_end_session(struct corral *client, int64_t id, corral_done_fn *done,
                        void *arg);
 int client_end_session_wait(struct corral *client, int64_t id);

@@ -1,4 +1,4 @@
-/* The ring of requests without an answer. */
+/* Manages the memory of the ring buffer of pending requests. */
 #include "client-lib/request_queue.h"
 
 #include "base/check.h"

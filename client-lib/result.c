@@ -1,10 +1,12 @@
-/* Turns a server's reply into the result of a callback. */
+/* Converts a server's reply into the struct corral_result that callbacks
+ * receive. */
 #include "client-lib/result.h"
 
 #include "client-lib/find_nodes.h"
 
-/* A failed write has its code in the parts only: the first real error is that
- * of the part that failed. */
+/* Converts the per-operation results of a multi. A failed write multi reports
+ * errors only in these results, so the first error becomes the code of the
+ * whole multi. */
 static void parts_of(const struct client_reply *reply, size_t chroot_len,
                      struct arena *arena, struct corral_result *result)
 {
@@ -32,7 +34,7 @@ const char *result_text(struct slice text, struct arena *arena)
     return copy;
 }
 
-/* A path that is not below the chroot stays as it is. */
+/* Removes the chroot from path. Returns a path outside the chroot unchanged. */
 static struct slice below(struct slice path, size_t chroot_len)
 {
     if (chroot_len == 0 || path.len < chroot_len) {
@@ -94,8 +96,9 @@ static void names_of(const struct slice *names, size_t count,
     result->names_count = count;
 }
 
-/* The server compares prefixes as text: for the chroot "/a" it also returns
- * paths below "/ab". */
+/* Converts the paths of a getEphemerals reply, dropping those outside the
+ * chroot. The server matches string prefixes, so for the chroot "/a" it also
+ * returns paths below "/ab". */
 static void paths_of(const struct zk_strings_response *paths, size_t chroot_len,
                      struct arena *arena, struct corral_result *result)
 {
@@ -179,7 +182,7 @@ struct found_page found_page(const struct corral_result *result)
 {
     struct found_page page;
 
-    memcpy(&page, result->data, sizeof(page)); /* it may be unaligned */
+    memcpy(&page, result->data, sizeof(page)); /* the data may be unaligned */
     return page;
 }
 
@@ -234,7 +237,7 @@ static void body_of(const struct client_reply *reply, size_t chroot_len,
         case ZK_OP_FIND:
             found_of(&reply->find, chroot_len, arena, result);
             return;
-        case ZK_OP_HISTORY: /* history.c makes a page of it */
+        case ZK_OP_HISTORY: /* converted to a page by history/history.c */
             result->data = &reply->history;
             return;
         case ZK_OP_BACKUP:
@@ -271,7 +274,7 @@ static void body_of(const struct client_reply *reply, size_t chroot_len,
         case ZK_OP_MULTI_READ:
             parts_of(reply, chroot_len, arena, result);
             return;
-        default: /* no fields to fill */
+        default: /* the reply has no body */
             return;
     }
 }

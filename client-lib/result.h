@@ -1,5 +1,5 @@
-/* Turns a server's reply into a callback's result, and copies results for
- * blocking calls. Pure. */
+/* Converts server replies into the results that callbacks receive, and copies
+ * results for the blocking API. These functions perform no I/O. */
 #ifndef CORRAL_CLIENT_RESULT_H
 #define CORRAL_CLIENT_RESULT_H
 
@@ -8,21 +8,25 @@
 #include "base/arena.h"
 #include "proto/client.h"
 
-/* Fills *result from a decoded reply. Texts are copied into the arena with a
- * NUL; data stay in the frame. Paths lose the chroot, chroot_len bytes. */
+/* Fills *result from a decoded reply, removing the chroot (chroot_len bytes)
+ * from paths. Strings are copied into the arena and NUL-terminated, but znode
+ * data still points into the frame. */
 void result_from_reply(const struct client_reply *reply, size_t chroot_len,
                        struct arena *arena, struct corral_result *result);
-/* The same for single fields. */
+/* These functions convert individual fields in the same way as
+ * result_from_reply(). */
 const char *result_text(struct slice text, struct arena *arena);
 const char *result_path(struct slice path, size_t chroot_len,
                         struct arena *arena);
 struct corral_stat result_stat(const struct zk_stat *stat);
 const struct corral_acl *result_acl(const struct zk_acl *acl, size_t count,
                                     struct arena *arena);
-/* Returns a copy in one allocation. */
+/* Returns a deep copy of result in a single allocation. The caller must free it
+ * with corral_result_free(). */
 struct corral_result *result_copy(const struct corral_result *result);
-/* Why no request can succeed in this state; OK where one can. LOST is OK: the
- * client may reconnect. */
+/* Returns the code with which all requests fail in the given state, or OK if
+ * requests can succeed. Returns OK for LOST, because the client may still
+ * reconnect. */
 int result_of_state(enum corral_state state);
 
 #endif

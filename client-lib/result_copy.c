@@ -1,11 +1,11 @@
-/* Copies a result into one allocation. The same code runs twice: to measure,
- * then to copy. */
+/* Deep-copies a result into a single allocation. The same code runs twice,
+ * first to measure the size and then to copy. */
 #include "base/check.h"
 #include "base/mem.h"
 #include "client-lib/result.h"
 
 struct copier {
-    uint8_t *memory; /* NULL: measuring */
+    uint8_t *memory; /* NULL during the measuring pass */
     size_t used;
 };
 
@@ -33,7 +33,8 @@ void corral_result_free(struct corral_result *result)
     mem_free(result);
 }
 
-/* Copies len bytes, perhaps none; NULL stays NULL. */
+/* Reserves size aligned bytes in the output and copies from into them. Returns
+ * the copy, or NULL if from is NULL or this is the measuring pass. */
 static void *take(struct copier *copier, const void *from, size_t size,
                   size_t align)
 {
@@ -100,7 +101,7 @@ static const struct corral_result *take_parts(struct copier *copier,
     for (size_t i = 0; i < count; i++) {
         struct corral_result measured;
 
-        /* Parts have no parts, so this recurses once. */
+        /* Parts are never nested, so the recursion is only one level deep. */
         copy(copier, &parts[i], to == NULL ? &measured : &to[i]);
     }
     return to;

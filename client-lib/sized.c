@@ -1,4 +1,5 @@
-/* Copies options between structs of different releases. */
+/* Copies option structs whose size differs between the application's release
+ * and the library's. */
 #include "client-lib/sized.h"
 
 #include <corral/corral.h>

@@ -1,17 +1,19 @@
-/* Options in the size that a program was compiled with, which may be older or
- * newer than this library: see "Compatibility" in corral.h. */
+/* Supports option structs whose size differs between the application and the
+ * library, because the application was compiled against an older or newer
+ * release. See "Compatibility" in corral.h. */
 #ifndef CORRAL_CLIENT_SIZED_H
 #define CORRAL_CLIENT_SIZED_H
 
 #include <stddef.h>
 
-/* Bytes up to the end of a field: the size of a struct that ended there,
- * without padding. Of its type, as clang-tidy takes the size of an expression
- * that is a pointer for a slip. */
+/* The size that a struct would have if it ended after field, without padding.
+ * The macro applies sizeof to the field's type, because clang-tidy reports
+ * sizeof on a pointer expression as a likely mistake. */
 #define SIZED_UNTIL(type, field) \
     (offsetof(type, field) + sizeof(__typeof__(((type *)0)->field)))
 
-/* Padding at the end could be mistaken for a field added later. */
+/* Asserts that a struct has no padding after its last field, because padding
+ * could be mistaken for a field added in a later release. */
 #define SIZED_IS_FULL(type, last)                               \
     _Static_assert(sizeof(void *) != 8 ||                       \
                        SIZED_UNTIL(type, last) == sizeof(type), \

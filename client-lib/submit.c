@@ -1,10 +1,11 @@
-/* Puts a call's request into the inbox, from any thread. */
+/* Encodes requests into the client's inbox. These functions may be called on
+ * any thread. */
 #include "base/mem.h"
 #include "client-lib/client.h"
 #include "client-lib/reason.h"
 #include "proto/path.h"
 
-/* Arrays up to this size are kept. */
+/* The initial capacity of the inbox's item array. */
 #define FIRST_ITEMS 64
 
 static void put_item(struct inbox *inbox, const struct client_request *request,
@@ -49,7 +50,8 @@ static int put(struct corral *client, struct client_request *request,
         return reason_too_big(size - 4, options->request_size_max,
                               "request_size_max");
     }
-    /* A single request always fits. */
+    /* The byte limit never rejects a request if no other request is
+     * outstanding. */
     if (count >= options->outstanding_max ||
         (count > 0 && bytes + size > options->outstanding_bytes_max)) {
         reason_set("");
@@ -89,7 +91,7 @@ int client_submit(struct corral *client, struct client_request *request,
         asked_fn = client->hooks.asked;
         asked_arg = client->hooks.arg;
     }
-    /* The client may be freed from here on. */
+    /* Another thread may free the client as soon as the lock is released. */
     (void)pthread_mutex_unlock(&client->lock);
     if (code != CORRAL_OK) {
         mem_free(asked->extra);
@@ -100,7 +102,7 @@ int client_submit(struct corral *client, struct client_request *request,
     return code;
 }
 
-/* ---- extras -------------------------------------------------------------- */
+/* ---- watches attached to requests ---------------------------------------- */
 
 struct extra *extra_create(enum extra_kind kind, int what, struct slice path,
                            const struct corral_watch *watch)
@@ -166,7 +168,8 @@ int full_path_init(struct full_path *whole, const struct corral *client,
     }
     memcpy(at, client->chroot, client->chroot_len);
     memcpy(at + client->chroot_len, given.ptr, given.len);
-    /* "/" below "/chroot" is "/chroot"; a sequential name keeps the slash. */
+    /* Map "/" to the chroot itself, without a trailing slash. Keep the slash
+     * for a sequential znode, because the server appends the name to it. */
     whole->path = slice_make(at, given.len == 1 && !sequential ? len - 1 : len);
     return CORRAL_OK;
 }

@@ -1,4 +1,5 @@
-/* Drives a client by a thread of its own. */
+/* Opens and closes clients, and runs a client's event loop on a dedicated
+ * thread. */
 #include "io/thread.h"
 #include "base/mem.h"
 #include "client-lib/client.h"
@@ -16,7 +17,7 @@ static void *run(void *arg)
     void *closed_arg;
     bool free_self;
 
-    /* Wait until client->thread is set. */
+    /* Wait until start_thread() has set client->thread. */
     (void)pthread_mutex_lock(&client->lock);
     (void)pthread_mutex_unlock(&client->lock);
     while (!drive_closed(client)) {
@@ -113,7 +114,9 @@ static void end(struct corral *client, enum ending ending)
     }
     cancel_block();
     if (ending == ENDING_LEAVE) {
-        /* On the client's own thread, the process may end before the rest. */
+        /* Remove the session from the state file and the helper now. On the
+         * client's own thread the close is deferred, and the process may exit
+         * before it completes. */
         guarded_forget(&client->guarded);
     }
     if (corral_on_thread(client)) {

@@ -1,4 +1,5 @@
-/* The blocking calls: make the asynchronous call, and wait for its callback. */
+/* Implements the blocking API. Each function makes the corresponding
+ * asynchronous call and waits for its callback. */
 #include "client-lib/wait.h"
 
 #include <errno.h>
@@ -19,7 +20,8 @@ static void unlock_client(void *arg)
     (void)pthread_mutex_unlock(&client->lock);
 }
 
-/* Must be called with the lock held. */
+/* Waits until the client connects, reaches a final state or times out. The
+ * caller must hold the client's lock. */
 static int wait_until_connected(struct corral *client, int timeout_ms)
 {
     struct timespec until = clock_after(timeout_ms);
@@ -81,7 +83,7 @@ int corral_connect(const char *hosts, int timeout_ms, struct corral **client)
     return code == CORRAL_OPERATION_TIMEOUT ? CORRAL_CONNECTION_LOSS : code;
 }
 
-/* ---- the calls -------------------------------------------------------- */
+/* ---- requests ------------------------------------------------------------ */
 
 int corral_create_wait_sized(struct corral *client, const char *path,
                              const void *data, size_t len,

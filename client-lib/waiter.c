@@ -20,7 +20,7 @@ struct waiter {
     int code;
     void *value;
     void (*discard)(void *value);
-    char reason[REASON_SIZE]; /* if the code is not OK */
+    char reason[REASON_SIZE]; /* the error message, if code is not OK */
 };
 
 static void unref(void *arg)

@@ -1,4 +1,4 @@
-/* Keeps the client's watches, and calls their watchers. */
+/* Stores a client's watches and dispatches events to their watchers. */
 #include "client-lib/watches.h"
 
 #include <stdlib.h>
@@ -8,20 +8,22 @@
 #include "base/mem.h"
 #include "proto/client.h"
 
-/* A watched path; exists while it has watchers. */
+/* A watched path. The entry is freed when its last watcher is removed. */
 struct watched {
     struct map_link link;
-    /* Of all tables, in the order in which they were set. */
+    /* The path's watchers from all tables, in the order in which they were
+     * set. */
     struct list watchers;
     size_t len;
     uint8_t text[];
 };
 
-/* A watcher in one table. refs: its list, and each round that will call it. The
- * last one releases it. */
+/* One watch in one table. The path's list holds a reference, as does each
+ * dispatch in progress that includes the watch. The watch is released with the
+ * last reference. */
 struct watcher {
     struct list link;
-    struct watched *at; /* NULL: removed */
+    struct watched *at; /* the watched path; NULL once removed */
     struct corral_watch watch;
     uint64_t order;
     uint32_t refs;
@@ -32,13 +34,13 @@ struct watches {
     struct map paths;
     uint64_t order_next;
     size_t count;
-    size_t session_count;     /* of watchers with session_events */
-    size_t recursive_count;   /* of watchers in the recursive table */
-    size_t recursive_len_max; /* no recursive path is longer */
+    size_t session_count;     /* number of watchers with session_events */
+    size_t recursive_count;   /* number of recursive watchers */
+    size_t recursive_len_max; /* upper bound on the length of their paths */
 };
 
-/* The watchers of one event. If another one has the same fn and arg, this one
- * is not called, only released. */
+/* A watcher that is to receive an event. If several have the same fn and arg,
+ * only the first is called, and the others are marked as duplicates. */
 struct notification {
     struct watcher *watcher;
     /* Event type that watches_remove() reports. */
@@ -68,7 +70,8 @@ struct watches *watches_create(uint64_t entropy)
     return watches;
 }
 
-/* The list drops its reference; a round may have another one. */
+/* Removes a watcher from its path's list and drops the list's reference. The
+ * caller must hold another reference. */
 static void take_off(struct watches *watches, struct watcher *watcher)
 {
     struct watched *at = watcher->at;
@@ -237,8 +240,9 @@ static bool is_of_event(enum watch_table table, enum corral_event_type type)
     return false;
 }
 
-/* Finds recursive watches on ancestors. The server chooses the path, so
- * anything longer than our longest is not looked up. */
+/* Adds the recursive watches on the ancestors of path to round. Skips ancestors
+ * longer than the longest recursively watched path, to bound the work for a
+ * path supplied by the server. */
 static void above_hear(const struct watches *watches, struct slice path,
                        struct round *round)
 {
@@ -270,8 +274,9 @@ static int by_order(const void *left, const void *right)
     return a->watcher->order < b->watcher->order ? -1 : 1;
 }
 
-/* Persistent ones last: of duplicates, a one-shot watcher is called, as it
- * cannot be removed during the round. */
+/* Orders notifications so that duplicates are adjacent. One-shot watchers sort
+ * first and are thus the ones called, because they cannot be removed during the
+ * dispatch. */
 static int by_identity(const void *left, const void *right)
 {
     const struct notification *a = left, *b = right;
@@ -295,7 +300,8 @@ static int by_identity(const void *left, const void *right)
     return by_order(left, right);
 }
 
-/* Drops duplicates, and sorts by the order in which watches were set. */
+/* Marks duplicate notifications, and sorts the notifications in the order in
+ * which their watches were set. */
 static void drop_duplicates(struct round *round)
 {
     if (round->count < 2) {
@@ -394,7 +400,7 @@ bool watches_are_of_kind(enum watch_table table, int kind)
             return table == WATCH_PERSISTENT;
         case CORRAL_WATCHES_RECURSIVE:
             return table == WATCH_RECURSIVE;
-        default: /* a number of the caller's */
+        default: /* the application passed an invalid value */
             return false;
     }
 }
@@ -406,7 +412,8 @@ static bool is_removed_by(const struct watcher *watcher, int kind,
            (watch == NULL || is_same(&watcher->watch, watch));
 }
 
-/* Is there one of this kind that the removal takes, or one that it leaves? */
+/* Returns true if path has a watch of the given kind that a removal would
+ * remove (if taken is true) or would keep (if taken is false). */
 static bool has(const struct watches *watches, struct slice path, int kind,
                 const struct corral_watch *watch, bool taken)
 {
@@ -476,7 +483,7 @@ void watches_remove(struct watches *watches, struct slice path, int kind,
     }
     drop_duplicates(&round);
     for (size_t i = 0; i < round.count; i++) {
-        /* Frees the path after its last watcher. */
+        /* This also frees the path's entry after its last watcher. */
         take_off(watches, round.items[i].watcher);
     }
     for (size_t i = 0; i < round.count; i++) {
@@ -506,7 +513,8 @@ static void chunk_add(struct chunk *chunk, enum watch_table table,
     chunk->bytes += path.len + 4;
 }
 
-/* An empty list needs a pointer that is not NULL. */
+/* Encodes the chunk as one setWatches frame and resets the chunk. Empty path
+ * lists need a non-NULL pointer to be encoded as empty rather than null. */
 static void chunk_write(struct chunk *chunk, int64_t relative_zxid,
                         struct buf *out)
 {

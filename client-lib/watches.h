@@ -1,6 +1,6 @@
-/* The watches of one client: which watcher gets which event, and what must be
- * set again on a new connection. Pure: no sockets, no clock; used by the
- * client's thread. */
+/* Tracks a client's watches, dispatches events to their watchers, and encodes
+ * the watches that must be re-registered after a reconnect. This module
+ * performs no I/O, and is used only by the client's thread. */
 #ifndef CORRAL_CLIENT_WATCHES_H
 #define CORRAL_CLIENT_WATCHES_H
 
@@ -9,7 +9,8 @@
 #include "base/buf.h"
 #include "base/slice.h"
 
-/* As in setWatches2's lists. */
+/* The watch types, which correspond to the path lists of a setWatches2
+ * request. */
 enum watch_table {
     WATCH_DATA,
     WATCH_EXISTS,
@@ -21,49 +22,57 @@ enum watch_table {
 
 struct watches;
 
-/* entropy seeds the hash of paths, as servers choose some of them. */
+/* Creates an empty watch set. entropy seeds the hash table, because some of the
+ * paths looked up come from the server. */
 struct watches *watches_create(uint64_t entropy);
-/* Releases all. */
+/* Releases all watches and frees the set. */
 void watches_destroy(struct watches *watches);
 
-/* Adds a watch that is set on the server. Copies path, which includes the
- * chroot. If fn and arg are there already, the new one is released. */
+/* Records a watch that the server has set. Copies path, which includes the
+ * chroot. If the table already has a watch with the same path, fn and arg,
+ * releases the new watch instead. */
 void watches_add(struct watches *watches, enum watch_table table,
                  struct slice path, const struct corral_watch *watch);
 
-/* Calls all watchers of an event, in the order in which they were set, and each
- * fn and arg once, even if it is in several tables. Then releases one-shot
- * watches. path includes the chroot; watchers see event->path. A watcher may
- * add others (not called in this round) and remove others (a persistent one is
- * then not called any more). */
+/* Calls the watchers that match an event, in the order in which they were set,
+ * and releases the one-shot watches. Each fn and arg pair is called once, even
+ * if it is in several tables. path includes the chroot, while the watchers see
+ * event->path.
+ *
+ * A watcher may add watches, which do not receive this event. It may also
+ * remove watches, and a removed persistent watch is not called. */
 void watches_notify(struct watches *watches, struct slice path,
                     const struct corral_event *event);
-/* Calls watchers with session_events, each fn and arg once. */
+/* Delivers a session event to the watchers that have session_events set,
+ * calling each fn and arg pair once. */
 void watches_notify_session(struct watches *watches,
                             const struct corral_event *event);
 
-/* Does removeWatches take watches of this table? kind as below. */
+/* Returns true if a removeWatches request for kind (an enum corral_watch_kind
+ * without the LOCAL flag) applies to the watches in table. */
 bool watches_are_of_kind(enum watch_table table, int kind);
-/* For removeWatches: does such a watch exist? kind is enum corral_watch_kind
- * without LOCAL; watch NULL: any. */
+/* Returns true if path has a matching watch. kind is an enum corral_watch_kind
+ * without the LOCAL flag. A NULL watch matches any watcher. */
 bool watches_has(const struct watches *watches, struct slice path, int kind,
                  const struct corral_watch *watch);
-/* Would this removal leave other watches of that kind and path? Then the
- * server's watch must stay. */
+/* Returns true if other watches of the same kind would remain on path after
+ * this removal, in which case the server-side watch must be kept. */
 bool watches_would_leave(const struct watches *watches, struct slice path,
                          int kind, const struct corral_watch *watch);
-/* Removes watches. Each watcher gets ..._WATCH_REMOVED (event_path), once for
- * each type, and is released. */
+/* Removes and releases the matching watches. Each watcher receives one
+ * *_WATCH_REMOVED event per watch type, with event_path as its path. */
 void watches_remove(struct watches *watches, struct slice path, int kind,
                     const struct corral_watch *watch, enum corral_state state,
                     const char *event_path);
-/* Releases all without an event; after a reconnect with no_watch_reset. */
+/* Releases all watches without delivering events, for example after a reconnect
+ * with the no_watch_reset option. */
 void watches_drop_all(struct watches *watches);
 
-/* Appends setWatches frames (setWatches2 if there are persistent ones), each
- * with at most bytes_max of paths. Returns the number of frames. */
+/* Appends setWatches frames for all watches to out, and returns the number of
+ * frames. Each frame holds at most bytes_max bytes of paths. Frames that
+ * contain persistent watches use setWatches2. */
 size_t watches_encode_set(const struct watches *watches, int64_t relative_zxid,
                           size_t bytes_max, struct buf *out);
-size_t watches_count(const struct watches *watches); /* of watchers */
+size_t watches_count(const struct watches *watches);
 
 #endif
