@@ -1,4 +1,5 @@
-/* A list under a mutex, and an eventfd that wakes the receiver. */
+/* Implements a mailbox as a mutex-protected list with an eventfd that wakes the
+ * receiver. */
 #include "io/mailbox.h"
 
 #include <poll.h>
@@ -47,7 +48,8 @@ struct list *mailbox_take(struct mailbox *box)
         message = box->messages.next;
         list_remove(message);
     } else {
-        /* Under the mutex, so that the wake-up of a later message stays. */
+        /* Reset the eventfd while holding the mutex, so that the wake-up for a
+         * later message is not lost. */
         (void)!read(box->fd, &ignored, sizeof(ignored));
     }
     CHECK(pthread_mutex_unlock(&box->mutex) == 0);

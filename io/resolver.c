@@ -14,23 +14,27 @@
 #include "base/mem.h"
 #include "io/thread.h"
 
-#define LATE_MS 1000 /* for one family, when the other has an address */
+/* How long to wait for the second address family once the first has returned an
+ * address. */
+#define LATE_MS 1000
 
-/* Shared by its owner and its thread; the last one to leave frees it. */
+/* A lookup is shared by its owner and its thread, and is freed when both have
+ * released it. */
 struct lookup {
     pthread_mutex_t mutex;
     char *host;
     int family;
-    int fd; /* eventfd */
+    int fd; /* eventfd that signals completion */
     int users;
     bool answered;
     int error;
     struct addrinfo *found;
 };
 
-static atomic_int lookups; /* whose threads have not ended */
+static atomic_int lookups; /* number of lookup threads that are running */
 
-/* Under the mutex, which it unlocks. */
+/* Releases a reference, and frees the lookup if it was the last. The caller
+ * must hold the mutex, which this function unlocks. */
 static void leave(struct lookup *lookup)
 {
     bool last = --lookup->users == 0;
@@ -97,7 +101,9 @@ struct lookup *lookup_start(const char *host, int family)
         lookup_end(lookup);
         return NULL;
     }
-    CHECK(pthread_detach(thread) == 0); /* it may take long */
+    /* Never join the thread, because getaddrinfo() can block for a long
+     * time. */
+    CHECK(pthread_detach(thread) == 0);
     return lookup;
 }
 
@@ -125,15 +131,17 @@ bool lookup_is_no(int error)
            error == EAI_ADDRFAMILY;
 }
 
-/* ---- at once ---- */
+/* ---- blocking interface ---- */
 
 enum { IPV4, IPV6, FAMILIES };
 
-/* Waits for both families, or long enough for one. 0 or EAI_*. */
+/* Waits until both lookups have completed, or until LATE_MS after one has
+ * returned an address. Returns 0 or an EAI_* code. */
 static int wait_for(struct lookup *const asked[FAMILIES], int64_t until_ms,
                     int stop_fd)
 {
-    int errors[FAMILIES] = {EAI_MEMORY, EAI_MEMORY}; /* was not asked */
+    /* The initial value is the error for a lookup that could not be started. */
+    int errors[FAMILIES] = {EAI_MEMORY, EAI_MEMORY};
     bool known = false;
 
     for (;;) {
@@ -153,7 +161,8 @@ static int wait_for(struct lookup *const asked[FAMILIES], int64_t until_ms,
             has = has || found != NULL;
         }
         if (waiting == 0) {
-            /* A failed lookup is a better reason than a missing address. */
+            /* Prefer reporting a failed lookup to reporting that a family has
+             * no address. */
             return has ? 0 : errors[lookup_is_no(errors[IPV4]) ? IPV6 : IPV4];
         }
         if (has && !known) {

@@ -1,8 +1,8 @@
-/* The addresses of host names, as the C library finds them: by nsswitch.conf,
- * /etc/hosts and resolv.conf, as every program on the machine.
+/* Resolves host names through the C library, so that nsswitch.conf, /etc/hosts
+ * and resolv.conf apply as they do for other programs.
  *
- * Each lookup has a thread of its own, and is for one family of addresses: a
- * name server may be silent about one name, or about one family. */
+ * Each lookup runs on its own thread and covers one address family, because a
+ * name server may fail to respond for just one name or one family. */
 #ifndef CORRAL_IO_RESOLVER_H
 #define CORRAL_IO_RESOLVER_H
 
@@ -10,32 +10,37 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LOOKUPS_MAX 512 /* at the same time, in the whole process */
+#define LOOKUPS_MAX 512 /* concurrent lookups per process */
 
-/* ---- in the background: for one thread, which never blocks ---- */
+/* ---- non-blocking interface; each lookup is used by one thread ---- */
 
 struct lookup;
 
-/* AF_INET or AF_INET6. NULL: there is no thread or descriptor for it. */
+/* Starts a lookup for AF_INET or AF_INET6. Returns NULL if no thread or file
+ * descriptor is available. */
 struct lookup *lookup_start(const char *host, int family);
-/* Can be read when there is an answer. */
+/* Returns a descriptor that becomes readable when the lookup completes. */
 int lookup_fd(const struct lookup *lookup);
-/* False: not yet. error: EAI_*, or 0; found: its addresses, until
+/* Returns false if the lookup has not completed yet. Otherwise, sets *error to
+ * 0 or an EAI_* code and *found to the addresses, which remain valid until
  * lookup_end(). */
 bool lookup_answered(struct lookup *lookup, int *error,
                      const struct addrinfo **found);
-/* Also before there is an answer, which is dropped then. NULL is fine. */
+/* Releases a lookup. If it has not completed, its result is discarded. Accepts
+ * NULL. */
 void lookup_end(struct lookup *lookup);
-/* True: there is no such name, or it has no address of this family. False: the
- * lookup failed. */
+/* Returns true if the error means that the name does not exist or has no
+ * address of this family, as opposed to a failure of the lookup itself. */
 bool lookup_is_no(int error);
 
-/* ---- at once ---- */
+/* ---- blocking interface ---- */
 
-/* Gives the addresses of a name for freeaddrinfo(). Blocks: when one family has
- * some, the other one's are waited for a second at most. 0, or EAI_*: EAI_AGAIN
- * after timeout_ms (-1: for ever), EAI_INTR when stop_fd (or -1) can be read.
- */
+/* Resolves a name for both address families. Once one family has returned
+ * addresses, waits at most one second for the other. The caller must free
+ * *found with freeaddrinfo().
+ *
+ * Returns 0 or an EAI_* code: EAI_AGAIN after timeout_ms (-1 means no timeout),
+ * or EAI_INTR if stop_fd becomes readable (-1 means none). */
 int resolve(const char *host, uint16_t port, int timeout_ms, int stop_fd,
             struct addrinfo **found);
 /* Sets the port of an IPv4 or IPv6 address. */

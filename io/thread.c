@@ -1,4 +1,4 @@
-/* Starts threads that get no signals. */
+/* Starts threads with asynchronous signals blocked. */
 #include "io/thread.h"
 
 #include <signal.h>
@@ -10,8 +10,8 @@
 
 bool thread_try(pthread_t *thread, void *(*run)(void *arg), void *arg)
 {
-    /* Blocked ones would end the process without a log line, or without the
-     * program's own handler. */
+    /* Leave fault signals unblocked. A fault whose signal is blocked kills the
+     * process without running its handler or logging anything. */
     static const int faults[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP};
     sigset_t most, before;
     int err;

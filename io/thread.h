@@ -1,4 +1,4 @@
-/* Threads next to the loop's. */
+/* Starts the background threads that run alongside the event loop. */
 #ifndef CORRAL_IO_THREAD_H
 #define CORRAL_IO_THREAD_H
 
@@ -7,19 +7,22 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Shows the watchdog that a thread is alive. */
+/* A counter that a thread increments to show the watchdog that it is making
+ * progress. */
 struct thread_pulse {
     atomic_uint_fast64_t moves;
 };
 
-/* Signals go to the loop's thread; the new thread gets only those of its own
- * faults. */
+/* Starts a thread, and aborts on failure. The thread blocks all signals except
+ * those caused by its own faults, so that other signals are delivered to the
+ * event loop's thread. */
 void thread_start(pthread_t *thread, void *(*run)(void *arg), void *arg);
-/* False: the machine has no more. */
+/* Works like thread_start(), but returns false if the thread cannot be
+ * created. */
 bool thread_try(pthread_t *thread, void *(*run)(void *arg), void *arg);
-/* Calls run with each item of an array, all at once on threads of their own,
- * and waits for them. size: of an item. Without a thread left, the caller's
- * does the work. */
+/* Calls run for each of count array items of the given size, each on its own
+ * thread, and waits for all calls. If no more threads can be created, the
+ * calling thread processes the remaining items. */
 void thread_each(void *(*run)(void *item), void *items, size_t count,
                  size_t size);
 
