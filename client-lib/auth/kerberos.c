@@ -1,4 +1,4 @@
-/* Gets tickets by MIT's GSSAPI. */
+/* Obtains Kerberos tickets with the MIT GSSAPI library. */
 #include "client-lib/auth/kerberos.h"
 
 #include <gssapi/gssapi_ext.h>
@@ -67,7 +67,8 @@ static void load(void)
     library.loaded = library_load(LIBRARY, functions, ARRAY_SIZE(functions));
 }
 
-/* The mechanism's status says more than GSSAPI's, if there is one. */
+/* Formats a GSSAPI error into kerberos->reason. Prefers the mechanism's minor
+ * status, which is more specific than the major status. */
 static const char *explain(struct kerberos *kerberos, OM_uint32 major,
                            OM_uint32 minor, const char *what, const char *which)
 {
@@ -96,11 +97,13 @@ static const char *no_tickets(struct kerberos *kerberos, OM_uint32 major,
                          kerberos->keytab);
 }
 
-/* GNU SASL takes the thread's default tickets, and its errors do not say what
- * Kerberos says. */
+/* Acquires credentials into cache, or checks the default cache if cache is
+ * NULL. Returns NULL or an error message. This is done before calling GNU SASL,
+ * which only uses the thread's default credentials and hides Kerberos error
+ * details. */
 static const char *acquire(struct kerberos *kerberos, const char *cache)
 {
-    /* krb5's principal name: 1.2.840.113554.1.2.2.1 */
+    /* The OID of the Kerberos principal name type: 1.2.840.113554.1.2.2.1. */
     static char oid[] = "\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01";
     static gss_OID_desc principal_type = {10, oid};
     gss_key_value_element_desc elements[] = {
@@ -143,8 +146,8 @@ const char *kerberos_enter(struct kerberos *kerberos)
     if (kerberos->keytab == NULL) {
         return acquire(kerberos, NULL);
     }
-    /* One cache for all clients of this process that are the same user: tickets
-     * serve until they expire. */
+    /* Share one in-memory cache among all clients with the same keytab and
+     * principal, so that tickets are reused until they expire. */
     buf_printf(&cache, "MEMORY:corral:%s:%s", kerberos->keytab,
                kerberos->principal == NULL ? "" : kerberos->principal);
     buf_append(&cache, slice_make("", 1));

@@ -1,29 +1,32 @@
-/* Tickets for GSSAPI: those of the user (kinit), or got with a keytab. The
- * library is loaded when it is needed. */
+/* Obtains Kerberos tickets for GSSAPI authentication, either from the user's
+ * credential cache (kinit) or with a keytab. The GSSAPI library is loaded on
+ * first use. */
 #ifndef CORRAL_CLIENT_KERBEROS_H
 #define CORRAL_CLIENT_KERBEROS_H
 
 #include <stdbool.h>
 
 struct kerberos {
-    char *keytab;    /* NULL: the user's tickets */
-    char *principal; /* NULL: the first of the keytab */
+    char *keytab;    /* NULL to use the user's credential cache */
+    char *principal; /* NULL to use the keytab's first principal */
     char reason[256];
 };
 
-/* Can this file be read? If not, errno says why. Any text but a path, such as
- * "MEMORY:x", passes. */
+/* Returns false and sets errno if keytab names an unreadable file. Names that
+ * are not absolute paths, such as "MEMORY:x", are not checked. */
 bool kerberos_can_read(const char *keytab);
-/* Strings are copied. */
+/* Initializes kerberos with copies of the given strings, which may be NULL. */
 void kerberos_init(struct kerberos *kerberos, const char *principal,
                    const char *keytab);
-void kerberos_finish(struct kerberos *kerberos); /* zeroed is fine */
+void kerberos_finish(struct kerberos *kerberos); /* accepts a zeroed struct */
 
-/* Has GSSAPI use these tickets on this thread, and gets them if need be: may
- * ask a KDC. NULL, or why there are none, until kerberos_finish(). */
+/* Acquires tickets if necessary, and makes them this thread's default for
+ * GSSAPI. May block while contacting a KDC. Returns NULL on success, or an
+ * error message that is valid until kerberos_finish(). */
 const char *kerberos_enter(struct kerberos *kerberos);
-/* Behind it: why there is no ticket for this service, until kerberos_finish();
- * NULL: there is one. */
+/* Tries to get a ticket for service@host in order to diagnose a failure. Must
+ * be called after kerberos_enter(). Returns NULL on success, or an error
+ * message that is valid until kerberos_finish(). */
 const char *kerberos_refusal(struct kerberos *kerberos, const char *service,
                              const char *host);
 

@@ -1,4 +1,4 @@
-/* Loads a library that only some programs need. */
+/* Loads optional shared libraries with dlopen(). */
 #include "client-lib/auth/library.h"
 
 #include <dlfcn.h>

@@ -1,4 +1,5 @@
-/* Loads a library that only some programs need, when they need it. */
+/* Loads an optional shared library at run time, so that only programs that use
+ * it depend on it. */
 #ifndef CORRAL_CLIENT_LIBRARY_H
 #define CORRAL_CLIENT_LIBRARY_H
 
@@ -7,11 +8,11 @@
 
 struct library_function {
     const char *name;
-    void *pointer; /* to the function pointer to set */
+    void *pointer; /* address of the function pointer to set */
 };
 
-/* False: the library, or one of its functions, is not there. It stays loaded.
- */
+/* Loads a library and resolves the given functions. Returns false if the
+ * library or any function is missing. The library is never unloaded. */
 bool library_load(const char *file, const struct library_function *functions,
                   size_t count);
 

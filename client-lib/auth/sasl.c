@@ -1,4 +1,4 @@
-/* Runs GNU SASL's client side. */
+/* Runs the client side of a SASL exchange with GNU SASL. */
 #include "client-lib/auth/sasl.h"
 
 #include <errno.h>
@@ -18,10 +18,10 @@
 
 #define LIBRARY "libgsasl.so.18"
 #define SERVICE "zookeeper"
-/* The name that all ZooKeeper servers have for DIGEST-MD5. */
+/* The fixed server name that ZooKeeper uses for DIGEST-MD5. */
 #define DIGEST_HOST "zk-sasl-md5"
 
-/* What we use of it. */
+/* The GNU SASL functions to resolve when the library is loaded. */
 #define FUNCTIONS(X)       \
     X(gsasl_init)          \
     X(gsasl_client_start)  \
@@ -34,26 +34,26 @@
 
 static struct {
     pthread_once_t once;
-    Gsasl *context; /* NULL: not to be had */
+    Gsasl *context; /* NULL if the library could not be loaded */
 #define X(name) __typeof__(name) *(name);
     FUNCTIONS(X)
 #undef X
 } library = {.once = PTHREAD_ONCE_INIT};
 
 struct sasl_user {
-    const char *mechanism; /* static */
+    const char *mechanism; /* a static string */
     char *name, *password;
-    char *service, *host; /* host NULL: each server's own */
+    char *service, *host; /* host is NULL to use each server's own name */
     char *keytab;
 };
 
 struct sasl {
     Gsasl_session *session;
-    char *name; /* DIGEST-MD5 */
+    char *name; /* the user name, for DIGEST-MD5 only */
     bool is_kerberos;
     struct kerberos kerberos;
     struct buf token; /* the server's token before a step, the client's after */
-    bool last;        /* the client's token is its last one */
+    bool last;        /* the client has produced its final token */
     const char *reason;
 };
 
@@ -214,7 +214,8 @@ void sasl_destroy(struct sasl *sasl)
     mem_free(sasl);
 }
 
-/* GNU SASL hides Kerberos' error text, so we ask Kerberos for it again. */
+/* Returns the error message for a failed SASL step. GNU SASL hides Kerberos
+ * error details, so this function repeats the ticket request to get them. */
 static const char *refusal(struct sasl *sasl, int code)
 {
     const char *reason = NULL;
@@ -302,9 +303,9 @@ const char *sasl_reason(const struct sasl *sasl)
     return sasl->reason;
 }
 
-/* ---- on a thread of its own ---------------------------------------------- */
+/* ---- running a step as a blocking job ------------------------------------ */
 
-/* Passed to the job's thread and back. */
+/* The argument and result of a SASL step that runs on a background thread. */
 struct turn {
     struct sasl *sasl;
     enum sasl_status result;

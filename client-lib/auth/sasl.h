@@ -1,6 +1,6 @@
-/* The client's side of SASL, by GNU SASL: DIGEST-MD5 and GSSAPI (Kerberos). The
- * library is loaded when the first client asks for it, so that programs without
- * SASL need neither it nor Kerberos. */
+/* Implements client-side SASL authentication with GNU SASL, for the DIGEST-MD5
+ * and GSSAPI (Kerberos) mechanisms. The library is loaded on first use, so
+ * programs that do not use SASL need neither GNU SASL nor Kerberos. */
 #ifndef CORRAL_CLIENT_SASL_H
 #define CORRAL_CLIENT_SASL_H
 
@@ -9,20 +9,22 @@
 #include "base/buf.h"
 #include "client-lib/blocking_job.h"
 
-struct sasl_user; /* the client's identity: never changes */
-struct sasl;      /* one exchange; one thread at a time */
+struct sasl_user; /* a client's credentials; immutable */
+struct sasl;      /* one SASL exchange; not thread-safe */
 
-/* *user is NULL without SASL. BAD_ARGUMENTS, SYSTEM_ERROR (the library cannot
- * be loaded): see corral_reason(). */
+/* Creates the SASL credentials from options, or sets *user to NULL if SASL is
+ * not configured. Returns BAD_ARGUMENTS for invalid options, or SYSTEM_ERROR if
+ * the library cannot be loaded, with details in corral_reason(). */
 int sasl_user_create(const struct corral_options *options,
                      struct sasl_user **user);
-void sasl_user_destroy(struct sasl_user *user); /* NULL is fine */
+void sasl_user_destroy(struct sasl_user *user); /* accepts NULL */
 /* Returns the configured user name, or "" if Kerberos chooses the principal. */
 const char *sasl_user_name(const struct sasl_user *user);
 
-/* Begins an exchange with the server of this name or address. */
+/* Starts an exchange with the server that has the given host name or address.
+ * The caller must free the result with sasl_destroy(). */
 struct sasl *sasl_create(const struct sasl_user *user, const char *host);
-void sasl_destroy(struct sasl *sasl); /* NULL is fine */
+void sasl_destroy(struct sasl *sasl); /* accepts NULL */
 
 /* An exchange repeats three calls until one of them reports the result:
  * sasl_step(), sasl_encode_request() and sasl_handle_reply(). None of them
@@ -41,7 +43,8 @@ void sasl_encode_request(const struct sasl *sasl, int32_t xid, struct buf *out);
 /* Handles the server's reply, whose xid the caller has checked. SASL_FAILED
  * means that the server has refused the client. */
 enum sasl_status sasl_handle_reply(struct sasl *sasl, struct slice frame);
-const char *sasl_reason(const struct sasl *sasl); /* static text */
+/* Returns the error message after SASL_FAILED. The caller must not free it. */
+const char *sasl_reason(const struct sasl *sasl);
 
 /* Wraps sasl_step() in a blocking job, which takes ownership of sasl. */
 struct blocking_work sasl_work(struct sasl *sasl);

@@ -1,4 +1,5 @@
-/* Makes a TLS context of a client's options, again when its files change. */
+/* Builds a TLS context from a client's options, and rebuilds it when the
+ * certificate files change. */
 #include "client-lib/auth/secure.h"
 
 #include <stdatomic.h>
@@ -22,7 +23,7 @@ struct stamp {
 struct secure {
     _Atomic unsigned refs;
     enum corral_tls mode;
-    char *files[FILES]; /* NULL: none */
+    char *files[FILES]; /* NULL for files that are not configured */
     struct stamp stamps[FILES];
     char *password;
     struct tls_context *context;
@@ -55,7 +56,7 @@ static struct stamp stamp_of(const char *file)
     struct stamp stamp;
     struct stat status;
 
-    memset(&stamp, 0, sizeof(stamp)); /* padding is compared, too */
+    memset(&stamp, 0, sizeof(stamp)); /* zero the padding, for memcmp() */
     if (file != NULL && stat(file, &status) == 0) {
         stamp.changed = status.st_mtim;
         stamp.inode = status.st_ino;
@@ -70,7 +71,8 @@ static int load(struct secure *secure)
         .hosted = true,
         .own = {.file = secure->files[FILE_CERT], .password = secure->password},
         .own_key = secure->files[FILE_KEY],
-        /* PKCS12 has one, too; PEM needs none. */
+        /* A PKCS#12 trust store also needs the password. PEM files ignore
+         * it. */
         .trust = {.file = secure->files[FILE_CA], .password = secure->password},
         .peer =
             secure->mode == CORRAL_TLS_INSECURE ? TLS_PEER_ANY : TLS_PEER_MUST,
@@ -78,7 +80,8 @@ static int load(struct secure *secure)
     struct buf why = {.len = 0};
     int code = CORRAL_OK;
 
-    /* Before they are read, so that the next check notices a later change. */
+    /* Record the files' versions before reading them, so that the next check
+     * detects a concurrent change. */
     for (size_t i = 0; i < FILES; i++) {
         secure->stamps[i] = stamp_of(secure->files[i]);
     }

@@ -1,5 +1,6 @@
-/* The TLS settings of a client and the files' contents. Immutable, with a count
- * of references, since a probe may outlive its client. Any thread. */
+/* Holds a client's TLS settings and its loaded certificates. A struct secure is
+ * immutable and may be used on any thread. It is reference counted, because a
+ * background probe may outlive its client. */
 #ifndef CORRAL_CLIENT_SECURE_H
 #define CORRAL_CLIENT_SECURE_H
 
@@ -8,20 +9,23 @@
 struct secure;
 struct tls_stream;
 
-/* Reads the files. *secure is NULL for plain connections. BAD_ARGUMENTS: a file
- * cannot be used, or options contradict one another; see corral_reason(). */
+/* Loads the TLS files named in options, or sets *secure to NULL if TLS is off.
+ * Returns BAD_ARGUMENTS if a file is unusable or the options conflict, with
+ * details in corral_reason(). */
 int secure_create(const struct corral_options *options, struct secure **secure);
-struct secure *secure_ref(struct secure *secure); /* NULL is fine */
-void secure_release(struct secure *secure);       /* NULL is fine */
+struct secure *secure_ref(struct secure *secure); /* accepts NULL */
+void secure_release(struct secure *secure);       /* accepts NULL */
 
 /* Returns the path of the client certificate, or "". secure may be NULL. */
 const char *secure_cert_path(const struct secure *secure);
 
-/* Replaces *secure if its files have changed. SYSTEM_ERROR: the new ones cannot
- * be used, see corral_reason(); *secure stays. */
+/* Reloads *secure if any of its files has changed. If the new files are
+ * unusable, keeps the old *secure and returns SYSTEM_ERROR, with details in
+ * corral_reason(). */
 int secure_renew(struct secure **secure);
 
-/* A connection to a server that was given by this name or address. */
+/* Creates a TLS stream on fd. host is the name or address against which the
+ * server's certificate is verified. */
 struct tls_stream *secure_stream(const struct secure *secure, int fd,
                                  const char *host);
 
