@@ -1,4 +1,5 @@
-/* Finds a server, connects, and handles time-outs and pings. */
+/* Finds a server and connects to it, and handles the connection's timeouts and
+ * pings. */
 #include <errno.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -17,16 +18,18 @@
 #include "io/socket.h"
 #include "io/tls/tls.h"
 
-#define ADDRESSES_MAX 256 /* of one round */
+#define ADDRESSES_MAX 256 /* per round of connection attempts */
 #define NAMES_PATIENCE_MAX_MS 1000
 #define ATTEMPT_MIN_MS 500
-/* A pause even if attempts fail at once: a step must end. */
+/* The lower bound for the backoff cap. Without a pause, attempts that fail
+ * immediately would keep a step from returning. */
 #define ROUND_PAUSE_MIN_MS 10
 #define PROBE_FIRST_MS 200
 #define PROBE_MAX_MS 10000
 #define WAIT_MAX_MS 3600000
 
-/* Warns once, and again if the cause has changed. */
+/* Logs a warning after a failed round of connection attempts. Warns only once
+ * per outage, unless unreachable servers start refusing sessions instead. */
 static void warn_of_round(struct corral *client)
 {
     static const char unreachable[] = "no server can be reached";
@@ -55,7 +58,8 @@ static void round_is_over(struct corral *client, int64_t now_ms)
     int pause_ms = hosts_pause_ms(search->hosts);
     int most_ms = corral_timeout_ms(client) / 6;
 
-    /* With a short time-out, the pause must be shorter, too. */
+    /* Cap the backoff at a sixth of the session timeout, so that a short
+     * session can still reconnect in time. */
     if (most_ms < ROUND_PAUSE_MIN_MS) {
         most_ms = ROUND_PAUSE_MIN_MS;
     }
@@ -103,8 +107,9 @@ static void begin_round(struct corral *client)
                       search->addresses_count);
 }
 
-/* Names are looked up while we try addresses, so a server that has moved is
- * found, and old addresses are dropped. */
+/* Restarts the round if background DNS lookups have changed the addresses, so
+ * that a server that has moved is found. Abandons a connection attempt to an
+ * address that is no longer listed. */
 static void take_news(struct corral *client)
 {
     struct conn *conn = &client->conn;
@@ -121,7 +126,7 @@ static void take_news(struct corral *client)
     }
 }
 
-/* Is our server among the new hosts? */
+/* Disconnects if the current server is not in the new host list. */
 static void recheck(struct corral *client)
 {
     struct conn *conn = &client->conn;
@@ -187,8 +192,8 @@ void dial_secure(struct corral *client)
     }
 }
 
-/* TCP can connect a socket to itself, if its own port is the one it connects
- * to. */
+/* Returns true if the socket is connected to itself, which TCP allows when the
+ * ephemeral port equals the target port on the local host. */
 static bool is_itself(int fd)
 {
     struct sockaddr_storage here, there;
@@ -281,7 +286,8 @@ static void next_address(struct corral *client, int64_t now_ms)
     }
 }
 
-/* Has the server sent something that we have not read? */
+/* Returns true if the server has sent data that the client has not processed
+ * yet. */
 static bool is_waiting(const struct conn *conn)
 {
     const struct link *link = &conn->link;
@@ -291,6 +297,8 @@ static bool is_waiting(const struct conn *conn)
            (ioctl(link->stream.fd, FIONREAD, &bytes) == 0 && bytes > 0);
 }
 
+/* Reports the LOST state if no reply has confirmed the session for two thirds
+ * of its timeout, and reports CONNECTED again once a reply does. */
 static void check_lost(struct corral *client, int64_t now_ms)
 {
     int64_t since = atomic_load(&client->alive_since_ms);
@@ -299,7 +307,8 @@ static void check_lost(struct corral *client, int64_t now_ms)
                  now_ms < since + (int64_t)corral_timeout_ms(client) * 2 / 3;
 
     if (state == CORRAL_STATE_LOST) {
-        /* Its connection ends below. */
+        /* Recover from LOST if a reply on the current connection has shown that
+         * the session is alive. */
         if (alive && client->conn.phase == CONN_UP) {
             client_change_state(client, CORRAL_STATE_CONNECTED);
         }
@@ -308,10 +317,12 @@ static void check_lost(struct corral *client, int64_t now_ms)
     if (since == 0 || alive) {
         return;
     }
-    /* Reported once, until a server with a quorum answers again. */
+    /* Clear the timestamp, so that LOST is reported only once until a server
+     * with a quorum replies again. */
     atomic_store(&client->alive_since_ms, 0);
-    /* If callbacks kept us from reading, the program still gets its answers,
-     * and a pong after them may show that the session is alive. */
+    /* Keep the connection if slow callbacks have left input unread. The
+     * application still receives those replies, and a ping reply among them may
+     * show that the session is alive. */
     if (state == CORRAL_STATE_CONNECTED && !is_waiting(&client->conn)) {
         conn_break(client, "no answer for two thirds of the time-out");
     }
@@ -319,14 +330,16 @@ static void check_lost(struct corral *client, int64_t now_ms)
                "the session counts as lost: "
                "no answer for two thirds of the time-out");
     client_change_state(client, CORRAL_STATE_LOST);
-    /* Reading continues, although there is no session that could end. */
+    /* A read-only connection remains usable for reads, even though the session
+     * is considered lost. */
     if (state == CORRAL_STATE_READ_ONLY) {
         client_change_state(client, CORRAL_STATE_READ_ONLY);
     }
 }
 
-/* Bytes being sent do the same as a ping. While answers wait for callbacks, the
- * last ping's pong may be among them. */
+/* Returns true if a ping may be sent. A ping is unnecessary while other data is
+ * being sent. Normally only one ping is outstanding, but more are allowed while
+ * unprocessed input may contain the reply. */
 static bool may_ping(const struct conn *conn)
 {
     const struct link *link = &conn->link;
@@ -345,14 +358,15 @@ static void ping(struct conn *conn, int64_t now_ms)
     if (link->pings.count++ == 0) {
         link->pings.first_ms = now_ms;
     }
-    /* When idle, free the memory of a peak. */
+    /* The client is idle, so release memory left over from a burst. */
     sent_shrink(&conn->outbox.sent);
 }
 
-/* When does the server count as hung? After half of the time-out without a
- * message, and a sixth of it without an answer. So an idle client, which pings
- * after a third, has a sixth left to find another server before the session
- * counts as lost. 0: no answer is due. */
+/* Returns the time at which the server is considered unresponsive, or 0 if no
+ * reply is outstanding. That requires both half the session timeout without any
+ * message, and a sixth of it without an expected reply. An idle client pings
+ * after a third of the timeout, which leaves a sixth to find another server
+ * before the session is considered lost. */
 static int64_t silent_at(const struct corral *client)
 {
     const struct outbox *outbox = &client->conn.outbox;
@@ -387,7 +401,8 @@ static void tick_probe(struct corral *client, int64_t now_ms)
     if (probe->job == NULL) {
         if (now_ms >= probe->at_ms) {
             probe->at_ms = now_ms + PROBE_MAX_MS;
-            /* A server that takes writes again closes the connection. */
+            /* Do not probe through a connect hook. The in-process server closes
+             * the connection itself when it becomes writable again. */
             if (client->hooks.connect == NULL) {
                 probe->job =
                     find_writable(client, search->addresses,
@@ -430,7 +445,7 @@ static void tick_up(struct corral *client, int64_t now_ms)
             conn_break(client, "the server is silent");
             return;
         }
-        link->heard_ms = now_ms; /* a callback kept us from reading */
+        link->heard_ms = now_ms; /* a slow callback delayed reading */
     }
     if (may_ping(conn) && now_ms >= link->sent_ms + timeout_ms / 3) {
         ping(conn, now_ms);
@@ -496,7 +511,7 @@ void conn_tick(struct corral *client, int64_t now_ms)
     }
 }
 
-/* ---- looking for a server ------------------------------------------------ */
+/* ---- changing the host list ---------------------------------------------- */
 
 void conn_set_hosts(struct corral *client, struct hosts *hosts)
 {
@@ -504,7 +519,8 @@ void conn_set_hosts(struct corral *client, struct hosts *hosts)
     struct search *search = &conn->search;
     struct link *link = &conn->link;
 
-    /* Their names go with the old hosts. */
+    /* Drop all references to host names, which are freed with the old host
+     * list. */
     blocking_job_destroy(link->probe.job);
     link->probe.job = NULL;
     for (size_t i = 0; i < search->addresses_count; i++) {
@@ -537,7 +553,7 @@ void conn_set_hosts(struct corral *client, struct hosts *hosts)
     }
 }
 
-/* ---- what waits for a connection ----------------------------------------- */
+/* ---- computing the next timeout ------------------------------------------ */
 
 static void sooner(int64_t *wait_ms, int64_t due_ms, int64_t now_ms)
 {
@@ -603,6 +619,6 @@ int conn_wait_ms(const struct corral *client, int64_t now_ms)
             sooner(&wait_ms, asked_ms + timeout_ms, now_ms);
         }
     }
-    /* Never sleeps longer than this. */
+    /* Cap the wait, so that it fits in an int. */
     return wait_ms > WAIT_MAX_MS ? WAIT_MAX_MS : (int)wait_ms;
 }

@@ -1,4 +1,5 @@
-/* A four-letter word and its answer, over a blocking connection. */
+/* Sends a four-letter command and reads the response over a blocking
+ * connection. */
 #include "client-lib/four_letter.h"
 
 #include <errno.h>
@@ -14,7 +15,7 @@
 #include "io/tls/tls.h"
 
 #define ANSWER_MAX ((size_t)64 * 1024 * 1024)
-#define ADDRESSES_MAX 16 /* of a name */
+#define ADDRESSES_MAX 16 /* per host name */
 #define READ_SIZE ((size_t)4096)
 
 /* Describes an error of io/blocking.h. A TLS error is copied, because the

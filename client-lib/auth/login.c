@@ -1,5 +1,5 @@
-/* SASL on a new connection: between the session's handshake and everything
- * else. Each step is a blocking job. */
+/* Runs SASL authentication on a new connection, after the session handshake and
+ * before any other request. Each SASL step runs as a blocking job. */
 #include <stdio.h>
 
 #include "base/clock.h"
@@ -26,7 +26,8 @@ void login_begin(struct corral *client)
     char text[HOST_TEXT_SIZE];
 
     conn->phase = CONN_LOGIN;
-    /* The session must live when it is done. */
+    /* Limit the exchange to a third of the timeout, so that the session is
+     * still alive when it completes. */
     link->attempt_until_ms = clock_boot_ms() + corral_timeout_ms(client) / 3;
     link->login.sasl = sasl_create(
         conn->user, host_address_name(hosts_last(conn->search.hosts), text));
