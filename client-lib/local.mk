@@ -1,5 +1,5 @@
-# The client. Its objects come in two kinds (shared, static), so it has libtool's
-# objects of base/ and of the client half of proto/, too.
+# libcorral is built as both a shared and a static library, so libtool compiles
+# its own objects for base/ and for the client side of proto/.
 client_pure_sources = \
 	base/arena.c base/base64.c base/buf.c base/bytes.h base/check.c \
 	base/clock.c base/err.c base/hash.c base/hash_table.c base/log.c base/map.c \
@@ -66,12 +66,13 @@ endif
 corralinclude_HEADERS += client-lib/corral/corral.h client-lib/corral/follow.h \
 	client-lib/corral/history.h \
 	client-lib/corral/recipes.h client-lib/corral/revert.h
-EXTRA_DIST += client-lib/README client-lib/corral/README
+EXTRA_DIST += client-lib/README client-lib/auth/README \
+	client-lib/corral/README client-lib/guard/README client-lib/history/README
 
 include $(srcdir)/client-lib/recipes/local.mk
 
-# All of it with every name visible inside: for the shared libraries, the
-# command line and the tests.
+# A convenience library through which the shared libraries, the command-line
+# tool and the tests can use the client's internal symbols.
 noinst_LTLIBRARIES += client-lib/libclient.la
 client_lib_libclient_la_SOURCES = $(client_pure_sources) $(threads_sources) \
 	$(tls_sources) $(client_sources) $(recipes_sources)
@@ -92,8 +93,8 @@ libcorral_la_LDFLAGS = $(AM_LDFLAGS) -version-info 2:0:2 $(client_ldflags) \
 EXTRA_libcorral_la_DEPENDENCIES = $(srcdir)/client-lib/corral.map
 EXTRA_DIST += client-lib/corral.map
 
-# The static library, too, shows nobody but corral_*: names such as buf_init()
-# are the program's own.
+# Hide all symbols except corral_* in the static library too, so that names such
+# as buf_init() do not conflict with the application's symbols.
 install-exec-hook:
 	@cd "$(DESTDIR)$(libdir)" && if test -f libcorral.a; then \
 		rm -f libcorral-all.o && \
