@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/array_size.h"
+#include "base/edit_distance.h"
 
 #define NAME_MAX_LEN 32
 
@@ -64,41 +65,11 @@ bool cli_is_java_option(const char *word)
     return false;
 }
 
-static int lower(char c)
-{
-    return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c;
-}
-
 size_t cli_typing_distance(const char *a, const char *b)
 {
-    size_t rows[3][NAME_MAX_LEN + 1]; /* the last three rows, reused in turn */
-    size_t a_len = strlen(a), b_len = strlen(b);
-
-    if (a_len > NAME_MAX_LEN || b_len > NAME_MAX_LEN) {
-        return SIZE_MAX;
-    }
-    for (size_t j = 0; j <= b_len; j++) {
-        rows[0][j] = j;
-    }
-    for (size_t i = 1; i <= a_len; i++) {
-        size_t *row = rows[i % 3];
-        const size_t *above = rows[(i + 2) % 3], *first = rows[(i + 1) % 3];
-
-        row[0] = i;
-        for (size_t j = 1; j <= b_len; j++) {
-            int x = lower(a[i - 1]), y = lower(b[j - 1]);
-            size_t best = above[j - 1] + (x != y);
-
-            best = above[j] + 1 < best ? above[j] + 1 : best;
-            best = row[j - 1] + 1 < best ? row[j - 1] + 1 : best;
-            if (i > 1 && j > 1 && x == lower(b[j - 2]) &&
-                y == lower(a[i - 2]) && first[j - 2] + 1 < best) {
-                best = first[j - 2] + 1;
-            }
-            row[j] = best;
-        }
-    }
-    return rows[a_len % 3][b_len];
+    return strlen(a) > NAME_MAX_LEN || strlen(b) > NAME_MAX_LEN
+               ? SIZE_MAX
+               : edit_distance(a, b, true);
 }
 
 size_t cli_likeness(const char *typed, const char *name)

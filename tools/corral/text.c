@@ -1,27 +1,17 @@
 /* Text that people type and read. */
 #include "tools/corral/text.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/array_size.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "base/utf8.h"
 #include "client-lib/acl_text.h"
 
-static int hex_value(char c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    if (c >= 'a' && c <= 'f') {
-        return c - 'a' + 10;
-    }
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
+#define DIGITS_MAX 19 /* of a duration or a size */
 
 static bool is_blank(char c)
 {
@@ -46,8 +36,8 @@ static int escaped(const char **at)
         case 't':
             return '\t';
         case 'x': {
-            int high = hex_value((*at)[0]);
-            int low = high < 0 ? -1 : hex_value((*at)[1]);
+            int high = parse_hex_digit((*at)[0]);
+            int low = high < 0 ? -1 : parse_hex_digit((*at)[1]);
 
             if (low < 0 || high * 16 + low == 0) {
                 return -1;
@@ -144,22 +134,7 @@ void cli_word_quote(struct buf *out, const char *word)
 
 bool cli_parse_int(const char *text, int64_t min, int64_t max, int64_t *value)
 {
-    const char *digits = text[0] == '-' ? text + 1 : text;
-    bool hex = digits[0] == '0' && (digits[1] == 'x' || digits[1] == 'X');
-    char *end;
-    intmax_t number;
-
-    digits += hex ? 2 : 0;
-    if (hex ? hex_value(*digits) < 0 : *digits < '0' || *digits > '9') {
-        return false;
-    }
-    errno = 0;
-    number = strtoimax(text, &end, hex ? 16 : 10);
-    if (errno != 0 || *end != '\0' || number < min || number > max) {
-        return false;
-    }
-    *value = number;
-    return true;
+    return parse_int(slice_from_text(text), PARSE_HEX, min, max, value);
 }
 
 bool cli_parse_time(const char *text, int64_t max, int64_t *ms)
@@ -170,18 +145,16 @@ bool cli_parse_time(const char *text, int64_t max, int64_t *ms)
     } units[] = {{"ms", 1},    {"s", 1000},    {"", 1000},
                  {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
     size_t len = strspn(text, "0123456789");
-    char digits[20];
 
-    if (len == 0 || len >= sizeof(digits)) {
+    if (len == 0 || len > DIGITS_MAX) {
         return false;
     }
-    memcpy(digits, text, len);
-    digits[len] = '\0';
     for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
         if (strcmp(text + len, units[i].name) == 0) {
             int64_t count;
 
-            if (!cli_parse_int(digits, 0, max / units[i].ms, &count)) {
+            if (!parse_int(slice_make(text, len), 0, 0, max / units[i].ms,
+                           &count)) {
                 return false;
             }
             *ms = count * units[i].ms;
@@ -196,15 +169,12 @@ bool cli_parse_size(const char *text, int64_t *bytes)
     static const char units[] = "kKmMgG";
     size_t len = strspn(text, "0123456789");
     const char *unit = text[len] == '\0' ? NULL : strchr(units, text[len]);
-    char digits[20];
     int shift = unit == NULL ? 0 : 10 * (int)((unit - units) / 2 + 1);
 
-    if (len == 0 || len >= sizeof(digits) || text[len + (unit != NULL)]) {
+    if (len == 0 || len > DIGITS_MAX || text[len + (unit != NULL)]) {
         return false;
     }
-    memcpy(digits, text, len);
-    digits[len] = '\0';
-    if (!cli_parse_int(digits, 0, INT64_MAX >> shift, bytes)) {
+    if (!parse_int(slice_make(text, len), 0, 0, INT64_MAX >> shift, bytes)) {
         return false;
     }
     *bytes <<= shift;
@@ -445,7 +415,7 @@ bool cli_hex_decode(struct buf *out, struct slice text)
 
     for (size_t i = 0; i < text.len; i++) {
         char c = (char)text.ptr[i];
-        int value = hex_value(c);
+        int value = parse_hex_digit(c);
 
         if (high < 0 && is_blank(c)) {
             continue;
