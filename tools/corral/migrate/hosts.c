@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
@@ -17,6 +16,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "io/blocking.h"
 #include "tools/corral/migrate/migrate.h"
 
 #define CONNECT_MS 1000
@@ -234,25 +234,8 @@ bool move_is_down(const struct move_host *host, int timeout_ms)
     bool refused = count > 0;
 
     for (size_t i = 0; i < count && refused; i++) {
-        int fd = socket(addresses[i].addr.ss_family,
-                        SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-        struct pollfd wait = {.fd = fd, .events = POLLOUT};
-        int err = 0;
-        socklen_t len = sizeof(err);
-
-        CHECK(fd >= 0);
-        if (connect(fd, (const void *)&addresses[i].addr, addresses[i].len) !=
-            0) {
-            err = errno;
-        }
-        if (err == EINPROGRESS) {
-            err = poll(&wait, 1, timeout_ms) == 1 ? 0 : ETIMEDOUT;
-            if (err == 0) {
-                CHECK(getsockopt(fd, SOL_SOCKET, SO_ERROR, &err, &len) == 0);
-            }
-        }
-        refused = err == ECONNREFUSED;
-        (void)close(fd);
+        refused = blocking_probe(&addresses[i].addr, addresses[i].len,
+                                 timeout_ms) == ECONNREFUSED;
     }
     return refused;
 }
