@@ -1,4 +1,5 @@
-/* Effects: what server/ has to do after a step, and log lines. */
+/* Builds the list of effects, which are the actions that server/ performs after
+ * a step, including writing log lines. */
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -20,7 +21,8 @@ void replica_effects_clear(struct replica_effects *effects)
     for (size_t i = 0; i < effects->count; i++) {
         struct replica_effect *effect = &effects->items[i];
 
-        /* References that server/ has taken over are NULL or 0. */
+        /* server/ sets a reference to NULL, or a count to 0, when it takes
+         * ownership. */
         if (effect->type == REPLICA_STORE) {
             blob_unref(effect->store.payload);
         } else if (effect->type == REPLICA_SEND_PEER) {
@@ -44,7 +46,8 @@ void replica_effects_finish(struct replica_effects *effects)
     *effects = (struct replica_effects){0};
 }
 
-/* Sets only the members that each type needs: effects are large and many. */
+/* Appends an effect and returns it for the caller to fill in. Only the common
+ * fields are initialized, because effects are large and frequent. */
 struct replica_effect *effect_push(struct replica *r,
                                    enum replica_effect_type type)
 {
@@ -73,7 +76,7 @@ fill_log(struct replica *r, struct replica_effect *effect, const char *format,
 
     CHECK(len >= 0);
     if (len >= LOG_TEXT_MAX) {
-        len = LOG_TEXT_MAX - 1; /* truncated */
+        len = LOG_TEXT_MAX - 1; /* The text was truncated. */
     }
     effect->log.text = arena_copy(r->out->bytes, slice_make(text, (size_t)len));
 }

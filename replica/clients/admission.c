@@ -3,21 +3,23 @@
 #include "replica/replica_internal.h"
 #include "replica/stats/activity.h"
 
-/* A connection whose frames wait for their turn is read up to this size of its
- * inbox, so that its pings are answered. */
+/* The server keeps reading from a connection that is delayed by fair queuing
+ * until its inbox reaches this size, so that its pings are still answered. */
 #define INBOX_BYTES_MAX ((size_t)64 * 1024)
 
 /* The work limit for processing the remaining frames of a closed connection. */
 #define LAST_FRAMES_UNITS ((uint64_t)8 * SLICE_UNITS)
 
-/* The local session is being upgraded to a global one: local_sessions.c. */
+/* Returns true if the connection's local session is being upgraded to a global
+ * session (see local_sessions.c). */
 static bool is_upgrading(const struct conn *conn)
 {
     return conn->state == CONN_OPEN && conn_is_local(conn) &&
            session_closing(conn->session);
 }
 
-/* A session that is already open waits for a leader even in read-only mode. */
+/* Returns true if a request on an open session can be served now. A session
+ * that was already open waits for a leader even in read-only mode. */
 static bool is_served(const struct replica *r, const struct conn *conn,
                       const struct client_frame *frame)
 {
@@ -27,6 +29,8 @@ static bool is_served(const struct replica *r, const struct conn *conn,
            !is_upgrading(conn);
 }
 
+/* Processes a frame according to the state of its connection, or reports that
+ * the frame must wait. */
 static enum frame_outcome take(struct replica *r, struct conn *conn,
                                const struct client_frame *frame)
 {
@@ -54,8 +58,9 @@ static enum frame_outcome take(struct replica *r, struct conn *conn,
     return FRAME_TAKEN;
 }
 
-/* server/ reads no more from the connection while its inbox has frames, unless
- * they only wait for their turn. */
+/* Appends a frame to the connection's inbox. Also stops reading from the
+ * connection, unless its frames are delayed only by fair queuing and the inbox
+ * is still small. */
 static void hold_frame(struct replica *r, struct conn *conn,
                        const struct client_frame *frame, enum frame_outcome why)
 {
@@ -74,7 +79,8 @@ static void hold_frame(struct replica *r, struct conn *conn,
     }
 }
 
-/* No leader has heard from this session for so long that it may be expired. */
+/* Returns true if this server has been without a leader for the whole session
+ * timeout, so that the session may already have expired. */
 static bool held_too_long(const struct replica *r, const struct conn *conn)
 {
     return r->service.leaderless_since_ms != 0 &&
@@ -89,8 +95,8 @@ void admit_frame(struct replica *r, const struct replica_input *input)
     enum frame_outcome outcome;
     uint64_t output;
 
-    /* The server may have closed the connection while the frame was on its
-     * way. */
+    /* The server may have closed the connection while the frame was in
+     * transit. */
     if (conn == NULL) {
         return;
     }
@@ -98,7 +104,7 @@ void admit_frame(struct replica *r, const struct replica_input *input)
     r->counts.received++;
     r->counts.traffic.bytes_received += sizeof(int32_t) + input->frame.len;
     conn->counts.received++;
-    /* A frame extends its session even if it has to wait. */
+    /* Extend the session on arrival, even if the frame has to wait. */
     conn_touch(r, conn);
     if (conn->state == CONN_OPEN && frame.has_header &&
         frame.header.type == ZK_OP_PING && !conn->guarded) {
@@ -124,7 +130,8 @@ void admit_last_frames(struct replica *r, struct conn *conn)
     uint64_t end = budget_spent(&r->budget) + LAST_FRAMES_UNITS;
     bool taken = true;
 
-    /* No frame may pass one that is not taken. */
+    /* Stop at the first frame that cannot be processed, because later frames
+     * must not overtake it. */
     while (taken && conn->state == CONN_OPEN && !list_empty(&conn->inbox) &&
            !frames_wait(r) && conn->output < r->config.output_mark &&
            budget_spent(&r->budget) < end) {
@@ -142,8 +149,9 @@ void admit_last_frames(struct replica *r, struct conn *conn)
     }
 }
 
-/* Returns false if the connection's next frame waits until a write is
- * possible. Frames also wait while the client does not take its answers. */
+/* Processes frames from the connection's inbox until one must wait, the budget
+ * is exhausted or the client has too much unread output. Returns false if the
+ * next frame is waiting for the leader to accept writes. */
 static bool take_inbox(struct replica *r, struct conn *conn)
 {
     while (conn->state != CONN_GONE && !list_empty(&conn->inbox) &&
@@ -180,7 +188,8 @@ static bool take_inbox(struct replica *r, struct conn *conn)
     return true;
 }
 
-/* Leaves the connection in the list for what its next frame waits for. */
+/* Processes the connection's inbox. If frames remain, queues the connection in
+ * the list that matches what its next frame is waiting for. */
 static void take_conn(struct replica *r, struct conn *conn)
 {
     list_remove(&conn->in_inboxes);
@@ -191,6 +200,8 @@ static void take_conn(struct replica *r, struct conn *conn)
     }
 }
 
+/* Serves the fair queues of one kind in round-robin order until the budget is
+ * exhausted. */
 static void take_turns(struct replica *r, enum turn_kind kind)
 {
     while (!budget_exhausted(&r->budget) && turn_begin(r, kind)) {
@@ -224,15 +235,16 @@ static void take_inboxes(struct replica *r)
     if (list_empty(&r->conns.inboxes)) {
         return;
     }
-    /* Connections move to a list of their own first, because processing a frame
-     * may close any connection. */
+    /* Move the connections to a temporary list first, because processing a
+     * frame may close any connection. */
     list_init(&todo);
     list_push_back(&r->conns.inboxes, &todo);
     list_remove(&r->conns.inboxes);
     while (!list_empty(&todo) && !budget_exhausted(&r->budget)) {
         take_conn(r, LIST_ENTRY(todo.next, struct conn, in_inboxes));
     }
-    /* Connections that the budget did not reach stay at the front. */
+    /* Put the connections that were not served back at the front of the
+     * list. */
     while (!list_empty(&todo)) {
         struct list *last = todo.prev;
 
@@ -250,13 +262,15 @@ void admit_inboxes(struct replica *r)
     take_writers(r);
     take_inboxes(r);
     take_turns(r, TURN_WRITES);
-    /* The budget may have ended in the middle of an inbox. */
+    /* The budget may have run out in the middle of an inbox, so schedule
+     * another pass. */
     if (budget_exhausted(&r->budget) && inboxes_hold(r)) {
         r->conns.inboxes_wake = true;
     }
 }
 
-/* Reads do not wait for deliveries or jobs, which may go on for long. */
+/* Queued reads run outside the scheduler, so that they do not wait for a long
+ * series of transactions or jobs. */
 void admit_turns(struct replica *r)
 {
     uint64_t left = budget_left(&r->budget);

@@ -1,14 +1,15 @@
-/* The lines of the audit log: user, address, operation and result. Fields and
- * their names are those of ZooKeeper's audit log. The server that has the
- * client writes the line when it answers the request; every server writes a
- * line for each ephemeral that is deleted with its session. */
+/* Writes the audit log, which records the user, address, operation and result
+ * of each write. The fields and their names match ZooKeeper's audit log. The
+ * server to which the client is connected writes the line when it replies.
+ * Every server writes a line for each ephemeral znode that is deleted with its
+ * session. */
 #include "base/array_size.h"
 #include "base/bytes.h"
 #include "proto/text.h"
 #include "replica/replica_internal.h"
 
-/* A kept request consists of the length of the user's name in LENGTH_SIZE
- * bytes, the name, and the request's frame. */
+/* A saved request consists of a length in LENGTH_SIZE bytes, the fields that
+ * identify the client, and the request frame. */
 #define LENGTH_SIZE 4
 /* The total length at which digest user names are truncated. A client can
  * choose arbitrarily long names, and the names are repeated in the audit line
@@ -81,7 +82,8 @@ static const char *create_mode(int32_t flags)
                                                               : "unknown";
 }
 
-/* The path as it was created, with the number of a sequential node. */
+/* Returns the path that was created, including the suffix of a sequential
+ * znode. Returns the requested path if the create did not succeed. */
 static struct slice created(const struct client_request *request,
                             const struct client_reply *reply)
 {
@@ -92,7 +94,8 @@ static struct slice created(const struct client_request *request,
                                        : reply->path_stat.path;
 }
 
-/* Digests are shown as getACL shows them: without the hash. */
+/* Appends the acl field to the audit line. Password hashes are masked, as they
+ * are by getACL. */
 static void put_acl(struct replica *r, const struct zk_set_acl_request *set)
 {
     static const struct {
@@ -130,7 +133,8 @@ static void emit_line(struct replica *r, const char *result)
         arena_copy(r->out->bytes, buf_bytes(&r->scratch));
 }
 
-/* reply is NULL if the outcome is unknown. */
+/* Writes the audit line for one operation. reply is NULL if the outcome is
+ * unknown. */
 static void write_op(struct replica *r, struct slice who,
                      const struct client_request *request,
                      const struct client_reply *reply)
@@ -180,7 +184,8 @@ static void write_op(struct replica *r, struct slice who,
             buf_printf(line, "\toperation=endSession\tended=0x%llx",
                        (unsigned long long)request->session.session_id);
             break;
-        default: /* a check and the end of a session have no line */
+        /* Other operations, such as check and closeSession, are not audited. */
+        default:
             return;
     }
     emit_line(r, reply == NULL          ? "invoked"
@@ -188,8 +193,8 @@ static void write_op(struct replica *r, struct slice who,
                                         : "failure");
 }
 
-/* A successful multi gets a line for each part. A failed one gets one line, as
- * it changed nothing. */
+/* Writes a line for each operation of a successful multi. A failed multi gets a
+ * single line, because it changed nothing. */
 static void write_multi(struct replica *r, struct slice who,
                         const struct client_request *request,
                         const struct client_reply *reply)
@@ -206,7 +211,8 @@ static void write_multi(struct replica *r, struct slice who,
     }
 }
 
-/* Returns the session, user and address fields of a kept request. */
+/* Returns the session, user and address fields of a request saved by
+ * audit_keep(). */
 static struct slice kept_client(const struct blob *kept)
 {
     struct slice bytes = blob_bytes(kept);
@@ -229,7 +235,7 @@ void audit_answer(struct replica *r, const struct blob *kept,
     struct client_request request;
 
     if (!audit_decode(kept, r->arena, &request)) {
-        return; /* it was decoded when it arrived */
+        return; /* Not expected, because the request was decoded on arrival. */
     }
     if (request.op == ZK_OP_MULTI && reply != NULL && reply->code == ZK_OK) {
         write_multi(r, kept_client(kept), &request, reply);

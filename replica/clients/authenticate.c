@@ -1,18 +1,20 @@
-/* Authentication of clients, by auth packets and SASL exchanges. SASL runs
- * outside of replica/, as it may take long: a token goes out as
- * REPLICA_AUTHENTICATE, and what its client sent behind it waits for
- * REPLICA_AUTHENTICATED. */
+/* Authenticates clients by auth packets and SASL exchanges. SASL can be slow,
+ * so it runs outside the replica. Each token is passed out in a
+ * REPLICA_AUTHENTICATE effect, and the client's later frames wait until the
+ * REPLICA_AUTHENTICATED input arrives. */
 #include "proto/jute.h"
 #include "replica/replica_internal.h"
 
-/* A Kerberos ticket may list a user's many groups. */
+/* The token size limit is large because a Kerberos ticket may list many
+ * groups. */
 #define TOKEN_SIZE_MAX ((size_t)128 * 1024)
-/* Tokens of one connection. No exchange takes as many, but a client that gets
- * no token may ask for ever (kazoo). */
+/* The maximum number of SASL tokens per connection. No real exchange needs this
+ * many, but kazoo retries forever if the server returns no token. */
 #define TOKENS_MAX 8
 
-/* The operator's password is accepted under every enforced scheme: otherwise an
- * operator could not repair a wrong SASL configuration. */
+/* Returns true if the client has authenticated with one of the required
+ * schemes, or if none is required. The operator password is always accepted, so
+ * that an operator can repair a broken SASL configuration. */
 static bool has_proved(const struct replica *r, const struct conn *conn)
 {
     if (slice_is_absent(r->config.schemes_required)) {
@@ -80,7 +82,8 @@ bool auth_admits(struct replica *r, struct conn *conn,
     return false;
 }
 
-/* Ids count as memory that is held for the client. */
+/* Updates the connection's identity and memory accounting after its credentials
+ * have changed. */
 static void count_ids(struct replica *r, struct conn *conn)
 {
     identity_changed(r, conn);
@@ -89,7 +92,8 @@ static void count_ids(struct replica *r, struct conn *conn)
     r->conns.held += conn->auth_bytes;
 }
 
-/* The header has zxid 0, because clients record a positive one as seen. */
+/* Sends a reply with zxid 0 in its header, because clients record any positive
+ * zxid as seen. */
 static void send_unstamped(struct replica *r, struct conn *conn,
                            const struct client_reply *reply)
 {
@@ -122,8 +126,9 @@ static void send_token(struct replica *r, struct conn *conn, int32_t xid,
         &(struct client_reply){.xid = xid, .op = ZK_OP_SASL, .token = {token}});
 }
 
-/* With allowSaslFailedClients the client goes on without an identity, and may
- * try again. */
+/* Handles a failed SASL exchange, normally by closing the connection. With
+ * allowSaslFailedClients, the client continues unauthenticated and may
+ * retry. */
 static void sasl_failed(struct replica *r, struct conn *conn, int32_t xid)
 {
     bool required =
@@ -150,7 +155,8 @@ void auth_sasl_take(struct replica *r, struct conn *conn,
         token.len > TOKEN_SIZE_MAX) {
         sasl_failed(r, conn, request->xid);
     } else if (!r->config.sasl) {
-        /* ZooKeeper without SASL answers like this: no token and no error. */
+        /* Reply with no token and no error, as ZooKeeper does when SASL is not
+         * configured. */
         send_token(r, conn, request->xid, (struct slice){NULL, 0});
     } else {
         conn->sasl = SASL_CHECKING;
@@ -168,7 +174,7 @@ void auth_sasl_result(struct replica *r, const struct replica_input *input)
     struct conn *conn = conn_find(r, input->conn_id);
 
     if (conn == NULL || conn->sasl != SASL_CHECKING) {
-        return; /* the client is gone */
+        return; /* The client has disconnected. */
     }
     r->conns.inboxes_wake |= !list_empty(&conn->inbox);
     switch (input->authenticated.outcome) {

@@ -1,4 +1,5 @@
-/* What a connection may read, and who administers the ensemble. */
+/* Decides what a connection may read and which clients are administrators of
+ * the ensemble. */
 #include "replica/replica_internal.h"
 
 enum zk_code read_find_readable(const struct replica *r,
@@ -14,14 +15,15 @@ enum zk_code read_find_readable(const struct replica *r,
     return code;
 }
 
-/* True if the ACL of "/" gives these identities all permissions, and is closed
- * to others. Where anybody may change it, it shows nobody's rights. Nor does it
- * beside fences: an outsider may have been the first to close it. */
+/* Returns true if the ACL of "/" grants these identities all permissions and
+ * cannot be changed by everyone. The root ACL proves nothing if anyone may
+ * change it. It is also ignored while subtree ACLs are enforced, because any
+ * client could have been the first to restrict it. */
 static bool owns_root(const struct replica *r, const struct zk_auth *auth,
                       size_t auth_count)
 {
-    /* Entries of the scheme "ip" match these only if they match all addresses.
-     */
+    /* An "ip" ACL entry matches these placeholder addresses only if it matches
+     * every address. */
     static const struct zk_auth anybody[] = {
         {.scheme = {(const uint8_t *)"ip", 2},
          .id = {(const uint8_t *)"0.0.0.0", 7}},
@@ -39,7 +41,8 @@ static bool owns_root(const struct replica *r, const struct zk_auth *auth,
            tree_acl_allows(r->tree, acl_id, ZK_PERM_ALL, auth, auth_count);
 }
 
-/* The superuser, the operator, and those of config.administrators. */
+/* Returns true for the superuser, the operator, and the identities listed in
+ * config.administrators. */
 static bool is_named(const struct replica *r, const struct zk_auth *auth,
                      size_t auth_count)
 {
@@ -71,7 +74,8 @@ bool access_to_restore(const struct replica *r, const struct conn *conn)
                : access_to_backup(r, conn);
 }
 
-/* An administrator may be outside a fence in the subtree. */
+/* Redacting a whole subtree also requires read access under every subtree ACL,
+ * because being an administrator does not grant that access. */
 bool access_to_forget(const struct replica *r, const struct conn *conn,
                       const struct zk_history_request *request)
 {
@@ -82,6 +86,8 @@ bool access_to_forget(const struct replica *r, const struct conn *conn,
            (request->depth == 0 || fences_all_readable(r->tree, auth, count));
 }
 
+/* Verifies the credentials and adds the resulting identity to list. Returns
+ * false if authentication fails. */
 static bool prove(const struct replica *r, struct auth_list *list,
                   const struct inspect_credentials *who)
 {
@@ -94,13 +100,15 @@ static bool prove(const struct replica *r, struct auth_list *list,
             auth_add_certificate(list, who->certificate, r->config.x509_super);
         }
     } else if (slice_equal(who->scheme, SLICE_LITERAL("digest"))) {
-        /* A request that does not decode leaves the list empty. */
+        /* Ignore the result, because invalid credentials leave the list
+         * empty. */
         (void)auth_packet(list, &request, &r->policy);
     }
     return list->count > 0;
 }
 
-/* Everybody may have the permissions. */
+/* Returns true if the identities have all permissions on "/", even if everyone
+ * else has them too. */
 static bool has_root(const struct replica *r, const struct auth_list *list)
 {
     const struct znode *root = tree_find(r->tree, SLICE_LITERAL("/"));

@@ -1,4 +1,5 @@
-/* Connections of clients: outstanding requests, pauses, signs of life. */
+/* Manages client connections: their lifetime, outstanding requests, flow
+ * control and session keepalive. */
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/mem.h"
@@ -61,8 +62,9 @@ void conn_resume(struct replica *r, struct conn *conn, enum conn_pause why)
     }
 }
 
-/* All connections resume when half of the limit is free. If they resumed one by
- * one, each reply would cost a pause and a resume. */
+/* Paused connections resume together once the outstanding requests drop to half
+ * of the limit. Resuming them one by one would cost a pause and a resume for
+ * every reply. */
 void conn_answered(struct replica *r, struct conn *conn)
 {
     CHECK(conn->outstanding > 0);
@@ -80,8 +82,9 @@ void conn_answered(struct replica *r, struct conn *conn)
     }
 }
 
-/* Watches of a closed connection notify no client, so they may be removed
- * later, in slices, and never while an inspection walks them. */
+/* Removes the watches of a closed connection. They no longer notify anyone, so
+ * removal is deferred if there are many or if an inspection is iterating over
+ * them. */
 static void unwatch(struct replica *r, uint64_t id)
 {
     if (watch_conn_count(r->watches, id) == 0) {
@@ -139,13 +142,14 @@ void conn_close(struct replica *r, struct conn *conn, const char *why)
         conn_answered(r, conn);
     }
     map_remove(&r->conns.by_id, &conn->by_id);
-    /* The connection is freed at the end of the step, as callers still look at
-     * its state; so is its inbox, whose memory the current frame may share. */
+    /* Free the connection only at the end of the step, because callers still
+     * check its state and the current frame may point into its inbox. */
     list_push_back(&r->conns.gone, &conn->in_inboxes);
 }
 
-/* A learner reports its live clients to the leader, once in each STATUS.
- * Without a leader nothing is kept: RECLAIM will name all open connections. */
+/* A learner records the session once for each STATUS message to the leader.
+ * Nothing is recorded while there is no leader, because RECLAIM will list all
+ * open connections. */
 void conn_touch_now(struct replica *r, struct conn *conn)
 {
     uint8_t *entry;
@@ -171,8 +175,8 @@ void conn_touch_now(struct replica *r, struct conn *conn)
     bytes_store64(entry + 8, conn->attachment);
 }
 
-/* We are not reading from this client, for another reason than its own full
- * output: its pings may be waiting in the socket. */
+/* A pause caused by the client's own unread output does not count, because the
+ * server is not responsible for it. */
 bool conn_unread(const struct replica *r, const struct conn *conn)
 {
     return conn->state == CONN_HANDSHAKE ||
@@ -201,9 +205,10 @@ void conn_wait_turn(struct replica *r, struct conn *conn)
     list_push_back(&r->conns.job_waiters, &conn->in_waiters);
 }
 
-/* Over the limit, each connection that sends is paused, as with ZooKeeper's
- * globalOutstandingLimit. While identities take turns, a connection does not
- * pay for the others' requests with its only one. */
+/* Above the limit, every connection that sends a request is paused, as with
+ * ZooKeeper's globalOutstandingLimit. While fair queuing is active, a
+ * connection with only one outstanding request is exempt, so that other
+ * clients' load does not penalize it. */
 void conn_outstanding(struct replica *r, struct conn *conn)
 {
     conn->outstanding++;

@@ -1,4 +1,10 @@
-/* Client connections: their frames, and the replies to them. */
+/* Declares the state of client connections and the functions that handle their
+ * requests.
+ *
+ * A frame is either processed on arrival or stored in the connection's inbox.
+ * Replies are sent in request order, so a read that follows a write waits in
+ * the connection's reply queue. Each request that is sent to the leader has a
+ * struct wait, which matches the result to the waiting client. */
 #ifndef CORRAL_REPLICA_CLIENTS_CONNS_H
 #define CORRAL_REPLICA_CLIENTS_CONNS_H
 
@@ -14,48 +20,62 @@
 #include "znode/fence.h"
 
 enum conn_state {
-    CONN_NEW,       /* no frame taken yet */
-    CONN_HANDSHAKE, /* the reply to its ConnectRequest is due */
+    CONN_NEW,       /* No frame has been processed yet. */
+    CONN_HANDSHAKE, /* The ConnectRequest has not been answered yet. */
     CONN_OPEN,
-    CONN_READ_ONLY, /* readonly.c: its session is not served here */
-    CONN_CLOSING,   /* session closed: closes when its queue is empty */
-    CONN_GONE,      /* closed in this step; freed at its end */
+    /* The client is connected in read-only mode (readonly.c). */
+    CONN_READ_ONLY,
+    /* The session is closed. The connection closes after its queued replies are
+     * sent. */
+    CONN_CLOSING,
+    /* The connection is closed and will be freed at the end of this step. */
+    CONN_GONE,
 };
 
-/* Why a connection is paused: bits. */
+/* Bit flags for the reasons why the server has stopped reading from a
+ * connection. */
 enum conn_pause {
-    PAUSE_INBOX = 1,       /* frames wait in its inbox */
-    PAUSE_OUTSTANDING = 2, /* over the limit of outstanding requests */
-    PAUSE_READS = 4,       /* too many reads held behind a write */
+    PAUSE_INBOX = 1,       /* Frames are waiting in the inbox. */
+    PAUSE_OUTSTANDING = 2, /* The server has too many outstanding requests. */
+    PAUSE_READS = 4,       /* Too many reads are queued after a write. */
 };
 
-/* State of a SASL exchange: authenticate.c. */
+/* The state of a connection's SASL exchange (see authenticate.c). */
 enum conn_sasl {
     SASL_NONE,
-    SASL_CHECKING, /* REPLICA_AUTHENTICATED is due; later frames wait */
-    SASL_ONGOING,  /* the client's next token is due */
+    /* A token is being verified. Later frames wait for
+     * REPLICA_AUTHENTICATED. */
+    SASL_CHECKING,
+    SASL_ONGOING, /* The server is waiting for the client's next token. */
     SASL_DONE,
 };
 
-/* A client's frame and its time of arrival; its header is decoded once. */
+/* A frame received from a client, with its arrival time and decoded header. */
 struct client_frame {
     struct slice bytes;
     int64_t taken_ms;
     struct zk_request_header header;
-    const struct client_op *op; /* NULL: unknown operation */
+    const struct client_op *op; /* NULL if the opcode is unknown. */
     bool has_header;
 };
-/* What the caller does with the frame. */
+/* The result of trying to process a client frame. */
 enum frame_outcome {
     FRAME_TAKEN,
-    FRAME_DEFERRED,   /* keep it in the inbox, and offer it again */
-    FRAME_OUT_OF_TURN /* the same, in its turn: turns.c */
+    /* The caller must keep the frame in the inbox and retry later. */
+    FRAME_DEFERRED,
+    /* The caller must keep the frame in the inbox until fair queuing selects
+     * the connection (fair_queue.c). */
+    FRAME_OUT_OF_TURN
 };
 
+/* A copy of a frame that is waiting in a connection's inbox. */
 struct held_frame {
     struct list link;
-    void *block; /* its memory, if no later frame is in there; else NULL */
-    size_t room; /* unused bytes behind it */
+    /* The allocation to free with this frame, or NULL if a later frame shares
+     * it. */
+    void *block;
+    /* The number of unused bytes after this frame in its allocation. */
+    size_t room;
     struct client_frame frame;
     uint8_t bytes[];
 };
@@ -64,7 +84,9 @@ struct conn_counts {
     int64_t established_wall_ms, last_response_ms;
     uint64_t received, sent;
     zxid_t last_zxid;
-    const char *last_op; /* four-letter code of the "lop" field */
+    /* The four-letter code of the last operation, shown as "lop" by the cons
+     * command. */
+    const char *last_op;
     uint64_t latency_sum, latency_count;
     uint32_t latency_last, latency_min, latency_max;
     int32_t last_cxid;
@@ -78,56 +100,70 @@ struct conn_counts {
  * such connection are delayed until its reads have been answered. */
 #define LONG_READERS_MAX 4
 
-/* Keep this struct small: a server may have very many idle connections. */
+/* A client connection. Keep this struct small, because a server may have a very
+ * large number of idle connections. */
 struct conn {
     struct map_link by_id;
-    struct list inbox; /* struct held_frame */
-    /* While inbox is not empty: in replica->conns.inboxes or ->writers, or in a
-     * lane of its identity. */
+    struct list inbox; /* Frames waiting to be processed (struct held_frame). */
+    /* While the inbox is not empty, links the connection into conns.inboxes,
+     * conns.writers or one of its identity's fair queues. */
     struct list in_inboxes;
-    struct list in_paused; /* in replica->conns.paused: PAUSE_OUTSTANDING */
-    /* In the waiters of replica->conns, ->linear or ->questions. */
+    /* Links the connection into conns.paused while PAUSE_OUTSTANDING is set. */
+    struct list in_paused;
+    /* Links the connection into conns.job_waiters, linear.waiters or
+     * questions.waiters while its next read is waiting. */
     struct list in_waiters;
-    struct reply_queue *replies; /* NULL: no reply was ever queued */
-    /* Valid while the state is OPEN; a session of replica->locals if attachment
-     * is 0. */
+    struct reply_queue *replies; /* NULL until the first reply is queued. */
+    /* The client's session, valid in state CONN_OPEN. If attachment is 0, it is
+     * a local session in replica->locals. */
     struct session *session;
-    struct client_identity
-        *identity; /* NULL: no request since it authenticated */
+    /* The identity used for fair queuing. NULL until the first request after
+     * authentication. */
+    struct client_identity *identity;
     uint64_t session_id;
-    /* The origin_request of its handshake, which together with our server id
-     * names the connection to the leader. 0: the leader does not know its
-     * session. */
+    /* The request ID of the connection's handshake. Together with this server's
+     * ID, it identifies the connection to the leader. It is 0 if the leader
+     * does not know the session. */
     uint64_t attachment;
-    zxid_t zxid_sent; /* highest zxid in any header sent */
-    zxid_t zxid_seen; /* likewise, on earlier connections of the session */
+    zxid_t zxid_sent; /* The highest zxid sent in a reply header. */
+    /* The highest zxid that the client saw on earlier connections of its
+     * session. */
+    zxid_t zxid_seen;
     struct auth_list auth;
     struct fence_pass fence_pass;
-    struct conn_redaction *redaction; /* NULL unless one is in progress. */
+    struct conn_redaction *redaction; /* The redaction in progress, or NULL. */
     struct conn_counts counts;
     int64_t touched_ms;
-    uint64_t output; /* bytes sent since the last CLIENT_DRAINED */
+    uint64_t output; /* Bytes sent since the last REPLICA_CLIENT_DRAINED. */
     size_t inbox_bytes, auth_bytes;
-    uint32_t outstanding; /* its requests in replica->conns.outstanding */
-    int32_t read_only_ms; /* time-out of a read-only session, or 0 */
-    uint32_t status_last; /* number of the last STATUS that listed it */
-    uint8_t random[16];   /* password for a new session */
+    /* The number of unanswered requests, which conns.outstanding includes. */
+    uint32_t outstanding;
+    int32_t read_only_ms; /* The timeout of a read-only session, or 0. */
+    /* The number of the last STATUS message that listed this connection. */
+    uint32_t status_last;
+    /* Random bytes to use as the password of a new session. */
+    uint8_t random[16];
     enum conn_state state;
     enum conn_sasl sasl;
-    int32_t sasl_xid;    /* xid of the token that is being checked */
-    uint16_t port;       /* the client's */
-    uint8_t sasl_tokens; /* tokens received */
+    int32_t sasl_xid;    /* The xid of the SASL token being verified. */
+    uint16_t port;       /* The client's port number. */
+    uint8_t sasl_tokens; /* The number of SASL tokens received. */
     uint8_t pauses;
     /* The number of potentially long reads that were queued since the
      * connection's read queue was last empty, capped at LONG_READS_MAX. */
     uint8_t long_reads;
-    bool internal; /* from our own HTTP API: a leader always accepts it */
-    bool guarded;  /* auth_admits() must check its frames */
-    /* Its ConnectRequest has the readOnly field, so the reply has it, too. */
+    /* True for connections from this server's HTTP API, which a leader accepts
+     * even with leaderServes=no. */
+    bool internal;
+    bool guarded; /* True if each frame must pass auth_admits(). */
+    /* True if the ConnectRequest included the readOnly field, in which case the
+     * response must include it too. */
     bool has_read_only;
-    /* CloseSession was received: later frames are dropped. */
+    /* True once closeSession has been received. Later frames are dropped. */
     bool close_taken;
-    bool asks_history; /* its answer is due; later frames wait */
+    /* True while a history query is in flight. Later frames wait for its
+     * reply. */
+    bool asks_history;
 };
 
 static inline uint64_t conn_id(const struct conn *conn)
@@ -135,152 +171,191 @@ static inline uint64_t conn_id(const struct conn *conn)
     return conn->by_id.key.number;
 }
 
-/* For open connections: the session is local to this server. */
+/* Returns true if the session of an open connection is local to this server. */
 static inline bool conn_is_local(const struct conn *conn)
 {
     return conn->attachment == 0;
 }
 
-/* The client request that a write comes from, here or on another server. */
+/* Identifies the server, session and client request from which a write
+ * originates. */
 struct origin {
     uint64_t id, request;
     uint64_t attachment;
     uint64_t session_id;
-    struct session *session; /* of a client's request, unless it is local */
+    /* The client's session. NULL for a local session or a write that no client
+     * requested. */
+    struct session *session;
     bool session_closing;
-    bool session_local; /* local_sessions.c: only its server knows it */
+    /* True if only the originating server knows the session (see
+     * local_sessions.c). */
+    bool session_local;
     int32_t cxid;
     const struct zk_auth *auth;
     size_t auth_count;
 };
 
-/* ---- wait.c: requests at the leader whose clients wait for a reply */
+/* The kinds of request that can be waiting for a result from the leader or the
+ * disk (see forwarded.c). */
 enum wait_kind {
-    WAIT_NOBODY, /* replied, or the connection has closed */
+    WAIT_NOBODY, /* The request was answered, or its connection was closed. */
     WAIT_WRITE,
     WAIT_SYNC,
-    WAIT_READS, /* a round of linear.c: for many connections */
+    /* A barrier shared by the linearizable reads of many connections
+     * (linearizable.c). */
+    WAIT_READS,
     WAIT_NEW_SESSION,
-    WAIT_UPGRADE, /* the upgrade of a local session */
+    WAIT_UPGRADE, /* The upgrade of a local session to a global one. */
     WAIT_RESUME,
-    WAIT_END,  /* the close of a session that its client tried to resume */
-    WAIT_DISK, /* an op of our own disk, for backup.c or restore.c */
+    WAIT_END,  /* The closing of a session that its client tried to resume. */
+    WAIT_DISK, /* A local disk operation for backup.c or restore.c. */
 };
+/* A request that is waiting for its result from the leader or the disk. */
 struct wait {
     uint64_t conn_id;
     int64_t taken_ms;
-    zxid_t zxid_seen;   /* RESUME: highest zxid that the client has seen */
-    struct blob *frame; /* SYNC: the request, for its path */
-    struct blob *audit; /* WRITE, with an audit log: from audit_keep() */
-    struct client_identity *identity; /* counts it as in flight; or NULL */
-    uint32_t sent_ms, weight;         /* with identity; the clock's low bits */
+    /* For WAIT_RESUME, the highest zxid that the client has seen. */
+    zxid_t zxid_seen;
+    /* For WAIT_SYNC, the request frame, whose path is echoed in the reply. */
+    struct blob *frame;
+    /* For WAIT_WRITE with auditing enabled, the result of audit_keep(). */
+    struct blob *audit;
+    /* The identity whose in-flight limit this request counts toward, or
+     * NULL. */
+    struct client_identity *identity;
+    /* The low 32 bits of the send time, and the request's weight toward the
+     * in-flight limit. Valid only if identity is set. */
+    uint32_t sent_ms, weight;
     int32_t xid;
-    uint32_t bytes; /* size of the request */
+    uint32_t bytes; /* The size of the request. */
     enum zk_op op;
     enum wait_kind kind;
 };
 struct waits {
-    struct ring entries; /* struct wait; request ids without gaps */
-    uint64_t base;       /* the first request id of this process */
-    uint64_t first;      /* request id of the oldest entry */
-    size_t bytes;        /* sum of all requests' sizes */
-    /* The last request that changes fences or limits, and when the next may
-     * follow its reply. */
+    /* A queue of struct wait with consecutive request IDs. */
+    struct ring entries;
+    uint64_t base;  /* The first request ID that this process assigned. */
+    uint64_t first; /* The request ID of the oldest entry. */
+    size_t bytes;   /* The total size of the pending requests. */
+    /* Rate limiting for changes to subtree ACLs and quotas: the ID and send
+     * time of the last such request, and the earliest time for the next one. */
     uint64_t rules_request;
     int64_t rules_sent_ms, rules_next_ms;
 };
 
-/* ---- linear.c: one round at a time */
+/* The state of linearizable reads (linearizable.c). At most one round, which is
+ * a barrier at the leader, is in flight at a time. */
 struct linear {
-    struct list waiters; /* connections, for a round */
+    struct list waiters; /* Connections whose next read waits for a round. */
     uint64_t begun, done;
     bool out;
 };
 
-/* ---- questions.c */
+/* The rate limiter for administrative queries (admin_budget.c). */
 struct questions {
-    struct list waiters; /* connections whose next request is a question */
-    bool turn;           /* the next read may be one */
-    int64_t budget;      /* what was left at that time; below 0: overdrawn */
+    /* Connections whose next request is an administrative query. */
+    struct list waiters;
+    bool turn; /* True if one administrative query may run now. */
+    /* The budget that remained at counted_ms. It is negative if overdrawn. */
+    int64_t budget;
     int64_t counted_ms;
-    uint64_t spent_before; /* budget_spent() when the turn began */
+    /* The value of budget_spent() when the current query began. */
+    uint64_t spent_before;
 };
 
-/* ---- handshake.c */
+/* Rate limiting for the session_outlived_data log message (handshake.c). */
 struct handshakes {
     int64_t ahead_logged_ms;
-    /* Clients refused for a newer zxid since the last log line. */
+    /* The number of clients rejected since the last log line because they had
+     * seen a later zxid. */
     uint64_t ahead_count;
 };
 
-/* ---- conn.c, admission.c */
+/* All client connections, and the lists in which they wait (conn.c,
+ * admission.c). */
 struct conns {
     struct map by_id;
-    struct list inboxes; /* connections with waiting frames */
-    /* Likewise; the first frame waits until a write is possible. */
+    struct list inboxes; /* Connections that have frames in their inbox. */
+    /* Connections whose first inbox frame is waiting for the leader to accept
+     * writes. */
     struct list writers;
     struct list paused;      /* connections with PAUSE_OUTSTANDING */
     struct list job_waiters; /* connections whose next read had to wait */
-    /* The connection from job_waiters whose reads are being resumed. */
+    /* The connection from job_waiters whose reads are being resumed, or
+     * NULL. */
     const struct conn *resumed;
     size_t long_readers; /* the number of connections with long_reads > 0 */
-    /* Freed at the end of the step; linked by in_inboxes. */
+    /* Closed connections, linked by in_inboxes, which are freed at the end of
+     * the step. */
     struct list gone;
-    /* Ids of closed connections whose watches are not removed yet. */
+    /* The IDs of closed connections whose watches have not been removed yet. */
     struct ring unwatched;
     uint64_t outstanding; /* requests received and not yet answered */
-    /* Bytes of inboxes, queued replies and auth ids, freed with their
-     * connections. */
+    /* The total bytes used by the inboxes, queued replies and credentials of
+     * all connections. */
     size_t held;
-    bool inboxes_wake; /* waiting frames may be processable now */
+    /* True if the inboxes should be retried, because a waiting frame may now be
+     * able to proceed. */
+    bool inboxes_wake;
     struct handshakes handshakes;
 };
 
 /* ---- to_clients.c */
-/* Allocates a packet in the effects' bytes, which the caller fills in and
- * sends. */
+/* Allocates a packet in the arena of the current effects. The caller fills it
+ * in and passes it to packet_send(). */
 uint8_t *packet_alloc(struct replica *r, size_t size);
 void packet_send(struct replica *r, struct conn *conn, struct slice packet);
 void packet_copy_send(struct replica *r, struct conn *conn,
                       struct slice packet);
-/* Fills in the zxid (never below what was sent before) and sends. A reply over
- * reply_size_max becomes ZK_MARSHALLING_ERROR and a log line. */
+/* Encodes and sends a reply, raising its zxid to at least the highest one
+ * already sent. A read reply larger than reply_size_max is replaced as
+ * described for reply_too_big(). */
 void reply_send(struct replica *r, struct conn *conn,
                 struct client_reply *reply);
+/* Encodes a reply for queuing instead of sending it. The caller owns the
+ * result. */
 struct blob *reply_blob(struct replica *r, struct conn *conn,
-                        struct client_reply *reply); /* returns it */
-/* Sends a complete packet with a reply header, whose zxid is raised if it is
- * below one sent before. */
+                        struct client_reply *reply);
+/* Sends a copy of an encoded reply, raising the zxid in its header to at least
+ * the highest one already sent. */
 void reply_send_packet(struct replica *r, struct conn *conn,
                        struct slice packet);
-/* The same without a copy: takes the packet's bytes and leaves it empty. */
+/* Sends an encoded reply like reply_send_packet(), but takes ownership of the
+ * buffer's memory instead of copying it. The buffer is left empty. */
 void reply_give_packet(struct replica *r, struct conn *conn,
                        struct buf *packet);
-/* Turns a read's reply that is over the limit into an error. */
+/* Converts an oversized read reply into an error and logs a warning. The error
+ * is ZK_MARSHALLING_ERROR, or ZK_CONNECTION_LOSS for a multiRead. */
 void reply_too_big(struct replica *r, struct conn *conn, size_t size,
                    struct client_reply *reply);
 void event_send(struct replica *r, struct conn *conn, enum zk_event_type type,
                 zxid_t zxid, struct slice path);
 
-/* ---- wait.c */
-void waits_init(struct replica *r, uint64_t first); /* first request id */
+/* ---- forwarded.c */
+/* Initializes the table of pending requests. Request IDs start at first. */
+void waits_init(struct replica *r, uint64_t first);
 void waits_finish(struct replica *r);
-/* Adds an entry and returns its request id. Takes frame, which may be NULL. */
+/* Registers a pending request and returns its request ID. Takes ownership of
+ * wait->frame and wait->audit, which may be NULL. */
 uint64_t wait_add(struct replica *r, const struct wait *wait);
-/* The result is valid until the next call of a wait_ function. NULL: no client
- * waits for this request. */
+/* Returns the pending request with this ID, or NULL if no client is waiting for
+ * it. The pointer is valid until the table is next modified. */
 const struct wait *wait_find(const struct replica *r, uint64_t origin_request);
-/* Has this process given out the request id? */
+/* Returns true if this process assigned the request ID. */
 bool wait_is_ours(const struct replica *r, uint64_t origin_request);
-/* Removes the entry of a request that is answered. False: no client waits for
- * it any more. */
+/* Removes a pending request and copies it to *wait. The caller then owns its
+ * frame and audit blobs. Returns false if no client is waiting for the
+ * request. */
 bool wait_take(struct replica *r, uint64_t origin_request, struct wait *wait);
 /* Transfers the audit record of an existing entry to the caller. */
 struct blob *wait_release_audit(struct replica *r, uint64_t origin_request);
-/* For requests that change fences or limits, which hold all other writes back
- * at the leader: true if one may be sent now; and this one was. */
+/* Returns true if a request that changes subtree ACLs or quotas may be sent
+ * now. Such requests are rate-limited because they block all other writes at
+ * the leader. Call wait_rules_sent() after sending one. */
 bool wait_rules_possible(const struct replica *r);
 void wait_rules_sent(struct replica *r, uint64_t origin_request);
+/* Discards all pending requests, and audits the writes among them with an
+ * unknown outcome. */
 void waits_drop_all(struct replica *r);
 
 /* ---- inbox.c */
@@ -305,54 +380,67 @@ void conns_init(struct replica *r, uint64_t seed);
 void conns_finish(struct replica *r);
 struct conn *conn_next(const struct replica *r, const struct conn *conn);
 void conn_opened(struct replica *r, const struct replica_input *input);
-/* why is NULL if the client closed it, as server/ then knows. */
+/* Closes a connection. why is the reason for the log, or NULL if the client
+ * closed the connection and server/ therefore needs no notification. */
 void conn_close(struct replica *r, struct conn *conn, const char *why);
 void conn_touch_now(struct replica *r, struct conn *conn);
-/* Its pings are not being read, or its handshake waits for this server. */
+/* Returns true if the client's pings may be unread because the server has
+ * paused the connection or has not completed its handshake. The session must
+ * not expire in that case. */
 bool conn_unread(const struct replica *r, const struct conn *conn);
 void conn_pause(struct replica *r, struct conn *conn, enum conn_pause why);
 void conn_resume(struct replica *r, struct conn *conn, enum conn_pause why);
+/* Returns the connection's reply queue, creating it if necessary. */
 struct reply_queue *conn_order(struct replica *r, struct conn *conn);
-static inline bool conn_idle(const struct conn *conn) /* no reply is queued */
+/* Returns true if the connection has no queued replies or reads. */
+static inline bool conn_idle(const struct conn *conn)
 {
     return conn->replies == NULL || reply_queue_empty(conn->replies);
 }
-/* Puts the connection into the queue of those whose replies go on when no job
- * runs. */
+/* Queues the connection in job_waiters, so that its reads resume when no job is
+ * running. */
 void conn_wait_turn(struct replica *r, struct conn *conn);
 void conn_forget_long_reads(struct replica *r, struct conn *conn);
 void conn_outstanding(struct replica *r, struct conn *conn);
 void conn_answered(struct replica *r, struct conn *conn);
 struct origin conn_origin(const struct replica *r, const struct conn *conn);
 void conns_reset_counts(struct replica *r);
+/* Removes the watches of closed connections until the budget is exhausted. */
 void conns_unwatch(struct replica *r);
 void conns_free_gone(struct replica *r);
 
-/* The body may close the connection. conn and after are names of variables. */
+/* Iterates over all connections. The loop body may close the current one. conn
+ * and after are the names of the loop variables to declare. */
 /* NOLINTBEGIN(bugprone-macro-parentheses) */
 #define CONNS_EACH(r, conn, after)                         \
     for (struct conn *conn = conn_next((r), NULL), *after; \
          conn != NULL && (after = conn_next((r), conn), true); conn = after)
 /* NOLINTEND(bugprone-macro-parentheses) */
 
-/* ---- questions.c */
+/* ---- admin_budget.c
+ *
+ * Returns true if the frame is an administrative query: find, sessions or
+ * load. */
 bool question_is(const struct client_frame *frame);
-/* The connection's next request is a question, and waits for its turn. */
+/* Queues a connection whose next request is an administrative query until the
+ * rate limit allows the query to run. */
 void question_wait(struct replica *r, struct conn *conn);
 bool questions_due(const struct replica *r);
-/* Gives the connection whose turn it is. The budget that is spent until
- * questions_end() is the questions'; then the step ends. */
+/* Dequeues and returns the next connection that may run an administrative
+ * query. The caller must then call questions_end(), which charges the work to
+ * the query budget and ends the step. */
 struct conn *questions_begin(struct replica *r);
 void questions_end(struct replica *r);
 
-/* ---- history.c */
+/* ---- history_query.c */
 enum frame_outcome history_take(struct replica *r, struct conn *conn,
                                 const struct client_frame *frame);
 void history_answered(struct replica *r, struct conn *conn,
                       struct slice packet);
 
 /* ---- redactions.c */
-/* The state of a ZK_HISTORY_FORGET request. history.c owns this struct. */
+/* The state of a ZK_HISTORY_FORGET request. history_query.c owns this
+ * struct. */
 struct conn_redaction {
     zxid_t now;         /* The last applied zxid when the request arrived. */
     struct blob *reply; /* The history's reply, or NULL until it arrives. */
@@ -370,75 +458,91 @@ bool redaction_replicate(struct replica *r, struct conn *conn,
 void redactions_record(const struct replica *r, struct tree *tree,
                        struct buf *list);
 
-/* ---- linear.c: with linearizableReads=all */
-/* The round that a read which arrives now has to wait for; 0: none. */
+/* ---- linearizable.c (used with linearizableReads=all) */
+/* Returns the number of the round that a read arriving now must wait for, or 0
+ * if the read need not wait. */
 uint64_t linear_round(const struct replica *r, const struct conn *conn);
-/* Keeps the connection until a round ends that its next read can use. */
+/* Queues the connection until a round completes that confirms its next read. */
 void linear_wait(struct replica *r, struct conn *conn);
 bool linear_due(const struct replica *r);
 void linear_begin(struct replica *r);
 void linear_end(struct replica *r, bool confirmed);
-/* No reply will come for the current round. */
+/* Abandons the round in flight, because the leader will not reply to it. */
 void linear_abandon(struct replica *r);
 
-/* ---- answers.c */
-/* Sends a reply in request order: at once when no other is queued. */
+/* ---- replies.c */
+/* Sends a reply immediately, or queues it if replies to earlier requests are
+ * still pending. */
 void answer_reply(struct replica *r, struct conn *conn,
                   struct client_reply *reply, int64_t taken_ms);
-/* Returns the op that gives an error reply to the frame its correct form. */
+/* Returns the opcode with which to encode an error reply to this frame. A multi
+ * needs a different format from other requests. */
 enum zk_op refused_op(const struct client_frame *frame);
 void answer_refusal(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, enum zk_code code);
-/* Sends the reply to a request that went to the leader or to our disk. */
+/* Replies to a request that was waiting for the leader or for the local
+ * disk. */
 void answer_waiting(struct replica *r, uint64_t origin_request,
                     const struct wait *wait, struct client_reply *reply);
 void answer_sync(struct replica *r, uint64_t origin_request,
                  const struct wait *wait);
 void answer_read(struct replica *r, struct conn *conn,
                  const struct client_frame *frame);
-void answer_job(struct replica *r); /* runs one slice of the current job */
-/* Sends what is ready at the head of the connection's queue, and runs held
- * reads. */
+/* Runs the current job until it finishes or the budget is exhausted. */
+void answer_job(struct replica *r);
+/* Sends the replies that are ready at the head of the connection's queue, and
+ * runs the queued reads among them. */
 void answers_send(struct replica *r, struct conn *conn);
 /* Returns true if the connection may not write until its queued reads have been
  * answered. */
 bool answers_delay_write(const struct replica *r, const struct conn *conn);
 /* Resumes the reads of the first connection in job_waiters. */
 void answers_resume_next(struct replica *r);
+/* Resumes a connection after its client has consumed the pending output. */
 void answers_drained(struct replica *r, struct conn *conn);
-/* Before a client's write is applied: runs the reads that it sent earlier. The
- * committed write proves that this server is current, so they need no round
- * (linear.c). False: some have to wait. */
+/* Runs the reads that a client sent before the write that is about to be
+ * applied. They need no linearizability barrier, because the committed write
+ * proves that this server is up to date. Returns false if some reads must
+ * continue in a later step. */
 bool answers_run_reads(struct replica *r, struct conn *conn);
 
 /* ---- local_sessions.c: sessions that only this server knows */
-/* May new sessions be local?. */
+/* Returns true if new sessions may be created as local sessions. */
 bool local_sessions_on(const struct replica *r);
-uint64_t local_session_id(struct replica *r); /* a new id */
+/* Returns an unused ID for a local session. */
+uint64_t local_session_id(struct replica *r);
 struct session *local_open(struct replica *r, const uint8_t password[16],
                            int32_t timeout_ms);
-/* Answers closeSession; also for read-only connections. */
+/* Handles closeSession for a local session or a read-only connection. */
 void local_close(struct replica *r, struct conn *conn,
                  const struct client_frame *frame);
-/* Ends the session with this id, which exists. */
+/* Terminates a local session at an administrator's request. The session must
+ * exist. */
 void local_end(struct replica *r, uint64_t id);
-/* True: the request needs a global session. The upgrade has begun, and the
- * request has to wait for it. */
+/* Starts upgrading a local session if the request needs a global one. Returns
+ * true in that case, and the caller must defer the request. */
 bool local_upgrade(struct replica *r, struct conn *conn,
                    const struct client_request *request);
-/* A createSession was delivered: it may be the upgrade of a session that was
- * local here. */
+/* Completes the upgrade of a local session if the applied createSession
+ * transaction belongs to one. */
 void local_delivered(struct replica *r, const struct txn *txn,
                      struct session *session);
-void locals_begin(struct replica *r); /* this server begins to serve */
-void locals_end(struct replica *r);   /* this server stops serving */
+/* Called when this server starts serving. Drops the local sessions that cannot
+ * continue and extends the rest. */
+void locals_begin(struct replica *r);
+/* Called when this server stops serving. Drops the local sessions whose upgrade
+ * was in flight. */
+void locals_end(struct replica *r);
 void locals_tick(struct replica *r, uint32_t ticks_late);
-void locals_drop(struct replica *r); /* closes all local sessions */
+void locals_drop(struct replica *r); /* Closes all local sessions. */
 
 /* ---- readonly.c */
-void read_only_tick(struct replica *r); /* while this server has no leader */
+/* Called periodically while there is no leader. Enters read-only mode when it
+ * is due, and closes read-only connections that have timed out. */
+void read_only_tick(struct replica *r);
 void read_only_end(struct replica *r);
-/* Refuses a request that needs a leader, or ends a read-only session. */
+/* Rejects a request that needs a leader with ZK_NOT_READ_ONLY. As an exception,
+ * closeSession succeeds for a session that is not global. */
 void read_only_refuse(struct replica *r, struct conn *conn,
                       const struct client_frame *frame);
 
@@ -449,8 +553,9 @@ enum frame_outcome sync_take(struct replica *r, struct conn *conn,
                              const struct client_frame *frame);
 
 /* ---- authenticate.c */
-/* Checks a frame of a guarded connection. False: the frame was refused, or has
- * to wait. */
+/* Checks whether a frame of a guarded connection may be processed. Returns
+ * false and sets *taken if the frame was rejected for lack of authentication or
+ * must wait for a SASL result. */
 bool auth_admits(struct replica *r, struct conn *conn,
                  const struct client_frame *frame, enum frame_outcome *taken);
 void auth_take(struct replica *r, struct conn *conn,
@@ -459,7 +564,7 @@ void auth_sasl_take(struct replica *r, struct conn *conn,
                     const struct client_request *request);
 void auth_sasl_result(struct replica *r, const struct replica_input *input);
 
-/* ---- client.c */
+/* ---- dispatch.c */
 enum frame_outcome client_take(struct replica *r, struct conn *conn,
                                const struct client_frame *frame);
 void client_ping(struct replica *r, struct conn *conn);
@@ -467,21 +572,24 @@ void client_ping(struct replica *r, struct conn *conn);
 /* ---- handshake.c */
 enum frame_outcome handshake_take(struct replica *r, struct conn *conn,
                                   const struct client_frame *frame);
-/* Completes the handshake: its createSession (session_id) or the close of its
- * session was delivered, or its barrier is done. */
+/* Completes a handshake after its createSession or closeSession transaction has
+ * been applied, or its barrier has completed. session_id is the ID of a newly
+ * created session, or 0. */
 void handshake_answer(struct replica *r, const struct wait *wait,
                       uint64_t session_id);
-/* On a learner: the leader's reply to a resume, in its place in the order. */
+/* Handles the leader's reply to a session resume on a learner, once all earlier
+ * transactions have been applied. */
 void handshake_on_reply(struct replica *r, const struct peer_msg *msg);
 
 /* ---- admission.c */
 void admit_frame(struct replica *r, const struct replica_input *input);
-/* The client has hung up: its frames that wait for their turn, closeSession
- * among them, are taken now, as far as that is possible. */
+/* Processes the queued frames of a client that has disconnected, as far as
+ * possible, so that a final closeSession is not lost. */
 void admit_last_frames(struct replica *r, struct conn *conn);
-/* Processes waiting frames until the budget is used up. */
+/* Processes waiting frames until the budget is exhausted. */
 void admit_inboxes(struct replica *r);
-/* Once in a round: the turns of reads, which have a budget of their own. */
+/* Serves the fair queues of reads once per round. The work is not deducted from
+ * the scheduler's budget for this step. */
 void admit_turns(struct replica *r);
 
 #endif

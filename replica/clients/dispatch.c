@@ -3,9 +3,10 @@
 #include "proto/jute.h"
 #include "replica/replica_internal.h"
 
-/* A ping reply overtakes queued replies: it only shows that server and session
- * are alive. Then it carries zxid 0, because old C clients record any positive
- * zxid as seen, and their next setWatches would miss the changes before it. */
+/* Replies to a ping immediately, even ahead of earlier requests. A reply that
+ * overtakes others carries zxid 0, because old C clients record any positive
+ * zxid as seen, and their next setWatches would then miss the changes before
+ * it. */
 void client_ping(struct replica *r, struct conn *conn)
 {
     bool passes = !conn_idle(conn) || !list_empty(&conn->inbox);
@@ -69,7 +70,7 @@ enum frame_outcome client_take(struct replica *r, struct conn *conn,
         return FRAME_TAKEN;
     }
     if (conn->close_taken) {
-        return FRAME_TAKEN; /* only closeSession ends a session */
+        return FRAME_TAKEN; /* Ignore frames that follow closeSession. */
     }
     if (conn->asks_history) {
         return FRAME_DEFERRED;

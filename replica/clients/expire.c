@@ -1,6 +1,7 @@
-/* The leader closes expired sessions, a limited number in each tick; their
- * ephemerals are deleted with the same zxid. Only the leader's clock counts:
- * learners report live clients with STATUS. */
+/* Expires sessions on the leader, a limited number per tick. A session's
+ * ephemeral znodes are deleted in the transaction that closes it. Only the
+ * leader's clock determines expiry, and learners report their live clients in
+ * STATUS messages. */
 #include "replica/replica_internal.h"
 
 #define EXPIRED_PER_TICK 128
@@ -19,13 +20,14 @@ void expire_by_request(struct replica *r, const struct origin *origin,
                     "session=0x%llx by=0x%llx", (unsigned long long)id,
                     (unsigned long long)origin->session_id);
         propose_close(r, session, origin);
-        /* The barrier is complete when the end of the session is applied. */
+        /* Send the ZK_OK reply through a barrier, which completes once the
+         * session has been closed. */
         propose_refusal(r, origin, ZK_OK);
     }
 }
 
-/* No client could reach this server while its process was suspended, so that
- * time does not count. */
+/* Extends all sessions by the time for which the process was suspended, because
+ * no client could reach this server during that time. */
 void expire_extend(struct replica *r, uint32_t ticks_late)
 {
     if (r->role.leading && ticks_late > 0) {
@@ -47,9 +49,9 @@ void expire_sessions(struct replica *r)
         struct session *session = session_find(r->sessions, ids[i]);
         const struct conn *conn = conn_find(r, session_conn(session));
 
-        /* We are not reading this client's pings, so time that it waits for the
-         * disk or for other clients does not count. Learners report such
-         * clients, too (status.c). */
+        /* Do not expire a session whose pings are unread because the server is
+         * making it wait for the disk or for other clients. Learners report
+         * such clients as alive too (status.c). */
         if (conn != NULL && conn_unread(r, conn)) {
             session_touch(r->sessions, session, r->now_ms);
             continue;

@@ -1,5 +1,6 @@
 /* Handles a connection's first frame, which opens or resumes a session. The
- * leader decides (owner.c), for its own clients and for those of learners. */
+ * leader makes the decision (owner.c), both for its own clients and for the
+ * clients of learners. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
@@ -14,6 +15,7 @@ static void answer(struct replica *r, struct conn *conn,
     packet_copy_send(r, conn, buf_bytes(&r->scratch));
 }
 
+/* Marks the connection as open and sends the successful ConnectResponse. */
 static void begin(struct replica *r, struct conn *conn, struct session *session,
                   int64_t taken_ms)
 {
@@ -33,7 +35,7 @@ static void begin(struct replica *r, struct conn *conn, struct session *session,
     r->conns.inboxes_wake |= !list_empty(&conn->inbox);
 }
 
-/* A local session opens without the leader. */
+/* Opens a local session, which does not involve the leader. */
 static void open_local(struct replica *r, struct conn *conn,
                        const struct client_connect *connect, int64_t taken_ms)
 {
@@ -46,6 +48,8 @@ static void open_local(struct replica *r, struct conn *conn,
     begin(r, conn, session, taken_ms);
 }
 
+/* Attaches the session to this connection and closes its previous connection on
+ * this server. */
 static void resume_here(struct replica *r, struct conn *conn,
                         struct session *session, int32_t timeout_ms)
 {
@@ -58,8 +62,8 @@ static void resume_here(struct replica *r, struct conn *conn,
     session_renegotiate(session, owner_clamp_timeout(r, timeout_ms));
 }
 
-/* A local session resumes behind a sync, when all requests of its old
- * connection are delivered. */
+/* Resumes a local session. The response waits for a sync, so that all requests
+ * from the old connection are applied first. */
 static void resume_local(struct replica *r, struct conn *conn,
                          const struct zk_connect_request *request,
                          struct session *session)
@@ -75,12 +79,16 @@ static void resume_local(struct replica *r, struct conn *conn,
     to_leader_sync(r, &origin);
 }
 
+/* Returns true if the client has seen a zxid that this server has not
+ * applied. */
 static bool is_ahead(const struct replica *r, zxid_t seen)
 {
     return (int64_t)seen > (int64_t)r->zxid_delivered;
 }
 
-/* A learner may have applied a session that we have only committed. */
+/* Returns true if the session is unknown but may be created by a committed
+ * transaction that this server has not applied yet. A learner may already have
+ * applied that transaction. */
 static bool unknown_yet(const struct replica *r, uint64_t session_id)
 {
     return session_id != 0 && r->route.zxid > r->zxid_delivered &&
@@ -102,7 +110,8 @@ static void ask_leader(struct replica *r, const struct conn *conn,
         msg.type = PEER_REVALIDATE;
         msg.revalidate.origin_request = conn->attachment;
         msg.revalidate.timeout_ms = timeout_ms;
-        /* an incomplete password matches no session */
+        /* Leave the session ID at 0 if the password has the wrong length, so
+         * that no session matches. */
         if (request->password.len == sizeof(msg.revalidate.password)) {
             msg.revalidate.session_id = request->session_id;
             memcpy(msg.revalidate.password, request->password.ptr,
@@ -119,6 +128,7 @@ static struct session *find(const struct replica *r, uint64_t session_id)
     return session != NULL ? session : session_find(r->locals, session_id);
 }
 
+/* Tells the client that its session has expired and closes the connection. */
 static void refuse(struct replica *r, struct conn *conn)
 {
     static const uint8_t none[16];
@@ -149,8 +159,10 @@ static void begin_read_only(struct replica *r, struct conn *conn, uint64_t id,
     r->conns.inboxes_wake |= !list_empty(&conn->inbox);
 }
 
-/* Checks the password of sessions that this server knows; others may be newer
- * than its data. */
+/* Accepts a connection in read-only mode. A known session must present its
+ * password. For an unknown global session, the connection is closed without
+ * reporting expiry, because the session may be newer than this server's
+ * data. */
 static void open_read_only(struct replica *r, struct conn *conn,
                            const struct client_connect *connect)
 {
@@ -189,7 +201,8 @@ enum frame_outcome handshake_take(struct replica *r, struct conn *conn,
         return FRAME_TAKEN;
     }
     if (r->service.read_only && connect.read_only) {
-        /* Another server may have newer data. */
+        /* Make the client try another server if this server's data is too old
+         * for it. */
         if (is_ahead(r, connect.request.last_zxid_seen)) {
             r->counts.connections_refused++;
             conn_close(r, conn, "client has seen a later zxid");
@@ -203,8 +216,9 @@ enum frame_outcome handshake_take(struct replica *r, struct conn *conn,
         conn_close(r, conn, "a leader that takes no clients");
         return FRAME_TAKEN;
     }
-    /* A client that has seen a later zxid than ours gets a global session: once
-     * its createSession is delivered, this server has that zxid, too. */
+    /* A client that has seen a later zxid gets a global session instead. By the
+     * time its createSession is applied, this server has caught up with that
+     * zxid. */
     if (connect.request.session_id == 0 && local_sessions_on(r) &&
         !is_ahead(r, connect.request.last_zxid_seen)) {
         open_local(r, conn, &connect, frame->taken_ms);
@@ -225,7 +239,7 @@ enum frame_outcome handshake_take(struct replica *r, struct conn *conn,
         wait.kind = WAIT_RESUME;
         wait.zxid_seen = connect.request.last_zxid_seen;
     }
-    /* The leader knows a connection by the request id of its handshake. */
+    /* The leader identifies a connection by the request ID of its handshake. */
     conn->attachment = wait_add(r, &wait);
     if (local != NULL) {
         resume_local(r, conn, &connect.request, local);
@@ -235,8 +249,9 @@ enum frame_outcome handshake_take(struct replica *r, struct conn *conn,
     return FRAME_TAKEN;
 }
 
-/* After a loss of data many clients arrive at once: one line counts them
- * all. */
+/* Logs that a client has seen a later zxid than the ensemble has. The message
+ * is rate-limited and includes a count, because many such clients arrive at
+ * once after data loss. */
 static void log_ahead(struct replica *r, const struct conn *conn,
                       zxid_t zxid_seen)
 {
@@ -257,10 +272,11 @@ static void log_ahead(struct replica *r, const struct conn *conn,
     r->conns.handshakes.ahead_count = 0;
 }
 
-/* The client has seen a later zxid than the ensemble has, although the leader
- * was confirmed and all its txns are applied: the data were restored from an
- * older copy. The reply "expired" means to the client that its ephemerals are
- * gone, so the session is closed first. */
+/* Closes the session of a client that has seen a later zxid than the ensemble
+ * has, even though the leader is confirmed and all its transactions are
+ * applied. This happens when the data was restored from an older copy. The
+ * session is closed before the client is told that it has expired, because the
+ * client then assumes that its ephemeral znodes are gone. */
 static void end_session(struct replica *r, struct conn *conn,
                         const struct wait *resume)
 {
@@ -273,7 +289,7 @@ static void end_session(struct replica *r, struct conn *conn,
     };
 
     if (!to_leader_possible(r)) {
-        /* The client will try again. */
+        /* Close the connection so that the client retries. */
         conn_close(r, conn, "client has seen a later zxid");
         return;
     }
@@ -299,7 +315,7 @@ void handshake_answer(struct replica *r, const struct wait *wait,
     struct conn *conn = conn_find(r, wait->conn_id);
     struct session *session;
 
-    /* The client has disconnected; its session expires later. */
+    /* The client has disconnected. Its session will expire in the usual way. */
     if (conn == NULL) {
         return;
     }
@@ -309,8 +325,8 @@ void handshake_answer(struct replica *r, const struct wait *wait,
         session_attach(session_find(r->sessions, session_id), conn_id(conn));
     }
     session = find(r, conn->session_id);
-    /* After an accepted resume the session is attached to this connection,
-     * unless it ended meanwhile. */
+    /* If the resume was accepted, the session is attached to this connection,
+     * unless the session has been closed in the meantime. */
     if (session == NULL || session_conn(session) != conn_id(conn)) {
         if (is_ahead(r, wait->zxid_seen)) {
             log_ahead(r, conn, wait->zxid_seen);
@@ -326,18 +342,20 @@ void handshake_answer(struct replica *r, const struct wait *wait,
     begin(r, conn, session, wait->taken_ms);
 }
 
-/* The leader may not know of an older connection of this session here: close
- * it. */
+/* Attaches a resumed session to this connection. Also closes any older
+ * connection of the session on this server, which the leader may not know
+ * about. */
 static void attach(struct replica *r, struct conn *conn, int32_t timeout_ms)
 {
     struct session *session = session_find(r->sessions, conn->session_id);
 
-    if (session != NULL) { /* otherwise it has ended meanwhile */
+    if (session != NULL) { /* The session may have been closed since. */
         resume_here(r, conn, session, timeout_ms);
     }
 }
 
-/* All requests of the session's old connection are delivered by now. */
+/* At this point, all requests from the session's old connection have been
+ * applied. */
 void handshake_on_reply(struct replica *r, const struct peer_msg *msg)
 {
     uint64_t origin_request = msg->revalidate_reply.origin_request;

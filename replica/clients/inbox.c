@@ -1,5 +1,5 @@
-/* Client frames: decoded once, and kept in the inbox of their connection until
- * they are processed. */
+/* Implements the inbox, a per-connection queue that holds client frames until
+ * they can be processed. */
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
@@ -12,8 +12,9 @@ static size_t size_of(size_t len)
     return (sizeof(struct held_frame) + len + align - 1) / align * align;
 }
 
-/* Frames of a pipeline share blocks, which grow with the inbox: an allocation
- * for each would cost more than to answer it. */
+/* Allocates space for a frame. Pipelined frames share blocks whose size grows
+ * with the inbox, because a separate allocation would cost more than processing
+ * the request. */
 static struct held_frame *place(struct conn *conn, size_t size)
 {
     size_t block_size =

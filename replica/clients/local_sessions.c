@@ -1,16 +1,22 @@
-/* Local sessions (localSessionsEnabled), which only this server knows. They
- * cost no write; the server itself expires them. Before such a session can own
- * an ephemeral node, a createSession makes it known to all (an upgrade): until
- * that is delivered here, its client's frames wait. If the leader is lost
- * meanwhile, the outcome is unknown: this server forgets the session, and the
- * next leader knows whether it exists. */
+/* Implements local sessions (localSessionsEnabled), which only this server
+ * knows. Creating one needs no write, and this server expires it itself.
+ *
+ * Before a local session can own an ephemeral znode, it is upgraded to a global
+ * session by a createSession transaction. The client's frames wait until that
+ * transaction is applied here. If the leader is lost in the meantime, the
+ * outcome is unknown, so this server drops the local session and the next
+ * leader determines whether the global one exists. */
 #include "replica/replica_internal.h"
 
-#define VERSION_LEAST 3 /* of the leader's protocol */
+/* The oldest protocol version in which the leader supports local sessions. */
+#define VERSION_LEAST 3
 #define EXPIRED_PER_TICK 128
-#define COUNT_BITS 13 /* of the counter for ids made in the same ms */
+/* The width of the counter that distinguishes session IDs created in the same
+ * millisecond. */
+#define COUNT_BITS 13
 
-/* The body may drop the session. session and after are names of variables. */
+/* Iterates over all local sessions. The loop body may remove the current one.
+ * session and after are the names of the loop variables to declare. */
 /* NOLINTBEGIN(bugprone-macro-parentheses) */
 #define LOCALS_EACH(r, session, after)                                      \
     for (struct session *session = session_next((r)->locals, NULL), *after; \
@@ -19,8 +25,9 @@
          session = after)
 /* NOLINTEND(bugprone-macro-parentheses) */
 
-/* The wall clock makes ids unique over restarts. If it was set back, ids of
- * upgraded sessions may be in use. */
+/* IDs start from the wall clock time, which makes them unique across restarts.
+ * If the clock was set back, an upgraded session may still be using an ID, so
+ * such IDs are skipped. */
 uint64_t local_session_id(struct replica *r)
 {
     uint64_t id;
@@ -82,7 +89,7 @@ static bool makes_ephemeral(const struct client_request *request)
         }
         return false;
     }
-    /* In a multi, createTTL can make ephemerals, too. */
+    /* Inside a multi, createTTL can also create an ephemeral znode. */
     return (request->op == ZK_OP_CREATE || request->op == ZK_OP_CREATE2 ||
             request->op == ZK_OP_CREATE_TTL) &&
            (request->create.flags == ZK_EPHEMERAL ||
@@ -158,7 +165,9 @@ void locals_begin(struct replica *r)
         if (!local_sessions_on(r)) {
             drop(r, session, "the leader's release knows no local sessions");
         } else if (alone && session_conn(session) == 0) {
-            drop(r, session, NULL); /* its client cannot resume it */
+            /* The client cannot reconnect to a leader that accepts no
+             * clients. */
+            drop(r, session, NULL);
         }
     }
     session_touch_all(r->locals, r->now_ms);
@@ -174,8 +183,8 @@ void locals_end(struct replica *r)
     }
 }
 
-/* Clients may have seen a later state than the restored tree has, which no
- * watch event could report. */
+/* This is needed after a restore, because clients may have seen a later state
+ * than the restored tree, and no watch event could report the difference. */
 void locals_drop(struct replica *r)
 {
     LOCALS_EACH(r, session, after)
@@ -184,8 +193,8 @@ void locals_drop(struct replica *r)
     }
 }
 
-/* While this server does not serve, no client can reconnect to it, so its
- * sessions do not expire. */
+/* Expires local sessions. They do not expire while this server is not serving,
+ * because their clients cannot reconnect during that time. */
 void locals_tick(struct replica *r, uint32_t ticks_late)
 {
     uint64_t *ids;

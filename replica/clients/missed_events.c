@@ -1,4 +1,6 @@
-/* Reports the changes that watches have missed. */
+/* Reports the changes that watches have missed. Each affected connection has a
+ * backlog of notes, which are actions to perform when it regains read access.
+ * See missed_events.h for the design. */
 #include "replica/clients/missed_events.h"
 
 #include <string.h>
@@ -18,18 +20,20 @@ enum action { SEND_EVENT, RESTORE_WATCH, RECONNECT };
 struct note {
     struct list link;
     enum action action;
-    enum zk_event_type type; /* SEND_EVENT */
-    enum watch_list which;   /* RESTORE_WATCH */
-    zxid_t zxid_seen;        /* RESTORE_WATCH */
-    struct slice path;       /* stored after the struct */
+    enum zk_event_type type; /* The event type, for SEND_EVENT. */
+    enum watch_list which;   /* The kind of watch, for RESTORE_WATCH. */
+    zxid_t zxid_seen;  /* The client's last seen zxid, for RESTORE_WATCH. */
+    struct slice path; /* The bytes are stored directly after this struct. */
 };
 
 struct backlog {
-    struct map_link link; /* the key is the ID of the connection */
+    struct map_link link; /* Keyed by connection ID. */
     /* RECONNECT notes first, then other notes from oldest to newest. */
     struct list notes;
     size_t bytes;
-    bool reconnect; /* close the connection after the other notes */
+    /* True if the connection must be closed after its other notes are
+     * processed. */
+    bool reconnect;
     /* The values at the last check. The connection can regain access only if a
      * subtree ACL changes or the client adds credentials. */
     uint64_t fence_changes;
@@ -171,7 +175,8 @@ void missed_events_withhold(struct replica *r, const struct conn *conn,
          path);
 }
 
-/* Returns an enum zk_event_type, or 0 if no event was missed. */
+/* Returns the enum zk_event_type that a watch would have reported since the
+ * zxid in seen, or 0 if no event was missed. */
 static int missed_event(enum watch_list which, const struct znode *node,
                         int64_t seen)
 {
@@ -210,8 +215,8 @@ static bool may_read(const struct replica *r, const struct conn *conn,
     return verdicts->data[acl_id] == ALLOWED;
 }
 
-/* Sends the event that the client missed, before the reply, or else sets the
- * watch. Without READ permission on the node no event is sent, as always. */
+/* A missed event is sent before the setWatches reply. As with any watch, no
+ * event is sent if the client lacks READ permission on the znode. */
 void missed_events_restore_watch(struct replica *r, struct conn *conn,
                                  enum watch_list which, struct slice path,
                                  zxid_t zxid_seen, struct buf *verdicts)
@@ -219,7 +224,8 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
     const struct znode *node;
     int event;
 
-    /* As a get sets no watch there: it would show by its end that the node has
+    /* Do not set the watch while a subtree ACL denies access, just as getData
+     * would not. The disappearance of the watch would reveal that the znode has
      * changed. */
     if (!fence_admits_read(r, conn, path)) {
         keep(r, conn,

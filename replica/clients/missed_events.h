@@ -15,7 +15,7 @@
 
 #include "replica/clients/conns.h"
 
-/* The lists of setWatches, in wire order. */
+/* The path lists in a setWatches request, in wire order. */
 enum watch_list {
     LIST_DATA,
     LIST_EXIST,
@@ -26,7 +26,9 @@ enum watch_list {
 };
 
 struct missed_events {
-    struct map by_conn; /* backlogs by connection, in the order of checking */
+    /* The backlog of each connection, in the order in which they are
+     * checked. */
+    struct map by_conn;
     size_t bytes;
 };
 

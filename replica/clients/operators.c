@@ -1,6 +1,7 @@
-/* Each server has a password for the operator of its machine
- * (server/process/operator.h). The members accept one another's: their hellos
- * have the digests. */
+/* Tracks the operator credentials of the other servers. Each server has a
+ * password for the operator of its machine (server/process/operator.h). The
+ * servers exchange the digests of these passwords in their hello messages and
+ * accept one another's operators. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 

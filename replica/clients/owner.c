@@ -1,9 +1,12 @@
-/* The owner of a session: a server and one of its connections. The leader keeps
- * it in memory as (server, request id of the handshake). When a session moves,
- * its old connection loses it at once, and late requests of that are dropped. A
- * resume through another server is also a transaction: the old server may be
- * slow or cut off, and must close its connection before it serves under the
- * next leader, which does not know the owner (ZOOKEEPER-417). */
+/* Tracks which server and connection own each session. The leader keeps the
+ * owner in memory as a server ID and the request ID of the connection's
+ * handshake (the attachment). When a session moves, its old connection loses
+ * ownership immediately, and late requests from that connection are dropped.
+ *
+ * Resuming a session on another server also creates a transaction. The old
+ * server may be slow or partitioned, and it must close its connection before it
+ * serves under the next leader, which does not know the owner
+ * (ZOOKEEPER-417). */
 #include "base/bytes.h"
 #include "base/check.h"
 #include "proto/apache/session.h"
@@ -52,7 +55,8 @@ void owner_on_open(struct replica *r, uint64_t server_id,
     origin.session_id = msg->open_session.session_id != 0
                             ? msg->open_session.session_id
                             : session_id_make(server_id, zab_next_zxid(r->zab));
-    /* The client of a local session has received its password already. */
+    /* Keep the password of a local session that is being upgraded, because its
+     * client has already received it. */
     if (r->config.zookeeper_passwords && msg->open_session.session_id == 0) {
         apache_session_password(origin.session_id, password);
     }
@@ -77,8 +81,9 @@ static void propose_move(struct replica *r, const struct session *session,
     propose_txn(r, &txn);
 }
 
-/* Closes the connection of this handshake, open or still waiting, if it still
- * owns the session. */
+/* Closes the local connection with this session ID and attachment, whether it
+ * is open or still in its handshake. Does nothing if there is no such
+ * connection. */
 static void close_conn(struct replica *r, uint64_t id, uint64_t attachment,
                        const char *why)
 {
@@ -96,8 +101,9 @@ static void close_conn(struct replica *r, uint64_t id, uint64_t attachment,
     }
 }
 
-/* A learner that is not synced will send RECLAIM, and gets SESSION_MOVED
- * then. */
+/* Tells a server that its connection no longer owns the session. A learner that
+ * is not synchronized is skipped, because it will receive SESSION_MOVED in
+ * response to its RECLAIM. */
 static void send_session_moved(struct replica *r, uint64_t id,
                                uint64_t server_id, uint64_t attachment)
 {
@@ -131,8 +137,10 @@ static void set_owner(struct replica *r, struct session *session,
     }
 }
 
-/* A number is not enough: a machine and the one that replaces it have the same.
- * The upper half of a request id identifies the process. */
+/* Returns true if the session is being resumed on the server process that
+ * already owns it. The server ID is not sufficient, because a replacement
+ * machine reuses it, so the upper half of the request ID, which identifies the
+ * process, is compared too. */
 static bool stays(const struct session *session, uint64_t server_id,
                   uint64_t origin_request)
 {
@@ -144,7 +152,8 @@ static void accept_owner(struct replica *r, struct session *session,
                          uint64_t server_id, const struct peer_msg *msg)
 {
     uint64_t origin_request = msg->revalidate.origin_request;
-    /* A removed server may still have the old connection, and be added
+    /* Even a standalone server must record the move after a membership change,
+     * because a removed server may still hold the old connection and be added
      * again. */
     bool others = !r->standalone || r->members.record.payload != NULL;
     bool moves = others && !stays(session, server_id, origin_request);
@@ -155,8 +164,8 @@ static void accept_owner(struct replica *r, struct session *session,
                         owner_clamp_timeout(r, msg->revalidate.timeout_ms));
     session_touch(r->sessions, session, r->now_ms);
     if (server_id == r->self_id) {
-        /* The session is attached before the reply is sent, so that it does not
-         * expire while the client waits for us. */
+        /* Attach the session before the reply is sent, so that it does not
+         * expire while the client is waiting. */
         wait = wait_find(r, origin_request);
         session_attach(session, wait == NULL ? 0 : wait->conn_id);
     }
@@ -182,9 +191,10 @@ static void refuse(struct replica *r, uint64_t server_id,
                              .session_id = msg->revalidate.session_id});
 }
 
-/* The decision is made at once, by the applied sessions and those being closed.
- * The reply waits for a barrier: by then all requests of the old connection are
- * delivered, and a leader that was replaced sends no reply. */
+/* Decides immediately whether a session may be resumed, based on the applied
+ * sessions and those being closed. The reply waits for a barrier, which
+ * guarantees that all requests from the old connection have been applied and
+ * that a deposed leader does not reply. */
 void owner_on_revalidate(struct replica *r, uint64_t server_id,
                          const struct peer_msg *msg)
 {
@@ -201,6 +211,8 @@ void owner_on_revalidate(struct replica *r, uint64_t server_id,
     }
 }
 
+/* Parses and consumes the next entry of a RECLAIM payload. Returns false at the
+ * end. */
 static bool next_claim(struct slice *claims, struct origin *origin,
                        int32_t *timeout_ms)
 {
@@ -247,7 +259,7 @@ static void reclaim(struct replica *r, const struct origin *origin,
     if (!owner_accepts(r, session, origin)) {
         return;
     }
-    /* The client keeps the time-out that the last leader gave it. */
+    /* Keep the timeout that the client negotiated with the previous leader. */
     if (timeout_ms > 0) {
         session_renegotiate(session, timeout_ms);
     }
@@ -273,7 +285,7 @@ static void touch_owned(struct replica *r, const struct origin *origin)
 {
     struct session *session = session_find(r->sessions, origin->session_id);
 
-    /* Deadlines exist only while we lead. */
+    /* Only the leader tracks session deadlines. */
     if (r->role.leading && session != NULL && is_owner(session, origin)) {
         session_touch(r->sessions, session, r->now_ms);
     }
@@ -296,7 +308,8 @@ void owner_touch(struct replica *r, uint64_t server_id,
     }
 }
 
-/* Learners report their own connections, with RECLAIM. */
+/* Only this server's connections are recorded here. Learners report theirs in
+ * RECLAIM messages. */
 void owner_begin(struct replica *r)
 {
     struct session *session = NULL;
@@ -317,17 +330,19 @@ void owner_on_moved(struct replica *r, const struct peer_msg *msg)
                "session moved to another server");
 }
 
-/* SESSION_MOVED may be lost with its leader, but the transactions of the
- * session's new server arrive, before we serve under the next leader. A
- * connection that is open here was resumed after all earlier ones, so this one
- * is newer. */
+/* A SESSION_MOVED message can be lost when the leader fails, but the
+ * transactions from the session's new server always arrive before this server
+ * serves under the next leader. Any connection that is open here was resumed
+ * after all earlier transactions, so the connection that sent this transaction
+ * must be newer. */
 void owner_delivered(struct replica *r, const struct txn *txn)
 {
     struct session *session;
     struct conn *conn;
 
-    /* Transactions that a server creates itself have no request. Another
-     * machine may have had our number meanwhile. */
+    /* Ignore transactions that no client requested and those from this process.
+     * The server ID alone is not conclusive, because another machine may have
+     * used it in the meantime. */
     if (txn->origin_request == 0 || (txn->origin_id == r->self_id &&
                                      wait_is_ours(r, txn->origin_request))) {
         return;

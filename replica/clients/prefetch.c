@@ -1,12 +1,14 @@
-/* Frames of many clients touch memory that other work has evicted from the
- * cache: connections, sessions, nodes. Their cache misses would follow one
- * another; prefetching for several frames overlaps them. */
+/* Prefetches the connections, sessions and znodes that upcoming frames will
+ * use. With many clients, this memory has usually been evicted from the CPU
+ * cache. Prefetching for several frames at once overlaps cache misses that
+ * would otherwise occur one after another. */
 #include "base/prefetch.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-/* In most requests a path follows xid and type. */
+/* Guesses the path of a request without decoding it. In most requests, the path
+ * follows the xid and the opcode. */
 static struct slice path_of(struct slice frame)
 {
     uint32_t len;

@@ -1,11 +1,12 @@
-/* The queue of a connection's replies. They leave in the order of the requests;
- * a read that came behind a write waits in the queue and is run there. */
+/* Sends each connection's replies in request order. A read that arrives after a
+ * pending write is stored in the reply queue and runs when it reaches the
+ * head. */
 #include "base/bytes.h"
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-/* A held read is stored behind the time when it came and its round (linear.c),
- * 8 bytes each. */
+/* The size of the prefix of a queued read, which holds the arrival time and the
+ * required round (linearizable.c) in 8 bytes each. */
 #define HELD_PREFIX ((size_t)16)
 
 static bool run_read(struct replica *r, struct conn *conn,
@@ -63,16 +64,17 @@ static bool may_begin_job(const struct replica *r, const struct conn *conn)
              r->ordered_replies.count == 0));
 }
 
-/* Returns false if the read has to wait longer. */
+/* Runs the read at the head of the reply queue. Returns false if the read must
+ * keep waiting or has become a job. */
 static bool run_held(struct replica *r, struct conn *conn, struct blob *held)
 {
     struct client_frame frame = held_frame(held);
 
     if (conn->output >= r->config.output_mark) {
-        return false; /* CLIENT_DRAINED resumes it */
+        return false; /* REPLICA_CLIENT_DRAINED will resume the read. */
     }
     if (r->job.type != JOB_NONE && r->job.conn == conn) {
-        return false; /* the end of the job resumes it */
+        return false; /* The queue resumes when this connection's job ends. */
     }
     if (bytes_load64(blob_bytes(held).ptr + 8) > r->linear.done &&
         conn->state == CONN_OPEN) {
@@ -93,7 +95,8 @@ static bool run_held(struct replica *r, struct conn *conn, struct blob *held)
             return false;
         }
         r->questions.turn = false;
-        frame.taken_ms = r->now_ms; /* the wait says nothing of the server */
+        /* Exclude the rate limiter's delay from the latency statistics. */
+        frame.taken_ms = r->now_ms;
     }
     budget_charge(&r->budget, COST_FRAME);
     if (run_read(r, conn, &frame)) {
@@ -211,7 +214,7 @@ void answer_sync(struct replica *r, uint64_t origin_request,
     int err =
         client_request_decode(blob_bytes(wait->frame), r->arena, &request);
 
-    CHECK(err == 0); /* it was decoded when it arrived */
+    CHECK(err == 0); /* The frame was decoded successfully on arrival. */
     reply.path = request.path;
     answer_waiting(r, origin_request, wait, &reply);
 }
@@ -275,7 +278,8 @@ static void restart_job(struct replica *r, struct conn *conn)
 
 void answer_job(struct replica *r)
 {
-    struct conn *conn = r->job.conn; /* NULL: the job is a checkpoint */
+    /* A job without a connection is a checkpoint. */
+    struct conn *conn = r->job.conn;
 
     if (conn == NULL) {
         (void)job_slice(r);
@@ -290,23 +294,24 @@ void answers_drained(struct replica *r, struct conn *conn)
 {
     conn->output = 0;
     r->conns.inboxes_wake |= !list_empty(&conn->inbox);
-    /* While much output was unsent the server did not read from this client, so
-     * its pings did not count. That it takes its output counts as a sign of
-     * life. */
+    /* Treat the consumption of output as a sign of life, because the server did
+     * not read the client's pings while the output was backed up. */
     conn_touch(r, conn);
     if (conn_idle(conn)) {
         return;
     }
     if (frames_wait(r)) {
-        /* The reads would see half of a txn, so they run later. */
+        /* Defer the reads, because they could see a partially applied
+         * transaction. */
         conn_wait_turn(r, conn);
     } else {
         answers_send(r, conn);
     }
 }
 
-/* The reads run even if the client has not taken earlier answers: later they
- * would show the write, and the write must not wait for a slow client. */
+/* The reads run even if the client has not consumed earlier replies. Running
+ * them later would expose the write, and the write must not wait for a slow
+ * client. */
 bool answers_run_reads(struct replica *r, struct conn *conn)
 {
     struct reply_queue_head head;
@@ -328,8 +333,8 @@ bool answers_run_reads(struct replica *r, struct conn *conn)
                 if (r->job.type == JOB_NONE) {
                     read_job_begin(r, conn, &frame, head.bytes);
                 } else {
-                    /* Run the other connection's job, so that this one can go
-                     * on. */
+                    /* Advance the other connection's job, so that this read can
+                     * start when the job finishes. */
                     answer_job(r);
                 }
                 return false;

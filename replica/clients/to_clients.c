@@ -1,8 +1,8 @@
-/* Packets to clients: replies with their headers, and watch events. */
+/* Encodes replies and watch events, and sends them to clients. */
 #include "base/bytes.h"
 #include "replica/replica_internal.h"
 
-/* Offset of the zxid in a reply: after length and xid. */
+/* The offset of the zxid in a reply packet, after the length and the xid. */
 #define ZXID_AT 8
 
 uint8_t *packet_alloc(struct replica *r, size_t size)
@@ -27,8 +27,9 @@ void packet_copy_send(struct replica *r, struct conn *conn, struct slice packet)
     packet_send(r, conn, arena_copy(r->out->bytes, packet));
 }
 
-/* The reply to a write is sent whatever its size (bounded by the request), as
- * the write was applied. Only reads are refused. */
+/* Only reads are rejected. The reply to a write is always sent, because the
+ * write has already been applied and the request bounds the size of the
+ * reply. */
 void reply_too_big(struct replica *r, struct conn *conn, size_t size,
                    struct client_reply *reply)
 {
@@ -37,9 +38,9 @@ void reply_too_big(struct replica *r, struct conn *conn, size_t size,
     if (op != NULL && op->kind == ZK_OP_WRITE) {
         return;
     }
-    /* ZooKeeper sends a multiRead's reply whatever its size, and its client
-     * then closes the connection. Programs that handle this error ask for each
-     * znode alone. */
+    /* ZooKeeper sends a multiRead reply of any size, and its client then closes
+     * the connection. Report the same connection loss, because applications
+     * react to it by reading each znode separately. */
     reply->code = reply->op == ZK_OP_MULTI_READ ? ZK_CONNECTION_LOSS
                                                 : ZK_MARSHALLING_ERROR;
     replica_log(r, REPLICA_WARN, "reply_too_big",
@@ -49,8 +50,9 @@ void reply_too_big(struct replica *r, struct conn *conn, size_t size,
                 quoted(r, r->reading));
 }
 
-/* An event may overtake a reply with a lower zxid. Clients overwrite the zxid
- * that they have seen with each header, so it must never decrease. */
+/* Returns the zxid to put in a reply header, which is never lower than one sent
+ * before. An event can overtake a reply with a lower zxid, and clients
+ * overwrite their last seen zxid with every header. */
 static zxid_t raise_zxid(struct conn *conn, zxid_t zxid)
 {
     if (zxid > conn->zxid_sent) {

@@ -1,13 +1,13 @@
-/* Operators' questions: searches, lists of sessions, the server's load. Each
- * request of one is a page of work, and waits for its turn: one page runs for
- * each wake-up of the loop, and all together take a small part of its time,
- * however many clients ask without a pause. */
+/* Rate-limits administrative queries: searches, session lists and load reports.
+ * Each request produces one page of results. At most one page runs per wake-up
+ * of the event loop, and all such queries together use only a small fraction of
+ * the loop's time, however many clients send them. */
 #include "replica/replica_internal.h"
 
-/* The part of the time: one of so many units of budget. */
+/* Administrative queries may use 1/SHARE of the server's time. */
 #define SHARE 10
-/* Likewise, the part of a slice that a request and its reply take at least, as
- * they wake up both sides. */
+/* Each query is also charged 1/COST_PART of a step's budget, for the wake-ups
+ * that its request and reply cause. */
 #define COST_PART 50
 
 bool question_is(const struct client_frame *frame)
@@ -28,8 +28,8 @@ void question_wait(struct replica *r, struct conn *conn)
     list_push_back(&r->questions.waiters, &conn->in_waiters);
 }
 
-/* A server without other work wakes up once in a tick, so this much may be
- * saved up. */
+/* Returns the budget that is currently available for queries. Up to one tick's
+ * worth can accumulate, because an idle server wakes up only once per tick. */
 static int64_t budget_now(const struct replica *r)
 {
     int64_t per_ms = 1 + r->config.slice_units / SHARE;

@@ -1,4 +1,7 @@
-/* Decides whose turn it is. turns.h has the idea. */
+/* Implements fair queuing of client requests: round-robin among identities, and
+ * then among the connections of each identity. Each identity has one queue
+ * (struct turn_lane) for reads and one for writes. A turn is the period in
+ * which one queue is being served. See fair_queue.h for the design. */
 #include "replica/replica_internal.h"
 
 void turns_init(struct replica *r)
@@ -17,10 +20,15 @@ static enum turn_kind kind_of(const struct client_frame *frame)
                : TURN_READS;
 }
 
-/* In its turn a connection goes on with frames of both kinds, and the lane of
- * that turn pays for them. But a write never passes the identity's waiting
- * writes. Nor does it pass the deliveries, unless it is the only one: these
- * would never end, and all less urgent work waits for them. */
+/* Returns true if the ordering rules allow a request of this kind to be
+ * processed now. in_turn is true if the request's connection is being served in
+ * the current turn. Such a connection may process both reads and writes, and
+ * both are charged to the queue that is being served.
+ *
+ * Outside a write turn, a write must not overtake the identity's queued writes.
+ * It must also wait for pending deliveries, unless the identity has no writes
+ * in flight. Otherwise, a stream of new writes could keep the delivery queue
+ * from draining and starve all lower-priority work. */
 static bool may_take(const struct replica *r,
                      const struct client_identity *identity,
                      enum turn_kind kind, bool in_turn)
@@ -45,7 +53,8 @@ enum frame_outcome turn_take(struct replica *r, struct conn *conn,
     struct turn_spent *spent;
     bool in_turn;
 
-    /* A client that authenticates has not shown its identity yet. */
+    /* Process pings and authentication requests immediately. A client that is
+     * still authenticating has not established its identity yet. */
     if (frame->op != NULL && frame->op->kind == ZK_OP_SESSION) {
         return client_take(r, conn, frame);
     }
@@ -64,7 +73,8 @@ enum frame_outcome turn_take(struct replica *r, struct conn *conn,
     return outcome;
 }
 
-/* A write is possible when the deliveries are done. */
+/* Queued writes qualify only if no deliveries are pending and the leader can
+ * accept requests. */
 bool turns_due(const struct replica *r)
 {
     return (!list_empty(&r->turns.lanes[TURN_READS]) ||
@@ -95,8 +105,9 @@ static bool has_room(const struct replica *r,
            (kind == TURN_READS || to_leader_possible(r));
 }
 
-/* A lane goes to the back with its turn. So if the first one has had its share
- * of this round, the others have had theirs, or have just come. */
+/* A queue moves to the back of the list when its turn starts. If the first
+ * queue has used up its budget for this round, every other queue has therefore
+ * either had its turn or only just been added, and the search can stop. */
 bool turn_begin(struct replica *r, enum turn_kind kind)
 {
     struct list *lanes = &r->turns.lanes[kind];

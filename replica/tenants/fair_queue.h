@@ -1,68 +1,91 @@
-/* Identities take turns, then the connections of one identity.
+/* Fair queuing keeps a busy client identity from delaying other clients.
+ * Identities are served in round-robin order, and so are the connections of
+ * each identity.
  *
- * Most of a request's time is that of its socket, and a reply is sent only at
- * the end of the loop's wake-up. So a quiet client is fast only if wake-ups are
- * short. While several identities are active, each may do a little work in one
- * round, which is one list of effects, and have a few writes in flight. Its
- * other frames wait in their inboxes. The sockets are still read: a client that
- * waits for replies sends little but pings.
+ * Socket I/O dominates the cost of a request, and replies are sent only at the
+ * end of a wake-up of the event loop, so a lightly loaded client gets low
+ * latency only if wake-ups are short. While several identities are active, each
+ * may therefore do only a little work per round (one list of effects) and have
+ * only a few writes in flight. Its other frames wait in their inboxes. The
+ * sockets are still read, because a client that is waiting for replies sends
+ * little besides pings.
  *
- * An identity that is alone in the ensemble has no limits. */
+ * No limits apply while only one identity is active in the ensemble. */
 #ifndef CORRAL_REPLICA_TENANTS_FAIR_QUEUE_H
 #define CORRAL_REPLICA_TENANTS_FAIR_QUEUE_H
 
 #include "replica/clients/conns.h"
 
-/* In the place of an identity's hash. */
+/* Reserved values of an identity hash, which mean that no identity or more than
+ * one is active. */
 #define IDENTITY_NONE UINT64_C(0)
 #define IDENTITY_SEVERAL UINT64_C(1)
 
-/* Reads go on while writes wait for the leader. A sync counts as a write. */
+/* Reads and writes are queued separately, so that reads can proceed while
+ * writes wait for the leader. A sync counts as a write. */
 enum turn_kind { TURN_READS, TURN_WRITES, TURN_KINDS };
 
-/* Work in the latest round that had any, in the units of a step's budget. */
+/* The work done in the most recent round that had any, in budget units. */
 struct turn_spent {
     uint64_t round;
-    uint64_t conn_id; /* of the latest request */
+    uint64_t conn_id; /* The connection that sent the latest request. */
     size_t units;
 };
 
-/* An identity's connections whose first waiting frame is of one kind. */
+/* A queue of one identity's connections whose next waiting frame is of the same
+ * kind (read or write). */
 struct turn_lane {
-    struct list conns; /* by in_inboxes */
-    struct list link;  /* in turns.lanes or turns.full, if conns has any */
+    struct list conns; /* The connections, linked by conn.in_inboxes. */
+    /* Links the queue into turns.lanes or turns.full while it has
+     * connections. */
+    struct list link;
     struct turn_spent spent;
-    bool full; /* link is in turns.full */
+    bool full; /* True while the queue is in turns.full. */
 };
 
 struct client_identity {
-    struct map_link by_hash; /* of its name; the same on all servers */
+    /* Keyed by the hash of the identity's name, which is the same on all
+     * servers. */
+    struct map_link by_hash;
     struct turn_lane lanes[TURN_KINDS];
-    struct turn_spent answers; /* to its writes */
-    uint32_t in_flight;        /* the weights of its writes */
-    uint32_t refs;             /* connections, waits, and its current turn */
+    /* The work spent on replying to this identity's writes. */
+    struct turn_spent answers;
+    /* The total weight of this identity's writes in flight. */
+    uint32_t in_flight;
+    /* References held by connections, pending requests and the current turn. */
+    uint32_t refs;
 };
 
-/* ---- identities.c */
+/* Tracks which client identities are active (identities.c). */
 struct identities {
     struct map by_hash;
-    /* Its requests need no checks until the next tick; or NULL. */
+    /* The only active identity, whose requests bypass fair queuing until the
+     * next tick, or NULL. */
     const struct client_identity *alone;
-    uint64_t last; /* hash of the latest active one, here or on a learner */
+    /* The hash of the most recently active identity, on this server or on a
+     * learner. */
+    uint64_t last;
     int64_t last_ms;
-    uint64_t for_status; /* who was active here since the last STATUS */
+    /* The identity that was active here since the last STATUS message: a hash,
+     * IDENTITY_NONE or IDENTITY_SEVERAL. */
+    uint64_t for_status;
     int64_t several_until_ms;
-    /* The time of the fastest write: of late, and since period_ms. */
+    /* The lowest recent write latency, and the lowest in the period that began
+     * at period_ms. */
     uint32_t fastest_ms, period_fastest_ms;
     int64_t period_ms;
 };
 
-/* ---- turns.c */
+/* The state of the round-robin scheduling (fair_queue.c). */
 struct turns {
-    struct list lanes[TURN_KINDS]; /* in the order of their turns */
-    struct list full;              /* lanes of writes with too many in flight */
+    /* The waiting queues of each kind, in the order in which they will be
+     * served. */
+    struct list lanes[TURN_KINDS];
+    /* Write queues whose identity has reached its limit of writes in flight. */
+    struct list full;
     uint64_t round;
-    /* The current turn, if identity is not NULL. */
+    /* The identity, connection and queue being served. identity is NULL between
+     * turns. */
     struct client_identity *identity;
     const struct conn *conn;
     enum turn_kind kind;
@@ -70,42 +93,54 @@ struct turns {
 
 /* ---- identities.c */
 void identities_init(struct replica *r, uint64_t seed);
-void identities_finish(struct replica *r); /* after connections and waits */
+/* Frees the table. Connections and pending requests must have been freed
+ * first. */
+void identities_finish(struct replica *r);
 void identities_tick(struct replica *r);
-/* Notes that the connection's identity is active, and returns it. */
+/* Marks the connection's identity as active and returns it. */
 struct client_identity *identity_active(struct replica *r, struct conn *conn);
-/* On a leader: a learner reports a hash, or an IDENTITY_ constant. */
+/* Records activity of an identity, on this server or reported by a learner, and
+ * activates fair queuing if several are active. hash may be an IDENTITY_
+ * constant. */
 void identities_reported(struct replica *r, uint64_t hash);
-/* On a learner: the leader says that several identities are active. */
+/* Activates fair queuing on a learner because the leader has reported that
+ * several identities are active. */
 void identities_told_several(struct replica *r);
-/* The connection has authenticated: it may have another identity now. */
+/* Clears the connection's cached identity, which may have changed because the
+ * client has authenticated. */
 void identity_changed(struct replica *r, struct conn *conn);
-void identity_unref(struct replica *r,
-                    struct client_identity *identity); /* or NULL */
-/* True if the work of this round is below the limit. */
+/* Releases a reference to identity, which may be NULL. */
+void identity_unref(struct replica *r, struct client_identity *identity);
+/* Returns true if the work done in this round is within the per-identity
+ * limit. */
 bool spent_has_room(const struct replica *r, const struct turn_spent *spent);
 /* Charges the fixed cost of a request plus the given number of units. */
 void spent_add(const struct replica *r, struct turn_spent *spent,
                uint64_t conn_id, enum turn_kind kind, size_t units);
 bool identity_may_write(const struct replica *r,
                         const struct client_identity *identity);
-/* Count a write as in flight, and no longer. */
+/* Counts a write toward its identity's in-flight limit until
+ * identity_write_ended() is called. */
 void identity_write_sent(struct replica *r, const struct conn *conn,
                          struct wait *wait);
 void identity_write_ended(struct replica *r, const struct wait *wait);
 
-/* ---- turns.c */
+/* ---- fair_queue.c */
 void turns_init(struct replica *r);
-/* Like client_take(), or FRAME_OUT_OF_TURN. */
+/* Processes a frame with client_take() if fair queuing allows it. Otherwise,
+ * returns FRAME_OUT_OF_TURN. */
 enum frame_outcome turn_take(struct replica *r, struct conn *conn,
                              const struct client_frame *frame);
-/* The first frame of the inbox was out of turn: queues the connection. */
+/* Adds the connection to its identity's queue after the first frame in its
+ * inbox returned FRAME_OUT_OF_TURN. */
 void turn_wait(struct replica *r, struct conn *conn);
-/* True if a turn can begin in the next round. */
+/* Returns true if queued requests can be served in the next round. */
 bool turns_due(const struct replica *r);
-/* Begins the next identity's turn; false: none in this round. turn_next() then
- * gives its connections one by one, and NULL when the turn is over. The caller
- * takes each out of its lane. */
+/* Starts the turn of the next identity that has queued requests of this kind.
+ * Returns false if no turn can start in this round. Otherwise, turn_next()
+ * returns the identity's connections one at a time, and NULL when the turn is
+ * over. The caller must remove each connection from its queue, and finally call
+ * turn_end(). */
 bool turn_begin(struct replica *r, enum turn_kind kind);
 struct conn *turn_next(struct replica *r);
 void turn_end(struct replica *r);

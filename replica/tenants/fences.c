@@ -1,6 +1,6 @@
-/* Keeps clients' reads and events behind the fences (znode/fence.h), and counts
- * whom fences and trials refuse. The leader checks writes: znode/prep_rules.c.
- */
+/* Enforces subtree ACLs (fences, see znode/fence.h) for reads and watch events,
+ * and counts the requests that they deny or, in dry-run mode, would deny.
+ * Writes are checked on the leader by znode/prep_rules.c. */
 #include "replica/tenants/fences.h"
 
 #include "base/heavy_hitters.h"
@@ -10,16 +10,19 @@
 #include "replica/replica_internal.h"
 #include "replica/stats/activity.h"
 
-/* The log has a line for each client that a fence refuses for the first time,
- * up to this many in a period. Of known clients it has one in a period. */
+/* Limits the logging of denied requests. In each period, up to LOG_LINES_MAX
+ * lines are logged for clients that are denied for the first time, and at most
+ * one for a client that was denied before. */
 #define LOG_PERIOD_MS 10000
 #define LOG_LINES_MAX 20
 
-/* Of one fence or trial, since it was set. */
+/* Statistics about the requests that one subtree ACL has denied since it was
+ * set. */
 struct refusals {
-    struct map_link link; /* key: the address of its node */
+    struct map_link link; /* Keyed by the address of the subtree ACL's znode. */
     zxid_t czxid;
-    bool wanted; /* while those of removed fences are looked for */
+    /* The mark bit for sweeping out the statistics of removed subtree ACLs. */
+    bool wanted;
     uint64_t count;
     struct heavy_hitters clients;
 };
@@ -53,7 +56,8 @@ void fences_end(struct replica *r)
     map_finish(&r->fences.refusals);
 }
 
-/* NULL: it has refused nobody. */
+/* Returns the statistics for a subtree ACL's znode, or NULL if it has denied
+ * nothing. The statistics are reset if a new znode has reused the address. */
 static struct refusals *refusals_find(const struct replica *r,
                                       const struct znode *node)
 {
@@ -75,7 +79,8 @@ static struct refusals *refusals_find(const struct replica *r,
     return refusals;
 }
 
-/* "digest:bob", or "ip:10.0.0.7" for a client without a name. */
+/* Returns a name for the client, such as "digest:bob", or "ip:10.0.0.7" if it
+ * has not authenticated. */
 static struct slice client_name(struct replica *r,
                                 const struct fence_request *request)
 {
@@ -134,7 +139,8 @@ static const char *perm_name(enum zk_perm perm)
     }
 }
 
-/* quoted() has one buffer, and a line has three texts. */
+/* Quotes text for the log and copies it to the arena, because quoted() reuses
+ * one buffer and a log line needs three strings. */
 static const char *kept_quoted(struct replica *r, struct slice text)
 {
     const char *line = quoted(r, text);
@@ -251,7 +257,8 @@ static void put_fence(const struct replica *r, const struct fence *fence,
     buf_append_text(lines, "\n");
 }
 
-/* A page is named by the path of its first fence. */
+/* Fills one page of the report on subtree ACLs. The cursor is the path of the
+ * page's first subtree ACL. */
 enum zk_code fences_report(struct replica *r, struct report_page *page)
 {
     const struct map *map = &r->fences.table->by_path;
@@ -262,7 +269,8 @@ enum zk_code fences_report(struct replica *r, struct report_page *page)
             map, slice_make(page->after.ptr,
                             page->after.len == 1 ? 0 : page->after.len));
         if (link == NULL) {
-            return ZK_OPERATION_TIMEOUT; /* begin again */
+            /* The cursor is stale, so the client must start again. */
+            return ZK_OPERATION_TIMEOUT;
         }
     }
     for (; link != NULL && page->lines->len < page->bytes_max;
@@ -302,8 +310,9 @@ static void forget_removed(struct replica *r)
     drop_unwanted(&r->fences.refusals);
 }
 
-/* Hellos refuse such a server from now on (replica_version_least()), but its
- * link may be older than the first fence here. */
+/* Drops the links to servers whose release does not support subtree ACLs. New
+ * links from such servers are rejected (replica_version_least()), but an
+ * existing link may predate the first subtree ACL. */
 static void drop_old_links(struct replica *r)
 {
     static const char why[] = "its release does not know fences";

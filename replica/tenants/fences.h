@@ -1,4 +1,5 @@
-/* What fences let clients read, and whom they have refused on this server. */
+/* Checks reads against subtree ACLs (fences), and keeps statistics about the
+ * requests that they have denied on this server. */
 #ifndef CORRAL_REPLICA_TENANTS_FENCES_H
 #define CORRAL_REPLICA_TENANTS_FENCES_H
 
@@ -6,27 +7,32 @@
 #include "znode/fence.h"
 
 struct replica_fences {
-    const struct fences *table; /* the tree's */
+    const struct fences *table; /* The subtree ACLs, owned by the tree. */
     uint64_t changes_seen;
     struct map refusals;
     int64_t log_period_end_ms;
-    unsigned log_lines; /* in that period */
+    unsigned log_lines; /* The number of lines logged in the current period. */
 };
 
 void fences_begin(struct replica *r, uint64_t hash_seed);
 void fences_end(struct replica *r);
 void fences_tick(struct replica *r);
 
-/* For a read that the client has asked for, or an event: a refusal is counted.
- * Callers use fence_admits_read(), which mostly needs no look-up. */
+/* Returns true if the subtree ACLs allow a requested read or a watch event, and
+ * counts a denial. Call fence_admits_read() instead, which can usually skip the
+ * lookup. */
 bool fence_check_read(struct replica *r, struct conn *conn, struct slice path);
-/* Counts and logs a request that a fence or a trial has refused. */
+/* Counts and logs a request that a subtree ACL has denied, or would deny in
+ * dry-run mode. */
 void fences_count(struct replica *r, const struct fence_request *request);
 
-/* For what is left out of an answer: these count nothing. */
+/* Returns true if the subtree ACLs grant perm on the path. Denials are not
+ * counted, so use this function to filter the contents of a reply. */
 bool fence_lets(const struct replica *r, const struct conn *conn,
                 struct slice path, enum zk_perm perm);
-/* In a walk down the tree: the client may read the node's parent. */
+/* Returns true if the subtree ACLs allow reading a znode during a top-down
+ * traversal. The caller must already have checked the znode's parent. Denials
+ * are not counted. */
 bool fence_lets_into(const struct replica *r, const struct conn *conn,
                      const struct znode *node);
 

@@ -1,27 +1,34 @@
-/* The identities of clients: whether several are active, and what each has used
- * of its share. turns.h has the idea. */
+/* Detects whether several client identities are active, and tracks how much of
+ * its fair share each has used. See fair_queue.h for the design. */
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
-/* Two identities that ask within OVERLAP_MS begin turns, which last for
- * SEVERAL_MS: also a client that asks rarely finds them in force. */
+/* Fair queuing starts when two identities send requests within OVERLAP_MS of
+ * each other. It stays active for SEVERAL_MS, so that it also protects a client
+ * that sends requests rarely. */
 #define OVERLAP_MS 1000
 #define SEVERAL_MS 10000
-/* The leader repeats its word with each DIGEST. */
+/* How long fair queuing stays active on a learner after the leader has
+ * requested it. The leader repeats the request in every DIGEST message. */
 #define TOLD_MS 1000
 
-/* An identity's work in one round is this part of a slice, about 30 us. */
+/* Each identity may use 1/ROUND_PART of a step's budget per round, which is
+ * about 30 microseconds. */
 #define ROUND_PART 32
 #define BYTES_PER_UNIT 1024
 
-/* Writes in flight. Slow disks and links need more of them for the same rate,
- * so the limit grows by as many for each FLIGHT_MS of the fastest write. */
+/* An identity may have FLIGHT_WRITES writes in flight, plus another
+ * FLIGHT_WRITES for every FLIGHT_MS of the lowest write latency. Slow disks and
+ * networks need more writes in flight for the same throughput. */
 #define FLIGHT_WRITES 128U
 #define FLIGHT_MS 2
-#define FLIGHT_BYTES 1024 /* count as one more write */
-#define FLIGHT_SOCKET 3U  /* a connection with writes counts as so many more */
+/* A write's weight increases by one for each FLIGHT_BYTES of its size. */
+#define FLIGHT_BYTES 1024
+/* The extra weight of a write on a connection that has no other requests
+ * outstanding. */
+#define FLIGHT_SOCKET 3U
 #define FASTEST_PERIOD_MS 100
 
 void identities_init(struct replica *r, uint64_t seed)
@@ -40,7 +47,8 @@ void identities_tick(struct replica *r)
 {
     struct identities *all = &r->identities;
 
-    all->alone = NULL; /* its next request shows that it is still active */
+    /* Make the identity's next request record that it is still active. */
+    all->alone = NULL;
     if (r->now_ms - all->period_ms >= FASTEST_PERIOD_MS &&
         all->period_fastest_ms != UINT32_MAX) {
         all->fastest_ms = all->period_fastest_ms;
@@ -49,11 +57,11 @@ void identities_tick(struct replica *r)
     }
 }
 
-/* ---- who is active ------------------------------------------------------- */
+/* ---- Active identities ---- */
 
-/* Of the first id that the client has proved, else of its address. A digest id
- * includes the password's hash, so a client cannot use another's turns by
- * giving its name. */
+/* Returns the hash of the client's first authenticated ID, or of its address if
+ * it has none. A digest ID includes the password hash, so a client cannot
+ * consume another client's share by using the same user name. */
 static uint64_t hash_of(const struct conn *conn)
 {
     const struct zk_auth *auth =
@@ -149,7 +157,8 @@ struct client_identity *identity_active(struct replica *r, struct conn *conn)
 
 void identity_changed(struct replica *r, struct conn *conn)
 {
-    /* It may be in a lane, also when this frame was the last of its inbox. */
+    /* Move the connection out of its old identity's queue. It may be linked
+     * there even if this frame was the last in its inbox. */
     if (conn->state != CONN_GONE && !list_empty(&conn->in_inboxes)) {
         list_remove(&conn->in_inboxes);
         list_push_back(&r->conns.inboxes, &conn->in_inboxes);
@@ -159,7 +168,7 @@ void identity_changed(struct replica *r, struct conn *conn)
     conn->identity = NULL;
 }
 
-/* ---- shares -------------------------------------------------------------- */
+/* ---- Per-identity limits ---- */
 
 bool spent_has_room(const struct replica *r, const struct turn_spent *spent)
 {
@@ -178,7 +187,9 @@ void spent_add(const struct replica *r, struct turn_spent *spent,
     spent->conn_id = conn_id;
 }
 
-/* Half of globalOutstandingLimit is left for the others. */
+/* Returns true if the identity is below its limit of writes in flight. The
+ * limit never exceeds half of globalOutstandingLimit, which leaves capacity for
+ * other identities. */
 bool identity_may_write(const struct replica *r,
                         const struct client_identity *identity)
 {
@@ -210,8 +221,9 @@ static void note_time(struct identities *all, uint32_t took_ms)
     }
 }
 
-/* Writes are committed in batches. The step ends when an identity has had its
- * share of answers, so that others' reads come between them. */
+/* Writes are committed in batches, so the step ends once an identity has used
+ * its share for replies. Other clients' reads can then run in the middle of a
+ * batch. */
 void identity_write_ended(struct replica *r, const struct wait *wait)
 {
     struct client_identity *identity = wait->identity;

@@ -1,19 +1,23 @@
-/* Deletes empty containers and expired TTL nodes: the leader searches for them
- * periodically, and deletes them at a limited rate. */
+/* Deletes empty container znodes and expired TTL znodes. The leader searches
+ * for them periodically and deletes them at a limited rate. */
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
 #define MINUTE_MS 60000
-/* The next search finds the rest. */
+/* The maximum number of candidates per search. The next search finds the
+ * rest. */
 #define FOUND_MAX ((size_t)10000)
 #define ARENA_SIZE ((size_t)4 * 1024)
 
 struct containers {
     int64_t next_ms;
     struct arena *arena;
-    struct slice *paths; /* found and not yet proposed */
+    /* The candidates from the last search. Those from index at onward have not
+     * been proposed yet. */
+    struct slice *paths;
     size_t at, count;
-    uint64_t credit; /* allowance, in 1/60,000 of a deletion */
+    /* The rate limiter's credit, in units of 1/60,000 of a deletion. */
+    uint64_t credit;
 };
 
 void containers_init(struct replica *r)
@@ -47,7 +51,8 @@ static void find_candidates(struct replica *r)
     r->containers->paths = paths;
 }
 
-/* prep checks the node again, and refuses if it was used since. */
+/* Proposes the deletion of a znode, unless it has been used since the
+ * search. */
 static void propose(struct replica *r, struct slice path)
 {
     struct origin origin = {.id = r->self_id};

@@ -1,5 +1,6 @@
-/* Applies committed txns, the same on every server: the tree and the sessions
- * change first, then watch events are sent, then the reply. */
+/* Applies committed transactions, in the same way on every server. The tree and
+ * the sessions are updated first, then watch events are sent, and finally the
+ * client receives its reply. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
@@ -51,8 +52,8 @@ void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload)
     }
 }
 
-/* Reads that a client sent before its own write must not show it, even if they
- * had to wait until now. */
+/* Runs any reads that the client sent before this write, because they must not
+ * see its effect. Returns false if some are still pending. */
 static bool reads_done(struct replica *r, const struct txn *txn)
 {
     const struct wait *entry = NULL;
@@ -81,8 +82,9 @@ static void create_session(struct replica *r, const struct txn *txn)
     }
 }
 
-/* All connections share one frame. Clients without READ permission on the node,
- * or at its fences, get no event (CVE-2024-23944). */
+/* Sends one watch event to its recipients, which all share one packet. Clients
+ * that are denied READ permission by the znode's ACL or a subtree ACL get no
+ * event (CVE-2024-23944). Returns false if the budget is exhausted first. */
 static bool notify_conns(struct replica *r, const struct tree_event *event)
 {
     struct delivery *d = &r->delivery;
@@ -114,7 +116,8 @@ static bool notify_conns(struct replica *r, const struct tree_event *event)
                                    d->conn_at <=
                                        watch_fired_one_shots(r->watches));
         } else {
-            /* A ping reply may be sent before the rest of this txn's events. */
+            /* Raise the connection's zxid now, because a ping reply may be sent
+             * before the transaction's remaining events. */
             if (d->zxid > conn->zxid_sent) {
                 conn->zxid_sent = d->zxid;
             }
@@ -124,14 +127,14 @@ static bool notify_conns(struct replica *r, const struct tree_event *event)
     return true;
 }
 
-/* Sends the events of the txn. False: the budget is used up before the last
- * one. */
+/* Sends the transaction's watch events. Returns false if the budget is
+ * exhausted before the last one. */
 static bool notify_events(struct replica *r)
 {
     struct delivery *d = &r->delivery;
 
-    /* Fired one-shot watches are no longer counted, but their events may be
-     * unsent. */
+    /* Skip the work if there are no watches. Fired one-shot watches are no
+     * longer counted, but their events may still be unsent. */
     if (!d->fired && watch_count(r->watches) == 0) {
         return true;
     }
@@ -146,7 +149,7 @@ static bool notify_events(struct replica *r)
             d->fired = true;
             budget_charge(&r->budget, COST_EVENT);
             budget_charge_path(&r->budget, event->path.len);
-            if (d->more) { /* this batch of watches was large */
+            if (d->more) { /* Charge extra for a full batch of watches. */
                 budget_charge(&r->budget, r->config.slice_units / 4);
             }
         }
@@ -163,8 +166,8 @@ static bool notify_events(struct replica *r)
     return true;
 }
 
-/* Audits the ephemerals that were deleted with a session. False: there are
- * more. */
+/* Writes audit lines for the ephemeral znodes that were deleted with a session.
+ * Returns false if the budget is exhausted first. */
 static bool audit_events(struct replica *r)
 {
     struct delivery *d = &r->delivery;
@@ -188,16 +191,18 @@ static bool audit_events(struct replica *r)
     return true;
 }
 
-/* A change of members may have been requested by either of two operations; its
- * last transaction answers both. */
+/* Returns true if a transaction for request_op answers a request with the
+ * opcode in asked. The final transaction of a membership change answers both
+ * reconfig and members requests. */
 static bool is_answer(enum zk_op asked, enum zk_op request_op)
 {
     return asked == request_op ||
            (asked == ZK_OP_MEMBERS && request_op == ZK_OP_RECONFIG);
 }
 
-/* Finds the client that waits for this txn, if it is connected here. Request
- * ids of an earlier process never match. */
+/* Removes the pending request that this transaction answers and copies it to
+ * *wait. Returns false if no local client is waiting. Request IDs from an
+ * earlier process never match. */
 static bool take_wait(struct replica *r, const struct txn *txn,
                       struct wait *wait)
 {
@@ -245,14 +250,14 @@ static void fill_reply(struct replica *r, const struct apply_result *result,
             reply->multi.parts = parts;
             reply->multi.count = result->multi_count;
             break;
-        default: /* delete, check: a header without a body */
+        default: /* Replies to delete and check have no body. */
             break;
     }
 }
 
-/* Moves the audit record of a local client's multi from the wait to the
- * delivery, because writing a line for every part takes too long for one step.
- */
+/* Moves the audit record of a local client's multi from the pending request to
+ * the delivery, because writing a line for every operation takes too long for
+ * one step. */
 static void begin_multi_audit(struct replica *r)
 {
     struct delivery *d = &r->delivery;
@@ -298,8 +303,9 @@ static void answer(struct replica *r, const struct txn *txn,
     answer_waiting(r, txn->origin_request, &wait, &reply);
 }
 
-/* closeSession is answered before its connection is closed. The connection of
- * an expired session is closed at once. */
+/* Removes a closed session. A client that sent closeSession receives its reply
+ * before the connection is closed. The connection of an expired session is
+ * closed immediately. */
 static void close_session(struct replica *r, const struct txn *txn)
 {
     struct session *session = session_find(r->sessions, txn->session_id);
@@ -352,7 +358,7 @@ static void finish(struct replica *r)
         digest_note(r);
         digest_send(r);
     }
-    /* The txn is fully applied: requests may be processed again. */
+    /* The transaction is fully applied, so requests may be processed again. */
     d->active = false;
     r->conns.inboxes_wake |= inboxes_hold(r);
     owner_delivered(r, &d->txn);

@@ -1,9 +1,10 @@
-/* Requests that were sent to the leader, and the clients that wait for the
- * replies. */
+/* Tracks the requests that were sent to the leader, so that each result can be
+ * matched to the client that is waiting for it. */
 #include "replica/replica_internal.h"
 
-/* Changes of fences and limits are in flight for one part of the time in so
- * many, but unused time is saved up for a series of them. */
+/* Changes to subtree ACLs and quotas may be in flight for at most 1/RULES_SHARE
+ * of the time. Up to RULES_SAVED_MS of unused time accumulates to allow a
+ * burst. */
 #define RULES_SHARE 10
 #define RULES_SAVED_MS 2000
 
@@ -14,8 +15,8 @@ void waits_init(struct replica *r, uint64_t first)
     r->waits.first = first;
 }
 
-/* Waits form a queue, since replies arrive nearly in the order of the requests;
- * the position of an entry gives its request id. */
+/* The entries form a queue, because replies arrive almost in request order. An
+ * entry's position determines its request ID. */
 uint64_t wait_add(struct replica *r, const struct wait *wait)
 {
     *(struct wait *)ring_push(&r->waits.entries) = *wait;
@@ -80,8 +81,9 @@ void wait_rules_sent(struct replica *r, uint64_t origin_request)
     }
 }
 
-/* The pause is bounded: a leader that stood still has not cost others that
- * time because of this request. */
+/* Delays the next change to subtree ACLs or quotas in proportion to how long
+ * this one took. The delay is capped, because a very long wait means that the
+ * leader stalled for some other reason. */
 static void rules_answered(struct replica *r)
 {
     int64_t cost_ms = RULES_SHARE * (r->now_ms - r->waits.rules_sent_ms);

@@ -1,9 +1,11 @@
-/* The leader turns requests into transactions for zab, or refuses them. */
+/* Runs on the leader, and either converts each request into a transaction for
+ * zab or rejects it. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 #include "znode/queue_mark.h"
 
-#define TXN_SIZE_EXTRA (64 * 1024) /* above jute.maxbuffer */
+/* The amount by which a transaction may exceed jute.maxbuffer. */
+#define TXN_SIZE_EXTRA (64 * 1024)
 #define QUOTA_LOG_MS 10000
 #define EXPENSIVE_LOG_MS 1000
 /* The leader stops accepting requests when this many bytes of committed
@@ -34,9 +36,9 @@ static unsigned acl_schemes(const struct replica_config *config)
            (config->x509_by_san ? ACL_X509_ANY : 0U);
 }
 
-/* A transaction must fit into a message between servers, or a learner would
- * drop its link to the leader again and again. Its who is not counted: that
- * fits into PEER_HEAD_ROOM. */
+/* Returns the maximum size of a transaction. It must fit into a message between
+ * servers, or learners would repeatedly drop their link to the leader. The
+ * author field is not counted, because it fits into PEER_HEAD_ROOM. */
 static uint32_t txn_size_max(const struct replica *r)
 {
     uint32_t max = r->config.frame_size_max + TXN_SIZE_EXTRA;
@@ -119,7 +121,9 @@ void propose_barrier(struct replica *r, const struct barrier *barrier)
                                        .barrier = entry->number});
 }
 
-/* A refusal has no log record: a barrier gives it a place in the order. */
+/* Rejects a request. A rejection has no log record, so a barrier orders it
+ * relative to transactions. failed is the index of the failed operation in a
+ * multi, or SIZE_MAX. */
 static void refuse_part(struct replica *r, const struct origin *origin,
                         const struct client_request *request, enum zk_code code,
                         size_t failed)
@@ -146,8 +150,9 @@ struct slice propose_who(struct replica *r, const struct origin *origin)
     return auth_who(origin->auth, origin->auth_count, r->arena);
 }
 
-/* by asked for the end: NULL if the session has expired, without ids if it was
- * a server. */
+/* Proposes closing the session of origin. by identifies who requested it. It is
+ * NULL if the session has expired, and has no credentials if a server made the
+ * request. */
 static void close_session(struct replica *r, const struct origin *origin,
                           const struct origin *by)
 {
@@ -165,9 +170,9 @@ static void close_session(struct replica *r, const struct origin *origin,
     propose_txn(r, &txn);
 }
 
-/* Deletes, checks, setACL and the end of a session are also allowed while a
- * disk is nearly full; so is a new session, because a client needs one to
- * delete. */
+/* Returns true if the request adds data and must be rejected while a disk is
+ * nearly full. Deletes, checks, setACL and closeSession remain allowed. So does
+ * creating a session, because a client needs one in order to delete. */
 static bool adds_data(const struct client_request *request)
 {
     const struct client_op *op = client_op_find(request->op);
@@ -175,7 +180,8 @@ static bool adds_data(const struct client_request *request)
     return op != NULL && op->use == ZK_OP_ADDS;
 }
 
-/* Index of the first part that adds data; SIZE_MAX: none. */
+/* Returns the index of the first operation that adds data, or SIZE_MAX if there
+ * is none. */
 static size_t first_that_adds(const struct client_request *request)
 {
     if (request->op != ZK_OP_MULTI) {
@@ -287,7 +293,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
     struct txn txn;
     bool exempt;
 
-    /* closeSession was proposed: no request may follow it. */
+    /* No request may follow a closeSession that has already been proposed. */
     if (origin->session_closing) {
         propose_refusal(r, origin, ZK_SESSION_EXPIRED);
         return true;

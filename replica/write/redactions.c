@@ -18,7 +18,7 @@
 /* The retry limit for the multi. Concurrent redactions conflict when both try
  * to delete the oldest redaction znode. */
 #define ATTEMPTS_MAX 100
-/* The space that one name takes in the list of children. */
+/* The number of bytes that one name occupies in a list of children. */
 #define NAME_BYTES 16
 
 /* Returns the znode at REDACTIONS_PATH, or NULL if it does not exist or was

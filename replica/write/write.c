@@ -1,5 +1,5 @@
-/* Forwards writes and syncs of our own clients to the leader, and keeps a wait
- * for each. */
+/* Forwards the writes and syncs of this server's clients to the leader, and
+ * registers each as a pending request. */
 #include "replica/replica_internal.h"
 
 static void answer_malformed(struct replica *r, struct conn *conn,
@@ -13,7 +13,8 @@ static void answer_malformed(struct replica *r, struct conn *conn,
     answer_reply(r, conn, &reply, frame->taken_ms);
 }
 
-/* Ends a session that only this server knows. False: the leader may know it. */
+/* Handles endSession if its target is a local session. Returns false if it is
+ * not, in which case the request must go to the leader. */
 static bool end_local(struct replica *r, struct conn *conn,
                       const struct client_frame *frame,
                       const struct client_request *request)
@@ -29,7 +30,8 @@ static bool end_local(struct replica *r, struct conn *conn,
     if (!access_administers(r, conn->auth.items, conn->auth.count)) {
         reply.code = ZK_NO_AUTH;
     } else if (request->session.session_id == conn->session_id) {
-        reply.code = ZK_BAD_ARGUMENTS; /* closeSession is for that */
+        /* A client must use closeSession to end its own session. */
+        reply.code = ZK_BAD_ARGUMENTS;
     } else {
         local_end(r, request->session.session_id);
     }
@@ -42,8 +44,8 @@ static bool end_local(struct replica *r, struct conn *conn,
     return true;
 }
 
-/* Adds the wait by which the leader's answer will find the client, and reserves
- * the answer's place among the connection's replies. */
+/* Registers a pending request, through which the leader's result will reach the
+ * client, and reserves its position in the connection's reply queue. */
 static void register_wait(struct replica *r, struct conn *conn,
                           const struct client_frame *frame, enum wait_kind kind,
                           struct origin *origin)
@@ -115,7 +117,7 @@ enum frame_outcome write_take(struct replica *r, struct conn *conn,
             return FRAME_DEFERRED;
         }
     } else if (r->role.leading && !owner_accepts(r, conn->session, &origin)) {
-        return FRAME_TAKEN; /* its connection was closed */
+        return FRAME_TAKEN; /* The connection has been closed. */
     }
     register_wait(r, conn, frame, WAIT_WRITE, &origin);
     if (changes_rules) {
