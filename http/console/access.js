@@ -1,4 +1,5 @@
-/* Who may do what with a node. */
+/* The Access tab of a znode, and the ACL editor that it shares with
+ * fences.js. */
 import { api, at } from "./api.js";
 import { attempt, messageOf, say } from "./dialogs.js";
 import { button, fill, h, titled } from "./dom.js";
@@ -16,6 +17,7 @@ const HINT = "An ACL is for this node alone: its children have their own. “wor
     + "names.";
 
 /**
+ * Loads the ACL of a znode and returns a panel for editing it.
  * @param {string} path
  * @returns {Promise<HTMLElement>}
  */
@@ -47,11 +49,11 @@ export async function access(path) {
 }
 
 /**
- * A table of the entries, and a button for one more.
- * @param {Permission[]} acl changed in place
- * @param {() => void} [note] that something has changed
- * @param {HTMLElement[]} [buttons] stand behind that one
- * @param {HTMLElement} [element] is filled
+ * Returns an editable table of ACL entries, with a button that adds an entry.
+ * @param {Permission[]} acl modified in place
+ * @param {() => void} [note] called after each modification
+ * @param {HTMLElement[]} [buttons] placed after the "Add" button
+ * @param {HTMLElement} [element] the container to render into
  */
 export function aclEditor(acl, note = () => { }, buttons = [], element = h("div")) {
     const again = () => {
@@ -66,7 +68,8 @@ export function aclEditor(acl, note = () => { }, buttons = [], element = h("div"
             Object.keys(PERMISSIONS).map((letter) => h("td", {}, h("input", {
                 type: "checkbox", checked: entry.perms.includes(letter),
                 "aria-label": `${visible(idOf(entry))}: ${PERMISSIONS[letter]}`,
-                onchange: () => { /* "-" is none */
+                onchange: () => {
+                    /* The API writes an empty permission set as "-". */
                     entry.perms = entry.perms.includes(letter)
                         ? entry.perms.replace(letter, "") || "-"
                         : entry.perms.replace("-", "") + letter;
@@ -87,7 +90,7 @@ export function aclEditor(acl, note = () => { }, buttons = [], element = h("div"
 }
 
 /**
- * As text, also where it is not UTF-8.
+ * Returns the ID of an ACL entry as text, even if it is not valid UTF-8.
  * @param {Permission} entry
  */
 export function idOf({ id, id_base64: base64 }) {
@@ -95,9 +98,10 @@ export function idOf({ id, id_base64: base64 }) {
 }
 
 /**
+ * Returns an input bound to one field of an ACL entry.
  * @param {Permission} entry
  * @param {"scheme" | "id"} key
- * @param {string} example
+ * @param {string} example the placeholder text
  */
 function text(entry, key, example) {
     const fixed = key === "id" && entry.id === undefined;

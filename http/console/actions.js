@@ -1,5 +1,5 @@
-/* What makes nodes: new ones, copies, moves, files. Each asks first and shows how
- * it gets on. */
+/* Dialogs that create, copy, move, export and import znodes. Each dialog
+ * asks for confirmation and then shows the progress of the operation. */
 import { api, at, join, nameOf, parentOf } from "./api.js";
 import { exportOf, move, parseExport, readAll, write } from "./copies.js";
 import { ask, choice, field, progress, say, valueOf } from "./dialogs.js";
@@ -7,8 +7,9 @@ import { download, h } from "./dom.js";
 import { count, counted, visible } from "./text.js";
 
 /**
+ * Shows the dialog that creates a child of parent.
  * @param {string} parent
- * @returns {Promise<string | null>} the path of the new node
+ * @returns {Promise<string | null>} the new path, or null if cancelled
  */
 export function createNode(parent) {
     return ask(`New node below ${visible(parent)}`, [
@@ -35,7 +36,8 @@ export function createNode(parent) {
     });
 }
 
-/** These are for the shell: a restore ends all sessions, that of this page, too. */
+/** Shows the shell commands for backup and restore. The console does not run
+ * them, because a restore closes all sessions, including the console's own. */
 export function explainBackup() {
     const corral = "corral --auth-file /var/lib/corral/operator.auth";
 
@@ -50,12 +52,15 @@ export function explainBackup() {
     "Close", async () => true, "note");
 }
 
-/* ---- copies -------------------------------------------------------------- */
+/* ---- Copying and moving ---- */
 
 const LOST = "Containers and nodes with a TTL become persistent, as servers do not "
     + "tell them apart. Quotas and fences stay where they are.";
 
-/** @param {import("./copies.js").Exported[]} ephemerals */
+/**
+ * Notifies the user that ephemeral znodes were skipped, if there are any.
+ * @param {import("./copies.js").Exported[]} ephemerals
+ */
 function sayLeftOut(ephemerals) {
     if (ephemerals.length > 0) {
         say(`Left out: ${count(ephemerals.length)} ephemeral, as ${
@@ -63,17 +68,21 @@ function sayLeftOut(ephemerals) {
     }
 }
 
-/** @param {string[]} paths */
+/**
+ * Returns the path if there is only one, and otherwise the number of paths.
+ * @param {string[]} paths
+ */
 function nameAll(paths) {
     return paths.length === 1 ? visible(paths[0]) : counted(paths.length, "node");
 }
 
 /**
- * @param {string} verb what is done, as "Copy"
- * @param {string[]} paths one, or several children of one node
+ * Prompts for a destination, reads the subtrees, and passes them to act.
+ * @param {string} verb the name of the operation, such as "Copy"
+ * @param {string[]} paths one path, or several siblings
  * @param {string} hint
  * @param {(copy: import("./copies.js").Copy, rename: import("./copies.js").Rename, status: HTMLElement, signal: AbortSignal) => Promise<void>} act
- * @returns {Promise<string | null>} the path where they are
+ * @returns {Promise<string | null>} the destination, or null if cancelled
  */
 function askTarget(verb, paths, hint, act) {
     const [first] = paths, parent = parentOf(first);
@@ -108,8 +117,9 @@ function askTarget(verb, paths, hint, act) {
 }
 
 /**
- * @param {string[]} paths one, or several children of one node
- * @returns {Promise<string | null>} the path of the copy
+ * Shows the dialog that copies subtrees.
+ * @param {string[]} paths one path, or several siblings
+ * @returns {Promise<string | null>} the destination, or null if cancelled
  */
 export function copyNodes(paths) {
     return askTarget("Copy", paths,
@@ -121,8 +131,9 @@ export function copyNodes(paths) {
 }
 
 /**
- * @param {string[]} paths one, or several children of one node
- * @returns {Promise<string | null>} the new path
+ * Shows the dialog that moves subtrees.
+ * @param {string[]} paths one path, or several siblings
+ * @returns {Promise<string | null>} the destination, or null if cancelled
  */
 export function moveNodes(paths) {
     return askTarget("Move", paths,
@@ -137,9 +148,12 @@ export function moveNodes(paths) {
         });
 }
 
-/* ---- files --------------------------------------------------------------- */
+/* ---- Export and import ---- */
 
-/** @param {string[]} paths one, or several children of one node */
+/**
+ * Shows the dialog that downloads subtrees as an export file.
+ * @param {string[]} paths one path, or several siblings
+ */
 export async function exportNodes(paths) {
     const top = paths.length === 1 ? paths[0] : parentOf(paths[0]);
 
@@ -151,7 +165,8 @@ export async function exportNodes(paths) {
         const file = paths.length > 1 ? await exportOf(paths, signal)
             : await (await api.call(at("export", top), { signal })).blob();
 
-        parseExport(new Uint8Array(await file.arrayBuffer())); /* is it whole? */
+        /* Parsing throws if the download was truncated. */
+        parseExport(new Uint8Array(await file.arrayBuffer()));
         progress(status, "", 1);
         download(file, `${nameOf(top) || "root"}.jsonl`);
         return true;
@@ -159,8 +174,9 @@ export async function exportNodes(paths) {
 }
 
 /**
+ * Shows the dialog that imports an export file under parent.
  * @param {string} parent
- * @returns {Promise<string | null>} the path of what came
+ * @returns {Promise<string | null>} the imported root, or null if cancelled
  */
 export function importNodes(parent) {
     return ask(`Import below ${visible(parent)}`, [

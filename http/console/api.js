@@ -1,4 +1,5 @@
-/* Calls of the HTTP API (docs/http.md), and what pages keep between them. */
+/* Client for the HTTP API (docs/http.md). It holds the state that all pages
+ * share: the CSRF token, the credentials and the selected ensemble. */
 
 /**
  * @typedef {object} Stat
@@ -20,11 +21,11 @@
 /** @typedef {{name: string, servers: string}} Ensemble */
 /** @typedef {{user: string, password: string, kind?: string}} Login */
 
-/** What the server, or the way to it, refused. */
+/** An error response from the API, or a failure to reach the server. */
 export class Refusal extends Error {
     /**
-     * @param {number} status 0: no answer
-     * @param {string} name as "NO_NODE"
+     * @param {number} status the HTTP status, or 0 if there was no response
+     * @param {string} name the error code, such as "NO_NODE"
      * @param {string} message
      */
     constructor(status, name, message) {
@@ -35,7 +36,7 @@ export class Refusal extends Error {
 }
 
 /**
- * The servers are away, which says nothing about a node.
+ * Returns true if a request failed because the servers are unavailable.
  * @param {unknown} error
  */
 export function isAway(error) {
@@ -43,7 +44,7 @@ export function isAway(error) {
 }
 
 /**
- * An ACL or a fence refuses the user.
+ * Returns true if an ACL or a subtree ACL (fence) denied the request.
  * @param {unknown} error
  */
 export function isForbidden(error) {
@@ -61,12 +62,13 @@ class Api {
         /** @type {Ensemble[]} */
         this.ensembles = [];
         this.ensemble = "";
-        this.superuser = false; // the login passes all fences
+        // The user is a superuser, and so bypasses all subtree ACLs.
+        this.superuser = false;
         /** @type {Login | null} */
         this.login = JSON.parse(sessionStorage.getItem(LOGIN) ?? "null");
     }
 
-    /** Reads what the API says of itself. */
+    /** Fetches the CSRF token, the server version and the list of ensembles. */
     async open() {
         const about = await this.json("");
 
@@ -76,7 +78,10 @@ class Api {
         this.ensemble = this.ensemble || about.ensembles[0].name;
     }
 
-    /** @param {Login | null} login kept as long as this tab is open */
+    /**
+     * Stores the credentials until the browser tab is closed. Null clears them.
+     * @param {Login | null} login
+     */
     setLogin(login) {
         this.login = login;
         if (login === null) {
@@ -102,10 +107,11 @@ class Api {
     }
 
     /**
-     * @param {string} call behind /v1, as "/node/app"
+     * Sends a request and returns the response. Throws unless it succeeded.
+     * @param {string} call the route after /v1, such as "/node/app"
      * @param {Options} [options]
-     * @param {boolean} [again] a refused token was renewed already
-     * @returns {Promise<Response>} a successful one
+     * @param {boolean} [again] true when retrying with a renewed CSRF token
+     * @returns {Promise<Response>}
      */
     async call(call, options = {}, again = false) {
         const query = new URLSearchParams();
@@ -120,7 +126,8 @@ class Api {
         if (this.ensemble !== "" && this.ensembles.length > 1) {
             query.set("ensemble", this.ensemble);
         }
-        if (options.tag !== undefined) { /* of what it replaces */
+        if (options.tag !== undefined) {
+            /* Apply the write only if the resource still has this ETag. */
             headers["If-Match"] = options.tag;
         }
         try {
@@ -139,7 +146,8 @@ class Api {
         }
         const refusal = await refusalOf(response);
 
-        if (refusal.name === "TOKEN" && !again) { /* it has grown too old */
+        if (refusal.name === "TOKEN" && !again) {
+            /* The CSRF token has expired, so renew it and retry once. */
             await this.open();
             return this.call(call, options, true);
         }
@@ -149,7 +157,8 @@ class Api {
         throw refusal;
     }
 
-    /** Servers refuse writes in the same way over a quota and with a full disk. */
+    /** Returns the cause of a QUOTA_EXCEEDED error, or null if it is unknown.
+     * Servers use that code both for an exceeded quota and for a full disk. */
     async whatIsFull() {
         try {
             return (await this.json("/ensemble")).refuses_writes
@@ -160,6 +169,7 @@ class Api {
     }
 
     /**
+     * Sends a request and returns the parsed body, or null for status 204.
      * @param {string} call
      * @param {Options} [options]
      */
@@ -170,7 +180,8 @@ class Api {
     }
 
     /**
-     * The same with its entity tag, for who wants to replace it.
+     * Fetches a JSON resource and adds its ETag as the property "tag", for use
+     * in a later conditional write.
      * @param {string} call
      */
     async tagged(call) {
@@ -180,7 +191,8 @@ class Api {
     }
 
     /**
-     * The lines of a long answer, each as an object.
+     * Yields each object of a streamed JSON Lines response. Throws if the
+     * stream reports an error.
      * @param {string} call
      * @param {Options} [options]
      */
@@ -198,7 +210,10 @@ class Api {
 
 export const api = new Api();
 
-/** @param {Response} response */
+/**
+ * Converts an error response into an exception object.
+ * @param {Response} response
+ */
 async function refusalOf(response) {
     try {
         const { error, message } = await response.json();
@@ -210,6 +225,7 @@ async function refusalOf(response) {
 }
 
 /**
+ * Yields the lines of a response body as they arrive.
  * @param {Response} response
  * @returns {AsyncGenerator<string>}
  */
@@ -238,8 +254,9 @@ export async function* linesOf(response) {
 }
 
 /**
- * @param {string} call as "node"
- * @param {string} path of a node
+ * Returns the API route for a znode, with the path percent-encoded.
+ * @param {string} call the endpoint, such as "node"
+ * @param {string} path
  */
 export function at(call, path) {
     return `/${call}${path.split("/").map(encodeURIComponent).join("/")}`;
@@ -264,15 +281,15 @@ export function nameOf(path) {
 }
 
 /**
- * Where this page shows the sessions of one client.
- * @param {string} client its address, identity, or a session
+ * Returns the URL fragment of the page that lists a client's sessions.
+ * @param {string} client an address, an identity or a session ID
  */
 export function linkToSessions(client) {
     return `#sessions=${encodeURIComponent(client)}`;
 }
 
 /**
- * Where this page shows the deleted nodes of a subtree.
+ * Returns the URL fragment of the page that lists a subtree's deleted znodes.
  * @param {string} path
  */
 export function linkToDeleted(path) {
@@ -280,7 +297,7 @@ export function linkToDeleted(path) {
 }
 
 /**
- * Where this page shows a node.
+ * Returns the URL fragment of a znode's page.
  * @param {string} path
  */
 export function linkTo(path) {

@@ -1,11 +1,11 @@
-/* Lines over time, small enough to stand beside one another. */
+/* Small SVG line charts of time series, and percentage bars. */
 import { h, shape } from "./dom.js";
 
 const WIDTH = 320, HEIGHT = 88;
 
-/** A series: one value for each look, NaN where there was none. */
+/** A fixed-length time series. Missing samples are NaN. */
 export class Series {
-    /** @param {number} length looks that are kept */
+    /** @param {number} length the number of samples to keep */
     constructor(length) {
         /** @type {number[]} */
         this.values = new Array(length).fill(NaN);
@@ -23,7 +23,7 @@ export class Series {
 }
 
 /**
- * The next round number: 1, 2 or 5 times a power of ten.
+ * Rounds a value up to 1, 2 or 5 times a power of ten.
  * @param {number} value
  */
 function roundUp(value) {
@@ -33,11 +33,12 @@ function roundUp(value) {
 }
 
 /**
+ * Returns a line chart with a legend that shows each series' latest value.
  * @param {string} title
  * @param {(value: number) => string} format
  * @param {[string, Series][]} lines
- * @param {number} seconds that the picture covers
- * @param {number} [least] the scale goes up to this, or further
+ * @param {number} seconds the time span of the x axis
+ * @param {number} [least] the smallest allowed maximum of the y axis
  */
 export function chart(title, format, lines, seconds, least = 1) {
     const known = lines.flatMap(([, series]) => series.values)
@@ -64,15 +65,19 @@ export function chart(title, format, lines, seconds, least = 1) {
             h("span", {}, "now")));
 }
 
-/** @param {number} part from 0 to 1 */
+/**
+ * Returns a horizontal percentage bar.
+ * @param {number} part the filled fraction, from 0 to 1
+ */
 export function bar(part) {
     return h("span", { class: "part" }, h("i", { style:
         `width: ${(Math.min(1, part || 0) * 100).toFixed(1)}%` }));
 }
 
 /**
+ * Returns the SVG path data for a series, with gaps at missing samples.
  * @param {number[]} values
- * @param {number} top
+ * @param {number} top the maximum of the y axis
  */
 function path(values, top) {
     let text = "", drawn = false;
@@ -86,7 +91,8 @@ function path(values, top) {
         const y = HEIGHT - (Math.min(value, top) / top) * (HEIGHT - 4) - 1;
         const point = `${x.toFixed(1)} ${y.toFixed(1)}`;
 
-        text += drawn ? `L${point}` : `M${point}h0`; /* a single one is a dot */
+        /* The zero-length segment "h0" draws an isolated sample as a dot. */
+        text += drawn ? `L${point}` : `M${point}h0`;
         drawn = true;
     });
     return text;

@@ -1,5 +1,5 @@
-/* The children of a node as a list: sorted by what one looks for, and several of
- * them chosen at once. */
+/* The Children tab of a znode: a sortable, filterable list in which several
+ * children can be selected for a bulk operation. */
 import { copyNodes, exportNodes, moveNodes } from "./actions.js";
 import { api, at, join, linkTo } from "./api.js";
 import { deleteNodes } from "./deletion.js";
@@ -13,10 +13,13 @@ import { ago, count, date, size, visible } from "./text.js";
 /** @typedef {import("./api.js").ChildNode} ChildNode */
 /** @typedef {"name" | "bytes" | "children" | "mtime" | "owner"} Column */
 
-const ROW = 32, ROW_NARROW = 44; // pixels: a finger needs more
+// Row heights in pixels. Narrow screens use taller rows for touch input.
+const ROW = 32, ROW_NARROW = 44;
 const CHILDREN_MAX = 10000;
-const REST = 5; // times as long as a look took, until the next one
-const FILTER_FROM = 12; // fewer are seen at once
+// The pause after a reload, as a multiple of the time that the reload took.
+const REST = 5;
+// The filter field is hidden if there are fewer children than this.
+const FILTER_FROM = 12;
 
 /** @type {[Column, string][]} */
 const COLUMNS = [["name", "Name"], ["children", "Children"], ["bytes", "Size"],
@@ -31,7 +34,8 @@ function keyOf({ name, stat }, column) {
 }
 
 /**
- * A name that is too long for its column keeps the number at its end.
+ * Splits a name into a prefix and its numeric suffix, so that the sequence
+ * number stays visible when the name is truncated.
  * @param {string} name
  */
 function nameParts(name) {
@@ -51,17 +55,24 @@ export class Children {
         this.go = go;
         /** @type {ChildNode[]} */
         this.all = [];
-        /** @type {ChildNode[]} those that the filter leaves, in their order */
+        /**
+         * The children that match the filter, in display order.
+         * @type {ChildNode[]}
+         */
         this.shown = [];
         this.left = 0;
         /** @type {Column} */
         this.column = "name";
         this.down = false;
-        /** @type {Set<string>} names */
+        /**
+         * The names of the selected children.
+         * @type {Set<string>}
+         */
         this.chosen = new Set();
         this.height = isNarrow() ? ROW_NARROW : ROW;
         this.timer = 0;
-        this.pzxid = NaN; // of what was read, or is being read
+        // The znode's pzxid when the latest reload was requested.
+        this.pzxid = NaN;
         this.rows = new Rows(this.height, (index) => this.row(this.shown[index]),
             { class: "children" });
         this.head = h("div", { class: "row head", role: "row" });
@@ -75,7 +86,8 @@ export class Children {
         this.element = h("div", {}, this.line.element, this.list);
     }
 
-    /** Reads them again soon: thousands that change all the time cost little. */
+    /** Schedules a reload. Reloads are rate-limited, so that a large list
+     * that changes constantly causes little load. */
     refresh() {
         if (this.timer === 0) {
             this.timer = window.setTimeout(async () => {
@@ -139,7 +151,7 @@ export class Children {
         this.rows.element.style.height = `${this.shown.length * this.height}px`;
     }
 
-    /** Of those that are chosen. */
+    /** Returns the paths of the selected children. */
     get paths() {
         return [...this.chosen].map((name) => join(this.path, name));
     }
@@ -174,7 +186,8 @@ export class Children {
     }
 
     /**
-     * Shows where the chosen ones are then.
+     * Runs an action on the selected children and navigates to the resulting
+     * path.
      * @param {(paths: string[]) => Promise<string | null>} act
      */
     async put(act) {
@@ -187,7 +200,8 @@ export class Children {
 
     /** @param {Column} column */
     sort(column) {
-        /* The greatest and the latest come first, as they are looked for. */
+        /* Sort all columns except the name in descending order at first,
+         * because users usually want the largest or newest znodes. */
         this.down = column === this.column ? !this.down : column !== "name";
         this.column = column;
         this.draw();

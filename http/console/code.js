@@ -1,16 +1,19 @@
-/* Text with colours and line numbers, to look at or to edit. The numbers are no
- * part of the text: who copies it gets what is stored. */
+/* Text viewer and editor with syntax highlighting. Line numbers are drawn
+ * with CSS, so they are not included when the user copies the text. */
 import { fill, h } from "./dom.js";
 import { faultOf, partsOf } from "./json.js";
 
 /** @typedef {import("./json.js").Fault} Fault */
 
-export const COLOURS_MAX = 50000; // characters: browsers need seconds for more
+// Longer texts (in characters) are not highlighted, because browsers would need
+// seconds to render them.
+export const COLOURS_MAX = 50000;
 
 /**
+ * Returns the DOM nodes that display a text with line numbers.
  * @param {string} text
- * @param {boolean} json
- * @param {number} wrong the line with a fault, from 1; 0: none
+ * @param {boolean} json whether to highlight JSON syntax
+ * @param {number} wrong the 1-based line to mark as an error, or 0 for none
  */
 function coloured(text, json, wrong = 0) {
     /** @type {(Node | string)[]} */
@@ -44,7 +47,8 @@ function coloured(text, json, wrong = 0) {
 }
 
 /**
- * @param {string} text with LF as line end
+ * Returns a read-only view of a text.
+ * @param {string} text must use LF line endings
  * @param {boolean} json
  */
 export function codeView(text, json) {
@@ -53,7 +57,7 @@ export function codeView(text, json) {
 }
 
 /**
- * Where a character stands.
+ * Converts a character offset into a 1-based line and column.
  * @param {string} text
  * @param {number} at
  */
@@ -63,11 +67,12 @@ export function placeOf(text, at) {
     return { line: before.length, column: before[before.length - 1].length + 1 };
 }
 
-/** A textarea with transparent letters above the same text in colours. */
+/** An editor made of a transparent textarea on top of a highlighted copy of
+ * its text. */
 export class Editor {
     /**
-     * @param {string} value with LF as line end
-     * @param {boolean} json whose faults are shown
+     * @param {string} value the initial text, with LF line endings
+     * @param {boolean} json whether to highlight and validate it as JSON
      * @param {(value: string, caret: number) => void} onedit
      */
     constructor(value, json, onedit) {
@@ -96,7 +101,9 @@ export class Editor {
         const place = this.fault && placeOf(value, this.fault.at);
 
         this.layer.parentElement?.classList.toggle("bare", !small);
-        if (small) { /* a last empty line has a height only with a letter */
+        if (small) {
+            /* Append a zero-width space, because an empty last line would
+             * otherwise have no height. */
             fill(this.layer, coloured(value, this.json, place?.line), "\u200b");
         }
         fill(this.state, this.fault && place && h("button", { type: "button",

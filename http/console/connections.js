@@ -1,5 +1,5 @@
-/* Who is connected to one server, and which ephemeral nodes they hold: its own
- * page tells everybody who may open it. */
+/* Lists one server's client connections and their ephemeral znodes. It uses
+ * the AdminServer commands, which do not require an administrator. */
 import { fill, h, titled } from "./dom.js";
 import { paths as links } from "./paths.js";
 import { count, having } from "./text.js";
@@ -11,8 +11,9 @@ const TITLES = ["Client", "Session", "Time-out", "Requests", "Waiting",
     "Ephemeral nodes"];
 
 /**
- * What a command of the server's answers; null: there are none here. Session ids
- * become texts, as they are longer than a number can be here.
+ * Runs an AdminServer command and returns its result, or null if the command is
+ * unavailable. Session IDs are returned as strings, because a JavaScript number
+ * cannot hold 64 bits.
  * @param {string} name
  * @returns {Promise<any>}
  */
@@ -23,14 +24,19 @@ async function command(name) {
         .replace(/("session_id" *: *)(-?\d+)/gu, '$1"$2"')) : null;
 }
 
-/** @param {string} id a signed number of 64 bits */
+/**
+ * Formats a session ID in hexadecimal.
+ * @param {string} id a signed 64-bit decimal integer
+ */
 function hexId(id) {
     return `0x${BigInt.asUintN(64, BigInt(id)).toString(16)}`;
 }
 
 /**
- * @param {string} wanted what is filtered at first
- * @returns {Promise<HTMLElement | null>} null: this page is of no server
+ * Returns the connection list, or null if the console is not served by a server
+ * that provides the AdminServer commands.
+ * @param {string} wanted the initial filter text
+ * @returns {Promise<HTMLElement | null>}
  */
 export async function connections(wanted) {
     const [all, dump] = await Promise.all([command("connections"),
@@ -42,9 +48,10 @@ export async function connections(wanted) {
 }
 
 /**
+ * Returns a filterable table of connections.
  * @param {Connection[]} all
- * @param {Record<string, string[]>} ephemerals by session
- * @param {string} wanted
+ * @param {Record<string, string[]>} ephemerals paths by session ID
+ * @param {string} wanted the initial filter text
  */
 function list(all, ephemerals, wanted) {
     const filter = h("input", { type: "search", placeholder:

@@ -1,25 +1,35 @@
-/* Nodes as the lines of an export: read from the servers or from a file, and
- * made again elsewhere with all that can be copied. */
+/* Copies, moves and imports subtrees. Znodes are read in the export format,
+ * from the servers or from a file, and are recreated with their data, ACLs
+ * and sequence counters. */
 import { api, at, parentOf, Refusal } from "./api.js";
 import { progress } from "./dialogs.js";
 import { count, toBase64, visible } from "./text.js";
 
 /** @typedef {{path: string, data?: string | null, data_base64?: string, acl?: import("./api.js").Permission[], kind?: string, sequence?: number, stat?: import("./api.js").Stat}} Exported */
-/** @typedef {{root: string, nodes: Exported[], ephemerals: Exported[]}} Copy parents first */
+/**
+ * The contents of a subtree. Parents precede their children.
+ * @typedef {{root: string, nodes: Exported[], ephemerals: Exported[]}} Copy
+ */
 /** @typedef {(path: string) => string} Rename */
 
 const BATCH_BYTES = 400000;
 export const BATCH_NODES = 200;
-const NUMBERS_MAX = 1000000; // creates that only count: a minute or two
-const LATE_CREATES = 1000000; // a greater distance is a number of a user's
-const COUNTED = "corral-import"; // the name that they have
+// The maximum number of dummy creates used to advance a sequence counter. This
+// many take a minute or two.
+const NUMBERS_MAX = 1000000;
+// A numeric suffix this far beyond the parent's sequence counter is assumed to
+// be chosen by the application rather than by the server.
+const LATE_CREATES = 1000000;
+// The name of the dummy znode that is created to advance a sequence counter.
+const COUNTED = "corral-import";
 
-/* ---- reading ------------------------------------------------------------- */
+/* ---- Reading and parsing ---- */
 
 /**
- * All nodes of a subtree.
+ * Reads all znodes of a subtree.
  * @param {string} path
- * @param {(count: number, bytes: number) => void} tell may throw to end it
+ * @param {(count: number, bytes: number) => void} tell
+ *     reports progress, and may throw to abort
  * @param {AbortSignal} [signal]
  * @returns {Promise<Copy>}
  */
@@ -44,7 +54,8 @@ export async function readAll(path, tell, signal = undefined) {
 }
 
 /**
- * The file of an export that has only some children of a node.
+ * Builds an export file that contains the given sibling subtrees and their
+ * parent.
  * @param {string[]} paths
  * @param {AbortSignal} signal
  */
@@ -56,7 +67,7 @@ export async function exportOf(paths, signal) {
     for await (const line of api.lines(at("export", root), { signal })) {
         if (line.path !== undefined) {
             found.push(line);
-            break; /* the others are below it */
+            break; /* Only the first znode, which is the parent, is needed. */
         }
     }
     for (const path of paths) {
@@ -71,7 +82,11 @@ export async function exportOf(paths, signal) {
     return new Blob(lines.map((line) => `${JSON.stringify(line)}\n`));
 }
 
-/** @param {Uint8Array} bytes in whatever coding an editor or a shell left them */
+/**
+ * Decodes a file as UTF-8 or UTF-16, because an editor or a shell may have
+ * changed its encoding.
+ * @param {Uint8Array} bytes
+ */
 function decode(bytes) {
     const [first, second] = bytes;
     const coding = first === 0xff && second === 0xfe || second === 0 ? "utf-16le"
@@ -84,7 +99,10 @@ function decode(bytes) {
     }
 }
 
-/** @param {any} value parsed */
+/**
+ * Returns the total number of object keys in a parsed JSON value.
+ * @param {any} value
+ */
 function countKeys(value) {
     /** @type {number} */
     let keys = value === null || typeof value !== "object" || Array.isArray(value)
@@ -99,9 +117,10 @@ function countKeys(value) {
 }
 
 /**
- * JSON.parse() keeps the last of two equal keys without a word.
- * @param {string} text sound JSON
- * @param {any} value what it says
+ * Returns true if a JSON text has a duplicate key, which JSON.parse() would
+ * silently accept.
+ * @param {string} text valid JSON
+ * @param {any} value the result of parsing text
  */
 function hasDoubledKey(text, value) {
     let keys = 0;
@@ -117,6 +136,8 @@ function hasDoubledKey(text, value) {
 }
 
 /**
+ * Returns an error message if the object has an unknown key, and otherwise
+ * null.
  * @param {any} object
  * @param {string[]} known
  */
@@ -127,8 +148,9 @@ function unknownKey(object, known) {
 }
 
 /**
+ * Validates the ACL of an exported znode. Returns an error message or null.
  * @param {any} acl
- * @returns {string | null} what is wrong with it
+ * @returns {string | null}
  */
 function aclFault(acl) {
     if (acl === undefined || ["open", "read", "creator"].includes(acl)) {
@@ -154,8 +176,9 @@ function aclFault(acl) {
 const KEYS = ["path", "data", "data_base64", "acl", "kind", "sequence", "stat"];
 
 /**
- * @param {any} line of JSON
- * @returns {string | null} what is wrong with a node
+ * Validates one parsed line of an export. Returns an error message or null.
+ * @param {any} line
+ * @returns {string | null}
  */
 function fault(line) {
     if (typeof line?.path !== "string" || !line.path.startsWith("/")) {
@@ -184,7 +207,8 @@ function fault(line) {
 }
 
 /**
- * A file of "Export" or "corral export", or lines of one.
+ * Parses an export file, or an excerpt without the header and trailer lines.
+ * Throws if the input is invalid.
  * @param {Uint8Array} bytes
  * @returns {Copy}
  */
@@ -263,25 +287,33 @@ export function parseExport(bytes) {
     return copy;
 }
 
-/* ---- what makes them ----------------------------------------------------- */
+/* ---- Writing ---- */
 
-/** @param {string | null | undefined} text */
+/**
+ * Returns the length of a text in UTF-8 bytes.
+ * @param {string | null | undefined} text
+ */
 function size(text) {
     return text ? new TextEncoder().encode(text).length : 0;
 }
 
-/** @param {Exported} node */
+/**
+ * Estimates the size in bytes of the request that creates a znode.
+ * @param {Exported} node
+ */
 function weight(node) {
     return size(node.path) + 100 + size(node.data) +
         (node.data_base64?.length ?? 0) * 3 / 4;
 }
 
 /**
+ * Returns the multi operation that creates a znode at its new path.
  * @param {Exported} node
  * @param {Rename} rename
  */
 function creation(node, rename) {
-    /* Long texts may grow to several times their size in JSON. */
+    /* Send long texts as Base64, because JSON escapes could multiply their
+     * size. */
     const data = node.data && node.data.length > BATCH_BYTES
         ? { data_base64: toBase64(new TextEncoder().encode(node.data)) }
         : { data: node.data, data_base64: node.data_base64 };
@@ -289,7 +321,10 @@ function creation(node, rename) {
     return { op: "create", path: rename(node.path), ...data, acl: node.acl };
 }
 
-/** @param {string} path */
+/**
+ * Returns the sequence number at the end of a path, or -1 if there is none.
+ * @param {string} path
+ */
 function numberOf(path) {
     const [, digits] = path.match(/(?:^|[^0-9])([0-9]{10})$/u) ?? [];
 
@@ -298,8 +333,9 @@ function numberOf(path) {
 }
 
 /**
- * How many creates are missing below each node until its next sequential child
- * gets the number that it would have had: servers count creates.
+ * Returns, for each parent, the number of dummy creates needed to restore its
+ * sequence counter. Servers derive sequence numbers from the number of children
+ * ever created. Throws if too many creates are needed.
  * @param {Exported[]} nodes
  * @returns {[string, number][]}
  */
@@ -331,6 +367,7 @@ function missingCreates(nodes) {
 }
 
 /**
+ * Returns create and delete operations that advance a sequence counter.
  * @param {string} parent
  * @param {number} creates
  */
@@ -341,7 +378,10 @@ function counting(parent, creates) {
         ({ op: i % 2 === 0 ? "create" : "delete", path }));
 }
 
-/** @param {object[]} operations all are done, or none */
+/**
+ * Executes the operations as one atomic transaction.
+ * @param {object[]} operations
+ */
 async function multi(operations) {
     await api.call("/multi", { method: "POST", body: JSON.stringify(operations) });
 }
@@ -354,11 +394,11 @@ function checkStopped(signal) {
 }
 
 /**
- * Creates nodes in batches, each of which is made whole or not at all.
+ * Creates znodes in atomic batches, and then restores their sequence counters.
  * @param {Exported[]} nodes
  * @param {Rename} rename
  * @param {HTMLElement} status
- * @param {AbortSignal} [signal] ends it between two batches
+ * @param {AbortSignal} [signal] cancels the operation between batches
  */
 export async function write(nodes, rename, status, signal = undefined) {
     const missing = missingCreates(nodes);
@@ -401,22 +441,30 @@ export async function write(nodes, rename, status, signal = undefined) {
     }
 }
 
-/** @param {Exported[]} nodes as they were read: others stay */
+/**
+ * Returns operations that delete the znodes, children first. An operation fails
+ * if the znode's version has changed since it was read.
+ * @param {Exported[]} nodes
+ */
 function deletions(nodes) {
     return [...nodes].reverse().map(({ path, stat }) =>
         ({ op: "delete", path, version: stat?.version }));
 }
 
-/** @param {unknown} error */
+/**
+ * Returns true if an error was caused by a concurrent modification.
+ * @param {unknown} error
+ */
 function isChange(error) {
     return error instanceof Refusal &&
         ["BAD_VERSION", "NOT_EMPTY", "NO_NODE"].includes(error.name);
 }
 
 /**
- * Deletes a small subtree if it is as it was read.
+ * Atomically deletes a small subtree. Returns false, and deletes nothing, if
+ * the subtree has changed since it was read.
  * @param {Copy} copy
- * @returns {Promise<boolean>} false: it has changed, and nothing was deleted
+ * @returns {Promise<boolean>}
  */
 export async function deleteSeen({ nodes, ephemerals }) {
     try {
@@ -431,7 +479,8 @@ export async function deleteSeen({ nodes, ephemerals }) {
 }
 
 /**
- * A small subtree moves in one transaction.
+ * Moves a subtree. A small subtree is moved in one transaction, whereas a large
+ * subtree is copied and then deleted in batches.
  * @param {Exported[]} nodes
  * @param {Rename} rename
  * @param {HTMLElement} status

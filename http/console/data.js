@@ -1,5 +1,5 @@
-/* A node's data: shown as text, with a line for each value of JSON, or in
- * hexadecimal, and edited so that only what somebody types changes. */
+/* The Data tab of a znode. It shows the data as text, formatted JSON or
+ * hexadecimal. Editing preserves every byte that the user does not change. */
 import { nameOf } from "./api.js";
 import { codeView, COLOURS_MAX, Editor } from "./code.js";
 import { difference } from "./difference.js";
@@ -17,11 +17,13 @@ import { unsaved } from "./unsaved.js";
 /** @typedef {import("./api.js").Content} Content */
 /** @typedef {import("./shown.js").Shown} Shown */
 /** @typedef {"text" | "spread" | "hex"} Form */
-/** @typedef {{form: Form, shown: Shown, replaces: Content, before: Uint8Array, editor: Editor}} Draft
- *     before: the bytes that it replaces */
+/**
+ * An edit in progress. "before" holds the bytes that saving will overwrite.
+ * @typedef {{form: Form, shown: Shown, replaces: Content, before: Uint8Array, editor: Editor}} Draft
+ */
 
-const LINE = 20; // pixels
-const EDIT_MAX = 1 << 20; // bytes
+const LINE = 20; // The height of a hex dump line, in pixels.
+const EDIT_MAX = 1 << 20; // The largest data size that can be edited, in bytes.
 
 export class Data {
     /** @param {() => Promise<void>} reread */
@@ -30,7 +32,11 @@ export class Data {
         /** @type {Content | null} */
         this.content = null;
         this.bytes = new Uint8Array();
-        /** @type {Form | null} null: what fits best */
+        /**
+         * The view mode that the user selected, or null to choose
+         * automatically.
+         * @type {Form | null}
+         */
         this.wanted = null;
         /** @type {Draft | null} */
         this.draft = null;
@@ -38,7 +44,11 @@ export class Data {
         this.element = h("div", { class: "data" });
     }
 
-    /** @param {Content} content of one node only */
+    /**
+     * Displays the latest content of the znode, and warns if it conflicts with
+     * an edit in progress. Each instance serves only one path.
+     * @param {Content} content
+     */
     show(content) {
         const before = this.content;
 
@@ -61,6 +71,7 @@ export class Data {
     }
 
     /**
+     * Shows a notice above the editor.
      * @param {string} text
      * @param {HTMLElement} [more]
      */
@@ -69,7 +80,7 @@ export class Data {
         this.notice.hidden = false;
     }
 
-    /* ---- looking ---- */
+    /* ---- Viewing ---- */
 
     /** @returns {Form} */
     get form() {
@@ -103,6 +114,7 @@ export class Data {
     }
 
     /**
+     * Returns the buttons that switch between the text, JSON and hex views.
      * @param {Form} form
      * @param {Uint8Array} bytes
      * @param {(form: Form) => void} choose
@@ -137,7 +149,7 @@ export class Data {
             h("p", { class: "hint" }, oddEnds(text))];
     }
 
-    /* ---- editing ---- */
+    /* ---- Editing ---- */
 
     edit() {
         if (this.content !== null) {
@@ -146,9 +158,10 @@ export class Data {
     }
 
     /**
+     * Opens the editor with the given bytes.
      * @param {Form} form
      * @param {Uint8Array} bytes
-     * @param {Content} replaces
+     * @param {Content} replaces the znode version that saving will overwrite
      */
     begin(form, bytes, replaces) {
         const before = bytesOf(replaces);
@@ -183,7 +196,10 @@ export class Data {
         editor.area.setSelectionRange(0, 0);
     }
 
-    /** @returns {Uint8Array | null} null: no bytes in hexadecimal */
+    /**
+     * Returns the edited bytes, or null if the hexadecimal input is invalid.
+     * @returns {Uint8Array | null}
+     */
     get edited() {
         const { form, shown } = /** @type {Draft} */ (this.draft);
 
@@ -191,7 +207,7 @@ export class Data {
             : new TextEncoder().encode(shown.text);
     }
 
-    /** Is there something that was not saved? */
+    /** Returns true if there are unsaved changes. */
     get changed() {
         if (this.draft === null) {
             return false;
@@ -201,7 +217,8 @@ export class Data {
         return edited === null || !equal(edited, this.draft.before);
     }
 
-    /** Leaving the page asks as long as something is not saved. */
+    /** Records whether there are unsaved changes, so that the browser can
+     * warn before the user leaves the page. */
     note() {
         if (this.changed) {
             unsaved.keep(this.content?.path ?? "", "data", this);
@@ -210,7 +227,10 @@ export class Data {
         }
     }
 
-    /** @param {Form} form in which the same text is edited from now on */
+    /**
+     * Switches the editor to another view mode, keeping the edited content.
+     * @param {Form} form
+     */
     change(form) {
         const { edited, draft } = this;
 
@@ -267,7 +287,7 @@ export class Data {
         this.draw();
     }
 
-    /* ---- saving ---- */
+    /* ---- Saving ---- */
 
     async save() {
         const { draft, edited } = this;
@@ -288,6 +308,8 @@ export class Data {
     }
 
     /**
+     * Saves the bytes and closes the editor, unless a conflict is left
+     * unresolved.
      * @param {Uint8Array} bytes
      * @param {Content} replaces
      */
@@ -295,7 +317,8 @@ export class Data {
         const theirs = await save(replaces, bytes);
 
         if (theirs !== null) {
-            if (this.draft !== null) { /* goes on, knowing what is there */
+            if (this.draft !== null) {
+                /* Continue editing, based on the version that is now stored. */
                 this.draft.replaces = theirs;
                 this.draft.before = bytesOf(theirs);
                 this.note();

@@ -1,5 +1,6 @@
-/* The nodes that were deleted and are still missing: who did it, and the way
- * back. What was deleted with its parent is counted there. */
+/* The "Deleted nodes" page. It lists znodes that were deleted and not
+ * recreated, shows who deleted them, and offers to restore them. A recursive
+ * deletion appears as a single row. */
 import { linkTo, parentOf } from "./api.js";
 import { attempt, field, valueOf } from "./dialogs.js";
 import { button, fill, h, titled } from "./dom.js";
@@ -9,16 +10,21 @@ import { undelete } from "./plans.js";
 import { counted, date, visible } from "./text.js";
 
 /** @typedef {import("./history.js").Change} Change */
-/** @typedef {{top: Change, first: Change, below: number}} Deletion
- *     first: the oldest that belongs to it */
+/**
+ * A deleted subtree. "top" is the deletion of its root, "first" is its oldest
+ * deletion, and "below" counts its descendants.
+ * @typedef {{top: Change, first: Change, below: number}} Deletion
+ */
 
 const TITLES = ["Node", "Deleted", "By", ""];
-const ROWS = 50, PAGES = 20; // at a time: the one or the other
-const PAUSE_MS = 10000; // between two deletions that belong together, at most
+// Each load stops after this many rows or log pages, whichever comes first.
+const ROWS = 50, PAGES = 20;
+// The longest interval between two deletions of the same recursive delete.
+const PAUSE_MS = 10000;
 
 /**
- * A subtree is deleted node by node, children first. Is the older deletion a part
- * of the same work as the newer one?
+ * Returns true if two deletions appear to be part of the same recursive delete,
+ * which removes znodes one at a time, children first.
  * @param {Change} older
  * @param {Change} newer
  */
@@ -27,7 +33,7 @@ function belongTogether(older, newer) {
 }
 
 export class DeletedNodes {
-    /** @param {(path: string) => void} go shows a node */
+    /** @param {(path: string) => void} go navigates to a znode */
     constructor(go) {
         this.go = go;
         /** @type {HTMLFormElement} */
@@ -46,14 +52,23 @@ export class DeletedNodes {
         this.element = h("section", { class: "page", "aria-label": "Deleted nodes" },
             h("h1", {}, "Deleted nodes"), this.form, this.body);
         this.log = new Log("/", {});
-        /** @type {Deletion[]} newest first, with gaps */
+        /**
+         * The table rows, newest first, including gaps in the history.
+         * @type {Deletion[]}
+         */
         this.rows = [];
-        /** @type {Map<string, Deletion>} the oldest of each path */
+        /**
+         * The oldest deletion read so far for each path.
+         * @type {Map<string, Deletion>}
+         */
         this.byPath = new Map();
-        this.reached = 0; // the time of the oldest change that was read
+        this.reached = 0; // The time of the oldest change read so far.
     }
 
-    /** @param {string} [path] below which they are looked for */
+    /**
+     * Shows the page.
+     * @param {string} [path] the subtree to search
+     */
     show(path) {
         this.form.path.value = path ?? this.form.path.value;
         return this.begin();
@@ -71,7 +86,8 @@ export class DeletedNodes {
     }
 
     /**
-     * The deletion of a node above, of which this one was a part.
+     * Returns the deletion of the ancestor with which this znode was deleted,
+     * if any.
      * @param {Change} change
      */
     wholeOf(change) {

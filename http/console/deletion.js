@@ -1,5 +1,6 @@
-/* Deletions. What goes is shown first and kept, so that it can be brought back
- * as long as the page is open. */
+/* Deletes subtrees. The dialog previews what will be deleted and keeps a
+ * copy in memory, so that the user can undo the deletion while the page is
+ * open. */
 import { api, at, nameOf } from "./api.js";
 import { BATCH_NODES, deleteSeen, readAll, write } from "./copies.js";
 import { ask, attempt, field, messageOf, progress, valueOf } from "./dialogs.js";
@@ -7,15 +8,21 @@ import { button, fill, h } from "./dom.js";
 import { count, counted, size, visible } from "./text.js";
 
 /** @typedef {import("./copies.js").Copy} Copy */
-/** @typedef {{path: string, copy: Copy | null, nodes: number, why: string}} Found
- *     copy: null if it cannot be kept, why says why; nodes: NaN if not known */
+/**
+ * A subtree to be deleted. If it cannot be kept for undo, "copy" is null and
+ * "why" gives the reason. "nodes" is NaN if the count is unknown.
+ * @typedef {{path: string, copy: Copy | null, nodes: number, why: string}} Found
+ */
 
 const KEPT_NODES = 20000, KEPT_BYTES = 32000000;
-const SURE_NODES = 100; // above it one types the name
-const TRIES = 5; // of a subtree that others keep changing
+// To delete more znodes than this, the user must type the name to confirm.
+const SURE_NODES = 100;
+// The maximum number of attempts to delete a concurrently modified subtree.
+const TRIES = 5;
 const SESSIONS_SHOWN = 5;
 
 /**
+ * Reads a subtree for the preview and for undo. If that fails, only counts it.
  * @param {string} path
  * @returns {Promise<Found>}
  */
@@ -43,7 +50,8 @@ function nodes(number) {
 }
 
 /**
- * Who holds the ephemeral nodes that go.
+ * Returns a warning that lists the ephemeral znodes to be deleted and their
+ * sessions, or false if there are none.
  * @param {import("./copies.js").Exported[]} ephemerals
  */
 function owners(ephemerals) {
@@ -60,7 +68,10 @@ function owners(ephemerals) {
             `and ${count(ephemerals.length - SESSIONS_SHOWN)} more`);
 }
 
-/** @param {Found[]} all */
+/**
+ * Returns the preview of a deletion: its size, and whether it can be undone.
+ * @param {Found[]} all
+ */
 function describe(all) {
     const below = all.reduce((sum, one) => sum + one.nodes - 1, 0);
     const copies = all.map(({ copy }) => copy);
@@ -88,10 +99,11 @@ function describe(all) {
 }
 
 /**
+ * Deletes one subtree, atomically if it is small enough.
  * @param {Found} found
  * @param {HTMLElement} status
  * @param {AbortSignal} signal
- * @returns {Promise<Copy | null>} what is gone, if it could be kept
+ * @returns {Promise<Copy | null>} the copy for undo, if one was kept
  */
 async function remove({ path, copy, nodes: number }, status, signal) {
     let seen = copy;
@@ -116,7 +128,8 @@ async function remove({ path, copy, nodes: number }, status, signal) {
                 done / Math.max(1, line.found));
         }
     } catch (error) {
-        if (done > 0) { /* it can be made whole again */
+        if (done > 0) {
+            /* Offer to undo the partial deletion. */
             deleted.add(path, seen, false);
         }
         throw error;
@@ -125,8 +138,8 @@ async function remove({ path, copy, nodes: number }, status, signal) {
 }
 
 /**
- * Shows what goes before it goes.
- * @param {string[]} paths none below another one
+ * Shows the deletion dialog. Returns true if the subtrees were deleted.
+ * @param {string[]} paths the roots of disjoint subtrees
  * @returns {Promise<boolean>}
  */
 export async function deleteNodes(paths) {
@@ -176,18 +189,22 @@ async function pathsBelow(path) {
     return paths;
 }
 
-/** The list of what was deleted here. */
+/** The list of deletions made from this page, each with an undo button. */
 class Deleted {
     constructor() {
         this.element = h("div", { class: "deleted", role: "status" });
-        /** @type {(path: string) => void} shows a node that is back */
+        /**
+         * Called with the path of a subtree after it has been restored.
+         * @type {(path: string) => void}
+         */
         this.onback = () => { };
     }
 
     /**
+     * Adds a deletion to the list.
      * @param {string} path
-     * @param {Copy | null} copy null: nobody can bring it back
-     * @param {boolean} all else some of its nodes are still there
+     * @param {Copy | null} copy null if the deletion cannot be undone
+     * @param {boolean} all false if the subtree was only partly deleted
      */
     add(path, copy, all) {
         const status = h("span");

@@ -1,22 +1,27 @@
-/* What a page asks, and what it says of how things went. */
+/* Modal dialogs, form fields, toast notifications and progress bars. */
 import { button, fill, h } from "./dom.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
-/** @type {Map<string, string>} longer texts of forms that were closed unsent */
+/**
+ * The textarea contents of cancelled dialogs, by title. They are restored when
+ * the dialog is reopened.
+ * @type {Map<string, string>}
+ */
 const unsent = new Map();
 
 /**
- * A form in a window of its own.
+ * Shows a form in a modal dialog.
  * @template T
  * @param {string} title
  * @param {Child[]} fields
- * @param {string} action what the button says
+ * @param {string} action the label of the submit button
  * @param {(form: HTMLFormElement, status: HTMLElement, signal: AbortSignal) => Promise<T>} act
- *     runs when the form is sent; if it throws, the window stays and says why
- * @param {string} [kind] "danger"; "note": there is nothing to give up
- * @param {Promise<unknown>} [ready] the form is not sent before
- * @returns {Promise<T | null>} null: given up
+ *     called on submit. If it throws, the dialog stays open and shows the
+ *     error.
+ * @param {string} [kind] "danger", or "note" to omit the Cancel button
+ * @param {Promise<unknown>} [ready] submitting is disabled until it resolves
+ * @returns {Promise<T | null>} the result of act, or null if cancelled
  */
 export function ask(title, fields, action, act, kind = "", ready = undefined) {
     return new Promise((resolve) => {
@@ -65,7 +70,8 @@ export function ask(title, fields, action, act, kind = "", ready = undefined) {
             submit.disabled = false;
         });
         dialog.addEventListener("cancel", (event) => {
-            if (running !== null) { /* Escape does not hide what goes on */
+            if (running !== null) {
+                /* Do not let Escape hide an operation that is still running. */
                 event.preventDefault();
             }
         });
@@ -89,7 +95,7 @@ export function ask(title, fields, action, act, kind = "", ready = undefined) {
     });
 }
 
-/** Dialogs end with their page, but not in the middle of what they do. */
+/** Closes all dialogs, except those whose operation is still running. */
 export function closeDialogs() {
     for (const dialog of document.querySelectorAll("dialog:not(.busy)")) {
         /** @type {HTMLDialogElement} */ (dialog).close();
@@ -97,8 +103,9 @@ export function closeDialogs() {
 }
 
 /**
+ * Returns the value of a form field, or "" if the field is absent.
  * @param {HTMLFormElement} form
- * @param {string} name of a field
+ * @param {string} name
  */
 export function valueOf(form, name) {
     return String(new FormData(form).get(name) ?? "");
@@ -116,9 +123,10 @@ export function field(label, name, attributes = {}) {
 }
 
 /**
+ * Returns a labelled drop-down list.
  * @param {string} label
  * @param {string} name
- * @param {Record<string, string>} choices value and text
+ * @param {Record<string, string>} choices maps values to their labels
  */
 export function choice(label, name, choices) {
     return h("label", {}, h("span", {}, label), h("select", { name },
@@ -132,9 +140,9 @@ export function messageOf(error) {
 }
 
 /**
- * A line at the edge of the page, for a while.
+ * Shows a toast notification that disappears after a few seconds.
  * @param {string} text
- * @param {string} [kind] "error"
+ * @param {string} [kind] "error" for an error message
  */
 export function say(text, kind = "") {
     /** @type {HTMLElement} */
@@ -152,7 +160,7 @@ export async function copyText(text) {
     area.value = text;
     document.body.append(area);
     area.select();
-    /* navigator.clipboard is for pages with TLS only. */
+    /* Use execCommand(), because navigator.clipboard requires HTTPS. */
     const done = document.execCommand("copy");
 
     area.remove();
@@ -161,7 +169,7 @@ export async function copyText(text) {
 }
 
 /**
- * Does it, and says so if it fails.
+ * Runs an action and shows any error as a toast notification.
  * @param {() => Promise<unknown>} act
  */
 export async function attempt(act) {
@@ -173,9 +181,10 @@ export async function attempt(act) {
 }
 
 /**
+ * Renders a progress bar and a message into the status element.
  * @param {HTMLElement} status
  * @param {string} text
- * @param {number} part from 0 to 1; NaN: not known
+ * @param {number} part the completed fraction from 0 to 1, or NaN if unknown
  */
 export function progress(status, text, part) {
     fill(status, h("progress", { max: 1,

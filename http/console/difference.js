@@ -1,15 +1,21 @@
-/* What differs between two versions of data, line by line. */
+/* Computes and renders a line-by-line diff of two versions of a znode's
+ * data. */
 import { h } from "./dom.js";
 import { asText, count, hexLine } from "./text.js";
 
 /** @typedef {{sign: " " | "-" | "+", text: string}} Line */
 
-const TABLE_MAX = 4000000; // pairs of lines that are compared
-const AROUND = 2; // unchanged lines that are shown beside changed ones
+// The maximum number of line pairs to compare. Larger inputs are shown as
+// entirely replaced.
+const TABLE_MAX = 4000000;
+const AROUND = 2; // The number of context lines shown around each change.
 const LINES_MAX = 500;
-const BESIDE = 60, PIECE_MAX = 600; // characters of a long line
+// Long lines are shortened to this many characters of context and of changed
+// text, respectively.
+const BESIDE = 60, PIECE_MAX = 600;
 
 /**
+ * Computes a diff with the longest common subsequence algorithm.
  * @param {string[]} before
  * @param {string[]} after
  * @returns {Line[]}
@@ -21,7 +27,8 @@ function compare(before, after) {
         return [...before.map((text) => /** @type {Line} */ ({ sign: "-", text })),
             ...after.map((text) => /** @type {Line} */ ({ sign: "+", text }))];
     }
-    /* How many lines both have in common from (i, j) on. */
+    /* Entry (i, j) is the length of the longest common subsequence of the
+     * lines from before[i] and after[j] onward. */
     const common = new Uint32Array((before.length + 1) * wide);
     /** @type {Line[]} */
     const lines = [];
@@ -49,6 +56,7 @@ function compare(before, after) {
 }
 
 /**
+ * Computes a diff, skipping the common prefix and suffix to save time.
  * @param {string[]} before
  * @param {string[]} after
  * @returns {Line[]}
@@ -73,7 +81,11 @@ function linesOf(before, after) {
         ...before.slice(before.length - last).map(same)];
 }
 
-/** @param {Uint8Array} bytes */
+/**
+ * Splits data into lines, keeping the line endings. Returns null for binary
+ * data.
+ * @param {Uint8Array} bytes
+ */
 function split(bytes) {
     const text = asText(bytes);
 
@@ -87,16 +99,18 @@ function splitHex(bytes) {
         hexLine(bytes, i));
 }
 
-/** @param {string} text whose line ends become visible */
+/**
+ * Replaces CR and LF with visible symbols.
+ * @param {string} text
+ */
 function withEnds(text) {
     return text.replace(/\r/gu, "␍").replace(/\n/gu, "↵");
 }
 
 /**
- * A line whose changed part is marked, and of whose other parts only so much is
- * shown that one finds it.
+ * Renders a changed line, highlighting the difference and shortening the rest.
  * @param {Line} line
- * @param {string} other the line that it replaces, or is replaced by
+ * @param {string} other the corresponding line in the other version
  */
 function changedLine({ sign, text }, other) {
     const most = Math.min(text.length, other.length);
@@ -122,6 +136,7 @@ function changedLine({ sign, text }, other) {
 }
 
 /**
+ * Renders a diff, collapsing long runs of unchanged lines.
  * @param {Line[]} lines
  * @returns {HTMLElement[]}
  */
@@ -160,8 +175,8 @@ function draw(lines) {
 }
 
 /**
- * The line that stands for a changed one on the other side: the third deleted
- * line of a block belongs to its third new one.
+ * Returns the text of the line that corresponds to a changed line, or "". The
+ * nth deleted line of a hunk corresponds to its nth added line.
  * @param {Line[]} lines
  * @param {number} i
  */
@@ -190,6 +205,8 @@ function partner(lines, i) {
 }
 
 /**
+ * Returns an element that shows the diff. Binary data is compared as a hex
+ * dump.
  * @param {Uint8Array} before
  * @param {Uint8Array} after
  * @returns {HTMLElement}

@@ -1,11 +1,11 @@
-/* Elements from code. Texts are always text nodes, so that nothing that users
- * stored can become markup. */
+/* Helpers for building the DOM. Strings always become text nodes, so stored
+ * data can never be interpreted as markup. */
 
 /** @typedef {Node | string | number | null | undefined | false} Child */
 
 /**
- * An element with attributes ("class", "title", ...), listeners ("onclick") and
- * children.
+ * Creates an element with attributes (such as "class"), event listeners (such
+ * as "onclick") and children.
  * @template {keyof HTMLElementTagNameMap} Tag
  * @param {Tag} tag
  * @param {Record<string, unknown>} [attributes]
@@ -19,7 +19,8 @@ export function h(tag, attributes = {}, ...children) {
         if (typeof value === "function") {
             element.addEventListener(name.slice(2),
                 /** @type {EventListener} */ (value));
-        } else if (name === "style") { /* as an attribute it is refused */
+        } else if (name === "style") {
+            /* The Content Security Policy forbids style attributes. */
             element.style.cssText = String(value);
         } else if (value === true) {
             element.setAttribute(name, "");
@@ -44,7 +45,7 @@ function append(element, children) {
 }
 
 /**
- * Gives an element other children.
+ * Replaces the children of an element.
  * @param {Element} element
  * @param {...(Child | Child[])} children
  */
@@ -54,6 +55,7 @@ export function fill(element, ...children) {
 }
 
 /**
+ * Updates shown to match wanted, replacing only the subtrees that differ.
  * @param {Node} shown
  * @param {Node} wanted
  */
@@ -69,8 +71,8 @@ function replaceDifferences(shown, wanted) {
 }
 
 /**
- * As fill(), for what is drawn again and again: parts that look the same stay,
- * with their listeners, their focus and what somebody has selected in them.
+ * Updates the children of an element in place. Unchanged parts keep their
+ * listeners, focus and text selection, which suits periodic redrawing.
  * @param {Element} element
  * @param {...(Child | Child[])} children
  */
@@ -85,8 +87,8 @@ export function renew(element, ...children) {
 }
 
 /**
- * Gives each cell of a table's row its title, which narrow screens show beside
- * it: there a row is a list.
+ * Labels each cell of a table row with its column title. Narrow screens show
+ * the row as a list of titles and values.
  * @param {string[]} titles
  * @param {HTMLTableRowElement} row
  */
@@ -99,7 +101,10 @@ export function titled(titles, row) {
     return row;
 }
 
-/** @type {Record<string, string>} paths in a square of 16 */
+/**
+ * The SVG path data of each icon, on a 16 by 16 grid.
+ * @type {Record<string, string>}
+ */
 const ICONS = {
     node: "M4 1.5h5l3.5 3.5v9.5h-8.5z M9 1.5v3.5h3.5",
     folder: "M1.5 3.5h4.5l1.5 2h7v7.5h-13z",
@@ -126,7 +131,8 @@ const ICONS = {
 };
 
 /**
- * @param {string} name one of ICONS
+ * Returns an SVG icon.
+ * @param {string} name a key of ICONS
  * @returns {SVGSVGElement}
  */
 export function icon(name) {
@@ -138,7 +144,8 @@ export function icon(name) {
 }
 
 /**
- * @param {string} tag of SVG
+ * Creates an SVG element.
+ * @param {string} tag
  * @param {Record<string, string | number>} attributes
  * @returns {SVGElement}
  */
@@ -152,11 +159,12 @@ export function shape(tag, attributes) {
 }
 
 /**
- * A button with an icon, a text or both.
+ * Returns a button with an icon, a label or both.
  * @param {string | null} picture
  * @param {string} text
  * @param {(event: MouseEvent) => void} action
- * @param {Record<string, unknown>} [attributes] title: shown in place of text
+ * @param {Record<string, unknown>} [attributes]
+ *     "title" also sets the accessible name
  * @returns {HTMLButtonElement}
  */
 export function button(picture, text, action, attributes = {}) {
@@ -167,13 +175,14 @@ export function button(picture, text, action, attributes = {}) {
         "aria-label": attributes.title, ...attributes }, children);
 }
 
-/** Is there room for one thing beside another? style.css has the same width. */
+/** Returns true if the single-column layout is active. The breakpoint must
+ * match style.css. */
 export function isNarrow() {
     return window.matchMedia("(max-width: 760px)").matches;
 }
 
 /**
- * Gives the browser a file to save.
+ * Makes the browser download a blob as a file.
  * @param {Blob} blob
  * @param {string} name
  */

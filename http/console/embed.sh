@@ -1,5 +1,5 @@
 #!/bin/sh
-# Writes the console's files as C arrays, plain and compressed.
+# Prints the console's files as C arrays, both uncompressed and compressed.
 # Usage: embed.sh SOURCE_DIR FILE... >console_files.c
 set -e
 source_dir=$1
@@ -11,7 +11,8 @@ for tool in cksum gzip od sed tr; do
         exit 1
     fi
 done
-bytes() { # NAME: stdin becomes an array
+# Prints standard input as a C array.
+bytes() { # NAME
     echo "static const unsigned char $1[] = {"
     od -An -v -tx1 | sed 's/ \(..\)/0x\1,/g'
     echo '};'

@@ -1,4 +1,4 @@
-/* All servers of the ensemble: who leads, who is behind, how busy they are. */
+/* The Ensemble page, which shows the role, lag and load of each server. */
 import { chart, Series } from "./chart.js";
 import { fill, h, renew, titled } from "./dom.js";
 import { health, isDown, SOON_MS } from "./health.js";
@@ -11,7 +11,7 @@ const LOOKS = 150;
 const TITLES = ["Server", "Role", "Behind", "zxid", "Connections", "Waiting",
     "Mean latency", "Disk free", "Version"];
 
-/** What was seen of one server over time. */
+/** The metrics of one server, sampled while this page is open. */
 class History {
     constructor() {
         this.rate = new Series(LOOKS);
@@ -28,7 +28,8 @@ class History {
         const received = server.received ?? NaN;
         const rate = (received - this.received) / (now - this.at) * 1000;
 
-        this.rate.push(rate >= 0 ? rate : NaN); /* less: it was restarted */
+        /* A negative rate means that the server restarted. */
+        this.rate.push(rate >= 0 ? rate : NaN);
         this.latency.push(server.latency_ms ?? NaN);
         this.connections.push(server.connections ?? NaN);
         this.outstanding.push(server.outstanding ?? NaN);
@@ -88,7 +89,9 @@ export class Ensemble {
             h("p", { class: "hint" }, "Three servers survive the loss of one: "
                 + "docs/ensembles.md, “From packages to an ensemble”."));
         if (!this.load.known && health.verdict.state === "bad") {
-            fill(this.figures); /* there are none, and all is said above */
+            /* No metrics are available, and the summary already reports the
+             * outage. */
+            fill(this.figures);
         } else if (!this.load.known) {
             fill(this.figures, this.load.element,
                 servers.length > 0 && this.charts(servers));
@@ -114,13 +117,15 @@ export class Ensemble {
     }
 }
 
-/** How the ensemble is, what helps, and how much is in it. */
+/** Returns a summary of the ensemble's health, suggested remedies and data
+ * size. */
 export function summary() {
     const { state, text, help } = health.verdict;
     const servers = health.report?.servers ?? [];
     const one = servers.find(({ role }) => role === "leader") ??
         servers.find(({ role }) => role === "standalone" && health.report?.serves);
-    /* Each server has those of its own clients. */
+    /* Sum the watches, because each server counts only those of its own
+     * clients. */
     const watches = servers.reduce((sum, server) => sum + (server.watches ?? 0), 0);
 
     return h("div", { class: `summary ${state}` }, h("p", {}, text),
@@ -140,7 +145,8 @@ function row(server) {
         number(server.connections), number(server.outstanding),
         server.latency_ms !== null && ms(server.latency_ms),
         server.disk_free_bytes !== null && size(server.disk_free_bytes),
-        server.version?.replace(/^.*corral-/u, ""), /* as people know ours */
+        /* Show only Corral's version, without the ZooKeeper version prefix. */
+        server.version?.replace(/^.*corral-/u, ""),
     ];
 
     return titled(TITLES, h("tr", {},

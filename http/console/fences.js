@@ -1,4 +1,5 @@
-/* Fences: which subtrees have one, whom each refuses, and their changes. */
+/* The Fences page, which lists and edits subtree ACLs (fences) and shows the
+ * requests that each has denied. A trial is a subtree ACL in dry-run mode. */
 import { aclEditor, idOf } from "./access.js";
 import { api, at, isForbidden, linkTo, linkToSessions, Refusal } from "./api.js";
 import { ask, attempt, field, messageOf, say, valueOf } from "./dialogs.js";
@@ -25,7 +26,8 @@ const NO_PERMISSION = "You have no permission: only the superuser sees and chang
     + "digest:USER:PASSWORD.";
 
 /**
- * Links to the fences that a node is behind. Only the superuser gets any.
+ * Returns a badge for each subtree ACL that covers a path. The list is empty
+ * unless the user is a superuser.
  * @param {string} path
  * @returns {Promise<HTMLElement[]>}
  */
@@ -40,7 +42,10 @@ export async function fenceBadges(path) {
             `${fence.trial ? "trial" : "fence"} at ${visible(fence.path)}`));
 }
 
-/** @param {Fence} fence */
+/**
+ * Renders the number of requests that a subtree ACL has denied, by client.
+ * @param {Fence} fence
+ */
 function refused({ refused: all, clients, trial }) {
     const others = clients.reduce((rest, { requests }) => rest - requests, all);
 
@@ -54,7 +59,8 @@ function refused({ refused: all, clients, trial }) {
 }
 
 /**
- * Sets a fence or a trial. A misspelt path would leave the right one open.
+ * Sets a subtree ACL, and warns if its znode does not exist, because a
+ * misspelled path would leave the intended subtree unprotected.
  * @param {string} path
  * @param {import("./api.js").Options} options
  */
@@ -129,8 +135,9 @@ export class Fences {
     }
 
     /**
-     * @param {Promise<unknown>} asked null: given up
-     * @param {string} done
+     * Waits for a dialog, and then reports success and reloads the list.
+     * @param {Promise<unknown>} asked resolves to null if cancelled
+     * @param {string} done the success message
      */
     async after(asked, done) {
         if (await asked !== null) {
@@ -139,7 +146,11 @@ export class Fences {
         }
     }
 
-    /** @param {Fence | null} fence null: a new one */
+    /**
+     * Shows the dialog that edits a subtree ACL, or creates one if fence is
+     * null.
+     * @param {Fence | null} fence
+     */
     edit(fence) {
         const acl = fence?.acl.map((entry) => ({ ...entry })) ??
             [{ scheme: "digest", id: "", perms: "cdrwa" }];

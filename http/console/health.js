@@ -1,25 +1,25 @@
-/* How the ensemble is, in the words of somebody who is to do something about it.
- * Asked of the servers themselves, so that it works without a quorum, too. */
+/* Polls the ensemble's health and summarizes it for an operator. Each server
+ * is queried directly, so this also works without a quorum. */
 import { api, Refusal } from "./api.js";
 import { messageOf } from "./dialogs.js";
 import { count, visible } from "./text.js";
 
 /**
- * What is not known is null.
+ * The status of one server. Unknown values are null.
  * @typedef {object} Server
- * @property {string} server its address
+ * @property {string} server the server's address
  * @property {string | null} role "leader", "follower", "observer", "standalone"
- * @property {number | null} number its N in "server.N"
+ * @property {number | null} number the server ID, which is N in "server.N"
  * @property {string | null} problem
- * @property {string | null} warning what will be a problem
- * @property {string | null} advice what helps against it
+ * @property {string | null} warning a condition that will become a problem
+ * @property {string | null} advice the suggested remedy
  * @property {string | null} version
  * @property {string | null} zxid in hexadecimal
  * @property {number | null} lag transactions behind the leader
  * @property {number | null} connections
  * @property {number | null} outstanding
- * @property {number | null} received packets since its start
- * @property {number | null} latency_ms the average
+ * @property {number | null} received packets received since startup
+ * @property {number | null} latency_ms the average latency
  * @property {number | null} nodes
  * @property {number | null} watches
  * @property {number | null} ephemerals
@@ -28,12 +28,13 @@ import { count, visible } from "./text.js";
  */
 
 /**
+ * The response of /v1/ensemble.
  * @typedef {object} Report
- * @property {boolean} serves a quorum is there
- * @property {boolean} whole all servers are known and well
- * @property {boolean} refuses_writes full disks keep it from taking more data
- * @property {number} missing members whose address for clients is not known
- * @property {number} voters 0: not known
+ * @property {boolean} serves the ensemble has a quorum
+ * @property {boolean} whole all servers are known and healthy
+ * @property {boolean} refuses_writes writes are rejected because disks are full
+ * @property {number} missing the number of servers with no known client address
+ * @property {number} voters the number of voters, or 0 if unknown
  * @property {number} voters_up
  * @property {Server[]} servers
  */
@@ -42,7 +43,8 @@ import { count, visible } from "./text.js";
 /** @typedef {{state: State, text: string, help: string[]}} Verdict */
 
 const LOOK_MS = 10000;
-export const SOON_MS = 2000; // while somebody looks, or waits for a quorum
+// The polling interval while the Ensemble page is open or during an outage.
+export const SOON_MS = 2000;
 
 /** @param {Server} server */
 export function isDown({ problem }) {
@@ -55,7 +57,8 @@ function nameOfServer({ number, server }) {
 }
 
 /**
- * What is wrong with whom, and what helps: once for all that need the same.
+ * Returns one message for each distinct problem, with the affected servers and
+ * the suggested remedy.
  * @param {Server[]} servers
  */
 function advise(servers) {
@@ -76,6 +79,7 @@ function advise(servers) {
 }
 
 /**
+ * Classifies the ensemble's health and describes it in one message.
  * @param {Report} report
  * @returns {Verdict}
  */
@@ -129,17 +133,24 @@ class Health {
         this.verdict = { state: "unknown", text: "Not known yet.", help: [] };
         /** @type {Report | null} */
         this.report = null;
-        /** @type {Map<string, number | null>} by address */
+        /**
+         * The last known server ID for each address.
+         * @type {Map<string, number | null>}
+         */
         this.numbers = new Map();
         /** @type {Set<(health: Health) => void>} */
         this.listeners = new Set();
         this.timer = 0;
-        this.closely = false; // somebody looks at the servers
+        // Poll more often, because the Ensemble page is open.
+        this.closely = false;
         this.looking = false;
         document.addEventListener("visibilitychange", () => this.look());
     }
 
-    /** @param {Verdict} verdict */
+    /**
+     * Stores the health summary and notifies the listeners.
+     * @param {Verdict} verdict
+     */
     say(verdict) {
         this.verdict = verdict;
         this.listeners.forEach((listener) => listener(this));
@@ -164,7 +175,9 @@ class Health {
             /** @type {Report} */
             const report = await api.json("/ensemble");
 
-            for (const server of report.servers) { /* who is down does not say it */
+            for (const server of report.servers) {
+                /* A server that is down cannot report its ID, so use the
+                 * last known ID. */
                 const { server: address, number } = server;
 
                 server.number = number ?? this.numbers.get(address) ?? null;

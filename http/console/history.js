@@ -1,5 +1,5 @@
-/* What the pages about the history share: its changes, who made them, and what
- * is said where it has no answer. */
+/* Code shared by the history views: reads the change log, and renders
+ * authors, times and error messages. */
 import { api, at, isForbidden, linkToSessions, Refusal } from "./api.js";
 import { messageOf } from "./dialogs.js";
 import { h } from "./dom.js";
@@ -7,7 +7,7 @@ import { logInHint } from "./login.js";
 import { ago, date, visible } from "./text.js";
 
 /**
- * A node at one moment.
+ * The state of a znode at one point in time.
  * @typedef {object} State
  * @property {string | null} [data]
  * @property {string} [data_base64]
@@ -16,6 +16,7 @@ import { ago, date, visible } from "./text.js";
  * @property {import("./api.js").Stat} stat
  */
 /**
+ * The type, time and author of a change.
  * @typedef {object} Event
  * @property {"created" | "set" | "acl-set" | "deleted" | "expired" | "gap"} type
  * @property {string} zxid
@@ -23,16 +24,17 @@ import { ago, date, visible } from "./text.js";
  * @property {string} path
  * @property {string | null} session
  * @property {string | null} address
- * @property {string | null} users with commas between them
+ * @property {string | null} users a comma-separated list
  * @property {boolean} [by_server]
  */
 /** @typedef {Event & State} Change */
 
-/** The log of a path, newest first, a page at a time. */
+/** Reads the change log of a path one page at a time, newest first. */
 export class Log {
     /**
      * @param {string} path
-     * @param {Record<string, string | number | boolean>} query of /v1/log
+     * @param {Record<string, string | number | boolean>} query
+     *     the parameters for /v1/log
      */
     constructor(path, query) {
         this.path = path;
@@ -42,7 +44,10 @@ export class Log {
         this.ended = false;
     }
 
-    /** @returns {Promise<Change[]>} may be none before the end */
+    /**
+     * Fetches the next page. A page can be empty even if more pages follow.
+     * @returns {Promise<Change[]>}
+     */
     async page() {
         const { changes, next } = await api.json(at("log", this.path),
             { query: { ...this.query, next: this.next } });
@@ -54,7 +59,7 @@ export class Log {
 }
 
 /**
- * The moment before a transaction.
+ * Returns the zxid that precedes the given zxid.
  * @param {string} zxid
  */
 export function before(zxid) {
@@ -72,8 +77,10 @@ export function when({ time }) {
 }
 
 /**
+ * Renders the author of a change. Returns false if the author is unknown or
+ * hidden from this user.
  * @param {Change} change
- * @returns {HTMLElement | false} false: not known, or not to this user
+ * @returns {HTMLElement | false}
  */
 export function who({ type, by_server: byServer, users, address, session }) {
     const link = session !== null &&
@@ -93,7 +100,7 @@ export function who({ type, by_server: byServer, users, address, session }) {
 }
 
 /**
- * Is there a change whose author only an administrator would see?
+ * Returns true if any change lacks an author, which an administrator could see.
  * @param {Change[]} changes
  */
 export function hidesAuthors(changes) {
@@ -107,9 +114,9 @@ export function gapText({ time, zxid }) {
 }
 
 /**
- * Why a state has no data.
+ * Returns a notice that explains why the history lacks the data of a version.
  * @param {State} state
- * @param {string} which as "The data"
+ * @param {string} which the subject of the notice, such as "The data"
  */
 export function missingNotice({ data_missing: why }, which) {
     if (why === "not-recorded") {
@@ -121,7 +128,7 @@ export function missingNotice({ data_missing: why }, which) {
 }
 
 /**
- * What a page shows in the place of the history.
+ * Returns the message to show when the history cannot be read.
  * @param {unknown} error
  */
 export function noHistory(error) {

@@ -1,6 +1,6 @@
-/* JSON as text: its parts, for colours and for a line of each value, and the
- * place of its first fault. What JSON.parse() gives is never written: it rounds
- * long numbers and drops doubled keys. */
+/* A JSON tokenizer for highlighting, formatting and locating syntax errors.
+ * The result of JSON.parse() is never saved, because parsing rounds large
+ * numbers and drops duplicate keys. */
 
 /** @typedef {"key" | "string" | "number" | "word" | "sign" | "odd"} Kind */
 /** @typedef {{kind: Kind, at: number, text: string}} Part */
@@ -17,7 +17,7 @@ const KINDS = ["string", "number", "word", "sign", "odd"];
 const ESCAPES = /\\(?!["\\/bfnrt]|u[0-9a-fA-F]{4})/u;
 
 /**
- * All but the blanks between the values; also of a text that is no JSON.
+ * Splits a text into tokens, omitting whitespace. Also accepts invalid JSON.
  * @param {string} text
  * @returns {Part[]}
  */
@@ -38,13 +38,14 @@ export function partsOf(text) {
     return parts;
 }
 
-/** What may come next, as it is said of a fault. */
+/** The parser states. Each describes the expected token, for error messages. */
 const VALUE = "a value", ITEM = "a value or ]", KEY = "a key in quotes",
     FIRST_KEY = "a key in quotes or }", COLON = "a colon", END = "the end";
 
 /**
+ * Returns an error message if a token is invalid in itself, and otherwise null.
  * @param {Part} part
- * @returns {string | null} what is wrong with it wherever it stands
+ * @returns {string | null}
  */
 function faultOfPart({ kind, text }) {
     if (kind === "odd") {
@@ -57,9 +58,10 @@ function faultOfPart({ kind, text }) {
 }
 
 /**
+ * Returns the first syntax error in a JSON text, or null if it is valid.
  * @param {string} text
- * @param {Part[]} [parts] of the text
- * @returns {Fault | null} the first one
+ * @param {Part[]} [parts] the tokens of text
+ * @returns {Fault | null}
  */
 export function faultOf(text, parts = partsOf(text)) {
     /** @type {string[]} */
@@ -101,8 +103,8 @@ export function faultOf(text, parts = partsOf(text)) {
 }
 
 /**
- * The blanks that a line for each value has in front of each part.
- * @param {Part[]} parts of sound JSON
+ * Returns the whitespace that precedes each token in pretty-printed JSON.
+ * @param {Part[]} parts the tokens of a valid JSON text
  * @returns {string[]}
  */
 export function gapsOf(parts) {
@@ -124,7 +126,7 @@ export function gapsOf(parts) {
 }
 
 /**
- * JSON with a line for each value. Only blanks between the values change.
+ * Pretty-prints JSON. Only the whitespace between tokens changes.
  * @param {string} text
  */
 export function indented(text) {
@@ -134,7 +136,7 @@ export function indented(text) {
 }
 
 /**
- * Is it an object or a list of JSON?
+ * Returns true if the text is a valid JSON object or array.
  * @param {string} text
  */
 export function isJson(text) {

@@ -1,21 +1,27 @@
-/* What others change while the page looks: one event stream for all nodes that
- * it shows. It is closed while the page is hidden, as browsers open only six
- * connections to a server. */
+/* Live updates. One server-sent event stream watches all displayed znodes.
+ * The stream is closed while the tab is hidden, because browsers allow only
+ * six connections per server. */
 import { api, linesOf } from "./api.js";
 
 const AGAIN_MS = 2000;
-const WAIT_MS = 150; // so that a click that opens ten nodes asks once
-const QUERY_MAX = 6000; // bytes; this also keeps a query below 1,000 parameters
+// The debounce delay, so that expanding ten znodes reopens the stream only
+// once.
+const WAIT_MS = 150;
+// The maximum query length in bytes. It also keeps the number of parameters
+// below 1,000.
+const QUERY_MAX = 6000;
 
 /** @typedef {{type: "created" | "deleted" | "changed" | "children", path: string}} Change */
 
 export class Live {
     /**
      * @param {(change: Change) => void} onchange
-     * @param {(paths: string[]) => void} onbegun from now on their changes are
-     *     told: what was read of them before may be old
-     * @param {() => void} onlost all must be read anew
+     * @param {(paths: string[]) => void} onbegun
+     *     called with newly watched paths, which may have changed since they
+     *     were read
+     * @param {() => void} onlost called when everything must be reloaded
      * @param {(up: boolean) => void} onstate
+     *     called when the stream connects or fails
      */
     constructor(onchange, onbegun, onlost, onstate) {
         this.onchange = onchange;
@@ -24,7 +30,10 @@ export class Live {
         this.onstate = onstate;
         /** @type {string[]} */
         this.paths = [];
-        /** @type {Set<string>} paths of the stream that is up */
+        /**
+         * The paths that the current stream watches.
+         * @type {Set<string>}
+         */
         this.known = new Set();
         /** @type {AbortController | null} */
         this.stream = null;
@@ -36,7 +45,11 @@ export class Live {
         });
     }
 
-    /** @param {string[]} paths in the order of their importance */
+    /**
+     * Sets the paths to watch.
+     * @param {string[]} paths
+     *     most important first, as the list may be truncated
+     */
     watch(paths) {
         if (paths.join("\n") !== this.paths.join("\n")) {
             this.paths = paths;
@@ -44,7 +57,10 @@ export class Live {
         }
     }
 
-    /** @param {number} wait in ms */
+    /**
+     * Reopens the stream after a delay.
+     * @param {number} wait the delay in milliseconds
+     */
     begin(wait) {
         clearTimeout(this.timer);
         this.timer = window.setTimeout(() => this.run(), wait);
@@ -58,7 +74,7 @@ export class Live {
             try {
                 await this.read(stream, () => before?.abort());
             } catch {
-                /* tried again */
+                /* The stream is reopened below. */
             }
             if (this.stream === stream) {
                 this.missed = true;
@@ -70,8 +86,9 @@ export class Live {
     }
 
     /**
+     * Opens the stream and dispatches its events until it closes.
      * @param {AbortController} stream
-     * @param {() => void} ready called when nothing is missed from now on
+     * @param {() => void} ready called once the watches are established
      */
     async read(stream, ready) {
         const query = new URLSearchParams();
@@ -91,7 +108,9 @@ export class Live {
         const response = await fetch(`v1/watch?${query}`,
             { headers: api.headers(), signal: stream.signal });
 
-        if (response.status === 403) { /* a new fence: see what is still open */
+        if (response.status === 403) {
+            /* A new subtree ACL denies access, so reload to find what is
+             * still readable. */
             this.onlost();
         }
         if (!response.ok) {
@@ -113,6 +132,7 @@ export class Live {
     }
 
     /**
+     * Handles the "lost" and "ready" events of the stream.
      * @param {string} event
      * @param {Set<string>} watched
      */

@@ -1,6 +1,6 @@
-/* Why it is slow: what the servers did in the last hour, who asks most, and which
- * requests took longest. The servers keep these figures, so that they are there
- * when the page opens. */
+/* The Load section of the Ensemble page: the last hour's metrics, the
+ * busiest clients and the slowest requests. The servers record these
+ * metrics, so they are available as soon as the page opens. */
 import { api, isAway, linkTo, linkToSessions, parentOf } from "./api.js";
 import { bar, chart, Series } from "./chart.js";
 import { messageOf } from "./dialogs.js";
@@ -15,7 +15,7 @@ import { ago, count, size, visible } from "./text.js";
 /** @typedef {"queue_ms" | "disk_ms" | "quorum_ms" | "apply_ms"} Step */
 
 /**
- * What is not known, or not for this user, is null.
+ * A slow request. Values that are unknown or hidden from this user are null.
  * @typedef {object} SlowFields
  * @property {string} server
  * @property {number} time
@@ -39,9 +39,13 @@ import { ago, count, size, visible } from "./text.js";
 
 const LOOK_MS = 10000, POINT_MS = 10000, HOUR_S = 3600;
 const POINTS = HOUR_S * 1000 / POINT_MS;
-const LATE_MS = 2.5 * POINT_MS; // the next point is still being made
+// A sample newer than this is extended to the present, because the next sample
+// is still being collected.
+const LATE_MS = 2.5 * POINT_MS;
 const SERVERS_SHOWN = 8, RANKS_SHOWN = 6;
-const CALM_MS = 10; // the scale of latencies: less is no hill
+// The smallest y-axis range of latency charts, so that noise does not look like
+// a spike.
+const CALM_MS = 10;
 const TITLES = ["Took", "When", "Operation", "Most for", "Path", "Client", "Server"];
 
 /** @type {Record<Step, string>} */
@@ -49,7 +53,8 @@ const STEPS = { queue_ms: "the queue", disk_ms: "its disk",
     quorum_ms: "other servers", apply_ms: "the answer" };
 
 /**
- * One value for each ten seconds of the last hour, by the server's own clock.
+ * Returns one value for each ten seconds of the last hour, according to the
+ * server's clock.
  * @param {Server} server
  * @param {(point: Point) => number | null} valueOf
  */
@@ -69,7 +74,8 @@ function seriesOf({ time = 0, history = [] }, valueOf) {
 
 /** @param {Server[]} servers */
 function charts(servers) {
-    const known = servers.slice(0, SERVERS_SHOWN); /* a silent one keeps its colour */
+    /* Include unresponsive servers, so that each server keeps its color. */
+    const known = servers.slice(0, SERVERS_SHOWN);
     /** @type {(title: string, format: (value: number) => string, valueOf: (point: Point) => number | null) => HTMLElement} */
     const draw = (title, format, valueOf) => chart(title, format,
         known.map((server) => [visible(server.server), seriesOf(server, valueOf)]),
@@ -97,7 +103,7 @@ function rate(value) {
 }
 
 /**
- * What stands out, with links in place of the shell's commands.
+ * Renders the report's summary, with links instead of shell commands.
  * @param {Report} report
  */
 function sentence({ summary, loudest: all }) {
@@ -118,7 +124,11 @@ function sentence({ summary, loudest: all }) {
     });
 }
 
-/** @param {string} path "/queue/job-" of a request that gets a number there */
+/**
+ * Returns a link to a znode. A sequential prefix such as "/queue/job-" links to
+ * its parent.
+ * @param {string} path
+ */
 function nodeLink(path) {
     return h("a", { class: "mono", href: linkTo(path.endsWith("-") ? parentOf(path)
         : path) }, visible(path));
@@ -130,7 +140,7 @@ function clientLink(client) {
 }
 
 /**
- * The greatest of a kind, each with its share.
+ * Renders a ranking of the top items, with a bar for each item's share.
  * @param {string} title
  * @param {{name: Node | string, share: number, text: string, more?: string}[]} items
  */
@@ -144,7 +154,10 @@ function ranks(title, items) {
                 bar(share)))));
 }
 
-/** @param {Report} report */
+/**
+ * Renders the rankings of addresses, identities, paths and operations.
+ * @param {Report} report
+ */
 function loudest({ loudest: all, operations_per_second: operations }) {
     const sum = Object.values(operations).reduce((a, b) => a + b, 0);
     /** @type {(title: string, list: Loud[], nameOf: (one: Loud) => Node | string) => HTMLElement} */
@@ -166,7 +179,10 @@ function loudest({ loudest: all, operations_per_second: operations }) {
                 share: much / sum, text: rate(much) }))));
 }
 
-/** @param {Slow} one */
+/**
+ * Describes the processing stage in which a slow request spent the most time.
+ * @param {Slow} one
+ */
 function mostFor(one) {
     const steps = /** @type {Step[]} */ (Object.keys(STEPS))
         .sort((a, b) => (one[b] ?? 0) - (one[a] ?? 0));
@@ -193,8 +209,9 @@ function slowest(all) {
 export class Load {
     constructor() {
         this.element = h("div", { class: "load" });
-        this.known = false; // some server keeps figures
-        this.shown = 0; // a number for each look: late answers are dropped
+        this.known = false; // At least one server provides load metrics.
+        // A request counter, used to discard outdated responses.
+        this.shown = 0;
         this.timer = 0;
     }
 
@@ -210,7 +227,8 @@ export class Load {
                     this.draw(report);
                 }
             } catch (error) {
-                this.known = false; /* the page says who is away */
+                /* The Ensemble page already reports unavailable servers. */
+                this.known = false;
                 fill(this.element, !isAway(error) && h("p", { class: "hint" },
                     `The load of the last hour is not known: ${messageOf(error)}.`));
             }

@@ -1,4 +1,4 @@
-# What the listener shows at /: each file is embedded and served by its name.
+# The web console's files. Each is embedded in the program and served at /NAME.
 console_files = \
 	http/console/access.js \
 	http/console/actions.js \
@@ -42,7 +42,7 @@ console_files = \
 	http/console/timeline.js \
 	http/console/tree.js \
 	http/console/unsaved.js
-EXTRA_DIST += $(console_files) http/console/embed.sh
+EXTRA_DIST += $(console_files) http/console/embed.sh http/console/README
 http/console_files.c: $(console_files) http/console/embed.sh
 	@$(MKDIR_P) http
 	$(AM_V_GEN)$(srcdir)/http/console/embed.sh $(srcdir) $(console_files) \

@@ -1,4 +1,5 @@
-/* Who holds a lock, and who waits for it: above the children of its node. */
+/* Shows the holders and waiters of a lock above the list of its znode's
+ * children. */
 import { api, at, linkToSessions } from "./api.js";
 import { messageOf } from "./dialogs.js";
 import { fill, h, titled } from "./dom.js";
@@ -7,13 +8,15 @@ import { ago, asText, fromBase64, visible } from "./text.js";
 /** @typedef {{name: string, data?: string | null, data_base64?: string, holds: boolean, session: string | null, age_ms: number | null, connected: boolean | null, address: string | null}} Place */
 
 const SHOWN = 20;
-const REST = 5; // times as long as a look took, until the next one
+// The pause after a reload, as a multiple of the time that the reload took.
+const REST = 5;
 const TITLES = ["", "Who", "Asked", "Session", "Address"];
-/* As kazoo, Curator and Corral name them; kazoo's leases are an id alone. */
+/* Matches the names of the lock znodes that kazoo, Curator and Corral
+ * create. A kazoo lease is named by a bare ID. */
 const CLAIM = /(?:__r?lock__|lock-|latch-|lease-|__READ__|__WRIT__)-?\d{9,}$|^[\da-f]{32}$/u;
 
 export class Line {
-    /** @param {string} path of the lock */
+    /** @param {string} path the path of the lock's znode */
     constructor(path) {
         this.path = path;
         this.stale = false;
@@ -22,8 +25,8 @@ export class Line {
     }
 
     /**
-     * Its children have changed.
-     * @param {string[]} names
+     * Reloads the wait queue if the children look like those of a lock.
+     * @param {string[]} names the current children of the znode
      */
     async show(names) {
         if (!names.some((name) => CLAIM.test(name)) &&
@@ -73,7 +76,10 @@ export class Line {
     }
 }
 
-/** @param {Place} place what its program says of itself */
+/**
+ * Returns the identifier that a contender stored in its lock znode.
+ * @param {Place} place
+ */
 function whoIs({ data, data_base64: base64 }) {
     const text = base64 === undefined ? data : asText(fromBase64(base64));
 

@@ -1,12 +1,12 @@
-/* What the pages say of a login. The servers have no list of digest users, and
- * take a wrong password for another user. */
+/* Login status and hints. Servers have no list of digest users, so a wrong
+ * password is accepted and simply yields a different identity. */
 import { api } from "./api.js";
 import { button, h } from "./dom.js";
 import { visible } from "./text.js";
 
 /**
- * Who somebody is, for the head of the page.
- * @param {{scheme: string, id: string}[]} ids of /whoami
+ * Renders the user's identities for the page header.
+ * @param {{scheme: string, id: string}[]} ids the identities from /v1/whoami
  */
 export function whoAmI(ids) {
     const own = ids.filter(({ scheme }) => scheme !== "ip" && scheme !== "world");
@@ -19,7 +19,8 @@ export function whoAmI(ids) {
 }
 
 /**
- * The line of operator.auth fills both fields of the form.
+ * Fills in the user and the password when the line from operator.auth is
+ * pasted.
  * @param {ClipboardEvent} event
  */
 export function pasteLogin(event) {
@@ -35,7 +36,10 @@ export function pasteLogin(event) {
     }
 }
 
-/** @param {string} text says who should log in */
+/**
+ * Returns a hint with a login button.
+ * @param {string} text explains which user has access
+ */
 export function logInHint(text) {
     const { login } = api;
 
@@ -49,7 +53,7 @@ export function logInHint(text) {
 }
 
 /**
- * Says how to see what is only for administrators.
+ * Returns a hint that some information requires an administrator login.
  * @param {string} what
  */
 export function forAdministrators(what) {

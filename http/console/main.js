@@ -1,5 +1,5 @@
-/* The console's frame: which page is shown, who is logged in, which ensemble it
- * is about, and the keys. */
+/* The console's entry point: routing, login, ensemble selection, live
+ * updates and keyboard shortcuts. */
 import { api, at, isAway, linkTo, parentOf, Refusal } from "./api.js";
 import { DeletedNodes } from "./deleted_nodes.js";
 import { deleted } from "./deletion.js";
@@ -29,7 +29,10 @@ function go(path) {
 
 const tree = new Tree(pick);
 
-/** @param {string} path chosen in the tree */
+/**
+ * Navigates to a znode, and reloads it if it is already displayed.
+ * @param {string} path
+ */
 function pick(path) {
     const before = location.hash;
 
@@ -57,8 +60,9 @@ const live = new Live(onChange, onBegun, onLost, (up) => {
         health.look();
     }
 });
-let connected = false; // changes are shown as they happen
-let begun = false, entering = false; // the nodes could be read, or are about to be
+let connected = false; // The live update stream is connected.
+// Whether the initial load has succeeded, and whether it is in progress.
+let begun = false, entering = false;
 
 tree.onshown = watch;
 deleted.onback = go;
@@ -71,7 +75,7 @@ unsaved.onchange = () => {
 /** @type {Record<string, {show: (wanted?: string) => unknown, hide: () => void, element: HTMLElement}>} */
 const PAGES = { deleted: deletedNodes, ensemble, fences, sessions };
 
-/* ---- what is shown ---- */
+/* ---- Routing ---- */
 
 function watch() {
     const shown = node.forbidden ? [] : [node.path, parentOf(node.path)];
@@ -79,9 +83,14 @@ function watch() {
     live.watch([...new Set([...shown, ...tree.watched])]);
 }
 
-/** @returns {boolean} a page of its own is shown, no node */
+/**
+ * Shows the page that the URL fragment names. Returns false if the fragment
+ * names a znode instead.
+ * @returns {boolean}
+ */
 function showPage() {
-    const [hash, wanted] = location.hash.slice(1).split("="); // of a page
+    // The fragment has the form PAGE or PAGE=ARGUMENT.
+    const [hash, wanted] = location.hash.slice(1).split("=");
     const page = PAGES[hash];
 
     for (const [name, other] of Object.entries(PAGES)) {
@@ -109,17 +118,22 @@ async function route() {
         return;
     }
     document.title = `${visible(path)} – Corral`;
-    document.body.classList.add("at-node"); /* narrow screens show one of both */
+    /* Narrow screens show either the tree or the znode, so switch to the
+     * znode. */
+    document.body.classList.add("at-node");
     await Promise.all([tree.show(path).catch((error) =>
         say(messageOf(error), "error")), node.show(path)]);
     watch();
 }
 
-/* ---- what others change ---- */
+/* ---- Live updates ---- */
 
-/* Ten thousand changes in a second are a few looks at the same nodes. */
+/* The pause between reloads, so that a burst of changes causes only a few. */
 const SETTLE_MS = 200;
-/** @type {Set<string>} paths that are to be read again */
+/**
+ * The paths that need to be reloaded.
+ * @type {Set<string>}
+ */
 const stale = new Set();
 let reading = false;
 
@@ -152,7 +166,10 @@ async function readStale() {
     }, SETTLE_MS);
 }
 
-/** @param {string[]} paths */
+/**
+ * Reloads any newly watched znodes that changed before their watch was set.
+ * @param {string[]} paths
+ */
 async function onBegun(paths) {
     for (const path of paths) {
         const item = tree.find(path);
@@ -178,7 +195,7 @@ function onLost() {
     node.refresh();
 }
 
-/* ---- how the ensemble is ---- */
+/* ---- Ensemble health ---- */
 
 function showHealth() {
     const { state, text, help } = health.verdict;
@@ -200,7 +217,7 @@ health.listeners.add(() => {
     }
 });
 
-/* ---- who, and where ---- */
+/* ---- Login and ensemble selection ---- */
 
 async function showLogin() {
     const { ids } = await api.json("/whoami");
@@ -210,7 +227,7 @@ async function showLogin() {
     fill(who, icon("person"), whoAmI(ids));
 }
 
-/** Shows what was typed last and not saved. */
+/** Navigates to the most recent unsaved edit. */
 async function openUnsaved() {
     const { ensemble: other, path, side } = unsaved.all[unsaved.all.length - 1];
     const select = /** @type {HTMLSelectElement | null} */ (
@@ -240,7 +257,10 @@ async function logInOrOut() {
     return enter();
 }
 
-/** @param {boolean} [required] the servers answer nobody else */
+/**
+ * Shows the login dialog.
+ * @param {boolean} [required] the servers reject anonymous clients
+ */
 async function logIn(required = false) {
     const digest = { digest: "digest: as “addauth digest”" };
     const sasl = { sasl: "SASL: a user whom the servers know" };
@@ -296,7 +316,7 @@ function changeTheme() {
     localStorage.setItem(THEME, dark ? "light" : "dark");
 }
 
-/* ---- keys ---- */
+/* ---- Keyboard shortcuts ---- */
 
 /** @type {Record<string, string>} */
 const KEYS = { n: "#new", e: "#edit", Delete: ".actions" };
@@ -311,9 +331,10 @@ function help() {
 }
 
 /**
- * Keys press only what can be seen, of the node that is shown.
+ * Runs the shortcut for a key, provided that its button is visible and belongs
+ * to the displayed znode. Returns true if the key was handled.
  * @param {string} key
- * @returns {boolean} it was one
+ * @returns {boolean}
  */
 function pressButton(key) {
     const element = KEYS[key] === undefined ? null
@@ -329,7 +350,9 @@ function pressButton(key) {
     if (key === "Delete") {
         node.remove();
     } else {
-        element.click(); /* the focus stays, so that arrows go on in the tree */
+        /* Leave the focus unchanged, so that the arrow keys still move in
+         * the tree. */
+        element.click();
     }
     return true;
 }
@@ -357,9 +380,9 @@ document.addEventListener("keydown", (event) => {
     }
 });
 
-/* ---- the start ---- */
+/* ---- Startup ---- */
 
-/** Shows what this user sees of this ensemble. */
+/** Reloads everything for the current user and ensemble. */
 async function begin() {
     await api.open();
     fill(names, ensembles());
@@ -370,10 +393,8 @@ async function begin() {
     await route();
 }
 
-/**
- * Begins, with a login where the servers answer nobody without. Without a quorum
- * it begins when there is one.
- */
+/** Loads the console, and prompts for a login if the servers require one. If
+ * there is no quorum, the health listener retries once a quorum has formed. */
 async function enter() {
     entering = true;
     try {
@@ -386,7 +407,8 @@ async function enter() {
         }
         api.setLogin(null);
         fill(who, icon("person"), h("span", {}, "Log in"));
-        await tree.reset().catch(() => { }); // forgets what another user saw
+        // Discard the znodes that were loaded for the previous user.
+        await tree.reset().catch(() => { });
         await node.show("/");
         await logIn(true);
     } finally {

@@ -1,4 +1,4 @@
-/* A button that opens a list of actions. */
+/* A button that opens a drop-down menu of actions. */
 import { button, h, icon } from "./dom.js";
 
 /** @typedef {{icon: string, text: string, act: () => void, danger?: boolean, key?: string}} Action */

@@ -1,4 +1,4 @@
-/* One node: what it is, what can be done with it, and its sides. */
+/* The znode page: its header, action menu and tabs. */
 import { access } from "./access.js";
 import { api, at, isAway, isForbidden, linkTo, linkToSessions, nameOf, parentOf,
     Refusal } from "./api.js";
@@ -28,15 +28,21 @@ const SIDES = { children: "Children", data: "Data", sizes: "Sizes",
 const OF_PARENTS = ["children", "sizes"];
 
 export class Node {
-    /** @param {(path: string) => void} go shows another node */
+    /** @param {(path: string) => void} go navigates to another znode */
     constructor(go) {
         this.go = go;
         this.path = "/";
-        /** @type {string | null} null: its children, or else its data */
+        /**
+         * The selected tab. If null, the page shows the children if there are
+         * any, and otherwise the data.
+         * @type {string | null}
+         */
         this.wanted = null;
         /** @type {Content | null} */
         this.content = null;
-        this.forbidden = false; // behind a fence servers refuse a watch, too
+        // Access was denied, so do not watch the znode: a subtree ACL would
+        // deny the watch too.
+        this.forbidden = false;
         this.data = this.dataOf("/");
         this.children = new Children("/", go);
         /** @type {Timeline | null} */
@@ -45,17 +51,19 @@ export class Node {
         this.facts = h("span", { class: "facts" });
         this.fences = h("span", { class: "facts" });
         this.tabs = h("div", { class: "tabs", role: "tablist" });
-        this.headed = ""; // the path that the head is about
+        this.headed = ""; // The path for which the header was last rendered.
         health.listeners.add(() => this.drawHealth());
         this.head = h("div");
         this.body = h("div", { class: "side" });
-        this.drawn = ""; // what the body shows: a side of a node
+        // The tab and path for which the body was last rendered.
+        this.drawn = "";
         this.element = h("section", { class: "node", "aria-label": "Node" },
             this.head, this.body);
     }
 
     /**
-     * What somebody types stays with its node until it is saved or given up.
+     * Returns the Data panel for a path, reusing the panel that holds unsaved
+     * edits if there is one.
      * @param {string} path
      * @returns {Data}
      */
@@ -71,7 +79,9 @@ export class Node {
             this.data = this.dataOf(path);
             this.children = new Children(path, this.go);
             this.wanted = this.wanted === "children" ? null : this.wanted;
-            this.head.toggleAttribute("inert", true); /* it is of another node */
+            /* Disable the header while it still belongs to the previous
+             * znode. */
+            this.head.toggleAttribute("inert", true);
         }
         await this.read();
 
@@ -89,7 +99,8 @@ export class Node {
             const content = await api.tagged(at("node", path));
 
             if (path !== this.path) {
-                return; /* another node was chosen meanwhile */
+                /* The user has navigated to another znode in the meantime. */
+                return;
             }
             this.forbidden = false;
             this.content = content;
@@ -107,7 +118,8 @@ export class Node {
                     logInHint("A fence, or the node’s ACL, does not name you. A "
                         + "wrong password has the same effect."));
             } else if (!(known && isAway(error))) {
-                /* What was read before a quorum was lost is better than nothing. */
+                /* Show the error. During an outage, this branch is skipped
+                 * so that content that is already loaded stays visible. */
                 const gone = error instanceof Refusal && error.name === "NO_NODE";
 
                 this.fail(gone ? "There is no node at this path." : messageOf(error),
@@ -117,7 +129,7 @@ export class Node {
     }
 
     /**
-     * It cannot be read; what somebody has typed stays.
+     * Shows why the znode cannot be read, preserving any unsaved edits.
      * @param {string} why
      * @param {HTMLElement | false} [help]
      */
@@ -137,12 +149,12 @@ export class Node {
         }
     }
 
-    /** Somebody changed the node, or its children. */
+    /** Reloads the znode after it or its children have changed. */
     async refresh() {
         await this.read();
     }
 
-    /** The path, each part of which leads there. */
+    /** Returns the breadcrumb navigation for the current path. */
     trail() {
         const names = this.path.split("/").filter((name) => name !== "");
         const root = names.length === 0;
@@ -181,7 +193,8 @@ export class Node {
             ]));
     }
 
-    /** The servers' own nodes stay. */
+    /** Returns true for system znodes, which cannot be copied, moved or
+     * deleted. */
     get fixed() {
         return this.path === "/" || this.path === "/zookeeper" ||
             this.path.startsWith("/zookeeper/");
@@ -195,7 +208,7 @@ export class Node {
         }
     }
 
-    /** Forgets what it shows, as for another user. */
+    /** Discards the loaded content, for example when the user changes. */
     reset() {
         this.content = null;
         this.drawn = "";
@@ -203,14 +216,16 @@ export class Node {
         this.children = new Children(this.path, this.go);
     }
 
-    /** The root tells how the ensemble is. */
+    /** Shows the ensemble's health on the root znode's page. */
     drawHealth() {
-        const { state } = health.verdict; /* what is bad stands above all pages */
+        /* An outage is omitted here, because a banner reports it on every
+         * page. */
+        const { state } = health.verdict;
 
         renew(this.health, this.path === "/" && state !== "bad" && summary());
     }
 
-    /** What the body shows. */
+    /** Returns the name of the active tab. */
     get side() {
         const fits = this.content === null || this.content.stat.children === 0
             ? "data" : "children";
@@ -251,7 +266,8 @@ export class Node {
         const create = document.getElementById("new");
 
         create?.classList.toggle("primary", this.side === "children");
-        create?.toggleAttribute("hidden", stat.owner !== null); /* it has no children */
+        /* Ephemeral znodes cannot have children. */
+        create?.toggleAttribute("hidden", stat.owner !== null);
     }
 
     async draw() {
@@ -260,7 +276,9 @@ export class Node {
         if (content === null) {
             return;
         }
-        if (this.headed !== content.path) { /* a menu stays open meanwhile */
+        if (this.headed !== content.path) {
+            /* Rebuild the header only for a new path, so that an open menu
+             * stays open. */
             this.headed = content.path;
             fill(this.fences);
             fill(this.head, this.trail(), h("header", {}, h("div", { class: "title" },
@@ -275,7 +293,7 @@ export class Node {
     }
 
     /**
-     * Leaves alone what somebody may be typing into.
+     * Renders the active tab without replacing a form that may be in use.
      * @param {Content} content
      */
     async drawBody(content) {
@@ -326,7 +344,10 @@ export class Node {
     }
 }
 
-/** @param {string} path of a node that is not there */
+/**
+ * Returns instructions for restoring a missing znode from a backup.
+ * @param {string} path
+ */
 function wayBack(path) {
     const word = /^[\w./-]+$/u.test(path) ? path : "PATH";
 

@@ -1,12 +1,13 @@
-/* Paths of nodes as links. */
+/* Renders lists of znode paths as links. */
 import { linkTo } from "./api.js";
 import { h } from "./dom.js";
 import { counted, visible } from "./text.js";
 
-export const UNFOLDED = 3; // more are a number at first
+// Lists with more paths than this are initially collapsed.
+export const UNFOLDED = 3;
 
 /**
- * A few links, or a number that unfolds.
+ * Returns links to the paths, collapsed if there are many.
  * @param {string[]} all
  */
 export function paths(all) {
@@ -17,7 +18,8 @@ export function paths(all) {
 }
 
 /**
- * A number of nodes that are looked for when somebody wants to see them.
+ * Returns a collapsed list that shows a znode count and loads its contents when
+ * it is first expanded.
  * @param {number} number
  * @param {() => Promise<(Node | string)[]>} look
  */

@@ -1,5 +1,6 @@
-/* Brings back what the history has. The plan is shown first, and the API carries
- * out only the plan that was shown. */
+/* Dialogs that revert, undelete and undo changes from the history. Each
+ * dialog previews a plan, and the API executes the plan only if it is still
+ * the same. */
 import { idOf } from "./access.js";
 import { api, at, Refusal } from "./api.js";
 import { ask, field, messageOf, say } from "./dialogs.js";
@@ -30,14 +31,18 @@ import { count, counted, visible } from "./text.js";
  * @property {Step[]} steps
  */
 
-const SHOWN = 200, OPENED = 3; // steps
+// The maximum number of steps listed, and the largest plan whose steps start
+// expanded.
+const SHOWN = 200, OPENED = 3;
 
 /** @type {Record<string, string>} */
 const VERBS = { create: "create", set: "write", "set-acl": "change the access of",
     delete: "delete" };
 
 /**
- * @param {State | null} old null: no node
+ * Renders the diff of the data of two versions. A null version means that the
+ * znode did not exist.
+ * @param {State | null} old
  * @param {State | null} changed
  */
 export function dataDifference(old, changed) {
@@ -86,6 +91,7 @@ function drawStep({ action, path, because, then, now }, open) {
 }
 
 /**
+ * Renders the first SHOWN steps, followed by the number of remaining steps.
  * @param {Step[]} steps
  * @param {(step: Step) => HTMLElement} draw
  */
@@ -122,9 +128,9 @@ function drawPlan({ zxid, clock_went_back: wentBack, cause, refused, steps: all 
     ];
 }
 
-/** The plan that a dialog shows. */
+/** Loads, displays and executes the plan of one dialog. */
 class ShownPlan {
-    /** @param {string} call as "/revert/app" */
+    /** @param {string} call the API route, such as "/revert/app" */
     constructor(call) {
         this.call = call;
         /** @type {Record<string, string | boolean>} */
@@ -152,7 +158,7 @@ class ShownPlan {
         }
     }
 
-    /** Somebody types another moment. */
+    /** Discards the plan, because the user is entering another point in time. */
     drop() {
         this.query = {};
         this.plan = null;
@@ -182,10 +188,12 @@ class ShownPlan {
 }
 
 /**
+ * Shows the dialog that restores znodes. Returns true if the plan was executed.
  * @param {string} title
  * @param {string} call
- * @param {string | false} first the moment; false: the API chooses it
- * @returns {Promise<boolean>} it is done
+ * @param {string | false} first
+ *     the initial point in time, or false to let the API choose
+ * @returns {Promise<boolean>}
  */
 async function bringBack(title, call, first) {
     const shown = new ShownPlan(call);
@@ -196,7 +204,8 @@ async function bringBack(title, call, first) {
         input.value = input.value || (shown.plan?.zxid ?? "");
     });
 
-    /* Enter shows the plan of that moment, and does not carry it out unseen. */
+    /* Make Enter load the new plan instead of submitting the form, so that
+     * no plan is executed before the user has seen it. */
     input.addEventListener("keydown", (event) => {
         if (event.key === "Enter") {
             event.preventDefault();
@@ -208,7 +217,7 @@ async function bringBack(title, call, first) {
 }
 
 /**
- * Makes one node what it was.
+ * Shows the dialog that reverts one znode to its state at a zxid.
  * @param {string} path
  * @param {string} zxid
  */
@@ -217,7 +226,8 @@ export function revert(path, zxid) {
 }
 
 /**
- * Creates a deleted node again, with all that was deleted with it.
+ * Shows the dialog that restores a deleted znode, together with the descendants
+ * that were deleted with it.
  * @param {string} path
  */
 export function undelete(path) {
@@ -226,9 +236,9 @@ export function undelete(path) {
 }
 
 /**
- * Takes back a whole transaction.
+ * Shows the dialog that undoes a transaction. Returns true if it was undone.
  * @param {string} zxid
- * @returns {Promise<boolean>} it is done
+ * @returns {Promise<boolean>}
  */
 export async function undo(zxid) {
     const shown = new ShownPlan("/undo");

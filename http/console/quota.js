@@ -1,4 +1,4 @@
-/* How much a subtree may hold. */
+/* The Quota tab of a znode, which shows and edits the limits of its subtree. */
 import { api, at, Refusal } from "./api.js";
 import { attempt, field, messageOf, say, valueOf } from "./dialogs.js";
 import { button, fill, h } from "./dom.js";
@@ -36,8 +36,9 @@ export async function quota(path) {
 }
 
 /**
+ * Fetches the limits and usage of a quota. Returns {} if no quota is set.
  * @param {string} path
- * @returns {Promise<Record<string, number>>} nothing where there is no quota
+ * @returns {Promise<Record<string, number>>}
  */
 async function read(path) {
     try {
@@ -51,10 +52,11 @@ async function read(path) {
 }
 
 /**
+ * Renders the quota's usage and the form that edits its limits.
  * @param {HTMLElement} element
  * @param {string} path
  * @param {Record<string, number>} limits
- * @param {() => Promise<void>} load forgets what was typed
+ * @param {() => Promise<void>} load reloads the panel, discarding edits
  */
 function draw(element, path, limits, load) {
     const limited = limits.used_count !== undefined;
@@ -86,9 +88,10 @@ function draw(element, path, limits, load) {
 }
 
 /**
+ * Renders a usage meter.
  * @param {string} name
  * @param {number} used
- * @param {number | undefined} most
+ * @param {number | undefined} most the limit, if there is one
  * @param {(value: number) => string} format
  */
 function use(name, used, most, format) {

@@ -1,20 +1,25 @@
-/* A long list that has elements only for the rows on the screen, so that a
- * hundred thousand of them scroll like ten. */
+/* A virtual scrolling list. Only the visible rows have DOM elements, so a
+ * list of 100,000 rows scrolls as fast as a short list. */
 import { h } from "./dom.js";
 
-const SPARE = 8; // rows made above and below the visible ones
+// The number of extra rows rendered above and below the viewport.
+const SPARE = 8;
 
 export class Rows {
     /**
-     * @param {number} height of one row, in pixels
-     * @param {(index: number) => HTMLElement} make the element of a row
-     * @param {Record<string, unknown>} [attributes] of the scrolling element
+     * @param {number} height the row height in pixels
+     * @param {(index: number) => HTMLElement} make
+     *     creates the element for a row
+     * @param {Record<string, unknown>} [attributes] for the scrolling element
      */
     constructor(height, make, attributes = {}) {
         this.height = height;
         this.make = make;
         this.count = 0;
-        /** @type {(last: number) => void} called with the last visible row */
+        /**
+         * Called after each redraw with the index of the last visible row.
+         * @type {(last: number) => void}
+         */
         this.onseen = () => { };
         this.space = h("div", { class: "rows-space" });
         this.element = h("div", { onscroll: () => this.draw(), ...attributes },
@@ -23,7 +28,10 @@ export class Rows {
         new ResizeObserver(() => this.draw()).observe(this.element);
     }
 
-    /** @param {number} count rows from now on; all are made anew */
+    /**
+     * Sets the number of rows and redraws the list.
+     * @param {number} count
+     */
     show(count) {
         this.count = count;
         this.space.style.height = `${count * this.height}px`;
@@ -49,7 +57,10 @@ export class Rows {
         this.onseen(Math.min(this.count, first + visible) - 1);
     }
 
-    /** @param {number} index scrolled into view, if it is outside */
+    /**
+     * Scrolls a row into view if it is not visible.
+     * @param {number} index
+     */
     reveal(index) {
         const top = index * this.height;
         const shown = this.element.clientHeight;

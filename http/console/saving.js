@@ -1,4 +1,5 @@
-/* Writes a node's data if they are still those that somebody saw, else asks. */
+/* Saves a znode's data with a conditional write, and asks the user to
+ * resolve any conflict. */
 import { api, at, Refusal } from "./api.js";
 import { difference } from "./difference.js";
 import { ask } from "./dialogs.js";
@@ -14,10 +15,12 @@ export function bytesOf({ data, data_base64: base64 }) {
 }
 
 /**
+ * Writes the data if the znode's ETag matches. Returns null on success, or
+ * "BAD_VERSION" or "NO_NODE" on a conflict. Throws on other errors.
  * @param {string} path
- * @param {string} tag of what is replaced
+ * @param {string} tag
  * @param {Uint8Array} bytes
- * @returns {Promise<string | null>} why it was refused, null: it is written
+ * @returns {Promise<string | null>}
  */
 async function put(path, tag, bytes) {
     try {
@@ -36,8 +39,9 @@ async function put(path, tag, bytes) {
 }
 
 /**
+ * Fetches a znode with its ETag. Returns null if it does not exist.
  * @param {string} path
- * @returns {Promise<Content | null>} null: there is none
+ * @returns {Promise<Content | null>}
  */
 async function read(path) {
     try {
@@ -51,6 +55,7 @@ async function read(path) {
 }
 
 /**
+ * Offers to recreate a znode that was deleted while it was being edited.
  * @param {string} path
  * @param {Uint8Array} bytes
  */
@@ -67,10 +72,11 @@ function createAgain(path, bytes) {
 }
 
 /**
- * @param {Content} seen what is replaced
+ * Saves the data, prompting on conflicts. Returns null if it was saved, and
+ * otherwise the last known content of the znode.
+ * @param {Content} seen the version on which the edit is based
  * @param {Uint8Array} bytes
- * @returns {Promise<Content | null>} null: saved; else what is there, as nothing
- *     was written
+ * @returns {Promise<Content | null>}
  */
 export async function save(seen, bytes) {
     const { path } = seen;
@@ -86,7 +92,9 @@ export async function save(seen, bytes) {
             return await createAgain(path, bytes) ? null : seen;
         }
         if (equal(bytesOf(theirs), bytes)) {
-            return null; /* an earlier try had arrived after all */
+            /* The znode already has this data, so an earlier attempt
+             * succeeded. */
+            return null;
         }
         const ours = await ask("Changed by somebody else", [
             h("p", {}, "While you were editing, somebody else wrote. Yours would "

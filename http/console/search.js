@@ -1,5 +1,5 @@
-/* The field that leads to a node: a path is completed, anything else is looked
- * for in all names, then in all data. */
+/* The search field. Input that starts with "/" is completed as a path. Other
+ * input is searched for in znode names, and then in znode data. */
 import { api, at, join, parentOf } from "./api.js";
 import { messageOf } from "./dialogs.js";
 import { fill, h, icon } from "./dom.js";
@@ -42,7 +42,8 @@ export function search(go) {
         const first = found.querySelector("button");
 
         if (event.key === "Tab" && !event.shiftKey && first !== null &&
-            input.value.startsWith("/")) { /* as in a shell */
+            input.value.startsWith("/")) {
+                /* Tab completes the path, as it does in a shell. */
             event.preventDefault();
             input.value = `${first.dataset.path}${first.dataset.more ?? ""}`;
             input.dispatchEvent(new Event("input"));
@@ -76,11 +77,21 @@ export function search(go) {
     } }, icon("search"), input, found);
 }
 
-/** @typedef {(path: string, children?: number) => void} Add a line of the answer */
-/** @typedef {(title: string) => void} Begin a part of the answer */
-/** @typedef {(text: string, add: Add, begin: Begin, signal: AbortSignal) => Promise<string>} Look gives what is said at the end */
+/**
+ * Adds a search result.
+ * @typedef {(path: string, children?: number) => void} Add
+ */
+/**
+ * Starts a new section of search results.
+ * @typedef {(title: string) => void} Begin
+ */
+/**
+ * Performs a search and returns the status message to show after the results.
+ * @typedef {(text: string, add: Add, begin: Begin, signal: AbortSignal) => Promise<string>} Look
+ */
 
 /**
+ * Runs a search and renders its results as they arrive.
  * @param {Look} looks
  * @param {string} text
  * @param {HTMLElement} found
@@ -104,7 +115,10 @@ async function show(looks, text, found, choose, signal) {
     }
 }
 
-/** @type {Look} the nodes whose path begins like this */
+/**
+ * Lists the znodes that complete a partial path.
+ * @type {Look}
+ */
 async function complete(path, add, _begin, signal) {
     const parent = parentOf(path), name = path.slice(path.lastIndexOf("/") + 1);
     const itself = name === "" ? null : await api.json(at("node", path),
@@ -124,7 +138,10 @@ async function complete(path, add, _begin, signal) {
     return itself === null && children.length === 0 ? "There is no such node." : "";
 }
 
-/** @type {Look} in names, then in data */
+/**
+ * Searches for a text in znode names, and then in znode data.
+ * @type {Look}
+ */
 async function look(given, add, begin, signal) {
     const text = given.trim();
     let names = 0, data = 0;

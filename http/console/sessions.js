@@ -1,4 +1,5 @@
-/* The sessions of all servers: who is there, what they hold, and their end. */
+/* The Sessions page, which lists the sessions of all servers with their
+ * ephemeral znodes, and lets an administrator close a session. */
 import { api, linkTo, Refusal } from "./api.js";
 import { connections } from "./connections.js";
 import { ask, messageOf, say } from "./dialogs.js";
@@ -8,7 +9,7 @@ import { folded, UNFOLDED } from "./paths.js";
 import { ago, count, counted, having, visible } from "./text.js";
 
 /**
- * What is not known is null.
+ * A client session. Unknown values are null.
  * @typedef {object} Session
  * @property {string} session
  * @property {boolean | null} connected
@@ -26,7 +27,10 @@ import { ago, count, counted, having, visible } from "./text.js";
 /** @typedef {{whole: boolean, missing: number, servers: {server: string, problem: string | null}[], sessions: Session[]}} Report */
 
 const SHOWN = 500, NODES_SHOWN = 2000;
-/** @type {[string, ((one: Session) => number | string)][]} title, and by what it is sorted */
+/**
+ * The title and the sort key of each column.
+ * @type {[string, ((one: Session) => number | string)][]}
+ */
 const COLUMNS = [["Client", (one) => one.address ?? ""],
     ["Who", (one) => names(one)], ["Session", (one) => one.session],
     ["Server", (one) => one.server ?? ""],
@@ -35,7 +39,10 @@ const COLUMNS = [["Client", (one) => one.address ?? ""],
     ["Since", (one) => -(one.connected_ms ?? 0)]];
 const TITLES = [...COLUMNS.map(([title]) => title), ""];
 
-/** @param {Session} one */
+/**
+ * Formats a session's authenticated identities as a comma-separated list.
+ * @param {Session} one
+ */
 function names({ ids }) {
     return ids.filter(({ scheme }) => scheme !== "ip" && scheme !== "world")
         .map(({ scheme, id }) => id === "" ? scheme
@@ -66,7 +73,10 @@ export class Sessions {
             h("h1", {}, "Sessions"), this.body);
     }
 
-    /** @param {string} [client] whose sessions are looked for */
+    /**
+     * Loads and shows the sessions.
+     * @param {string} [client] the filter text
+     */
     async show(client) {
         this.filter.value = client ?? this.filter.value;
         try {
@@ -173,6 +183,7 @@ export class Sessions {
 }
 
 /**
+ * Returns links to a session's ephemeral znodes, or an error message.
  * @param {string} session
  * @returns {Promise<(Node | string)[]>}
  */

@@ -1,12 +1,13 @@
-/* A text and what a textarea shows of it: there each line end is one character,
- * and JSON may have a line for each value. Each shown character stands for a part
- * of the text, so that an edit changes that part and nothing else. */
+/* Maps between stored text and the text in a textarea, where line endings
+ * are normalized and JSON may be pretty-printed. Each displayed character
+ * maps to a piece of the stored text, so an edit changes only the affected
+ * pieces. */
 import { gapsOf, partsOf } from "./json.js";
 
 export class Shown {
     /**
-     * @param {string} value what the textarea shows
-     * @param {string[]} parts of the text, one for each character of value
+     * @param {string} value the text in the textarea
+     * @param {string[]} parts the stored text for each character of value
      */
     constructor(value, parts) {
         this.value = value;
@@ -14,22 +15,23 @@ export class Shown {
         this.first = { value, parts };
     }
 
-    /** What is to be saved. */
+    /** Returns the text to be saved. */
     get text() {
         return this.parts.join("");
     }
 
     /**
-     * Takes over what somebody has typed.
-     * @param {string} value the textarea's
-     * @param {number} caret where it stands now
+     * Applies an edit made in the textarea to the stored text.
+     * @param {string} value the new content of the textarea
+     * @param {number} caret the caret position after the edit
      */
     change(value, caret) {
         const old = this.value;
         const most = Math.min(old.length, value.length);
         let first = 0, last = 0;
 
-        if (value === this.first.value) { /* all was undone */
+        if (value === this.first.value) {
+            /* All edits were undone, so restore the original text exactly. */
             Object.assign(this, this.first);
             return;
         }
@@ -40,7 +42,9 @@ export class Shown {
             value[value.length - 1 - last]) {
             last++;
         }
-        if (first + last > most) { /* one of several equal letters: which? */
+        if (first + last > most) {
+            /* Repeated characters make the position of the edit ambiguous,
+             * so use the caret to locate it. */
             last = Math.max(most - first, Math.min(last, value.length - caret));
             first = most - last;
         }
@@ -51,7 +55,8 @@ export class Shown {
     }
 
     /**
-     * New lines end as the one before, or else the next one.
+     * Splits inserted text into pieces. New lines use the previous line ending
+     * in the stored text, or the next line ending if there is no previous one.
      * @param {string} text
      * @param {number} at
      */
@@ -69,12 +74,18 @@ export class Shown {
     }
 }
 
-/** @param {string} text shown as it is */
+/**
+ * Returns a mapping that displays the text without reformatting it.
+ * @param {string} text
+ */
 export function plain(text) {
     return new Shown(text.replace(/\r\n?/gu, "\n"), text.match(/\r\n|[^]/g) ?? []);
 }
 
-/** @param {string} text sound JSON, shown with a line for each value */
+/**
+ * Returns a mapping that displays valid JSON pretty-printed.
+ * @param {string} text
+ */
 export function spread(text) {
     const parts = partsOf(text), gaps = gapsOf(parts);
     /** @type {string[]} */
@@ -85,7 +96,9 @@ export function spread(text) {
         const blank = text.slice(at, part.at);
         const gap = gaps[i] || (blank && " ");
 
-        if (gap !== "") { /* its first character stands for all blanks */
+        if (gap !== "") {
+            /* Map the first displayed whitespace character to all of the
+             * original whitespace. */
             letters.push(blank, ...new Array(gap.length - 1).fill(""));
         }
         for (const letter of part.text.split("")) {

@@ -1,4 +1,5 @@
-/* What takes the room below a node, and which nodes there are of some kind. */
+/* The Sizes tab of a znode. It shows the space usage of each child's
+ * subtree, and finds descendants by name, data, size, age or type. */
 import { api, at, linkTo, nameOf } from "./api.js";
 import { bar } from "./chart.js";
 import { messageOf } from "./dialogs.js";
@@ -11,14 +12,20 @@ import { ago, count, date, size, visible } from "./text.js";
 const SUMS_SHOWN = 100, FOUND_MAX = 500;
 const DRAW_MS = 300;
 const HOUR = 3600000, DAY = 24 * HOUR;
-/** @type {[string, string][]} and their classes: narrow screens leave out some */
+/**
+ * The title and CSS classes of each column. Narrow screens hide class "less".
+ * @type {[string, string][]}
+ */
 const SUM_TITLES = [["Child", ""], ["", ""], ["Memory", "number"],
     ["Data", "number less"], ["Nodes", "number less"]];
 /** @type {[string, string][]} */
 const FOUND_TITLES = [["Path", ""], ["Size", "number"], ["Children", "number less"],
     ["Kind", "less"], ["Changed", "less"]];
 
-/** @type {Record<string, Record<string, string>>} parts of a query, and their texts */
+/**
+ * The options of each filter, mapping a query parameter to its label.
+ * @type {Record<string, Record<string, string>>}
+ */
 const CHOICES = {
     size: { "": "Any size", "larger=1000": "1 kB or more",
         "larger=10000": "10 kB or more", "larger=100000": "100 kB or more",
@@ -35,7 +42,8 @@ const CHOICES = {
 };
 
 /**
- * What a form asks for; a name without wildcards may be a part of it.
+ * Converts the filter form into an API query. A name without wildcards matches
+ * as a substring.
  * @param {HTMLFormElement} form
  * @returns {Record<string, string>}
  */
@@ -72,7 +80,10 @@ function row(titles, cells) {
     return h("tr", {}, cells.map((cell, i) => h("td", { class: titles[i][1] }, cell)));
 }
 
-/** @param {number} unreadable nodes */
+/**
+ * Returns a note about unreadable znodes, or "" if there are none.
+ * @param {number} unreadable
+ */
 function hidden(unreadable) {
     return unreadable === 0 ? "" : ` You may not read ${count(unreadable)} node${
         unreadable === 1 ? "" : "s"}: what is below is not counted.`;
@@ -127,6 +138,7 @@ export function sizes(path) {
 }
 
 /**
+ * Streams the space usage of each child's subtree into a table.
  * @param {string} path
  * @param {Element} body
  * @param {AbortSignal} signal
@@ -145,7 +157,7 @@ async function showSums(path, body, signal) {
         children.push(line);
         if (Date.now() - drawn > DRAW_MS) {
             if (!body.isConnected) {
-                return; /* nobody looks any more */
+                return; /* The user has left this tab. */
             }
             drawSums(body, children, null, "");
             drawn = Date.now();
@@ -154,9 +166,10 @@ async function showSums(path, body, signal) {
 }
 
 /**
+ * Renders the space usage table, largest subtree first.
  * @param {Element} body
  * @param {Sum[]} children
- * @param {Sum | null} whole null: not all are counted yet
+ * @param {Sum | null} whole the total, or null while still counting
  * @param {string} note
  */
 function drawSums(body, children, whole, note) {
@@ -205,8 +218,9 @@ async function showFound(path, query, body, signal) {
 }
 
 /**
+ * Renders one search result, with its path relative to top.
  * @param {Found} found
- * @param {string} top whose path all begin with: it is left out
+ * @param {string} top
  */
 function foundRow({ path, kind, stat }, top) {
     const rest = top === "/" ? path : path.slice(top.length + 1);

@@ -1,13 +1,15 @@
-/* Bytes and names of users as text that can be read and cannot deceive. */
+/* Formats names, data, numbers and times for display. Invisible characters
+ * are escaped, so that one name cannot be disguised as another. */
 
-/* Letters that nobody sees, or that look like another blank: a name with them
- * could look like another one. tools/corral/text.c has the same, in numbers. */
+/* Matches invisible characters and unusual spaces, which could make two
+ * names look alike. tools/corral/text.c lists the same code points. */
 const UNSEEN =
     /[\p{Cc}\p{Default_Ignorable_Code_Point}\u2800\ufff9-\ufffb]|(?! )\p{White_Space}/gu;
-const EDGES = /^ +| +$| {2,}/gu; // pages show several blanks as one
+// Matches the spaces that HTML rendering would collapse or hide.
+const EDGES = /^ +| +$| {2,}/gu;
 
 /**
- * A name with \uXXXX in place of characters that cannot be seen.
+ * Returns a name with its invisible characters escaped as \uXXXX.
  * @param {string} name
  */
 export function visible(name) {
@@ -34,8 +36,10 @@ export function equal(a, b) {
 }
 
 /**
+ * Decodes bytes as text. Returns null if they are not valid UTF-8 or contain
+ * control characters.
  * @param {Uint8Array} bytes
- * @returns {string | null} null: not UTF-8, or with control characters
+ * @returns {string | null}
  */
 export function asText(bytes) {
     try {
@@ -49,8 +53,8 @@ export function asText(bytes) {
 }
 
 /**
- * The first byte that keeps data from being shown as text.
- * @param {Uint8Array} bytes for which asText() gives null
+ * Describes the first byte that prevents data from being displayed as text.
+ * @param {Uint8Array} bytes data that is not displayable text
  */
 export function whyNoText(bytes) {
     const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
@@ -71,7 +75,8 @@ export function whyNoText(bytes) {
 }
 
 /**
- * What one does not see of a text.
+ * Describes a text's byte order mark and any line endings other than LF.
+ * Returns "" if there is nothing to report.
  * @param {string} text
  */
 export function oddEnds(text) {
@@ -103,10 +108,10 @@ export function toBase64(bytes) {
 }
 
 /**
- * One line of a hex dump: offset, some bytes, the same as text.
+ * Formats one line of a hex dump: the offset, the bytes and their ASCII form.
  * @param {Uint8Array} bytes
  * @param {number} line
- * @param {number} [width] bytes in a line
+ * @param {number} [width] the number of bytes per line
  */
 export function hexLine(bytes, line, width = 16) {
     const part = bytes.subarray(line * width, (line + 1) * width);
@@ -119,7 +124,7 @@ export function hexLine(bytes, line, width = 16) {
 }
 
 /**
- * Pairs of digits, 16 in a line.
+ * Formats bytes as hexadecimal pairs, 16 per line.
  * @param {Uint8Array} bytes
  */
 export function hexText(bytes) {
@@ -133,9 +138,10 @@ export function hexText(bytes) {
 }
 
 /**
- * Bytes from pairs of hex digits; blanks between them are ignored.
+ * Parses hexadecimal pairs, ignoring whitespace. Returns null if the number of
+ * digits is odd or a character is invalid.
  * @param {string} text
- * @returns {Uint8Array | null} null: an odd number of digits, or other letters
+ * @returns {Uint8Array | null}
  */
 export function fromHex(text) {
     const digits = text.replace(/\s/gu, "");
@@ -166,16 +172,18 @@ export function count(number) {
 }
 
 /**
+ * Formats a number followed by a singular or plural noun.
  * @param {number} number
- * @param {string} one as "node"
- * @param {string} [more] of them
+ * @param {string} one the singular, such as "node"
+ * @param {string} [more] the plural
  */
 export function counted(number, one, more = `${one}s`) {
     return `${count(number)} ${number === 1 ? one : more}`;
 }
 
 /**
- * Has an address these parts? 10.0.0.14 has 10.0, but not 10.0.0.1.
+ * Returns true if text matches whole components of an address. For example,
+ * 10.0.0.14 matches "10.0" but not "10.0.0.1".
  * @param {string} address
  * @param {string} text
  */
@@ -187,11 +195,12 @@ function hasParts(address, text) {
 }
 
 /**
- * Those that have a text in an address or in another text of theirs. 10.0.0.1 finds
- * 10.0.0.14, too, unless somebody has that very address.
+ * Returns the items whose addresses or other texts contain the filter text. If
+ * any address matches by whole components, partial address matches are omitted:
+ * "10.0.0.1" finds 10.0.0.14 only if no item has the address 10.0.0.1.
  * @template T
  * @param {T[]} all
- * @param {string} text as somebody typed it
+ * @param {string} text
  * @param {(one: T) => string[]} addressesOf
  * @param {(one: T) => string[]} textsOf
  * @returns {T[]}
@@ -206,7 +215,10 @@ export function having(all, text, addressesOf, textsOf) {
         textsOf(one).some(isIn));
 }
 
-/** @param {number} ms since 1970 */
+/**
+ * Formats a timestamp as a local date and time.
+ * @param {number} ms milliseconds since the Unix epoch
+ */
 export function date(ms) {
     const at = new Date(ms);
 
@@ -216,7 +228,10 @@ export function date(ms) {
             second: "2-digit", timeZoneName: "short" });
 }
 
-/** @param {number} ms since 1970 */
+/**
+ * Formats a timestamp as a relative time, such as "3 hours ago".
+ * @param {number} ms milliseconds since the Unix epoch
+ */
 export function ago(ms) {
     const seconds = Math.max(0, (Date.now() - ms) / 1000);
 

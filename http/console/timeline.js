@@ -1,4 +1,5 @@
-/* The history of a node, newest first: who changed what, and the ways back. */
+/* The History tab of a znode. It lists changes, newest first, with their
+ * authors and with buttons that revert them. */
 import { api, at, linkTo, linkToDeleted } from "./api.js";
 import { attempt, messageOf } from "./dialogs.js";
 import { button, fill, h } from "./dom.js";
@@ -17,9 +18,10 @@ const TITLES = { created: "Created", set: "Data changed",
     "acl-set": "Access changed", deleted: "Deleted", expired: "Deleted" };
 
 /**
- * The node before a change of its data or its ACL.
+ * Returns the state of a znode just before a change to its data or ACL.
  * @param {Change} change
- * @param {Change[]} older may lack changes that the user may not read
+ * @param {Change[]} older
+ *     earlier changes, except those that the user may not read
  * @returns {Promise<import("./history.js").State>}
  */
 async function stateBefore({ path, zxid, stat }, older) {
@@ -32,6 +34,7 @@ async function stateBefore({ path, zxid, stat }, older) {
 }
 
 /**
+ * Renders the diff of a change.
  * @param {Change} change
  * @param {Change[]} older
  */
@@ -53,9 +56,9 @@ async function whatChanged(change, older) {
 export class Timeline {
     /**
      * @param {string} path
-     * @param {() => void} ondone nodes were brought back
-     * @param {HTMLElement | null} [otherwise] for a path without a node: what helps
-     *     if the history does not
+     * @param {() => void} ondone called after znodes have been restored
+     * @param {HTMLElement | null} [otherwise]
+     *     for a missing znode, advice to show if the history cannot restore it
      */
     constructor(path, ondone, otherwise = null) {
         this.path = path;
@@ -78,8 +81,9 @@ export class Timeline {
     }
 
     /**
-     * The list does not move by itself while somebody reads it.
-     * @param {import("./api.js").Stat} stat of the node now
+     * Shows a notice if the znode has newer changes. The list is not reloaded
+     * automatically, because it would move while the user is reading it.
+     * @param {import("./api.js").Stat} stat the znode's current Stat
      */
     compareWith({ czxid, version, aversion }) {
         const last = this.changes.find(({ type, path }) => type !== "gap" &&
@@ -133,6 +137,7 @@ export class Timeline {
     }
 
     /**
+     * Returns a button that runs a restore action and then reloads the list.
      * @param {string} text
      * @param {() => Promise<boolean>} act
      */
@@ -146,8 +151,9 @@ export class Timeline {
     }
 
     /**
+     * Renders one change.
      * @param {Change} change
-     * @param {Change[]} older of its page
+     * @param {Change[]} older the earlier changes of the same page
      */
     item(change, older) {
         if (change.type === "gap") {

@@ -1,5 +1,5 @@
-/* The tree of nodes. It has read only what was opened, a page at a time, and
- * has elements only for the rows on the screen. */
+/* The navigation tree. Children are loaded one page at a time when a znode
+ * is expanded, and only the visible rows are rendered. */
 import { api, at, isForbidden, join, nameOf, parentOf } from "./api.js";
 import { attempt } from "./dialogs.js";
 import { h, icon, isNarrow } from "./dom.js";
@@ -9,11 +9,12 @@ import { unsaved } from "./unsaved.js";
 
 /** @typedef {import("./api.js").Stat} Stat */
 
-const ROW = 28, ROW_NARROW = 42; // pixels: a finger needs more
+// Row heights in pixels. Narrow screens use taller rows for touch input.
+const ROW = 28, ROW_NARROW = 42;
 const PAGE = 300;
-const NEW_MS = 3000; // how long a change shines
+const NEW_MS = 3000; // How long a changed row stays highlighted.
 
-/** A node that the tree knows. */
+/** A znode that has been loaded into the tree. */
 class Item {
     /**
      * @param {string} path
@@ -27,13 +28,18 @@ class Item {
         this.open = false;
         /** @type {Item[]} */
         this.children = [];
-        this.left = 0; // children behind the last known one
+        this.left = 0; // The number of children that have not been loaded yet.
         this.loading = false;
-        this.changed = 0; // when, in ms
+        // When a change was last noticed, in milliseconds since the Unix epoch.
+        this.changed = 0;
     }
 }
 
-/** @typedef {{item: Item, more: boolean}} Row more: the row that stands for the rest */
+/**
+ * A row of the tree. If "more" is true, the row is a placeholder for the item's
+ * unloaded children.
+ * @typedef {{item: Item, more: boolean}} Row
+ */
 
 export class Tree {
     /** @param {(path: string) => void} onselect */
@@ -54,18 +60,20 @@ export class Tree {
         this.element = this.rows.element;
     }
 
-    /** Forgets all, as for another ensemble or another user. */
+    /** Discards all loaded znodes and reloads the root, for example after
+     * switching to another ensemble or user. */
     async reset() {
         this.root = new Item("/", null, 0);
         this.draw();
         await this.open(this.root);
     }
 
-    /* ---- what it knows ---- */
+    /* ---- Loading ---- */
 
     /**
+     * Returns the item for a path, or null if it has not been loaded.
      * @param {string} path
-     * @returns {Item | null} null: not read yet
+     * @returns {Item | null}
      */
     find(path) {
         let item = this.root;
@@ -83,7 +91,8 @@ export class Tree {
     }
 
     /**
-     * Reads as many children as were known, at least a page.
+     * Reloads an item's children, fetching at least as many as were loaded
+     * before and at least one page.
      * @param {Item} item
      */
     async load(item) {
@@ -93,7 +102,9 @@ export class Tree {
             if (!isForbidden(error)) {
                 throw error;
             }
-            item.open = false; /* the node's page says why */
+            /* Collapse the item. The znode's page reports the permission
+             * error. */
+            item.open = false;
             return [];
         });
 
@@ -126,7 +137,10 @@ export class Tree {
             new Item(join(item.path, child.name), child.stat, item.depth + 1));
     }
 
-    /** @param {number} last index of the last row on the screen */
+    /**
+     * Loads the next page of children if the last visible row is a placeholder.
+     * @param {number} last the index of the last visible row
+     */
     readMore(last) {
         const row = this.shown[last];
 
@@ -164,7 +178,7 @@ export class Tree {
     }
 
     /**
-     * Opens what is above a node and selects it.
+     * Expands the ancestors of a znode, selects it and scrolls it into view.
      * @param {string} path
      */
     async show(path) {
@@ -180,7 +194,9 @@ export class Tree {
             }
             let child = item.children.find((one) => one.path === wanted);
 
-            if (child === undefined) { /* on a later page: it stands alone */
+            if (child === undefined) {
+                /* The child may be on a page that is not loaded yet, so
+                 * fetch it individually. */
                 const stat = await api.json(at("node", wanted),
                     { query: { nodata: true } }).catch(() => null);
 
@@ -197,16 +213,17 @@ export class Tree {
             row.item.path === path && !row.more));
     }
 
-    /* ---- changes of others ---- */
+    /* ---- Live updates ---- */
 
-    /** Paths whose changes matter here: what is open, as far as it is shown. */
+    /** Returns the paths to watch, which are the expanded znodes in the tree. */
     get watched() {
         return this.shown.filter((row) => row.item.open && !row.more)
             .map((row) => row.item.path);
     }
 
     /**
-     * @param {string} path of a node that has changed, or whose children have
+     * Reloads a znode after it or its children have changed.
+     * @param {string} path
      */
     async refresh(path) {
         const item = this.find(path);
@@ -226,12 +243,12 @@ export class Tree {
         }
     }
 
-    /** Reads everything that is open. */
+    /** Reloads all expanded znodes. */
     async refreshAll() {
         await Promise.all(this.watched.map((path) => this.refresh(path)));
     }
 
-    /* ---- rows ---- */
+    /* ---- Rendering ---- */
 
     draw() {
         /** @type {Row[]} */

@@ -1,8 +1,11 @@
-/* What somebody has typed and not saved. It stays with its panel, whatever the
- * page shows meanwhile, and leaving the page asks first. */
+/* Tracks panels with unsaved edits. The edits survive navigation within the
+ * console, and the browser asks for confirmation before leaving the page. */
 import { api } from "./api.js";
 
-/** @typedef {{element: HTMLElement}} Panel a side of a node */
+/**
+ * The content of one tab of a znode's page.
+ * @typedef {{element: HTMLElement}} Panel
+ */
 /** @typedef {{ensemble: string, path: string, side: string, panel: Panel}} Kept */
 
 class Unsaved {
@@ -16,7 +19,9 @@ class Unsaved {
 
             if (this.all.length > 0 || typed) {
                 event.preventDefault();
-                event.returnValue = ""; /* older browsers */
+                /* Older browsers require this in addition to
+                 * preventDefault(). */
+                event.returnValue = "";
             }
         });
     }
@@ -32,9 +37,10 @@ class Unsaved {
     }
 
     /**
+     * Registers a panel as having unsaved edits.
      * @param {string} path
-     * @param {string} side
-     * @param {Panel} panel with something that is not saved
+     * @param {string} side the name of the tab
+     * @param {Panel} panel
      */
     keep(path, side, panel) {
         if (this.find(path, side) === undefined) {
@@ -43,7 +49,10 @@ class Unsaved {
         }
     }
 
-    /** @param {Panel} panel that was saved, or given up */
+    /**
+     * Unregisters a panel after its edits were saved or discarded.
+     * @param {Panel} panel
+     */
     drop(panel) {
         this.all = this.all.filter((one) => one.panel !== panel);
         this.onchange();
