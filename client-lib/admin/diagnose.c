@@ -1,5 +1,5 @@
-/* Reads answers of srvr, mntr and hlth, and says what is wrong and what to do
- * about it. */
+/* Parses the replies to the four-letter commands srvr, mntr and hlth, and
+ * derives a diagnosis and a recommended action for each server. */
 #include "client-lib/admin/diagnose.h"
 
 #include <stdio.h>
@@ -8,16 +8,18 @@
 
 #include "base/array_size.h"
 
-/* A server further behind than this shows old data. */
+/* A server that lags the leader by more transactions than this is reported as
+ * serving stale data. */
 #define LAG_MAX 10000
 #define CERTIFICATE_DAYS 14
 #define SYNC_MS_MAX 250
-/* More than a server has while all servers are restarted in turn. */
+/* The number of leader elections per LOOKS_PERIOD_MS that is tolerated without
+ * a warning. A rolling restart stays within this limit. */
 #define LOOKS_MAX 4
 #define LOOKS_PERIOD_MS 600000
 
-/* What follows key at the beginning of a line, up to its end; NULL: no such
- * line. */
+/* Finds the first line of text that starts with key, and returns a pointer to
+ * the character after the key. Returns NULL if there is no such line. */
 static const char *find_line(const char *text, const char *key)
 {
     size_t len = strlen(key);
@@ -32,6 +34,8 @@ static const char *find_line(const char *text, const char *key)
     return NULL;
 }
 
+/* Returns the number that follows key, or STATE_UNKNOWN if no line starts with
+ * key. */
 static int64_t read_number(const char *text, const char *key)
 {
     const char *value = find_line(text, key);
@@ -39,6 +43,8 @@ static int64_t read_number(const char *text, const char *key)
     return value == NULL ? STATE_UNKNOWN : strtoll(value, NULL, 10);
 }
 
+/* Copies value up to the first character in ends. Does nothing if value is
+ * NULL. */
 static void read_word(const char *value, const char *ends, char *to,
                       size_t size)
 {
@@ -47,7 +53,8 @@ static void read_word(const char *value, const char *ends, char *to,
     }
 }
 
-/* "3.9.3-c26634f3...": without the commit's 40 digits. */
+/* Removes the 40-digit commit hash from a version such as
+ * "3.9.3-c26634f3...". */
 static void drop_hash(char *version)
 {
     char *dash = strchr(version, '-');
@@ -163,7 +170,9 @@ static bool is_leader(const struct server_state *state)
     return strcmp(state->role, "leader") == 0;
 }
 
-/* Of two leaders the older one has not noticed yet. */
+/* Returns the leader, or NULL if there is none. If two servers claim to be the
+ * leader, the one with the lower zxid has been deposed but has not noticed
+ * yet. */
 static const struct server_state *find_leader(const struct server_state *states,
                                               size_t count)
 {
@@ -178,7 +187,7 @@ static const struct server_state *find_leader(const struct server_state *states,
     return leader;
 }
 
-/* A write needs room on a quorum of disks and on the leader's. */
+/* A write needs free disk space on the leader and on a quorum of voters. */
 bool state_refuses_writes(const struct server_state *states, size_t count)
 {
     const struct server_state *leader = find_leader(states, count);
@@ -199,7 +208,9 @@ bool state_refuses_writes(const struct server_state *states, size_t count)
            leader->voters - full < leader->voters / 2 + 1;
 }
 
-/* The upper half of a zxid is the epoch, in which the lower half counts. */
+/* Returns the number of transactions by which zxid lags the leader's zxid. If
+ * the epochs (the upper 32 bits) differ, only the transactions of the leader's
+ * epoch are counted. */
 static int64_t lag_behind(uint64_t zxid, uint64_t leader)
 {
     if (zxid >= leader) {
@@ -209,8 +220,9 @@ static int64_t lag_behind(uint64_t zxid, uint64_t leader)
                                                 : leader & UINT32_MAX);
 }
 
-/* For the reasons of zab_waiting(), by how they begin. What is not here ends by
- * itself. */
+/* Returns the recommended action for a server that is not serving clients.
+ * waits is a message from zab_waiting(), and is matched by its prefix. Returns
+ * NULL if the condition resolves without intervention. */
 static const char *advice_for_wait(const char *waits)
 {
     static const struct {
@@ -255,6 +267,7 @@ static void set_problem(struct server_state *state, const char *problem,
     state->advice = advice;
 }
 
+/* Records the server's most serious problem, unless it already has one. */
 static void find_problem(struct server_state *state,
                          const struct server_state *leader, bool refuses_writes)
 {
@@ -266,7 +279,8 @@ static void find_problem(struct server_state *state,
                     state->waits[0] != '\0' ? state->waits : "does not serve",
                     state->waits[0] != '\0' ? advice_for_wait(state->waits)
                                             : "its log says what it waits for");
-        if (state->certificate_ended) { /* the others refuse it */
+        /* The other servers reject an expired certificate. */
+        if (state->certificate_ended) {
             (void)snprintf(state->problem, sizeof(state->problem),
                            "its certificate has expired; %s", state->waits);
         }
@@ -293,8 +307,9 @@ static bool serves(const struct server_state *state)
            strcmp(state->role, "read-only") != 0;
 }
 
-/* Those that do not serve say it themselves: the leader only has to tell of
- * others. */
+/* Records a problem for the leader if too few followers are synced. Servers
+ * that are known not to be serving report their own problem, so they are not
+ * counted here. */
 static void find_missing_followers(struct server_state *leader,
                                    const struct server_state *states,
                                    size_t count)
@@ -356,6 +371,7 @@ static void warn_of_certificate(struct server_state *state)
                    days);
 }
 
+/* Records the most serious condition that may later become a problem. */
 static void find_warning(struct server_state *state)
 {
     const char *advice = NULL;
@@ -392,7 +408,8 @@ static void find_warning(struct server_state *state)
         advice = "either the leaders failed or this server lost contact with "
                  "them: compare event=role in the logs of all servers";
     }
-    /* Other servers refuse an expired certificate: that may be why it waits. */
+    /* An expired certificate may be the reason why the server is not serving,
+     * so this advice takes precedence. */
     if (state->advice == NULL || state->certificate_ended) {
         state->advice = advice;
     }
@@ -449,8 +466,9 @@ static void find_leader_changes(struct server_state *states, size_t count)
     }
 }
 
-/* A server that was alone joins others that never had data. Those take them for
- * lost, but it is the one that has to act. */
+/* Corrects the diagnosis when a formerly standalone server joins new, empty
+ * servers. The empty servers report that data was lost, but the operator must
+ * act on the server that has the data, so their advice is removed. */
 static void leave_to_one_with_data(struct server_state *states, size_t count)
 {
     static const char one[] = "only this server has data";
@@ -468,8 +486,9 @@ static void leave_to_one_with_data(struct server_state *states, size_t count)
     }
 }
 
-/* Of an ensemble, with a quorum or without. A server that is to be added is
- * not: it may wait for a standalone one. */
+/* Returns true if the server is a member of an ensemble, with or without a
+ * quorum. A server that is waiting to be added does not count, because it may
+ * be joining a standalone server. */
 static bool is_member(const struct server_state *state)
 {
     return is_leader(state) || strcmp(state->role, "follower") == 0 ||
@@ -477,8 +496,8 @@ static bool is_member(const struct server_state *state)
            strncmp(state->waits, "empty", 5) == 0;
 }
 
-/* A standalone server where the others expect a member: its clients have
- * another tree. */
+/* Returns true if the server runs standalone although other servers form an
+ * ensemble. Its clients then see a different data tree. */
 static bool stands_apart(const struct server_state *state,
                          const struct server_state *states, size_t count)
 {

@@ -1,5 +1,7 @@
-/* How the servers of an ensemble are, from their answers to four-letter words:
- * of Corral and of ZooKeeper. Pure. */
+/* Diagnoses the health of an ensemble from its servers' replies to four-letter
+ * commands. Both Corral and ZooKeeper servers are supported. The caller parses
+ * each server's replies with state_read(), and then compares the servers with
+ * state_judge(). This module performs no I/O. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_DIAGNOSE_H
 #define CORRAL_CLIENT_LIB_ADMIN_DIAGNOSE_H
 
@@ -11,38 +13,49 @@
 
 #define STATE_GAPS_MAX 15
 
-/* From hlth. Times are ms since 1970, by the server's clock. */
+/* The status of a server's history, as reported by hlth. Times are milliseconds
+ * since the Unix epoch, according to the server's clock. */
 struct server_history {
-    char state[8];    /* "on", "paused", "off"; "": the server has not said */
-    char reason[120]; /* why it is not on */
+    char state[8];    /* "on", "paused" or "off"; empty if not reported */
+    char reason[120]; /* why the history is paused or off */
     int64_t bytes, bytes_max;
-    int64_t since;  /* STATE_UNKNOWN: it has nothing */
-    uint64_t first; /* the zxid of that time */
+    /* the earliest retained time, or STATE_UNKNOWN if the history is empty */
+    int64_t since;
+    uint64_t first; /* the earliest retained zxid */
     struct server_gap {
         int64_t ended;
-        uint64_t from, to; /* the states between them are not known */
+        uint64_t from, to; /* The history is missing between these zxids. */
     } gaps[STATE_GAPS_MAX];
     size_t gaps_count;
 };
 
 struct server_state {
-    bool answered;    /* srvr, with what follows */
-    char role[16];    /* "leader", "follower", ...; "" does not serve */
-    char version[64]; /* without the hash of ZooKeeper's source */
+    /* The server replied to srvr, which supplies the following fields. */
+    bool answered;
+    /* "leader", "follower", etc.; empty if the server is not serving */
+    char role[16];
+    char version[64]; /* the release, without ZooKeeper's commit hash */
     uint64_t zxid;
     int64_t connections, outstanding;
-    int64_t received, nodes; /* packets since its start; znodes */
-    double latency_ms;       /* the average */
-    /* From mntr, or STATE_UNKNOWN. */
+    /* packets received since startup, and the number of znodes */
+    int64_t received, nodes;
+    double latency_ms; /* the average request latency */
+    /* The following fields come from mntr, and are STATE_UNKNOWN if not
+     * reported. */
     int64_t disk_free_bytes, disk_low;
-    int64_t voters, synced_followers; /* a leader's */
+    int64_t voters, synced_followers; /* reported only by the leader */
     int64_t watches, ephemerals, data_bytes;
-    /* From hlth, Corral's own word. */
-    uint64_t number; /* N of "server.N"; 0: not known */
-    char waits[400]; /* why it does not serve; "": it serves, or is about to */
-    int64_t damaged; /* N of its damaged.N; 0 */
-    int64_t sync_ms; /* what its disk takes for a write of late */
-    int64_t looks;   /* for a leader, in the last ten minutes */
+    /* The following fields come from hlth, a four-letter command that only
+     * Corral supports. */
+    uint64_t number; /* the server ID (N in "server.N"), or 0 if unknown */
+    /* Why the server is not serving clients. Empty if it is serving or is about
+     * to. */
+    char waits[400];
+    /* N if corrupt data is quarantined in the directory damaged.N, otherwise
+     * 0 */
+    int64_t damaged;
+    int64_t sync_ms; /* the recent latency of a disk write */
+    int64_t looks;   /* leader elections in the last ten minutes */
     /* The number of leader elections that ended in the same epoch and in a new
      * epoch. Release 0.3.0 reports neither these counts nor uptime_ms and
      * members_absent. */
@@ -51,16 +64,20 @@ struct server_state {
     int64_t members_absent; /* members not connected to this server */
     int64_t certificate_days;
     bool certificate_ended;
-    bool limits_open; /* there are quotas, and anybody may change them */
+    bool limits_open; /* Quotas exist, and any client may change them. */
     struct server_history history;
-    /* By state_judge(). */
-    int64_t lag;        /* transactions behind the leader; STATE_UNKNOWN */
-    char problem[400];  /* "": none */
-    char warning[160];  /* of what becomes a problem later; "": none */
-    const char *advice; /* what to do about them; NULL: nothing */
+    /* The following fields are set by state_judge(). */
+    /* the number of transactions by which the server lags the leader, or
+     * STATE_UNKNOWN */
+    int64_t lag;
+    char problem[400]; /* the current problem; empty if there is none */
+    /* a condition that may become a problem; empty if there is none */
+    char warning[160];
+    const char *advice; /* the recommended action, or NULL */
 };
 
-/* mntr, hlth: NULL when the server did not answer it. */
+/* Initializes state from a server's replies to srvr, mntr and hlth. mntr and
+ * hlth are NULL if the server did not reply to them. */
 void state_read(struct server_state *state, const char *srvr, const char *mntr,
                 const char *hlth);
 /* Returns true if the reply to srvr or envi names a release that supports
@@ -72,9 +89,12 @@ bool state_sees_all_members(const struct server_state *state);
  * reports disconnected members. This detects failed members that were not
  * queried. Call this function after state_judge(). */
 void state_find_absent(struct server_state *states, size_t count);
-/* Are disks too full for writes that add data? */
+/* Returns true if the ensemble rejects writes that add data because disks are
+ * full. */
 bool state_refuses_writes(const struct server_state *states, size_t count);
-/* Compares them. problem is kept where it is set. True: the ensemble serves. */
+/* Compares the servers, and sets the lag, problem, warning and advice of each
+ * one. A problem that is already set is preserved. Returns true if the ensemble
+ * is serving clients. */
 bool state_judge(struct server_state *states, size_t count);
 
 #endif

@@ -1,6 +1,7 @@
-/* Reads what the path has, and replaces it in one multi: there is no moment
- * without a fence. The parent comes with the first fence and goes with the
- * last. */
+/* Changes the subtree ACL (fence) of a path. The current fence is read first,
+ * and is then replaced in a single multi so that the path is never unprotected.
+ * The parent znode /zookeeper/fences is created with the first fence and
+ * deleted with the last. */
 #include "client-lib/admin/fence_change.h"
 
 #include <string.h>
@@ -11,10 +12,15 @@
 #include "proto/path.h"
 
 enum {
-    OPS_MAX = 3, /* two deletes and a create; or with the parent */
-    TRIES = 5    /* while others change fences */
+    /* two deletes and a create, or two deletes and the deletion of the
+     * parent */
+    OPS_MAX = 3,
+    /* the maximum number of attempts if other clients change fences
+     * concurrently */
+    TRIES = 5
 };
 
+/* The state of a fence_change() call in progress. */
 struct changing {
     struct corral *client;
     struct fence_change *change;
@@ -67,6 +73,7 @@ static void free_changing(struct changing *changing)
     mem_free(changing);
 }
 
+/* Reports the result to the caller and frees the operation. */
 static void end(struct changing *changing, int code, const char *why)
 {
     changing->change->why = why;
@@ -74,7 +81,8 @@ static void end(struct changing *changing, int code, const char *why)
     free_changing(changing);
 }
 
-/* The servers do not say which entry they refuse. */
+/* Returns an error message for a rejected ACL. The message is generic, because
+ * the server does not report which entry it rejected. */
 static const char *acl_problem(const struct corral_acl_list *acl)
 {
     const char *problem = "the ACL has a scheme or an id that the servers do "
@@ -92,6 +100,7 @@ static const char *acl_problem(const struct corral_acl_list *acl)
     return problem;
 }
 
+/* Returns a static message that explains why the multi failed, or NULL. */
 static const char *multi_problem(const struct changing *changing,
                                  const struct corral_result *result)
 {
@@ -155,12 +164,15 @@ static struct corral_op creation(const char *path,
         .type = CORRAL_OP_CREATE, .path = path, .create.acl = acl};
 }
 
-/* acl: of the new fence or trial; NULL: there is none. */
+/* Sends the multi that deletes the old fence znodes and creates the new one.
+ * acl is the ACL of the new fence, or NULL if the change only removes
+ * fences. */
 static int write_fences(struct changing *changing,
                         const struct corral_acl_list *acl)
 {
     const struct fence_change *change = changing->change;
-    /* Its texts are literals, which end with a NUL. */
+    /* The casts are safe because these slices refer to NUL-terminated string
+     * literals. */
     const struct corral_acl mark = {
         .perms = fence_parent_acl.perms,
         .scheme = (const char *)fence_parent_acl.id.scheme.ptr,
@@ -190,7 +202,8 @@ static int write_fences(struct changing *changing,
     return corral_multi(changing->client, ops, count, on_written, changing);
 }
 
-/* NULL, or what the action needs and the path has not. */
+/* Returns an error message if the action requires an existing fence or dry-run
+ * fence that the path does not have. Otherwise, returns NULL. */
 static const char *find_missing(const struct fence_change *change)
 {
     if (change->had[FENCE_TRIAL]) {
@@ -254,7 +267,8 @@ int fence_change(struct corral *client, struct fence_change *change,
     int code;
 
     for (size_t i = 0; i < change->acl.count; i++) {
-        /* As from a script whose variable is not set. */
+        /* An empty password usually comes from an unset variable in a
+         * script. */
         if (password_is_empty(&change->acl.items[i])) {
             change->why = "a digest's password is empty, so anybody could "
                           "pass the fence";

@@ -1,4 +1,5 @@
-/* Reads /zookeeper/fences, one request after the other. */
+/* Reads the subtree ACLs (fences) under /zookeeper/fences with a sequence of
+ * asynchronous requests, and adds up the servers' counts of denied requests. */
 #include "client-lib/admin/fence_list.h"
 
 #include <stdlib.h>
@@ -12,12 +13,13 @@
 #include "client-lib/wait.h"
 #include "proto/path.h"
 
+/* The state of a fence_list_read() call in progress. */
 struct reading {
     struct corral *client;
     struct fence_list *list;
     struct arena *arena;
     struct slice path;
-    size_t at; /* the item whose ACL is read next */
+    size_t at; /* the index of the fence whose ACL is read next */
     corral_done_fn *done;
     void *arg;
 };
@@ -28,13 +30,15 @@ static void free_reading(struct reading *reading)
     mem_free(reading);
 }
 
+/* Reports the result to the caller and frees the operation. */
 static void end(struct reading *reading, int code)
 {
     reading->done(reading->arg, &(struct corral_result){.code = code});
     free_reading(reading);
 }
 
-/* code: of what was asked, or answered. */
+/* Completes the read if code, the result of sending a request or of its reply,
+ * is an error. */
 static void end_on_error(struct reading *reading, int code)
 {
     if (code != CORRAL_OK) {
@@ -81,7 +85,8 @@ static void on_acl(void *arg, const struct corral_result *result)
     if (result->code == CORRAL_OK) {
         fence->node = result_copy(result);
         reading->at++;
-    } else if (result->code == CORRAL_NO_NODE) { /* just removed */
+    } else if (result->code == CORRAL_NO_NODE) {
+        /* The fence was deleted after it was listed. */
         mem_free(fence->path);
         list->count--;
         memmove(fence, fence + 1, (list->count - reading->at) * sizeof(*fence));
@@ -136,6 +141,8 @@ static void on_report(void *arg, const struct corral_result *result)
                                                 NULL, on_names, reading));
 }
 
+/* Returns true if /zookeeper/fences has the ACL that marks it as the parent of
+ * fences, rather than as an application's znode. */
 static bool is_ours(const struct corral_result *parent)
 {
     return parent->acl_count == 1 &&
@@ -156,15 +163,17 @@ static void on_parent(void *arg, const struct corral_result *result)
         reading->list->parent = FENCES_PARENT_FOREIGN;
         end(reading, CORRAL_OK);
     } else {
-        /* An export or a downgrade leaves the nodes to servers that do not
-         * enforce them. Those have no such report. */
+        /* After an export or a downgrade, the fence znodes can exist on servers
+         * that do not enforce them. Request the fence report to detect this,
+         * because such servers do not support it. */
         reading->list->parent = FENCES_PARENT_OURS;
         end_on_error(reading, client_report(reading->client, ZK_OP_LOAD,
                                             FENCES_QUERY, on_report, reading));
     }
 }
 
-/* A server without a quorum cannot sync, but knows its fences. */
+/* Continues after the sync. A read-only server cannot sync but can still list
+ * its fences, so that error is ignored. */
 static void on_synced(void *arg, const struct corral_result *result)
 {
     struct reading *reading = arg;
@@ -188,7 +197,8 @@ int fence_list_read(struct corral *client, const char *path,
                                 .done = done,
                                 .arg = arg};
     reading->path = arena_copy(reading->arena, slice_from_text(path));
-    /* The last change may have gone through another server. */
+    /* Sync first, because the latest change may have been made through another
+     * server. */
     code = corral_sync(client, FENCES_PATH, on_synced, reading);
     if (code != CORRAL_OK) {
         free_reading(reading);
@@ -229,7 +239,7 @@ struct listed_fence *fence_list_find(const struct fence_list *list,
                                       sizeof(wanted), compare_fences);
 }
 
-/* ---- whom they have refused ---------------------------------------------- */
+/* ---- Counts of denied requests ---- */
 
 static void count_client(struct listed_fence *fence, const char *name,
                          int64_t requests)
@@ -247,6 +257,7 @@ static void count_client(struct listed_fence *fence, const char *name,
         (struct refused_client){mem_copy_text(name), requests};
 }
 
+/* Adds one line of a server's report to the counts of the matching fence. */
 static void count_line(struct fence_list *list, const cJSON *line)
 {
     const char *path = json_get_text(line, "path");

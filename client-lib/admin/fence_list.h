@@ -1,26 +1,30 @@
-/* Reads the fences of an ensemble (docs/tenants.md), and adds up whom they have
- * refused at each server. Used by corral, too.
+/* Lists the subtree ACLs (fences) of an ensemble, and adds up the requests that
+ * each fence has denied on all servers. See docs/tenants.md. Used by the CLI
+ * and the HTTP gateway.
  *
- * The client has no chroot, and the list belongs to its thread until the
- * callback. */
+ * The client must not have a chroot. The list belongs to the client's thread
+ * until the callback runs. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_FENCE_LIST_H
 #define CORRAL_CLIENT_LIB_ADMIN_FENCE_LIST_H
 
 #include "client-lib/admin/reports.h"
 #include "proto/fence.h"
 
-#define FENCES_QUERY "fences" /* of ZK_OP_LOAD */
+/* the ZK_OP_LOAD query that requests the fence report */
+#define FENCES_QUERY "fences"
 
 struct refused_client {
-    char *name; /* "digest:bob", "ip:10.0.0.7" */
+    /* the client's identity, such as "digest:bob" or "ip:10.0.0.7" */
+    char *name;
     int64_t requests;
 };
 
 struct listed_fence {
     char *path;
     enum fence_kind kind;
-    struct corral_result *node; /* its ACL and stat */
-    /* By fence_list_count(). The client with most requests is the first. */
+    struct corral_result *node; /* the ACL and stat of the fence's znode */
+    /* The denied requests, set by fence_list_count(). Clients are sorted by
+     * their number of denied requests, highest first. */
     int64_t refused;
     struct refused_client *clients;
     size_t clients_count, clients_capacity;
@@ -29,35 +33,46 @@ struct listed_fence {
 enum fences_parent {
     FENCES_PARENT_NONE,
     FENCES_PARENT_OURS,
-    FENCES_PARENT_FOREIGN /* somebody made it before there were fences */
+    /* An application created /zookeeper/fences before fences were
+     * introduced. */
+    FENCES_PARENT_FOREIGN
 };
 
 struct fence_list {
-    struct listed_fence *items; /* by path; a fence before its trial */
+    /* sorted by path, with an enforced fence before a dry-run fence */
+    struct listed_fence *items;
     size_t count;
     enum fences_parent parent;
-    size_t children; /* of the parent, listed or not */
+    /* the number of children of /zookeeper/fences, including those not in
+     * items */
+    size_t children;
 };
 
-/* Is the fenced path above, at or below the other one? */
+/* Returns true if fenced is path itself, an ancestor of path or a descendant of
+ * path. */
 bool fence_concerns(struct slice fenced, struct slice path);
-/* Reads the fences above, at and below path into a zeroed list, which is to be
- * finished in any case. NO_AUTH: the client is not the super user.
- * UNIMPLEMENTED: the tree has fences, but the server does not enforce them. */
+/* Reads the fences on path, its ancestors and its descendants into list, which
+ * must be zeroed. The caller must call fence_list_finish() even after an error.
+ *
+ * Fails with CORRAL_NO_AUTH if the client is not the superuser, and with
+ * CORRAL_UNIMPLEMENTED if fences exist but the server does not enforce them. */
 int fence_list_read(struct corral *client, const char *path,
                     struct fence_list *list, corral_done_fn *done, void *arg);
 int fence_list_read_wait(struct corral *client, const char *path,
                          struct fence_list *list);
 void fence_list_finish(struct fence_list *list);
-/* NULL: there is none. */
+/* Returns the fence with the given path and kind, or NULL if there is none. */
 struct listed_fence *fence_list_find(const struct fence_list *list,
                                      const char *path, enum fence_kind kind);
-/* Adds the reports of all servers to FENCES_QUERY. */
+/* Adds the counts of denied requests from the servers' replies to FENCES_QUERY
+ * to the list. */
 void fence_list_count(struct fence_list *list, struct reports *reports);
 
-/* A newer release has made it: it lets only the super user pass. */
+/* Returns true if a newer release created the fence. Such a fence denies access
+ * to everyone except the superuser. */
 bool listed_fence_is_closed(const struct listed_fence *fence);
-/* Adds all fields but the path to an object. */
+/* Writes all fields of the fence except its path to the current JSON object.
+ * The denied requests are included only if counted is true. */
 void listed_fence_json(const struct listed_fence *fence, bool counted,
                        struct json *json);
 

@@ -34,7 +34,8 @@ struct find_condition {
         FIND_NUMBER,
         FIND_AGE
     } type;
-    size_t offset; /* of the field in struct zk_find_request */
+    /* the offset of the condition's field in struct zk_find_request */
+    size_t offset;
 };
 extern const struct find_condition find_conditions[FIND_CONDITIONS];
 

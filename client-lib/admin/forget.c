@@ -1,11 +1,12 @@
-/* Asks each server to forget, and sums up what is left. */
+/* Sends a redaction request to every server, and reports where copies of the
+ * redacted values remain. */
 #include "client-lib/admin/forget.h"
 
 #include <corral/history.h>
 
-/* The value that has replaced a secret stays, if there is only one node.
- * Returns whether the tree has values there; what cannot be looked at may have.
- */
+/* Returns true if the live tree still has data at the path, or if the check
+ * fails. For a non-recursive request, also limits options to older versions, so
+ * that the current value, which has replaced the secret, is not redacted. */
 static bool look_at_tree(struct corral *client,
                          const struct forget_request *request,
                          struct corral_history_options *options)
@@ -35,7 +36,8 @@ static int forget(struct corral *client, const void *arg, struct report *report)
         .question = CORRAL_HISTORY_FORGET,
         .depth = request->recursive ? CORRAL_ALL_DEPTHS : 0};
     struct corral_page *page = NULL;
-    /* A server that is behind would get the values after it has forgotten. */
+    /* Sync first, because a lagging server would otherwise receive the values
+     * after the redaction. */
     int code = corral_sync_wait(client, "/");
     bool in_tree;
 
@@ -69,6 +71,7 @@ bool forget_is_replicated(const struct reports *reports)
     return replicated;
 }
 
+/* Writes an array of the servers whose report has the given flag. */
 static void put_servers(const struct reports *reports, int note,
                         const char *key, struct json *json)
 {

@@ -1,21 +1,24 @@
-/* Erases old values from the history of every server of an ensemble. Used by
- * corral, too. Blocks: any thread but a client's. */
+/* Redacts old values from the history of every server in an ensemble, for the
+ * CLI and the HTTP gateway. The request blocks, so it must not be made on a
+ * client's thread. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_FORGET_H
 #define CORRAL_CLIENT_LIB_ADMIN_FORGET_H
 
 #include "client-lib/admin/reports.h"
 
-/* Beside those of enum corral_page_note in a report's notes: the tree still has
- * a value there, which checkpoints and the next chapter have, too. */
+/* A flag in a report's notes, in addition to enum corral_page_note. It means
+ * that the live tree still has a value at the path, so checkpoints and the next
+ * history chapter contain that value too. */
 #define FORGET_STILL_IN_TREE (1 << 16)
 
 struct forget_request {
-    const char *path; /* without regard to a chroot */
+    const char *path; /* the absolute path; any chroot is ignored */
     bool recursive;
 };
 
-/* As reports_ask(). A server that keeps no history counts as not reached: it
- * may have files of one. */
+/* Redacts the values on all servers, and returns one report per server. Errors
+ * are the same as for reports_ask(). A server whose history is disabled counts
+ * as a failure, because it may still have history files. */
 int forget_everywhere(const struct server_access *access,
                       const struct forget_request *request,
                       struct reports *reports, const char **why);

@@ -1,4 +1,4 @@
-/* Nodes that were found, for people and as JSON. */
+/* Matches, measures and formats the results of find and du. */
 #include "client-lib/admin/found.h"
 
 #include <string.h>

@@ -1,5 +1,6 @@
-/* What the gateway and `corral find` share: names of kinds of nodes, and a node
- * that was found as JSON. Pure. */
+/* Provides the parts of find and du that the CLI and the HTTP gateway share:
+ * the names of the znode kinds, client-side matching, size totals and JSON
+ * output. This module performs no I/O. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_FOUND_H
 #define CORRAL_CLIENT_LIB_ADMIN_FOUND_H
 
@@ -11,26 +12,31 @@ struct found_sums {
     int64_t nodes, bytes, name_bytes;
 };
 
-/* A call of /v1/find or /v1/du. */
+/* The parameters of a request to /v1/find or /v1/du. */
 struct search_request {
     struct zk_find_request find;
-    int64_t limit; /* of nodes; INT64_MAX: none */
-    bool sums;     /* a line for each child, not for each node */
+    int64_t limit; /* the maximum number of znodes, or INT64_MAX for no limit */
+    /* Report totals for each child (du) instead of listing znodes (find). */
+    bool sums;
 };
 struct found_totals {
     struct found_sums found;
     int64_t visited, unreadable;
 };
 
-/* "persistent", "ephemeral", "container", "ttl"; NULL: not known. */
+/* Returns the name of a znode kind, such as "persistent" or "ttl", or NULL if
+ * the kind is unknown. */
 const char *found_kind_text(int32_t kind);
-/* Reads a list with commas of these words and "sequential". */
+/* Parses a comma-separated list of "persistent", "ephemeral", "container",
+ * "ttl" and "sequential" into a bit mask. Returns false if a name is
+ * unknown. */
 bool found_kinds_parse(const char *text, int32_t *kinds);
-/* From a stat, as servers without find give it: they show containers and nodes
- * with a TTL as persistent ones. */
+/* Derives a znode's kind from its stat, for servers that do not support find.
+ * Container and TTL znodes are reported as persistent, because the stat does
+ * not distinguish them. */
 enum zk_find_kind found_kind_of(const struct corral_stat *stat);
-/* Checks all conditions on a node that was read; data only if a text is
- * searched. */
+/* Returns true if the znode meets all conditions of the request. data is used
+ * only if the request searches for text. */
 bool found_matches(const struct zk_find_request *request, const char *path,
                    const struct corral_stat *stat, struct slice data);
 
@@ -48,12 +54,12 @@ int64_t found_memory(const struct found_sums *sums);
  * Returns true if the caller must send the request again. */
 bool found_retry_without_names(struct zk_find_request *request, int code);
 
-/* The fields "kind" and "stat". */
+/* Writes the JSON fields "kind" and "stat". */
 void found_json(struct json *json, int32_t kind,
                 const struct corral_stat *stat);
-/* The fields "nodes", "data_bytes" and "memory_bytes". */
+/* Writes the JSON fields "nodes", "data_bytes" and "memory_bytes". */
 void found_json_sums(struct json *json, const struct found_sums *sums);
-/* The fields of the last line. */
+/* Writes the JSON fields of the summary line that ends the output. */
 void found_json_end(struct json *json, const struct search_request *asked,
                     const struct found_totals *totals);
 

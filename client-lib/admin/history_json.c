@@ -1,4 +1,4 @@
-/* What the history gives, as JSON. */
+/* Writes the results of history queries as JSON. */
 #include "client-lib/admin/history_json.h"
 
 #include "client-lib/admin/json.h"

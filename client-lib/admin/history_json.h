@@ -1,5 +1,6 @@
-/* What the history gives, as JSON: in answers of the gateway and what corral
- * prints with --json. Each function adds fields to an open object. */
+/* Writes the results of history queries as JSON, for the HTTP gateway and the
+ * CLI's --json option. Each function adds fields to an object that the caller
+ * has opened. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_HISTORY_JSON_H
 #define CORRAL_CLIENT_LIB_ADMIN_HISTORY_JSON_H
 
@@ -7,28 +8,32 @@
 
 #include "base/json.h"
 
-/* "data_missing" with the reason, if the history has lost the entry's data. */
+/* If the entry's data is unavailable, writes "data_missing" with the reason and
+ * returns true. */
 bool json_data_missing(struct json *json, const struct corral_entry *entry);
-/* The node of an entry: with_data "data" or "data_missing"; then "kind",
- * "ttl_ms" if it has one, "acl" and "stat". Only "stat", null, if the client
- * may not read it. */
+/* Writes the state of the entry's znode: "data" (only if with_data is true) or
+ * "data_missing", followed by "kind", "ttl_ms" for a TTL znode, "acl" and
+ * "stat". If the client may not read the znode, writes only a null "stat". */
 void json_entry_node(struct json *json, const struct corral_entry *entry,
                      bool with_data);
-/* A change: "type", "zxid", "time" and, unless it is a gap, "path", "session",
- * "address", "users", "by_server" if so, and its node. */
+/* Writes a change as "type", "zxid" and "time". Unless the entry is a gap in
+ * the history, also writes "path", "session", "address", "users", "by_server"
+ * if the server made the change, and the fields of json_entry_node(). */
 void json_entry(struct json *json, const struct corral_entry *entry,
                 bool with_data);
-/* What the moment of a question meant: "zxid", "clock_went_back". notes: of
- * enum corral_page_note. */
+/* Writes the point in time that a query resolved to, as "zxid" and
+ * "clock_went_back". notes is a mask of enum corral_page_note. */
 void json_moment(struct json *json, int64_t zxid, int notes);
-/* "chapters" */
+/* Writes the array "chapters", which lists the zxid ranges that the history
+ * retains. */
 void json_chapters(struct json *json, const struct corral_page *page);
-/* Of a page whose code is not OK: "error", "code", "message" and, where the
- * moment is unknown, "chapters". */
+/* Writes the error of a failed history query as "error", "code" and "message".
+ * If the requested point in time is not in the history, also writes
+ * "chapters". */
 void json_page_error(struct json *json, const struct corral_page *page,
                      const char *about);
-/* An event of the feed: "id" if it has one; its change, or of its end "error",
- * "code" and "message". */
+/* Writes a change feed event: its "id" if it has one, followed by the change.
+ * For the event that ends the feed, writes "error", "code" and "message". */
 void json_feed_event(struct json *json, const struct corral_feed_event *event);
 
 #endif

@@ -1,4 +1,5 @@
-/* What the library gives, as JSON. */
+/* Converts the client library's results and error codes to JSON and to HTTP
+ * status codes. */
 #include "client-lib/admin/json.h"
 
 #include <inttypes.h>

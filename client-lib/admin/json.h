@@ -1,5 +1,6 @@
-/* What the library gives, as JSON: in answers of the gateway and what corral
- * prints with --json. */
+/* Writes the client library's results as JSON, so that the HTTP gateway and the
+ * CLI's --json option use the same format. Also provides accessors for parsed
+ * JSON. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_JSON_H
 #define CORRAL_CLIENT_LIB_ADMIN_JSON_H
 
@@ -8,32 +9,37 @@
 #include "base/json.h"
 #include "client-lib/quota_text.h"
 
-/* "0x...": session ids and zxids. */
+/* Writes a session ID or zxid as a hexadecimal string with the prefix "0x". */
 void json_hex(struct json *json, const char *key, int64_t value);
-/* Under key, or in base64 under key_base64 if bytes are not text. */
+/* Writes bytes as a string under key. If bytes is not UTF-8 text, writes it in
+ * base64 and appends "_base64" to the key. */
 void json_bytes(struct json *json, const char *key, struct slice bytes);
 void json_base64(struct json *json, const char *key, struct slice bytes);
-/* "stat"; NULL: null. Only ephemeral nodes have an owner: servers show
- * container and TTL nodes alike. */
+/* Writes the object "stat", or null if stat is NULL. Only ephemeral znodes have
+ * an owner; servers report container and TTL znodes without one. */
 void json_stat(struct json *json, const struct corral_stat *stat);
 void json_acl(struct json *json, const char *key, const struct corral_acl *acl,
               size_t count, bool with_perms);
-/* The limits that there are. */
+/* Writes the limits of the quota, omitting any that are not set. */
 void json_quota(struct json *json, const struct quota *quota);
-/* "error", "code", "message". */
+/* Writes the fields "error", "code" and "message". about is appended to the
+ * message unless it is NULL. */
 void json_error(struct json *json, int code, const char *about);
 void json_error_as(struct json *json, int code, const char *message);
-int status_of(int code); /* HTTP's */
+int status_of(int code); /* Returns the HTTP status for a client error code. */
 
-/* Fields of an object that was read; NULL: not there, or object is NULL. */
+/* The following functions look up a field of a parsed object. They return NULL
+ * if the field is missing or object is NULL. */
 struct cJSON;
 const struct cJSON *json_get(const struct cJSON *object, const char *key);
 const char *json_get_text(const struct cJSON *object, const char *key);
-/* otherwise: if there is no number. */
+/* Returns the value of a numeric field, or otherwise if the field is missing or
+ * is not a number. */
 double json_get_number(const struct cJSON *object, const char *key,
                        double otherwise);
 
-/* The number that a node's next sequential child will have. */
+/* Returns the sequence number that the znode's next sequential child will
+ * receive. */
 int64_t next_sequence(const struct corral_stat *stat);
 
 #endif

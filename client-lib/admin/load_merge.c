@@ -1,5 +1,5 @@
-/* Adds up what the servers say of their last minute, and says in a sentence
- * what stands out. */
+/* Merges the servers' load reports for the last minute, and generates a short
+ * summary of the most notable finding. */
 #include "client-lib/admin/load_merge.h"
 
 #include <cJSON.h>
@@ -11,7 +11,8 @@
 #include "base/mem.h"
 #include "client-lib/admin/json.h"
 
-/* What is slow, or loud enough to be named. */
+/* The thresholds above which the summary reports high latency or a dominant
+ * client. */
 #define SLOW_MS 100
 #define VERY_SLOW_MS 1000
 #define LOUD_SHARE 0.5
@@ -19,10 +20,11 @@
 
 enum { SLOWEST_MAX = 20, LOUDEST_MAX = 10 };
 
-/* A client or a subtree, or an operation. */
+/* The request rate of one client, subtree or operation type. */
 struct rate {
-    const char *name; /* NULL: clients without an identity, and the like */
-    double requests, bytes; /* a second */
+    /* NULL if unattributed, for example for clients without an identity */
+    const char *name;
+    double requests, bytes; /* per second */
 };
 struct rates {
     struct rate *items;
@@ -36,10 +38,11 @@ struct slow {
 
 struct merge {
     const struct reports *reports;
-    cJSON **read;    /* of each report; NULL: no answer */
-    double requests; /* a second, of all */
+    /* the parsed report of each server, or NULL if it did not reply */
+    cJSON **read;
+    double requests; /* requests per second on all servers */
     struct rates operations, addresses, identities, subtrees;
-    bool whose; /* a server says who asked */
+    bool whose; /* At least one server reported its top clients. */
 };
 
 static double number(const cJSON *object, const char *key)
@@ -47,7 +50,8 @@ static double number(const cJSON *object, const char *key)
     return json_get_number(object, key, 0);
 }
 
-/* Servers name their fields in plain letters. */
+/* Returns true if name consists only of letters, digits and underscores, as all
+ * field names from a valid server do. */
 static bool is_key(const char *name)
 {
     return name[strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -59,6 +63,8 @@ static bool is_same(const char *a, const char *b)
     return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
 }
 
+/* Adds requests and bytes to the entry with the given name, and creates the
+ * entry if necessary. */
 static void add(struct rates *rates, const char *name, double requests,
                 double bytes)
 {
@@ -76,7 +82,8 @@ static void add(struct rates *rates, const char *name, double requests,
     rates->items[i].bytes += bytes;
 }
 
-/* A kilobyte weighs like a request, as for the servers. */
+/* Returns the load that a rate represents. One kilobyte counts as much as one
+ * request, as it does on the servers. */
 static double weight_of(const struct rate *rate)
 {
     return rate->requests + rate->bytes / 1024;
@@ -115,7 +122,8 @@ static void add_server(struct merge *merge, const cJSON *server)
     double seconds = number(server, "period_ms") / 1000;
     const cJSON *item;
 
-    seconds = seconds < 1 ? 1 : seconds; /* it has just started */
+    /* Avoid inflated rates for a server that has just started. */
+    seconds = seconds < 1 ? 1 : seconds;
     merge->requests += number(server, "requests") / seconds;
     cJSON_ArrayForEach(item, json_get(server, "operations"))
     {
@@ -130,7 +138,8 @@ static void add_server(struct merge *merge, const cJSON *server)
     merge->whose |= cJSON_IsObject(json_get(server, "loudest"));
 }
 
-/* As servers do for somebody who is no administrator. */
+/* Removes client identities and paths from a report, as a server does when the
+ * requester is not an administrator. */
 static void hide_clients(cJSON *server)
 {
     static const char *const hidden[] = {"path", "address", "identity",
@@ -191,8 +200,9 @@ static void merge_end(struct merge *merge)
     mem_free(merge->subtrees.items);
 }
 
-/* ---- what stands out ----------------------------------------------------- */
+/* ---- Summary ---- */
 
+/* Lists the servers that supplied no report. Returns true if there are any. */
 static bool say_missing(const struct merge *merge, struct buf *out)
 {
     size_t missing = 0, unable = 0;
@@ -214,7 +224,8 @@ static bool say_missing(const struct merge *merge, struct buf *out)
     return missing > 0;
 }
 
-/* The server whose reads or writes take longest. */
+/* Returns the index of the server with the highest p99 latency for kind, which
+ * is "reads" or "writes". */
 static size_t find_slowest(const struct merge *merge, const char *kind,
                            double *p99_ms)
 {
@@ -232,7 +243,8 @@ static size_t find_slowest(const struct merge *merge, const char *kind,
     return found;
 }
 
-/* What most of a write's time was for, and what to do. "": not known. */
+/* Returns a phrase that names the slowest stage of a write and suggests a
+ * remedy. Returns an empty string if the stage is unknown. */
 static const char *reason_of(const cJSON *steps)
 {
     static const struct {
@@ -272,7 +284,9 @@ static bool say_slow_writes(const struct merge *merge, struct buf *out)
     return true;
 }
 
-/* One alone does not change a percentile. */
+/* Describes the slowest request if it took at least VERY_SLOW_MS, because a
+ * single outlier does not show in the percentiles. Returns true if there was
+ * such a request. */
 static bool say_slow_request(const struct merge *merge, struct buf *out)
 {
     const cJSON *slowest = NULL, *request;
@@ -312,7 +326,9 @@ static bool say_slow_reads(const struct merge *merge, struct buf *out)
     return true;
 }
 
-/* Only one of several can be louder than others. */
+/* Returns the entry that accounts for most of the requests on a busy ensemble,
+ * or NULL if there is none. A list with a single entry has no dominant
+ * entry. */
 static const struct rate *find_loud(const struct merge *merge,
                                     const struct rates *rates)
 {
@@ -323,8 +339,9 @@ static const struct rate *find_loud(const struct merge *merge,
                : NULL;
 }
 
-/* Of one of the rates. They come from samples, and together may be more than
- * all requests. */
+/* Returns the fraction of all requests that rate accounts for. The rates are
+ * sampled, so their sum can exceed the total, in which case the sum is used as
+ * the total. */
 static double share_of(const struct merge *merge, const struct rates *rates,
                        const struct rate *rate)
 {
@@ -351,7 +368,9 @@ static bool say_loud(const struct merge *merge, struct buf *out)
             address->name, share_of(merge, &merge->addresses, address) * 100,
             address->name);
     } else if (identity != NULL) {
-        /* A client chooses its name: no command to copy may contain it. */
+        /* Keep the identity out of the suggested command, because the client
+         * chooses the name and an operator may paste the command into a
+         * shell. */
         buf_printf(out,
                    "%s makes %.0f %% of all requests: corral sessions --by who",
                    identity->name,
@@ -364,7 +383,8 @@ static bool say_loud(const struct merge *merge, struct buf *out)
     return out->len > 0;
 }
 
-/* The one that weighs more than all others together; NULL: none. */
+/* Returns the entry whose load exceeds that of all other entries combined, or
+ * NULL if there is none. */
 static const struct rate *find_heavy(const struct rates *rates)
 {
     double all = 0;
@@ -378,7 +398,8 @@ static const struct rate *find_heavy(const struct rates *rates)
                : NULL;
 }
 
-/* Where something is slow, few requests may be the cause. */
+/* Names the subtree and the address that cause most of the load. Bytes count
+ * too, because a few large requests can cause high latency. */
 static void say_heavy(const struct merge *merge, struct buf *out)
 {
     const struct rate *address = find_heavy(&merge->addresses);
@@ -413,9 +434,9 @@ static void say(const struct merge *merge, struct buf *out)
     }
 }
 
-/* ---- the answer ---------------------------------------------------------- */
+/* ---- JSON output ---- */
 
-/* To a tenth. */
+/* Writes a rate, rounded to one decimal place. */
 static void put_rate(struct json *json, const char *key, double value)
 {
     json_double(json, key, (double)(int64_t)(value * 10 + 0.5) / 10);
@@ -479,7 +500,8 @@ static void put_loudest(const struct merge *merge, struct json *json)
     json_close(json, '}');
 }
 
-/* All but those that are merged. */
+/* Copies the fields of object to the output, except those that are merged
+ * across servers or written separately. */
 static void put_fields(struct json *json, const cJSON *object)
 {
     const cJSON *field;

@@ -1,13 +1,14 @@
-/* What the servers of an ensemble say of their last minute, as one answer: for
- * GET /v1/load and corral top. Pure. */
+/* Merges the servers' load reports for the last minute into one JSON document,
+ * for GET /v1/load and "corral top". This module performs no I/O. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_LOAD_MERGE_H
 #define CORRAL_CLIENT_LIB_ADMIN_LOAD_MERGE_H
 
 #include "base/json.h"
 #include "client-lib/admin/reports.h"
 
-/* Writes an object: docs/http.md describes it. whose: with what servers say of
- * clients and paths. */
+/* Writes the merged report as a JSON object in the format that docs/http.md
+ * describes. Client identities and paths are included only if the second
+ * argument is true. */
 void load_merge(const struct reports *reports, bool whose, struct json *json);
 
 #endif

@@ -1,4 +1,5 @@
-/* The nodes in a lock's line, with their sessions. */
+/* Matches the znodes in a lock's wait queue with their sessions, and writes
+ * them as JSON. */
 #include "client-lib/admin/lock_queue.h"
 
 #include "base/clock.h"
@@ -12,7 +13,9 @@ int64_t lock_line_age_ms(const struct corral_result *node)
         return SESSION_UNKNOWN;
     }
     age = clock_wall_ms() - node->stat->ctime;
-    return age < 0 ? 0 : age; /* the leader's clock may be ahead */
+    /* The age can be negative if the leader's clock is ahead of the local
+     * clock. */
+    return age < 0 ? 0 : age;
 }
 
 const struct listed_session *lock_line_session(const struct corral_result *node,

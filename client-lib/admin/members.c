@@ -1,4 +1,4 @@
-/* The members of an ensemble as text. */
+/* Parses the "server.N=..." lines that describe an ensemble's membership. */
 #include "client-lib/admin/members.h"
 
 #include <ctype.h>
@@ -11,8 +11,8 @@
 #include "base/check.h"
 #include "client-lib/hosts.h"
 
-/* The length of the word before the number of a member's line; 0: the line is
- * of another kind. */
+/* Returns the length of the line's prefix "server.", "group." or "weight.", or
+ * 0 if the line has none of these prefixes. */
 static size_t kind_length(const char *line)
 {
     static const char *const kinds[] = {"server.", "group.", "weight."};
@@ -25,8 +25,9 @@ static size_t kind_length(const char *line)
     return 0;
 }
 
-/* "sever.3=...", "server3=...": only members, and authProvider, have numbers.
- */
+/* Returns true if the line looks like a misspelled member, such as
+ * "sever.3=..." or "server3=...". Apart from authProvider, only membership keys
+ * end in a digit. */
 static bool is_misspelt(const char *line)
 {
     size_t len = strcspn(line, "=: \t");
@@ -59,7 +60,7 @@ const char *members_join(char *text)
             text[used++] = ',';
         }
         for (size_t i = 0; line[i] != '\0'; i++) {
-            if (strchr(" \t", line[i]) == NULL) { /* without blanks */
+            if (strchr(" \t", line[i]) == NULL) { /* Skip spaces and tabs. */
                 text[used++] = (char)(i < kind ? tolower((unsigned char)line[i])
                                                : line[i]);
             }
@@ -69,7 +70,8 @@ const char *members_join(char *text)
     return NULL;
 }
 
-/* The address at the start of text, up to a colon outside of brackets. */
+/* Returns the host at the start of text. The host ends at the first colon that
+ * is not inside IPv6 brackets. */
 static struct slice take_host(const char *text)
 {
     size_t len = text[0] == '[' ? strcspn(text, "]") + 1 : strcspn(text, ":");
@@ -84,7 +86,8 @@ static bool is_any_address(struct slice host)
            slice_equal_text(host, "[0:0:0:0:0:0:0:0]");
 }
 
-/* Unless the list has it. */
+/* Appends host:port to the comma-separated list in out, unless the list already
+ * contains it. */
 static void append_address(struct buf *out, struct slice host,
                            struct slice port)
 {
@@ -110,14 +113,16 @@ static void append_address(struct buf *out, struct slice host,
     buf_finish(&one);
 }
 
-/* Where clients connect to a member. port is empty if its line does not say. */
+/* The address at which a member accepts clients. port is empty if the member's
+ * line has no client port. */
 struct client_end {
     struct slice host, port;
     uint64_t number;
     bool observer;
 };
 
-/* "server.1=host:2888:3888:participant;2181", or ";address:2181" at its end. */
+/* Parses a line such as "server.1=host:2888:3888:participant;2181". The part
+ * after the semicolon may also be "address:2181". */
 static struct client_end read_end(const char *line, size_t len)
 {
     const char *host = memchr(line, '=', len);
@@ -145,7 +150,8 @@ static struct client_end read_end(const char *line, size_t len)
     return found;
 }
 
-/* False: there are no more. */
+/* Parses the next "server." line and advances *text past it. Returns false if
+ * there are no more such lines. */
 static bool next_server(const char **text, struct client_end *end)
 {
     while (**text != '\0') {
@@ -164,7 +170,8 @@ static bool next_server(const char **text, struct client_end *end)
     return false;
 }
 
-/* The port of the given server with this name, else of the first one. */
+/* Returns the port of the entry in names that matches host, or the port of the
+ * first entry if none matches. */
 static uint16_t find_port(const struct host_name *names, size_t count,
                           struct slice host)
 {
@@ -179,6 +186,8 @@ static uint16_t find_port(const struct host_name *names, size_t count,
     return names[0].port;
 }
 
+/* Returns true if the client port of any member is one of the ports in
+ * names. */
 static bool has_given_port(const char *text, const struct host_name *names,
                            size_t count)
 {
@@ -235,13 +244,15 @@ size_t members_clients(const char *text, const char *given, bool tls,
             end.port = slice_from_text(port);
             whole = false;
         }
-        /* Only its own machine reaches 0.0.0.0: that is the server that has
-         * answered, or else its address is not known. */
+        /* A wildcard address such as 0.0.0.0 is not reachable from other
+         * machines. Assume that it belongs to the server that replied, because
+         * no better address is known. */
         append_address(
             out, is_any_address(end.host) ? slice_from_text(here) : end.host,
             end.port);
     }
-    /* A single server has no members, and a chroot hides the list. */
+    /* Fall back to the given servers if no additional members were found. A
+     * standalone server has no member list, and a chroot hides the list. */
     if (out->len == 0 || (!whole && count_hosts(buf_bytes(out)) <= count)) {
         buf_clear(out);
         buf_append_text(out, given);

@@ -1,26 +1,31 @@
-/* An ensemble's members as text: lines of "server.N=..." as in zoo.cfg and in
- * /zookeeper/config. Pure. */
+/* Parses an ensemble's membership from the "server.N=..." lines in zoo.cfg or
+ * /zookeeper/config. This module performs no I/O. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_MEMBERS_H
 #define CORRAL_CLIENT_LIB_ADMIN_MEMBERS_H
 
 #include "base/buf.h"
 
-/* Joins the lines of members, of their groups and weights into one list with
- * commas, in place, and leaves out what else a zoo.cfg has. Gives NULL, or a
- * line that is misspelt: without it a member would be removed. */
+/* Converts the text of a zoo.cfg, in place, to a comma-separated list of its
+ * server, group and weight lines. Returns NULL on success. If a line looks like
+ * a misspelled member, returns that line instead, because ignoring it would
+ * remove the member from the ensemble. */
 const char *members_join(char *text);
-/* Appends where clients connect to the members, "host:port,...", and gives
- * their number. given: the servers that are known already, likewise. A member
- * whose line has no client port, as most of those in a zoo.cfg, has that of the
- * given server with its name, else that of the first one. With tls so have all,
- * unless one of their own ports is a given one: those speak plainly. If that
- * adds nothing to given, given is appended. */
+/* Appends the members' client addresses to out as "host:port,...", and returns
+ * the number of members. given is the connect string of the servers that are
+ * already known.
+ *
+ * If a member's line has no client port, as is usual in zoo.cfg, the port is
+ * taken from the given server with the same host name, or else from the first
+ * given server. If tls is true, this applies to all members, because their
+ * listed ports are plaintext ports, unless one of those ports appears in given.
+ * If this finds no additional servers, given itself is appended. */
 size_t members_clients(const char *text, const char *given, bool tls,
                        struct buf *out);
-/* The N of the member to which clients connect at address, "host:port"; 0: it
- * is not known. */
+/* Returns the server ID of the member whose client address is "host:port", or 0
+ * if it cannot be determined. */
 uint64_t members_number(const char *text, const char *address);
-/* 0: not known, or groups and weights decide what a quorum is. */
+/* Returns the number of voters. Returns 0 if the number is unknown, or if
+ * groups and weights define the quorum. */
 size_t members_voters(const char *text);
 /* Returns true if any member in the membership text has this "host:port" as its
  * client address. */

@@ -1,4 +1,5 @@
-/* Hashes passwords as ZooKeeper's scheme digest does. */
+/* Hashes passwords in the same way as ZooKeeper's digest authentication
+ * scheme. */
 #include "client-lib/admin/password.h"
 
 #include <openssl/evp.h>

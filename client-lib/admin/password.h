@@ -1,4 +1,5 @@
-/* Passwords in ACLs that people write. Used by corral, too. */
+/* Converts plaintext passwords in user-supplied ACLs to digest hashes, for the
+ * CLI and the HTTP gateway. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_PASSWORD_H
 #define CORRAL_CLIENT_LIB_ADMIN_PASSWORD_H
 
@@ -6,8 +7,9 @@
 
 #include "base/buf.h"
 
-/* Appends the entry's id as the servers compare it: digest's USER:PASSWORD is
- * hashed, unless it is a hash. NULL, or why not; static text. */
+/* Appends the entry's ID in the form that servers compare. A digest ID of the
+ * form USER:PASSWORD is hashed unless it already contains a hash. Returns NULL
+ * on success, or a static error message. */
 const char *password_hash(const struct corral_acl *entry, struct buf *id);
 /* Appends the digest ID for USER:PASSWORD, even if the password looks like a
  * hash. Returns NULL, or a static error message. */
@@ -15,7 +17,8 @@ const char *password_hash_login(const char *login, struct buf *id);
 /* Returns true if a digest entry's secret has the form of a SHA-2 or SHA-3
  * hash, which ZooKeeper uses when digestAlg is set. */
 bool password_resembles_long_hash(const struct corral_acl *entry);
-/* Is the entry, which is hashed, a digest's user with an empty password? */
+/* Returns true if the entry, which must already be hashed, is a digest ID with
+ * an empty password. */
 bool password_is_empty(const struct corral_acl *entry);
 
 #endif

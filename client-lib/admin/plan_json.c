@@ -1,4 +1,4 @@
-/* Differences and plans as JSON. */
+/* Writes history diffs and restore plans as JSON. */
 #include "client-lib/admin/plan_json.h"
 
 #include "base/arena.h"
@@ -11,6 +11,8 @@
 typedef void put_fn(struct json *json, const struct corral_entry *entry,
                     bool with_data);
 
+/* Writes an entry as an object under key, with the password hashes in its ACL
+ * masked. Writes null if entry is NULL. */
 static void put_entry(struct json *json, const char *key,
                       const struct corral_entry *entry, bool with_data,
                       put_fn *put)

@@ -1,6 +1,6 @@
-/* Differences and plans as JSON: in answers of the gateway and what corral
- * prints with --json. Each function adds fields to an open object. ACLs are
- * shown without hashes. */
+/* Writes history diffs and restore plans as JSON, for the HTTP gateway and the
+ * CLI's --json option. Each function adds fields to an object that the caller
+ * has opened. Password hashes in ACLs are masked. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_PLAN_JSON_H
 #define CORRAL_CLIENT_LIB_ADMIN_PLAN_JSON_H
 
@@ -8,22 +8,27 @@
 
 #include "base/json.h"
 
-/* "path", "differs" (a list of words), and the nodes "from" and "to", null
- * where there is none. */
+/* Writes one difference as "path", "differs" (the names of the attributes that
+ * differ), and the znode states "from" and "to". A state is null if the znode
+ * did not exist. */
 void json_difference(struct json *json, const struct corral_difference *item,
                      bool with_data);
-/* "from" and "to" (zxids), "clock_went_back", "differences". */
+/* Writes a diff as the zxids "from" and "to", the flag "clock_went_back" and
+ * the array "differences". */
 void json_diff(struct json *json, const struct corral_diff *diff,
                bool with_data);
-/* "zxid", "clock_went_back", "base", "cause" (a change without data, or null),
- * "changes", "applied" (a zxid or null), "refused" (a sentence or null) and
- * "steps". A step has "action", "path", "why" and "because" (a word and a
- * sentence, or null), the nodes "then" and "now", "done", and "failed" (the
- * name of a code) if so. */
+/* Writes a plan as "zxid", "clock_went_back", "base", "cause" (a change without
+ * its data, or null), "changes", "applied" (a zxid or null), "refused" (a
+ * message or null) and "steps".
+ *
+ * Each step has "action", "path", "why" (a keyword or null), "because" (a
+ * message or null), the znode states "then" and "now", and "done". A step that
+ * failed also has "failed", which is the name of the error code. */
 void json_plan(struct json *json, const struct corral_plan *plan,
                bool with_data);
 
-/* A page with only the code, reason and chapters: for json_page_error(). */
+/* Returns a page that contains only the error code, reason and chapters, so
+ * that the error can be passed to json_page_error(). */
 struct corral_page diff_as_page(const struct corral_diff *diff);
 struct corral_page plan_as_page(const struct corral_plan *plan);
 

@@ -1,4 +1,5 @@
-/* Asks each server of an ensemble for a report of its own. */
+/* Collects a report from every server of an ensemble, using one thread per
+ * server. */
 #include "client-lib/admin/reports.h"
 
 #include <stdio.h>
@@ -8,8 +9,10 @@
 #include "client-lib/admin/servers.h"
 #include "io/thread.h"
 
-#define TRIES 5 /* to read pages of a list that changes */
+/* the maximum number of attempts to page through a list that keeps changing */
+#define TRIES 5
 
+/* The arguments of the thread that queries one server. */
 struct question {
     const struct server_access *access;
     report_fn *ask;
@@ -22,6 +25,7 @@ struct query {
     const char *text;
 };
 
+/* Requests all pages of a report and appends them to report->lines. */
 static int ask_pages(struct corral *client, const void *arg,
                      struct report *report)
 {
@@ -46,7 +50,8 @@ static int ask_pages(struct corral *client, const void *arg,
     return code;
 }
 
-/* warning: the client's last one. */
+/* Sets report->why to a message that explains the report's code. warning is the
+ * last warning that the client logged. */
 static void explain(struct report *report, const char *warning)
 {
     const char *why = warning;
@@ -96,7 +101,8 @@ static void *ask_server(void *arg)
     return NULL;
 }
 
-/* One that has not answered a word is not asked for more. */
+/* Initializes a server's report. A server that did not reply to the four-letter
+ * commands is marked as failed, so that it is not queried again. */
 static void begin_report(struct report *report, const struct server *server)
 {
     (void)snprintf(report->server, sizeof(report->server), "%s",

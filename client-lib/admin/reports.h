@@ -1,6 +1,7 @@
-/* Asks each server of an ensemble for a report of its own, such as the sessions
- * that are connected to it (client-lib/report.h). Each is asked in an ordinary
- * session, all at once. Used by corral, too. */
+/* Collects a report from every server of an ensemble, such as the list of
+ * sessions that are connected to it (see client-lib/report.h). The servers are
+ * queried concurrently, each through an ordinary session. Used by the CLI and
+ * the HTTP gateway. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_REPORTS_H
 #define CORRAL_CLIENT_LIB_ADMIN_REPORTS_H
 
@@ -10,35 +11,43 @@
 
 struct report {
     char server[300]; /* "host:port" */
-    int code;         /* CORRAL_OK: all lines are there */
-    char why[400];    /* otherwise, for people: why not */
-    int64_t session;  /* the one that asked; 0: none */
-    int notes;        /* of a report_fn */
-    struct buf lines; /* objects of JSON; buf_text() ends them */
+    int code;         /* CORRAL_OK if the report is complete */
+    char why[400];    /* a human-readable error message if code is an error */
+    int64_t session; /* the ID of the session that requested the report, or 0 */
+    int notes;       /* flags that the report_fn sets */
+    /* one JSON object per line; use buf_text() to add a terminating NUL */
+    struct buf lines;
 };
 
 struct reports {
     struct report *items;
     size_t count;
-    size_t missing; /* other members, whose ports for clients are not known */
+    /* the number of members that were not queried because their client ports
+     * are unknown */
+    size_t missing;
 };
 
-/* Finds the servers as servers_ask() does, and has its errors. query: see the
- * operation; NULL: none. */
+/* Discovers the servers with servers_ask(), and requests the report op from
+ * each one. query is an operation-specific argument, or NULL. Returns the same
+ * errors as servers_ask(). The caller must call reports_finish(). */
 int reports_ask(const struct server_access *access, enum zk_op op,
                 const char *query, struct reports *reports, const char **why);
-/* The same with a function that asks, on a thread for each server. It returns
- * the report's code. */
+/* Requests a report from one server, and returns the report's code.
+ * reports_ask_each() works like reports_ask(), but calls this function on a
+ * separate thread for each server. */
 typedef int report_fn(struct corral *client, const void *arg,
                       struct report *report);
 int reports_ask_each(const struct server_access *access, report_fn *ask,
                      const void *arg, struct reports *reports,
                      const char **why);
 void reports_finish(struct reports *reports);
-/* CORRAL_OK if any server has answered; otherwise the most telling code. */
+/* Returns CORRAL_OK if any server replied. Otherwise, returns the most
+ * informative error code. */
 int reports_code(const struct reports *reports);
-bool reports_are_whole(const struct reports *reports); /* all have answered */
-/* Adds "whole", "missing" and "servers" to an object: who has answered. */
+/* Returns true if every member replied successfully. */
+bool reports_are_whole(const struct reports *reports);
+/* Writes the JSON fields "whole", "missing" and "servers", which show which
+ * servers replied. */
 void reports_json(const struct reports *reports, struct json *json);
 
 #endif

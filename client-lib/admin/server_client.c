@@ -1,4 +1,4 @@
-/* A short session to ask servers something. */
+/* Opens short-lived sessions for administrative queries. */
 #include "client-lib/admin/server_client.h"
 
 #include <stdio.h>
@@ -71,7 +71,8 @@ void server_client_open(const struct server_access *access, const char *hosts,
     for (size_t i = 0; i < access->logins_count; i++) {
         const struct server_login *login = &access->logins[i];
 
-        /* A failure ends the session: the next call says so. */
+        /* The result can be ignored, because an authentication failure closes
+         * the session and the next call reports it. */
         (void)corral_add_auth(opened->client, login->scheme, login->credentials,
                               strlen(login->credentials), NULL, NULL);
     }

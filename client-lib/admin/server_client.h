@@ -1,41 +1,47 @@
-/* A short session to ask servers something. Any thread but a client's. */
+/* Opens short-lived sessions for administrative queries. Opening a session
+ * blocks, so it must not be done on a client's thread. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_SERVER_CLIENT_H
 #define CORRAL_CLIENT_LIB_ADMIN_SERVER_CLIENT_H
 
 #include <corral/corral.h>
 
 struct server_login {
-    const char *scheme, *credentials; /* of corral_add_auth() */
+    const char *scheme, *credentials; /* the arguments of corral_add_auth() */
 };
 
 struct server_access {
-    /* hosts: servers that are known, the others are found by them; their chroot
-     * does not count. TLS and SASL. */
+    /* The TLS and SASL settings, and the known hosts, from which the other
+     * servers are discovered. A chroot in hosts is ignored. */
     struct corral_options client;
     const struct server_login *logins;
     size_t logins_count;
-    int timeout_ms; /* for an answer: a server that needs longer is not well */
+    /* A server that takes longer than this to reply is considered unhealthy. */
+    int timeout_ms;
 };
 
-/* Access with texts of its own, for a thread that may outlive their owner. */
+/* A server_access that owns copies of its strings, for use by a thread that may
+ * outlive the original options. */
 struct own_access {
     struct server_access access;
-    char *texts[10]; /* of access.client */
+    char *texts[10]; /* the copied strings that access.client points to */
 };
 
 struct server_client {
-    struct corral *client; /* or NULL */
-    int code;              /* CORRAL_OK: it is connected */
+    struct corral *client; /* NULL if the client could not be created */
+    int code;              /* CORRAL_OK if the client is connected */
     char why[300];         /* the client's last warning */
 };
 
-/* Copies the texts of the options. */
+/* Initializes own with a copy of options and of its strings. The caller must
+ * call own_access_finish(). */
 void own_access_init(struct own_access *own,
                      const struct corral_options *options, int timeout_ms);
 void own_access_finish(struct own_access *own);
 
-/* Connects to one of hosts, also without a quorum. Blocks. The client writes to
- * *opened until server_client_close(). */
+/* Connects to one of hosts, and accepts a read-only server that has no quorum.
+ * Blocks until the client connects or the timeout expires. *opened must remain
+ * valid until server_client_close(), because the client writes its warnings
+ * there. */
 void server_client_open(const struct server_access *access, const char *hosts,
                         struct server_client *opened);
 void server_client_close(struct server_client *opened);

@@ -1,5 +1,6 @@
-/* Asks the servers of an ensemble how they are: "srvr", which Apache's servers
- * always answer, "hlth", which ours do, and "mntr" for more. */
+/* Discovers the servers of an ensemble and queries their status with
+ * four-letter commands. ZooKeeper always allows srvr, and Corral always allows
+ * hlth. If mntr is allowed, it supplies additional metrics. */
 #include "client-lib/admin/servers.h"
 
 #include <errno.h>
@@ -18,8 +19,8 @@
 #include "io/thread.h"
 #include "proto/frame.h"
 
-/* A server that is asked on a thread of its own, because those that are down
- * take their time. */
+/* The arguments of the thread that queries one server. Each server has its own
+ * thread, so that unreachable servers do not delay the other queries. */
 struct question {
     struct server *server;
     const struct host_name *name;
@@ -27,6 +28,8 @@ struct question {
     int timeout_ms;
 };
 
+/* Sends a four-letter command and stores the NUL-terminated reply in answer. On
+ * failure, returns false and sets *why. */
 static bool ask(const struct question *question, const char *word,
                 struct buf *answer, const char **why)
 {
@@ -37,7 +40,8 @@ static bool ask(const struct question *question, const char *word,
     return came;
 }
 
-/* What to do when a server gives no answer. */
+/* Returns the recommended action for a server that did not reply. why is the
+ * connection error. */
 static const char *advice_for_silence(const char *why)
 {
     if (strncmp(why, "TLS: ", 5) != 0) {
@@ -51,7 +55,9 @@ static const char *advice_for_silence(const char *why)
                  "clients\"";
 }
 
-/* The lines of its answer that /zookeeper/config has, too. */
+/* Returns a copy of the membership lines in a reply to hlth, which have the
+ * format of /zookeeper/config, or NULL if there are none. The caller must free
+ * the result. */
 static char *copy_members(const char *hlth)
 {
     const char *members = strstr(hlth, "server.");
@@ -113,7 +119,8 @@ static void *ask_server(void *arg)
     return NULL;
 }
 
-/* Takes what another question has brought. */
+/* Copies the server's status from an earlier round of queries. Returns false if
+ * the server was not queried in that round. */
 static bool take_answer(struct servers *earlier, struct server *server)
 {
     for (size_t i = 0; i < earlier->count; i++) {
@@ -137,7 +144,8 @@ static void format_address(const struct host_name *name, char *text,
                    name->name, (unsigned)name->port);
 }
 
-/* Asks those that were not among the earlier ones. */
+/* Queries the servers in the connect string hosts concurrently. Servers that
+ * appear in earlier are not queried again. */
 static int ask_hosts(const char *hosts, const struct secure *secure,
                      int timeout_ms, struct servers *earlier,
                      struct servers *servers, const char **why)
@@ -172,7 +180,8 @@ static int ask_hosts(const char *hosts, const struct secure *secure,
     return 0;
 }
 
-/* The zxid of the change that made them; 0: the members of a zoo.cfg. */
+/* Returns the zxid of the reconfiguration that created this membership, or 0 if
+ * the membership comes from zoo.cfg. */
 static uint64_t members_version(const char *members)
 {
     const char *version = strstr(members, "version=");
@@ -180,7 +189,8 @@ static uint64_t members_version(const char *members)
     return version == NULL ? 0 : strtoull(version + 8, NULL, 16);
 }
 
-/* By the server that knows the last change; NULL: none has said. */
+/* Returns the newest membership that any server reported, or NULL if no server
+ * reported one. */
 static const char *find_members(const struct servers *servers)
 {
     const char *found = NULL;
@@ -196,8 +206,10 @@ static const char *find_members(const struct servers *servers)
     return found;
 }
 
-/* Those that were not asked: by the number of members, or by the leader, which
- * counts its voters, and may not be among those that were. */
+/* Returns a lower bound for the number of members that were not queried. The
+ * bound is based on the size of the member list and on the leader's voter
+ * count. If neither is available but the ensemble is serving, at least the
+ * leader is missing. */
 static size_t count_missing(const struct servers *servers, size_t members)
 {
     bool leads = false;
@@ -217,7 +229,8 @@ static size_t count_missing(const struct servers *servers, size_t members)
     return servers->serves && !leads && members == 0 ? 1 : 0;
 }
 
-/* By its number, too: it may have been named by another address. */
+/* Returns true if servers contains a server with the same ID or address. The ID
+ * is compared because one server can have several addresses. */
 static bool has_server(const struct servers *servers,
                        const struct server *server)
 {
@@ -230,8 +243,9 @@ static bool has_server(const struct servers *servers,
     return false;
 }
 
-/* Moves those that were named and answered, but are no members: new machines,
- * which are to be added or to replace another one. Gives how many. */
+/* Moves the servers that are in the connect string and replied, but are not
+ * members, from named to the end of servers. These are new machines that will
+ * be added or will replace a member. Returns the number of servers moved. */
 static size_t take_newcomers(struct servers *named, struct servers *servers)
 {
     struct server *all =
@@ -308,6 +322,7 @@ static void drop_wrong_guesses(struct servers *servers, const char *hosts,
     servers->count = kept;
 }
 
+/* Diagnoses each server and computes the status of the ensemble as a whole. */
 static void judge_servers(struct servers *servers, const char *members,
                           size_t members_count)
 {
@@ -351,7 +366,8 @@ void servers_finish(struct servers *servers)
     *servers = (struct servers){0};
 }
 
-/* Takes the members that a server knows by a later change than known. */
+/* Replaces *known if any server reported a newer membership. Returns true if it
+ * was replaced. */
 static bool learn_members(const struct servers *servers, char **known)
 {
     const char *found = find_members(servers);
@@ -365,7 +381,8 @@ static bool learn_members(const struct servers *servers, char **known)
     return true;
 }
 
-/* Has an ensemble's server answered that has clients? */
+/* Returns true if any server is serving clients and none is standalone, which
+ * means that /zookeeper/config may list members. */
 static bool may_have_members(const struct servers *servers)
 {
     bool serves = false;
@@ -381,7 +398,9 @@ static bool may_have_members(const struct servers *servers)
     return serves;
 }
 
-/* Those of Apache and of older releases have the members in a node. */
+/* Reads the membership from the znode /zookeeper/config into *known, because
+ * ZooKeeper and older Corral releases do not report it through hlth. Returns
+ * true if a membership was found. */
 static bool read_members(const struct server_access *access,
                          const struct servers *servers, char **known)
 {
@@ -410,6 +429,8 @@ static bool read_members(const struct server_access *access,
     return (*known)[0] != '\0';
 }
 
+/* Queries all members, and repeats the discovery whenever a server reports a
+ * newer membership. */
 static int ask_all(const struct server_access *access,
                    const struct secure *secure, const char *members,
                    struct servers *servers, const char **why)
@@ -423,7 +444,9 @@ static int ask_all(const struct server_access *access,
     int err = 0;
 
     *servers = (struct servers){0};
-    if (by_name) { /* those that are named know the others */
+    /* Query the servers in the connect string first, to learn the membership
+     * from them. */
+    if (by_name) {
         err =
             ask_hosts(hosts, secure, access->timeout_ms, &named, servers, why);
         learned = err == 0 &&
@@ -474,7 +497,7 @@ int servers_ask(const struct server_access *access, const char *members,
     return err;
 }
 
-/* ---- as JSON ------------------------------------------------------------- */
+/* ---- JSON output ---- */
 
 static void put_text(struct json *json, const char *key, const char *text)
 {

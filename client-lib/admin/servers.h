@@ -1,5 +1,5 @@
-/* Asks the servers of an ensemble how they are, by four-letter words: Corral's
- * and Apache's. */
+/* Discovers the servers of a Corral or ZooKeeper ensemble, queries their status
+ * with four-letter commands, and diagnoses problems with diagnose.h. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_SERVERS_H
 #define CORRAL_CLIENT_LIB_ADMIN_SERVERS_H
 
@@ -12,32 +12,48 @@ struct server {
     bool refused;      /* Nothing listens at the address. */
     bool mntr_refused;
     struct server_state state;
-    char *members; /* as it sees them: text of /zookeeper/config; or NULL */
+    /* the membership that this server reported, in the format of
+     * /zookeeper/config, or NULL */
+    char *members;
 };
 
 struct servers {
     struct server *items;
     size_t count;
-    size_t newcomers; /* the last ones: they were named, but are no members */
-    size_t missing;   /* at least this number of other servers exists */
-    size_t voters;    /* 0: not known, or not all votes count the same */
+    /* The number of servers, at the end of items, that are in the connect
+     * string but are not members. */
+    size_t newcomers;
+    /* a lower bound for the number of members that were not queried */
+    size_t missing;
+    /* the number of voters, or 0 if it is unknown or votes are weighted */
+    size_t voters;
     size_t voters_up;
-    bool serves, whole;  /* the ensemble; all are known, and are well */
+    /* serves is true if the ensemble is serving clients. whole is true if all
+     * members were found and are healthy. */
+    bool serves, whole;
     bool healthy;        /* No server that was found reports a problem. */
-    bool refuses_writes; /* disks are full */
-    bool limits_open;    /* a server says that anybody may change the quotas */
+    bool refuses_writes; /* Writes are rejected because disks are full. */
+    /* A server reports that any client may change the quotas. */
+    bool limits_open;
 };
 
-/* Finds all servers of an ensemble by those that are known, and asks each how
- * it is. members: text of /zookeeper/config, or "" if that is not known:
- * Corral's servers name the others, without a quorum, too, unless clients have
- * to log in. NULL: if they do not, it is read in a session. Blocks for a few
- * time-outs and the lookup of names. Any thread but a client's. ERR_MALFORMED:
- * *why is static text about hosts. ERR_IO: no TLS, see corral_reason(). */
+/* Discovers all servers of an ensemble, starting from the hosts in access, and
+ * queries the status of each one. The caller must call servers_finish().
+ *
+ * members is the content of /zookeeper/config, or "" if it is unknown. Corral
+ * servers report the membership themselves, even without a quorum, unless they
+ * require clients to authenticate. If members is NULL and no server reports the
+ * membership, it is read through a session.
+ *
+ * Blocks for up to several timeouts plus name resolution, so it must not be
+ * called on a client's thread. Returns ERR_MALFORMED and sets *why to a static
+ * message if the hosts are invalid. Returns ERR_IO if TLS cannot be
+ * initialized; corral_reason() has the details. */
 int servers_ask(const struct server_access *access, const char *members,
                 struct servers *servers, const char **why);
 void servers_finish(struct servers *servers);
-/* An object; what is not known is null. */
+/* Writes the status of the ensemble as a JSON object. Unknown values are
+ * written as null. */
 void servers_json(const struct servers *servers, struct json *json);
 
 #endif

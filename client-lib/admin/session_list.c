@@ -1,5 +1,6 @@
-/* The sessions of an ensemble. Each server knows the clients that are connected
- * to it, and the leader the other sessions. */
+/* Merges the servers' session reports. Each server reports the sessions that
+ * are connected to it, and the leader also reports the disconnected
+ * sessions. */
 #include "client-lib/admin/session_list.h"
 
 #include <inttypes.h>
@@ -12,7 +13,7 @@
 #include "client-lib/admin/json.h"
 
 #define SERVER_SHIFT \
-    56 /* a session's id begins with its first server's number */
+    56 /* The top byte of a session ID is the creating server's ID. */
 
 bool session_id_parse(const char *text, int64_t *id)
 {
@@ -31,6 +32,8 @@ static int64_t number_of(const cJSON *object, const char *key)
     return (int64_t)json_get_number(object, key, SESSION_UNKNOWN);
 }
 
+/* Formats a JSON array of identities as "scheme:id scheme:id". The caller must
+ * free the result. */
 static char *name_ids(const cJSON *ids)
 {
     struct buf who = {0};
@@ -49,7 +52,9 @@ static char *name_ids(const cJSON *ids)
     return buf_text(&who);
 }
 
-/* The server that a session was last connected to; NULL: not among them. */
+/* Returns the report of the server with the given ID, or NULL if there is none.
+ * A server's ID is derived from the ID of the session that requested its
+ * report. */
 static const struct report *find_owner(const struct reports *reports,
                                        int64_t number)
 {
@@ -96,6 +101,8 @@ static void take_session(const struct session_list *list,
     }
 }
 
+/* Returns true if the session is one of those that were opened to collect the
+ * reports. */
 static bool has_asked(const struct reports *reports, int64_t id)
 {
     for (size_t i = 0; i < reports->count; i++) {
@@ -127,8 +134,9 @@ static void take_report(struct session_list *list, struct report *report)
     }
 }
 
-/* By id; of the same one that with more knowledge first: it may have moved
- * while the servers were asked. */
+/* Orders sessions by ID. A session that moved during the queries appears more
+ * than once, so connected entries sort first, starting with the most recent
+ * connection. */
 static int compare(const void *a, const void *b)
 {
     const struct listed_session *x = a, *y = b;

@@ -1,4 +1,5 @@
-/* The sessions of an ensemble, put together from its servers' reports. */
+/* Builds the list of all sessions in an ensemble from the reports of its
+ * servers. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_SESSION_LIST_H
 #define CORRAL_CLIENT_LIB_ADMIN_SESSION_LIST_H
 
@@ -11,43 +12,53 @@ enum { SESSION_UNKNOWN = -1 };
 
 struct listed_session {
     int64_t id;
-    /* The server that its client is connected to; NULL: none, or unknown. */
+    /* The server to which the client is connected, or NULL if the client is
+     * disconnected or the server is unknown. */
     const char *server;
-    /* Its last server did not answer, so that its client may be connected. */
+    /* True if the session's last server did not reply, so the client may still
+     * be connected to it. */
     bool maybe_connected;
-    bool local;          /* only that server knows it */
-    const char *address; /* of its client; NULL: not connected */
-    int64_t port;        /* likewise; SESSION_UNKNOWN */
-    char *who;           /* identities, as "digest:bob sasl:x"; "": none */
+    bool local; /* True for a local session, which only one server knows. */
+    /* the client's IP address, or NULL if it is disconnected */
+    const char *address;
+    int64_t port; /* the client's port, or SESSION_UNKNOWN */
+    /* the client's identities, such as "digest:bob sasl:x"; may be empty */
+    char *who;
     int64_t timeout_ms, ephemerals;
-    /* Of a connected one; otherwise SESSION_UNKNOWN. */
+    /* These fields are SESSION_UNKNOWN unless the client is connected. */
     int64_t watches, connected_ms, heard_ms;
-    /* Until it expires, if its client does not return; SESSION_UNKNOWN: it is
-     * connected, or no server knows. */
+    /* The time until the session expires unless its client reconnects.
+     * SESSION_UNKNOWN if the client is connected or no server reported the
+     * time. */
     int64_t ends_ms;
     const struct cJSON *ids;
 };
 
 struct session_list {
     struct reports reports;
-    struct listed_session *items; /* by id; without those that asked */
+    /* sorted by ID, excluding the sessions that collected the reports */
+    struct listed_session *items;
     size_t count;
-    struct cJSON **parsed; /* what the items point to */
+    /* the parsed JSON objects, which own the strings in items */
+    struct cJSON **parsed;
     size_t parsed_count;
-    /* All servers have answered. Without the leader's answer the sessions that
-     * are not connected are missing. */
+    /* True if all servers replied. If the leader did not reply, disconnected
+     * sessions are missing from the list. */
     bool whole;
 };
 
-/* Reads an id in hexadecimal, with or without 0x. */
+/* Parses a hexadecimal session ID with an optional "0x" prefix. Returns false
+ * if the text is invalid or the ID is 0. */
 bool session_id_parse(const char *text, int64_t *id);
-/* Makes the list from reports by ZK_OP_SESSIONS, and takes them over. */
+/* Builds the list from the replies to ZK_OP_SESSIONS, and takes ownership of
+ * reports. The caller must call session_list_finish(). */
 void session_list_make(struct reports *reports, struct session_list *list);
 void session_list_finish(struct session_list *list);
-/* Adds where its client is, and who it is, to an object. NULL: not known. */
+/* Writes the connection and the identities of the session's client to the
+ * current JSON object. session is NULL if it is unknown. */
 void session_list_client_json(const struct listed_session *session,
                               struct json *json);
-/* Adds an object to a list. */
+/* Writes the session as an object in the current JSON array. */
 void session_list_json(const struct listed_session *session, struct json *json);
 
 #endif
