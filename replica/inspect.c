@@ -175,7 +175,7 @@ size_t inspect_members(const struct replica *replica, struct arena *arena,
     if (last.payload != NULL) {
         int err = members_decode(blob_bytes(last.payload), arena, &members);
 
-        CHECK(err == 0); /* zab/ counts votes by it */
+        CHECK(err == 0); /* zab has already decoded this record. */
     }
     for (size_t i = 0; i < zab_slots_count(replica->zab); i++) {
         uint64_t id = zab_member_id(replica->zab, i);
@@ -260,8 +260,8 @@ bool inspect_conn_find(const struct replica *replica, uint64_t conn_id,
     return true;
 }
 
-/* A connection may close during a walk, which then goes on by ids, as these
- * rise. */
+/* If the connection at the cursor has closed, the iteration continues with the
+ * next higher ID, because IDs increase in order of arrival. */
 bool inspect_conn_next(const struct replica *replica, uint64_t *cursor,
                        struct inspect_conn *conn)
 {
@@ -287,7 +287,9 @@ static bool next_session(const struct session_table *table, uint64_t *cursor,
     if (*cursor != 0) {
         at = session_find(table, *cursor);
         if (at == NULL) {
-            return false; /* the session has ended: impossible during a hold */
+            /* The session has ended, which cannot happen during
+             * inspect_hold(). */
+            return false;
         }
     }
     at = session_next(table, at);
@@ -397,7 +399,7 @@ void inspect_release(struct replica *replica)
     replica->server.inspections--;
     if (replica->server.inspections == 0) {
         replica->conns.inboxes_wake = inboxes_hold(replica);
-        /* Process inputs that arrived meanwhile. */
+        /* Schedule the work that arrived during the inspection. */
         replica->server.work_left = true;
     }
 }

@@ -1,10 +1,10 @@
-/* Read-only views of a replica for four-letter words, metrics and checkers.
- * Pointers and slices are valid until the next step.
+/* Provides read-only views of a replica for four-letter commands, metrics and
+ * test checkers. Returned pointers and slices are valid until the next step.
  *
- * Long walks: inspect_hold() makes the replica keep client frames and
- * deliveries waiting (sockets, ticks and the disk go on), so that a walk can
- * take many turns of the event loop and still see one state. Holds are counted;
- * inspect_release() ends one. */
+ * For a long iteration, call inspect_hold(). It defers client frames and
+ * committed transactions, while sockets, ticks and the disk keep running, so
+ * the iteration sees one consistent state across many wake-ups of the event
+ * loop. Holds are counted, and inspect_release() releases one. */
 #ifndef CORRAL_REPLICA_INSPECT_H
 #define CORRAL_REPLICA_INSPECT_H
 
@@ -13,199 +13,229 @@
 #include "proto/redaction.h"
 #include "replica/replica.h"
 
-/* Latencies in ms. */
+/* Summary statistics of durations, in milliseconds. */
 struct inspect_summary {
     uint64_t count, sum, min, max, last;
 };
 
-/* Totals since the start. The srst command does not reset them. */
+/* Totals since startup. The srst command does not reset them. */
 struct inspect_traffic {
-    uint64_t bytes_received;      /* in the frames of clients */
-    uint64_t connections_dropped; /* lost without a closeSession request */
-    uint64_t resumes;             /* requests of clients to resume a session */
-    uint64_t learner_resumes;     /* such requests that learners forwarded */
+    uint64_t bytes_received;      /* Bytes received in client frames. */
+    uint64_t connections_dropped; /* Connections lost without a closeSession. */
+    uint64_t resumes;             /* Client requests to resume a session. */
+    uint64_t learner_resumes;     /* Resume requests forwarded by learners. */
 };
 
-/* Steps of a write of this server's clients. */
+/* The stages of a write, as seen by the server to which its client is
+ * connected. */
 enum inspect_step {
-    INSPECT_PROPOSED, /* the leader's proposal has arrived here */
-    /* Our disk has stored it; absent if a quorum was faster. */
+    INSPECT_PROPOSED, /* The leader's proposal has reached this server. */
+    /* The local disk has stored the write. This stage is skipped if a quorum
+     * stored it first. */
     INSPECT_SYNCED,
-    INSPECT_COMMITTED, /* a quorum has stored it */
+    INSPECT_COMMITTED, /* A quorum has stored the write. */
     INSPECT_ANSWERED,
     INSPECT_STEPS,
 };
 
 struct inspect_server {
     enum zab_role role;
-    uint64_t leader_id; /* 0: none known */
-    const char *phase;  /* state of zab */
-    unsigned members;   /* of the ensemble, voters and observers */
-    unsigned voters;    /* ZooKeeper's quorum_size */
-    unsigned learners;  /* on a leader: learners with a link to it */
-    /* On a leader: the voters among them that follow it. */
+    uint64_t leader_id; /* 0 if no leader is known. */
+    const char *phase;  /* The name of zab's current phase. */
+    unsigned members;   /* The number of voters and observers. */
+    unsigned voters;    /* ZooKeeper's quorum_size metric. */
+    unsigned learners;  /* On the leader, the number of connected learners. */
+    /* On the leader, the number of synchronized followers. */
     unsigned synced_voters;
     unsigned synced_observers;
-    uint64_t pending_syncs; /* on a leader */
-    /* Since it began to serve; 0 if it does not lead. */
+    uint64_t pending_syncs; /* On the leader, the number of unanswered syncs. */
+    /* The time since this server became the leader, or 0 if it is not the
+     * leader. */
     int64_t leader_uptime_ms;
-    struct inspect_summary election;    /* time to find a leader */
-    struct inspect_summary sync;        /* from then until it served */
-    struct inspect_summary unavailable; /* times without service */
+    struct inspect_summary election; /* The time taken to find a leader. */
+    /* The time from finding a leader to serving. */
+    struct inspect_summary sync;
+    /* The periods in which the server was not serving. */
+    struct inspect_summary unavailable;
     struct zab_counts zab;
-    bool serving;    /* answers clients */
-    bool read_only;  /* serves only clients that accept read-only mode */
-    bool standalone; /* the ensemble has one member */
+    bool serving;    /* True if the server is serving clients. */
+    bool read_only;  /* True if only read-only clients are served. */
+    bool standalone; /* True if the ensemble has a single member. */
     bool disk_low;
-    bool limits_open; /* there are quotas, and anybody may change them */
-    uint32_t epoch, epoch_accepted; /* current, promised */
-    zxid_t zxid;                    /* last delivered */
+    bool limits_open; /* True if quotas exist and any client may change them. */
+    uint32_t epoch, epoch_accepted; /* The current and the accepted epoch. */
+    zxid_t zxid;                    /* The last applied zxid. */
     zxid_t zxid_logged, zxid_committed;
     zxid_t checkpoint_zxid;
-    int64_t checkpoint_wall_ms; /* of the last one; 0: none since the start */
-    int64_t uptime_ms;          /* since the first step */
-    uint64_t received, sent;    /* packets */
-    uint64_t connections;       /* with or without a session */
-    uint64_t outstanding;       /* requests received and not yet answered */
+    /* When the last checkpoint completed, or 0 if there has been none since
+     * startup. */
+    int64_t checkpoint_wall_ms;
+    int64_t uptime_ms;       /* The time since the first step. */
+    uint64_t received, sent; /* The numbers of client packets. */
+    uint64_t connections; /* Client connections, with or without a session. */
+    uint64_t outstanding; /* requests received and not yet answered */
     uint64_t latency_ms_min, latency_ms_max;
     double latency_ms_avg;
-    uint64_t requests; /* replies that the average latency is over */
+    uint64_t requests; /* The number of replies included in latency_ms_avg. */
     uint64_t znodes, ephemerals, data_size, sessions;
-    uint64_t local_sessions; /* sessions that only this server knows */
-    uint64_t fences;         /* that are enforced */
-    /* Lists of children whose size is near reply_size_max. */
+    uint64_t local_sessions; /* Sessions that only this server knows. */
+    uint64_t fences;         /* The number of enforced subtree ACLs. */
+    /* The number of znodes whose list of children is approaching
+     * reply_size_max. */
     uint64_t long_lists;
     uint64_t watches, watches_data, watch_paths, watch_conns;
     uint64_t tree_digest, session_digest;
     uint64_t auth_failed, sessions_expired, checkpoints;
     struct inspect_traffic traffic;
-    struct inspect_summary
-        checkpoint_ms;            /* from the start until it is durable */
-    uint64_t connections_refused; /* clients refused in the handshake */
-    const uint64_t *ops;          /* replies by row of client_ops */
-    /* Latencies in ms since the start. Reads and writes count from their
-     * arrival to their reply; commits from the leader's proposal to the
-     * delivery here, by both servers' wall clocks. */
+    /* The time from the start of a checkpoint until it is durable. */
+    struct inspect_summary checkpoint_ms;
+    uint64_t connections_refused; /* Clients rejected during the handshake. */
+    const uint64_t *ops;          /* Reply counts, indexed like client_ops. */
+    /* Latency histograms since startup, in milliseconds. Reads and writes are
+     * measured from arrival to reply. Commits are measured from the leader's
+     * proposal until they are applied here, using the wall clocks of both
+     * servers. */
     const struct histogram *reads, *writes, *commits;
-    /* Times in ms from a write's arrival to each enum inspect_step. */
+    /* Histograms of the milliseconds from a write's arrival to each enum
+     * inspect_step. */
     const struct histogram *steps;
 };
 void inspect_server(const struct replica *replica,
                     struct inspect_server *server);
 
-/* Bytes held for all clients (waiting frames, queued replies, watches, auth
- * ids), and for one client; they are freed when its connection is closed. */
+/* Returns the memory used for all clients by waiting frames, queued replies,
+ * watches and credentials. inspect_conn_held() returns the part that closing
+ * one connection would free. */
 size_t inspect_held(const struct replica *replica);
 size_t inspect_conn_held(const struct replica *replica, uint64_t conn_id);
 
-/* Credentials of a request to administer the server that does not come through
- * a session, by ZooKeeper's schemes: digest, ip, x509. */
+/* The credentials of an administrative request that does not arrive through a
+ * session. The scheme is one of ZooKeeper's "digest", "ip" and "x509". */
 struct inspect_credentials {
     struct slice scheme, auth;
-    struct slice address;     /* text without port */
-    struct slice certificate; /* x509 id, or ptr NULL */
-    /* An order of 'corral migrate' to a server that moves in from ZooKeeper:
-     * without config.administrators all permissions on "/" suffice, even if
-     * everybody has them. */
+    struct slice address; /* The client's IP address, without the port. */
+    /* The x509 ID of the client's certificate, or absent. */
+    struct slice certificate;
+    /* True for a 'corral migrate' command to a server that is migrating from
+     * ZooKeeper. Unless config.administrators is set, having all permissions on
+     * "/" is then sufficient, even if everyone has them. */
     bool migrates;
 };
-/* ZK_AUTH_FAILED: the credentials are wrong or missing. ZK_NO_AUTH: they are
- * not those of an administrator. */
+/* Returns ZK_OK if the credentials belong to an administrator, ZK_NO_AUTH if
+ * they belong to someone else, and ZK_AUTH_FAILED if they are invalid or
+ * missing. */
 enum zk_code inspect_may_administer(const struct replica *replica,
                                     const struct inspect_credentials *who);
 
-/* Explains in a sentence why this server does not serve; "": it serves, or is
- * about to. */
+/* Writes a sentence to text that explains why this server is not serving. The
+ * text is empty if the server is serving or is about to. */
 void inspect_waiting(const struct replica *replica, char *text, size_t size);
-/* True if no leader is known and a voter has no link to this server. */
+/* Returns true if no leader is known and some voter is not connected to this
+ * server. */
 bool inspect_misses_voters(const struct replica *replica);
-/* How often it began to look for a leader. */
+/* Returns the number of times that this server has started looking for a
+ * leader. */
 uint64_t inspect_looks(const struct replica *replica);
 
 /* A leader's view of another member. */
 struct inspect_learner {
     uint64_t id;
     bool voter;
-    bool up;           /* has a link to us */
-    bool synced;       /* follows us */
-    const char *stage; /* progress of its synchronization: static text */
+    bool up;           /* True if the member is connected to the leader. */
+    bool synced;       /* True if the member is synchronized. */
+    const char *stage; /* A static string naming its synchronization stage. */
     zxid_t sent, acked;
-    uint64_t heard_ms; /* ms since its last message */
+    uint64_t heard_ms; /* Milliseconds since the member's last message. */
 };
-/* index < members. False: the index is this server's own, or it does not
- * lead. */
+/* Fills in the leader's view of the member at index, which must be less than
+ * inspect_server.members. Returns false if that member is this server, or if
+ * this server is not the leader. */
 bool inspect_learner(const struct replica *replica, size_t index,
                      struct inspect_learner *learner);
 
-/* The table of members (zab/zab.h): id, address and membership for each
- * index. */
+/* An entry in zab's member table (zab/zab.h). */
 struct inspect_member {
     size_t index;
     uint64_t id;
-    bool named;           /* a member now, or until a change is complete */
-    bool now;             /* a member by the last record */
-    struct slice address; /* as behind "server.N="; ptr NULL: as configured */
+    /* True if the server is a member now or until the current change
+     * completes. */
+    bool named;
+    /* True if the last membership record lists the server among the new
+     * members. */
+    bool now;
+    /* The text after "server.N=", or absent if the configured address
+     * applies. */
+    struct slice address;
 };
 #define INSPECT_MEMBERS_MAX 64
-/* Texts are allocated in the arena. Returns the number of members. */
+/* Fills items with the member table and returns the number of entries.
+ * Addresses are allocated in the arena. */
 size_t inspect_members(const struct replica *replica, struct arena *arena,
                        struct inspect_member items[INSPECT_MEMBERS_MAX]);
-/* The last complete change of members, and the text of /zookeeper/config since
- * then. False: there was none. text is valid until the next step. */
+/* Gets the zxid of the last completed membership change and the current
+ * contents of /zookeeper/config. Returns false if there has been no change or
+ * one is in progress. *text is valid until the next step. */
 bool inspect_members_changed(const struct replica *replica, zxid_t *zxid,
                              struct slice *text);
 
-/* False: this server's history is empty, so it belongs to no ensemble yet. */
+/* Gets the cluster ID. Returns false if this server has no data and therefore
+ * belongs to no ensemble yet. */
 bool inspect_cluster_id(const struct replica *replica,
                         uint8_t id[PEER_CLUSTER_ID_SIZE]);
 
-/* The digest id of this machine's operator, or ptr NULL. */
+/* Returns the digest ID of this machine's operator, or an absent slice. */
 struct slice inspect_operator(const struct replica *replica);
 
 struct inspect_conn {
     uint64_t conn_id;
-    uint64_t session_id; /* 0: the handshake is not complete */
-    /* Its client can only read: the session is not served here. */
+    uint64_t session_id; /* 0 until the handshake is complete. */
+    /* True if the client is connected in read-only mode. */
     bool read_only;
     uint64_t queued, received, sent;
-    const char *last_op; /* four-letter code of the "lop" field */
+    /* The four-letter code of the last operation, shown as "lop" by the cons
+     * command. */
+    const char *last_op;
     int64_t established_wall_ms;
     int32_t timeout_ms;
     int32_t last_cxid;
     zxid_t last_zxid;
-    int64_t last_response_ms; /* monotonic */
+    int64_t last_response_ms; /* Measured by the monotonic clock. */
     int64_t latency_ms_last, latency_ms_min, latency_ms_max;
     double latency_ms_avg;
 };
 bool inspect_conn_find(const struct replica *replica, uint64_t conn_id,
                        struct inspect_conn *conn);
-/* In order of arrival. cursor: 0 to begin; returns false at the end. */
+/* Gets the next connection in order of arrival. Set *cursor to 0 before the
+ * first call. Returns false at the end. */
 bool inspect_conn_next(const struct replica *replica, uint64_t *cursor,
                        struct inspect_conn *conn);
 
 struct inspect_session {
     uint64_t id;
     int32_t timeout_ms;
-    int64_t deadline_ms; /* monotonic; 0: none */
-    uint64_t conn_id;    /* 0: no connection here */
+    int64_t deadline_ms; /* The expiry time on the monotonic clock, or 0. */
+    uint64_t conn_id;    /* 0 if the client is not connected to this server. */
 };
 bool inspect_session_next(const struct replica *replica, uint64_t *cursor,
                           struct inspect_session *session);
-/* The same for sessions that only this server knows. */
+/* Iterates like inspect_session_next(), but over this server's local
+ * sessions. */
 bool inspect_local_session_next(const struct replica *replica, uint64_t *cursor,
                                 struct inspect_session *session);
 
-/* Sessions that own ephemerals, and the ephemerals of one session; cursor 0 or
- * NULL to begin. */
+/* These functions iterate over the sessions that own ephemeral znodes, and over
+ * the ephemeral znodes of one session. Set the cursor to 0 or NULL before the
+ * first call. */
 bool inspect_ephemeral_session_next(const struct replica *replica,
                                     uint64_t *session_id);
 bool inspect_ephemeral_next(const struct replica *replica, uint64_t session_id,
                             const void **cursor, struct arena *arena,
                             struct slice *path);
 
-/* The data table's watches (what ZooKeeper's wchs, wchc, wchp show), grouped by
- * path or by connection; *cursor NULL and *watch zeroed to begin. *watch must
- * keep what the last call put there. */
+/* A data watch, as shown by ZooKeeper's wchs, wchc and wchp commands.
+ * inspect_watch_next() returns them grouped by path or by connection. Set
+ * *cursor to NULL and zero *watch before the first call, and do not modify
+ * *watch between calls. */
 struct inspect_watch {
     struct slice path;
     uint64_t conn_id, session_id;
@@ -213,23 +243,25 @@ struct inspect_watch {
 bool inspect_watch_next(const struct replica *replica, bool by_path,
                         const void **cursor, struct inspect_watch *watch);
 
-/* False: the path is behind a fence that does not let everybody read. Dumps
- * leave it out. */
+/* Returns false if a subtree ACL prevents some clients from reading the path.
+ * Dumps omit such paths. */
 bool inspect_is_public(const struct replica *replica, struct slice path);
 
-/* Quotas, in no particular order; cursor NULL to begin. */
+/* A quota and its usage. inspect_quota_next() returns quotas in no particular
+ * order. Set *cursor to NULL before the first call. */
 struct inspect_quota {
     struct slice path;
-    /* The hard limit where it is set, else the soft one; below 0: no limit. */
+    /* The hard limit if one is set, otherwise the soft limit. A negative value
+     * means unlimited. */
     int64_t count_limit, bytes_limit;
-    int64_t count, bytes; /* current usage */
+    int64_t count, bytes; /* The current usage. */
 };
 size_t inspect_quotas_count(const struct replica *replica);
 bool inspect_quota_next(const struct replica *replica, const void **cursor,
                         struct inspect_quota *quota);
 
-/* zxid and digests of tree and sessions, taken every 128 txns; the latest is
- * last. */
+/* The digests of the tree and the sessions at one zxid. They are recorded every
+ * 128 transactions, and inspect_digests() returns them oldest first. */
 struct inspect_digest {
     zxid_t zxid;
     uint64_t digest, sessions;
@@ -240,27 +272,33 @@ size_t inspect_digests(const struct replica *replica,
 void inspect_hold(struct replica *replica);
 void inspect_release(struct replica *replica);
 
-/* All nodes in their format on disk, parents first; place is NULL to begin. The
- * caller needs inspect_hold(). The record's path is in the buffer. */
+/* inspect_record_next() iterates over all znodes in their on-disk format,
+ * parents first. Set the cursor to NULL before the first call. The caller must
+ * have called inspect_hold(). The record's path is stored in the path
+ * buffer. */
 struct znode_record;
 bool inspect_record_next(const struct replica *replica, const void **place,
                          struct buf *path, struct znode_record *record);
 
-/* The tree, for checkers and tests. */
+/* Direct access to the tree and to zab, for checkers and tests. */
 struct tree;
 const struct tree *inspect_tree(const struct replica *replica);
 const struct zab *inspect_zab(const struct replica *replica);
 
-/* What a checker compares after every step; cheap to read. */
+/* A summary of the state that is cheap enough for a checker to compare after
+ * every step. */
 struct inspect_point {
-    zxid_t zxid;      /* last delivered */
-    bool whole;       /* the tree is as of zxid: no load or txn is half done */
-    zxid_t under_way; /* txn whose events are being sent; 0: none */
-    uint64_t loads;   /* how often a load from disk has begun */
+    zxid_t zxid; /* The last applied zxid. */
+    /* True if the tree is consistent with zxid, because no load or transaction
+     * is in progress. */
+    bool whole;
+    zxid_t under_way; /* The transaction being applied, or 0. */
+    uint64_t loads;   /* The number of loads from disk that have started. */
     uint64_t tree_digest, session_digest;
 };
 void inspect_point(const struct replica *replica, struct inspect_point *point);
-/* On a leader: the server and connection that own a session. */
+/* Gets the server and connection that own a session, which only the leader
+ * knows. Returns false if the session does not exist. */
 bool inspect_session_owner(const struct replica *replica, uint64_t id,
                            uint64_t *server_id, uint64_t *attachment);
 

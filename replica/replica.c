@@ -13,7 +13,8 @@
 #define ARENA_SIZE ((size_t)64 * 1024)
 #define TEXTS_SIZE 1024
 
-/* zab has its own copy of the members. */
+/* Copies the configuration and its strings into the replica. The member list is
+ * omitted, because zab has its own copy. */
 static void config_copy(struct replica *r, const struct replica_config *config)
 {
     struct slice *const texts[] = {
@@ -31,7 +32,7 @@ static void config_copy(struct replica *r, const struct replica_config *config)
     }
     CHECK(r->config.slice_units >= 4);
     if (slice_is_absent(config->members_text)) {
-        /* It becomes the data of a znode, which is never absent. */
+        /* The text becomes the data of a znode, which must not be absent. */
         r->config.members_text = SLICE_LITERAL("");
     }
     r->texts = arena_create(TEXTS_SIZE);
@@ -54,7 +55,8 @@ static uint64_t seed(const struct replica_config *config, unsigned which)
     return bytes_load64(config->entropy + (size_t)8 * which);
 }
 
-/* Takes ownership of zab, tree and sessions. */
+/* Allocates and initializes a replica. Takes ownership of zab, tree and
+ * sessions. */
 static struct replica *create(const struct replica_config *config,
                               struct zab *zab, struct tree *tree,
                               struct session_table *sessions)
@@ -92,8 +94,8 @@ static struct replica *create(const struct replica_config *config,
     conns_init(r, seed(config, 2));
     identities_init(r, seed(config, 2));
     turns_init(r);
-    /* Request ids start at a random number in each process, so that an old log
-     * record never matches a client that waits now. */
+    /* Start request IDs at a random number in each process, so that an old log
+     * record never matches a request that is pending now. */
     waits_init(r, (seed(config, 3) | 1) << 32);
     return r;
 }
@@ -236,8 +238,9 @@ static void tick(struct replica *r, uint32_t ticks_late)
     r->conns.inboxes_wake = inboxes_hold(r);
 }
 
-/* Only a leader and its synced learners exchange these messages. Those of a
- * learner whose link zab has just dropped may still arrive. */
+/* Handles a replica-level (non-zab) message. Only a leader and its synchronized
+ * learners exchange these, but messages can still arrive from a learner whose
+ * link zab has just dropped. */
 static void replicas_message(struct replica *r,
                              const struct replica_input *input)
 {
@@ -282,7 +285,8 @@ static void peer_input(struct replica *r, const struct replica_input *input)
     } else {
         in.type =
             input->type == REPLICA_PEER_UP ? ZAB_IN_PEER_UP : ZAB_IN_PEER_DOWN;
-        /* Later messages go out on another link. */
+        /* Do not merge later messages with earlier ones, because they will use
+         * a different link. */
         r->out->merge_at = 0;
         if (input->link == PEER_LINK_LEARNER) {
             learner_queue_forget(r, input->peer_id);
@@ -353,7 +357,8 @@ static void store_result(struct replica *r, const struct store_result *result)
         case STORE_SNAP_END:
         case STORE_READ_LOG:
         case STORE_READ_SNAP:
-            /* A learner's history begins anew with the copy. */
+            /* Make every session record its author again, because the history
+             * of a learner that receives a snapshot starts at that snapshot. */
             if (result->type == STORE_READ_SNAP && result->last &&
                 r->role.leading) {
                 session_who_forget_all(r->sessions);
@@ -415,7 +420,7 @@ static void step(struct replica *r, const struct replica_input *input)
             }
             break;
         case REPLICA_RESIGN:
-            if (!r->standalone) { /* a single server has no successor */
+            if (!r->standalone) { /* A standalone server has no successor. */
                 replica_zab(r, &(struct zab_input){.type = ZAB_IN_RESIGN});
             }
             break;
@@ -434,8 +439,9 @@ static void step(struct replica *r, const struct replica_input *input)
     }
 }
 
-/* COMMITs that zab holds back go by themselves after a while, and at once when
- * the next proposal will probably come later still. */
+/* Sends the COMMITs that zab has delayed once commit_wait_ms has passed. They
+ * are sent immediately if proposals are infrequent, because no proposal is
+ * likely to carry them in time. */
 static void time_commits(struct replica *r)
 {
     int64_t *due_ms = &r->server.commits_due_ms;
@@ -482,7 +488,8 @@ void replica_step(struct replica *r, const struct replica_input *input,
     step(r, input);
     if (input->type == REPLICA_CONTINUE) {
         scheduler_run(r);
-        r->turns.round++; /* it is the last step of a wake-up */
+        /* This is the last step of a wake-up, so the round ends. */
+        r->turns.round++;
     } else if (!r->server.work_left && scheduler_has_work(r)) {
         scheduler_run(r);
     }

@@ -1,11 +1,12 @@
-/* A whole server without sockets, files, clocks and threads: zab, tree,
- * sessions and watches. The server runs one; the simulator runs five in one
- * process.
+/* A replica is a complete server without sockets, files, clocks or threads. It
+ * combines zab, the tree, sessions and watches. The server process runs one
+ * replica, and the simulator runs five in one process.
  *
- * It takes inputs and returns ordered effects. The same config, durable state
- * and inputs give the same effects. Long work (see replica_has_work) is done in
- * slices; client frames and deliveries that arrive meanwhile are queued
- * inside. */
+ * A replica is a deterministic state machine that consumes inputs and produces
+ * an ordered list of effects. The same configuration, durable state and inputs
+ * always produce the same effects. Long-running work is spread over several
+ * steps (see replica_has_work()), and client frames and committed transactions
+ * that arrive in the meantime are queued internally. */
 #ifndef CORRAL_REPLICA_REPLICA_H
 #define CORRAL_REPLICA_REPLICA_H
 
@@ -20,194 +21,251 @@ struct replica;
 
 struct replica_config {
     struct zab_config zab;
-    int32_t tick_ms; /* ZooKeeper's tickTime: granularity of session expiry */
+    /* ZooKeeper's tickTime, the granularity of session expiry. */
+    int32_t tick_ms;
     int32_t session_timeout_ms_min, session_timeout_ms_max;
-    uint32_t frame_size_max;  /* ZooKeeper's jute.maxbuffer in bytes */
-    uint32_t reply_size_max;  /* bytes */
-    uint32_t outstanding_max; /* globalOutstandingLimit */
-    uint32_t reads_held_max;  /* per session, while a write is outstanding */
-    uint32_t ephemerals_max;  /* per session */
-    /* Limits for one parent, 0 for none: number of children, and bytes of the
-     * list of their names. */
+    uint32_t frame_size_max;  /* ZooKeeper's jute.maxbuffer, in bytes. */
+    uint32_t reply_size_max;  /* The maximum size of a reply, in bytes. */
+    uint32_t outstanding_max; /* ZooKeeper's globalOutstandingLimit. */
+    /* The maximum number of reads that a session may queue after an outstanding
+     * write. */
+    uint32_t reads_held_max;
+    /* The maximum number of ephemeral znodes per session. */
+    uint32_t ephemerals_max;
+    /* Limits on a znode's number of children and on the size of the list of
+     * their names. 0 means unlimited. */
     uint32_t children_max, children_bytes_max;
-    /* With more unsent bytes, a connection's held reads wait for
-     * REPLICA_CLIENT_DRAINED. */
+    /* The output high-water mark. Once a connection has this many unsent bytes,
+     * its queued reads wait for REPLICA_CLIENT_DRAINED. */
     uint32_t output_mark;
-    uint64_t backlog_max; /* bytes; see replica_is_backlogged() */
-    /* From the kernel: for the ensemble's id and hash seeds. */
+    uint64_t backlog_max; /* In bytes. See replica_is_backlogged(). */
+    /* Random bytes from the kernel, used for the cluster ID and for hash
+     * seeds. */
     uint8_t entropy[32];
     bool ttl_nodes, hard_quotas, skip_acl, digest_enabled;
-    bool limit_queue_marks; /* see znode/queue_mark.h */
-    bool local_sessions; /* localSessionsEnabled; ignored by a single server */
-    bool local_upgrades; /* localSessionsUpgradingEnabled */
-    /* leaderServes=no: a leader of other servers takes no clients. */
+    /* True if the writes that mark queue items are subject to quotas and disk
+     * limits too (see znode/queue_mark.h). */
+    bool limit_queue_marks;
+    /* The localSessionsEnabled setting, which a standalone server ignores. */
+    bool local_sessions;
+    bool local_upgrades; /* The localSessionsUpgradingEnabled setting. */
+    /* True for leaderServes=no, with which the leader of a multi-server
+     * ensemble accepts no clients. */
     bool leads_only;
-    /* Without a leader the server answers reads of clients that accept this. */
+    /* True if the server serves read-only clients while it has no leader. */
     bool read_only;
-    /* linearizableReads=all: a read shows every write that was acknowledged
-     * before the read was sent. */
+    /* True for linearizableReads=all, which guarantees that a read sees every
+     * write that was acknowledged before the read was sent. */
     bool linearizable_reads;
-    bool zookeeper_passwords; /* sessionPasswords=zookeeper */
-    bool sasl;                /* clients may authenticate by SASL */
-    bool sasl_failed_stay;    /* allowSaslFailedClients */
-    bool sasl_acls;           /* ACLs may contain ids of the sasl scheme */
-    bool x509_acls;           /* ACLs may contain ids of the x509 scheme */
-    /* x509 ids may come from a SAN, not only from the subject. */
+    bool zookeeper_passwords; /* True for sessionPasswords=zookeeper. */
+    bool sasl;                /* True if clients may authenticate with SASL. */
+    bool sasl_failed_stay;    /* The allowSaslFailedClients setting. */
+    bool sasl_acls;           /* True if ACLs may use the sasl scheme. */
+    bool x509_acls;           /* True if ACLs may use the x509 scheme. */
+    /* True if an x509 ID may come from a subject alternative name (SAN) as well
+     * as from the subject. */
     bool x509_by_san;
-    /* enforce.auth.schemes: clients that have authenticated by none of these
-     * may do nothing else; or ptr NULL. Copied. */
+    /* The enforce.auth.schemes setting, or absent. A client must authenticate
+     * with one of these schemes before it can do anything else. The replica
+     * copies the string. */
     struct slice schemes_required;
-    struct slice super_digest; /* "super:<base64>" or ptr NULL; copied */
-    /* "super:password" of a second super user, or ptr NULL. */
+    /* The superuser's digest ID ("super:<base64>"), or absent. The replica
+     * copies the string. */
+    struct slice super_digest;
+    /* The operator's credentials ("super:password"), which define a second
+     * superuser, or absent. */
     struct slice operator_password;
-    /* A certificate's x509 id or ptr NULL; copied. */
+    /* The x509 ID of the superuser's certificate, or absent. The replica copies
+     * the string. */
     struct slice x509_super;
-    /* Who administers the ensemble besides the super users: a line "SCHEME:ID"
-     * for each, with its newline; or ptr NULL. Copied. */
+    /* The administrators other than the superusers, as newline-terminated
+     * "SCHEME:ID" lines, or absent. The replica copies the string. */
     struct slice administrators;
-    struct slice ensemble_name; /* ensembleAuthName or ptr NULL; copied */
-    /* The server's name in the audit log; ptr NULL: no audit log. Copied. */
+    /* The ensembleAuthName setting, or absent. The replica copies the
+     * string. */
+    struct slice ensemble_name;
+    /* The server's own user name in the audit log, or absent to disable
+     * auditing. The replica copies the string. */
     struct slice audit_user;
-    /* Text of /zookeeper/config when this server leads, until the members
-     * change; copied. */
+    /* The contents that this server writes to /zookeeper/config when it leads,
+     * until the first membership change. The replica copies the string. */
     struct slice members_text;
-    /* For a single server: the address at which others could reach it, as
-     * behind "server.N="; or ptr NULL. Copied. */
+    /* The address at which other servers could reach a standalone server, in
+     * the format that follows "server.N=", or absent. The replica copies the
+     * string. */
     struct slice own_address;
-    bool reconfig;            /* reconfigEnabled */
-    bool standalone_enabled;  /* reconfig must leave at least two voters */
-    bool data_is_new;         /* this release or a later one created the data */
-    uint32_t slow_request_ms; /* slower requests are logged; 0: none */
+    bool reconfig; /* The reconfigEnabled setting. */
+    /* If true, reconfig must leave at least two voters. */
+    bool standalone_enabled;
+    /* True if the data was created by this release or a later one. */
+    bool data_is_new;
+    /* The latency above which a request is logged, or 0 to log none. */
+    uint32_t slow_request_ms;
     int64_t container_check_ms, container_never_used_ms;
     uint32_t container_max_per_minute;
-    /* Work limit of one step, in units of about a quarter of a microsecond; at
-     * least 4; 0: about a millisecond. Tests and the simulator set it low. */
+    /* The work budget of one step, in units of about a quarter of a
+     * microsecond. The minimum is 4, and 0 selects the default of about a
+     * millisecond. Tests and the simulator use low values. */
     uint32_t slice_units;
-    /* A learner is lazy when none of its clients has had a watch for this time:
-     * it may get a COMMIT for which nobody waits later, with the next message.
-     * 0: never. */
+    /* A learner accepts delayed commits once none of its clients has had a
+     * watch for this long. The leader may then postpone a COMMIT that no client
+     * is waiting for until its next message. 0 disables delayed commits. */
     uint32_t lazy_after_ms;
-    /* How long the leader lets such a COMMIT wait at most; 0: not at all. */
+    /* The longest time for which the leader delays a COMMIT, or 0 for no
+     * delay. */
     uint32_t commit_wait_ms;
-    /* A checkpoint begins after this many changed records (or sixteen times as
-     * many txns), this many changed bytes, or this time in ms. */
+    /* A checkpoint starts after checkpoint_records changed records (or sixteen
+     * times as many transactions), checkpoint_bytes changed bytes, or
+     * checkpoint_ms milliseconds. */
     uint32_t checkpoint_records, checkpoint_bytes, checkpoint_ms;
-    /* Or after this many bytes of log; 0: no limit. */
+    /* A checkpoint also starts after this many bytes of log. 0 means no
+     * limit. */
     uint64_t checkpoint_log_bytes;
 };
 
 enum replica_input_type {
-    REPLICA_TICK,          /* every 20 ms; ticks_late */
-    REPLICA_CONTINUE,      /* replica_has_work() was true: continue */
-    REPLICA_CLIENT_OPENED, /* conn_id, opened */
-    REPLICA_CLIENT_FRAME,  /* conn_id, frame without its length */
-    /* conn_id: closed by the peer or by the server itself; not sent after
-     * REPLICA_CLOSE_CLIENT. */
+    REPLICA_TICK, /* Sent every 20 ms. Uses ticks_late. */
+    /* Continues pending work after replica_has_work() returned true. */
+    REPLICA_CONTINUE,
+    REPLICA_CLIENT_OPENED, /* A client connected. Uses conn_id and opened. */
+    /* A client sent a frame. Uses conn_id and frame, which excludes the length
+     * prefix. */
+    REPLICA_CLIENT_FRAME,
+    /* The client or server/ closed the connection conn_id. This input does not
+     * follow a REPLICA_CLOSE_CLIENT effect. */
     REPLICA_CLIENT_CLOSED,
-    REPLICA_PEER_UP, /* version */
+    REPLICA_PEER_UP, /* A link to another server came up. Uses version. */
     REPLICA_PEER_MESSAGE,
     REPLICA_PEER_DOWN,
     REPLICA_STORE_RESULT,
-    /* At least output_mark bytes were sent to the client since the last such
-     * input, and fewer are unsent. */
+    /* At least output_mark bytes have been sent to the client since the last
+     * such input, and the unsent output is now below that mark. */
     REPLICA_CLIENT_DRAINED,
-    REPLICA_DISK_SPACE,    /* bytes free, low */
-    REPLICA_RESIGN,        /* SIGTERM: hand over leadership */
-    REPLICA_RESET_STATS,   /* of the server, not of its connections */
-    REPLICA_AUTHENTICATED, /* conn_id: result of REPLICA_AUTHENTICATE */
-    /* Input of this client may be unread for reasons of the server: its session
-     * stays alive. */
+    REPLICA_DISK_SPACE, /* Reports the free disk space. Uses disk. */
+    REPLICA_RESIGN,     /* Requests a leadership transfer, on SIGTERM. */
+    /* Resets the server's statistics, but not those of its connections. */
+    REPLICA_RESET_STATS,
+    /* The result of a REPLICA_AUTHENTICATE effect. Uses conn_id and
+     * authenticated. */
+    REPLICA_AUTHENTICATED,
+    /* Keeps a client's session alive while the server itself is not reading the
+     * client's input. */
     REPLICA_CLIENT_UNREAD,
-    /* Other servers have found that this learner's data differ from its
-     * leader's: it fetches a copy. */
+    /* Other servers have found that this learner's data differs from the
+     * leader's, so it must resynchronize from a snapshot. */
     REPLICA_DIVERGED,
-    REPLICA_RESET_CONN_STATS, /* of all connections */
-    REPLICA_HISTORY_ANSWER,   /* conn_id; frame: the reply with its length */
-    REPLICA_HISTORY_NEWS,     /* conn_id; frame: the path that it follows */
+    REPLICA_RESET_CONN_STATS, /* Resets the statistics of all connections. */
+    /* The history has answered a query from conn_id. frame is the reply,
+     * including its length prefix. */
+    REPLICA_HISTORY_ANSWER,
+    /* The history has new changes for the subscriber conn_id. frame is the
+     * subscribed path. */
+    REPLICA_HISTORY_NEWS,
 };
 
-/* Replaces the type in a request's header when the rest was not read, as it is
- * over frame_size_max. The request is answered in order, with ZK_BAD_ARGUMENTS
- * and the limit. */
+/* Replaces the opcode in the header of a request whose body was discarded
+ * because it exceeds frame_size_max. The request is answered in order with
+ * ZK_BAD_ARGUMENTS and the limit. */
 #define REPLICA_TOO_BIG (INT32_MIN + 1)
-/* The same for a multi, whose error reply has a different form. */
+/* Used instead of REPLICA_TOO_BIG for a multi, whose error reply has a
+ * different format. */
 #define REPLICA_MULTI_TOO_BIG (INT32_MIN + 2)
 
-/* Result of a client's SASL token. */
+/* The result of verifying a client's SASL token. */
 enum replica_sasl_outcome {
-    REPLICA_SASL_GOES_ON, /* the client has to send another token */
-    REPLICA_SASL_DONE,    /* the client has proved to be id */
+    REPLICA_SASL_GOES_ON, /* The client must send another token. */
+    REPLICA_SASL_DONE, /* The client has authenticated as authenticated.id. */
     REPLICA_SASL_FAILED,
 };
 
 struct replica_input {
     enum replica_input_type type;
-    int64_t now_ms;            /* monotonic */
-    int64_t wall_ms;           /* for ctime and mtime */
-    uint64_t conn_id, peer_id; /* conn ids are never reused, 0 is none */
+    int64_t now_ms;  /* The monotonic clock. */
+    int64_t wall_ms; /* The wall clock, used for ctime and mtime. */
+    /* Connection IDs are never reused, and 0 means no connection. */
+    uint64_t conn_id, peer_id;
     enum peer_link link;
-    bool to_feeder; /* PEER_UP of a learner: it uses observerMasterPort */
-    /* PEER_UP of a learner: the host by which it knows this server, or ptr
-     * NULL; borrowed. */
+    /* For REPLICA_PEER_UP, true if the learner connected to
+     * observerMasterPort. */
+    bool to_feeder;
+    /* For REPLICA_PEER_UP of a learner, the host name by which it knows this
+     * server, or absent. Borrowed. */
     struct slice called;
-    /* PEER_UP: of that server's own operator, or ptr NULL; borrowed. */
+    /* For REPLICA_PEER_UP, the digest of that server's operator password, or
+     * absent. Borrowed. */
     struct slice operator_digest;
-    bool oracle; /* TICK: one of two voters may continue without the other */
+    /* For REPLICA_TICK, true if the oracle allows this server to continue
+     * without the other of two voters. */
+    bool oracle;
     union {
-        struct slice frame; /* borrowed for the step */
+        struct slice frame; /* Borrowed for the duration of the step. */
         uint32_t ticks_late;
-        /* PEER_UP of a quorum link: the peer's protocol version, see
-         * PEER_VERSION_MAX; 0: the first. */
+        /* For REPLICA_PEER_UP of a quorum link, the peer's protocol version
+         * (see PEER_VERSION_MAX). 0 means the first version. */
         uint32_t version;
         struct {
-            struct slice address; /* text without port; borrowed */
+            /* The client's IP address, without the port. Borrowed. */
+            struct slice address;
             uint16_t port;
-            struct slice tls_id; /* or ptr NULL */
-            /* From the kernel: password for a new session. */
+            /* The x509 ID of the client's certificate, or absent. */
+            struct slice tls_id;
+            /* Random bytes from the kernel, used as the password of a new
+             * session. */
             uint8_t random[16];
-            bool internal; /* from the server's own HTTP API */
+            bool internal; /* True for the server's own HTTP API. */
         } opened;
         struct {
             uint64_t free_bytes;
-            /* The part of diskReserve that is in force. */
+            /* The part of diskReserve that is currently in effect. */
             uint64_t reserve_bytes;
             bool low;
         } disk;
         struct {
             enum replica_sasl_outcome outcome;
-            struct slice token; /* for the client, or ptr NULL; borrowed */
-            struct slice id;    /* DONE; borrowed */
-            bool super;         /* DONE: a super user */
+            /* The token to send to the client, or absent. Borrowed. */
+            struct slice token;
+            /* For REPLICA_SASL_DONE, the authenticated ID. Borrowed. */
+            struct slice id;
+            /* For REPLICA_SASL_DONE, true if the client is a superuser. */
+            bool super;
         } authenticated;
-        const struct peer_msg *message;    /* borrowed */
-        const struct store_result *result; /* borrowed; its payload too */
+        /* For REPLICA_PEER_MESSAGE. Borrowed. */
+        const struct peer_msg *message;
+        /* For REPLICA_STORE_RESULT. Borrowed, including its payload. */
+        const struct store_result *result;
     };
 };
 
 enum replica_effect_type {
     REPLICA_SEND_CLIENT,
-    REPLICA_CLOSE_CLIENT, /* after all output was sent; static text why */
-    REPLICA_PAUSE_CLIENT, /* stop reading this connection */
+    /* Closes a connection once all its output has been sent. Uses why. */
+    REPLICA_CLOSE_CLIENT,
+    REPLICA_PAUSE_CLIENT, /* Stops reading from a connection. */
     REPLICA_RESUME_CLIENT,
     REPLICA_SEND_PEER,
-    /* Opens PEER_LINK_LEADER to peers, after closing an older one; peers 0:
-     * only closes. server/ maintains the quorum links itself. */
+    /* Closes any existing link to a leader, and opens a PEER_LINK_LEADER link
+     * to the server in peers unless peers is 0. server/ maintains the quorum
+     * links itself. */
     REPLICA_CONNECT_PEER,
-    REPLICA_DROP_PEER, /* closes one link; why */
-    REPLICA_MEMBERS,   /* the members have changed: see inspect_member() */
+    REPLICA_DROP_PEER, /* Closes one link to another server. Uses why. */
+    /* Reports that the members have changed (see inspect_members()). */
+    REPLICA_MEMBERS,
     REPLICA_STORE,
-    /* on: the listeners have to be open from now on; on may become false
-     * again. */
+    /* Reports whether the server is serving, which can change repeatedly. The
+     * client listeners must be open once serving is true. */
     REPLICA_SERVING,
-    REPLICA_LOG, /* a line for the log: level, event and text */
-    /* A line for the audit log: frame has it, escaped, without time and
-     * newline. */
+    REPLICA_LOG, /* Writes a line to the log. Uses log. */
+    /* Writes a line to the audit log. frame holds the escaped line, without a
+     * timestamp or a newline. */
     REPLICA_AUDIT,
-    REPLICA_FATAL, /* ends the process: the text is the reason */
-    /* A SASL token, which REPLICA_AUTHENTICATED answers once; ptr NULL: the
-     * connection has closed, and its exchange ends. */
+    REPLICA_FATAL, /* Terminates the process. log.text is the reason. */
+    /* Requests verification of a SASL token, which is answered by exactly one
+     * REPLICA_AUTHENTICATED input. An absent token means that the connection
+     * has closed and its exchange must be discarded. */
     REPLICA_AUTHENTICATE,
-    REPLICA_ASK_HISTORY, /* REPLICA_HISTORY_ANSWER answers it once */
+    /* Sends a query to the history, which is answered by exactly one
+     * REPLICA_HISTORY_ANSWER input. */
+    REPLICA_ASK_HISTORY,
 };
 
 enum replica_log_level {
@@ -221,82 +279,99 @@ struct replica_effect {
     enum replica_effect_type type;
     enum peer_link link;
     uint64_t conn_id;
-    uint64_t peers; /* one bit per member index */
-    bool feeds;     /* SEND_PEER: to observers that this follower feeds */
+    uint64_t peers; /* The target servers, with one bit per member index. */
+    /* For REPLICA_SEND_PEER, true if this server sends as an observer
+     * master. */
+    bool feeds;
     union {
-        /* SEND_CLIENT: a whole packet with its length; valid until clear(). */
+        /* For REPLICA_SEND_CLIENT, a complete packet including its length
+         * prefix. Valid until replica_effects_clear(). */
         struct slice frame;
-        struct slice token;                      /* AUTHENTICATE: likewise */
-        const struct history_question *question; /* likewise */
+        /* For REPLICA_AUTHENTICATE. Valid until replica_effects_clear(). */
+        struct slice token;
+        /* For REPLICA_ASK_HISTORY. Valid until replica_effects_clear(). */
+        const struct history_question *question;
         struct peer_msg message;
-        struct store_op store; /* owns a reference to its payload */
-        const char *why;       /* CLOSE_CLIENT, CONNECT_PEER (or NULL),
-                                * DROP_PEER: static text for the log */
+        struct store_op store; /* Owns a reference to its payload. */
+        /* A static string with the reason, for REPLICA_CLOSE_CLIENT,
+         * REPLICA_DROP_PEER and REPLICA_CONNECT_PEER. It may be NULL for the
+         * last of these. */
+        const char *why;
         bool serving;
         struct {
             enum replica_log_level level;
-            const char *event; /* static */
-            /* "key=value ...", escaped; valid until clear(). */
+            const char *event; /* A static string that names the event. */
+            /* Escaped "key=value" pairs. Valid until
+             * replica_effects_clear(). */
             struct slice text;
-            /* FATAL: the disk has returned data that cannot have been stored,
-             * with correct checksums. */
+            /* For REPLICA_FATAL, true if the cause is corruption: the disk
+             * returned invalid data with correct checksums. */
             bool damage;
-        } log; /* LOG and FATAL */
+        } log; /* For REPLICA_LOG and REPLICA_FATAL. */
     };
 };
 
-/* Effects of any number of steps, in order, and the bytes they point to. A
- * frame for many connections is stored once. A message of zab may be merged
- * with the last one of an earlier step. */
+/* The ordered effects of any number of steps, and the memory that they point
+ * to. A frame for many connections is stored only once. A zab message may be
+ * merged into the last message of an earlier step. */
 struct replica_effects {
     struct replica_effect *items;
     size_t count, capacity;
     struct arena *bytes;
-    /* 1 + index of the message that the next one may be merged with; 0:
-     * none. */
+    /* One more than the index of the message that the next message may be
+     * merged into, or 0 if there is none. */
     size_t merge_at;
-    size_t merge_bytes; /* of its payloads */
+    size_t merge_bytes; /* The total payload size of the message at merge_at. */
 };
 void replica_effects_init(struct replica_effects *effects);
-/* Empties the list, and releases references that were not taken over. */
+/* Empties the list, and releases the references that the caller has not taken
+ * over. */
 void replica_effects_clear(struct replica_effects *effects);
 void replica_effects_finish(struct replica_effects *effects);
 
-/* Copies what config and durable point to. */
+/* Creates a replica, copying the data that config and durable point to. The
+ * caller must free it with replica_destroy(). */
 struct replica *replica_create(const struct replica_config *config,
                                const struct durable_state *durable);
-/* Creates a member of another ensemble from the tree and the sessions of
- * before, which was a learner without clients. All store ops of before must be
- * complete; afterwards it can only be destroyed. */
+/* Creates a member of a new ensemble that takes over the tree and sessions of
+ * before, which must have been a learner without clients. All store operations
+ * of before must be complete, and the only valid operation on it afterward is
+ * replica_destroy(). */
 struct replica *
 replica_create_migrated(const struct replica_config *config,
                         struct replica *before,
                         const uint8_t cluster_id[PEER_CLUSTER_ID_SIZE]);
-/* True if another replica can succeed this one: its tree has everything that is
- * logged, and no work is pending. */
+/* Returns true if the replica can be passed to replica_create_migrated():
+ * everything in its log has been applied, and no work is pending. */
 bool replica_is_complete(const struct replica *replica);
-void replica_destroy(struct replica *replica); /* replica may be NULL */
+/* Frees the replica, which may be NULL. */
+void replica_destroy(struct replica *replica);
+/* Processes one input and appends the resulting effects to the list. */
 void replica_step(struct replica *replica, const struct replica_input *input,
-                  struct replica_effects *effects); /* effects are appended */
-/* The last transaction of the tree; 0 from the step that asks the store for
- * another tree until that is loaded. */
+                  struct replica_effects *effects);
+/* Returns the last applied zxid. Returns 0 while the tree is being replaced,
+ * from the step that requests the new tree from the store until it is
+ * loaded. */
 zxid_t replica_applied(const struct replica *replica);
-/* True: step CONTINUE is due soon. */
+/* Returns true if work is pending, in which case the caller should soon run a
+ * REPLICA_CONTINUE step. */
 bool replica_has_work(const struct replica *replica);
 /* Returns true if the size of the committed transactions that are waiting to be
  * applied exceeds backlog_max. */
 bool replica_is_backlogged(const struct replica *replica);
-/* True: STORE_RESULT of appends may wait for the next other input. */
+/* Returns true if the REPLICA_STORE_RESULT inputs for log appends may be
+ * delayed until the next other input. */
 bool replica_appends_may_wait(const struct replica *replica);
-/* True: all that it does is to send the leader this ACK, with its zxid. */
+/* Returns true if the only consequence of a completed append would be an ACK to
+ * the leader with the append's zxid. In that case, fills in *ack. */
 bool replica_only_acks_appends(const struct replica *replica,
                                struct peer_msg *ack);
-/* CONTINUE is due at this monotonic time, unless another input comes first; 0:
- * it is not. */
+/* Returns the monotonic time at which REPLICA_CONTINUE is due unless another
+ * input arrives first, or 0 if there is no such deadline. */
 int64_t replica_due_ms(const struct replica *replica);
 
-/* Prefetches what the next frames will read into the cache, without any change
- * of state. */
+/* replica_prefetch() loads the memory that up to this many upcoming frames will
+ * use into the CPU cache. It does not change any state. */
 #define REPLICA_PREFETCH_MAX 16
 struct replica_prefetched {
     uint64_t conn_id;
@@ -305,11 +380,12 @@ struct replica_prefetched {
 void replica_prefetch(const struct replica *replica,
                       const struct replica_prefetched *frames, size_t count);
 
-/* The lowest protocol version between servers that can read the records in use
- * here. A server that speaks only lower ones is of an older release. */
+/* Returns the lowest peer protocol version that can read the records in use on
+ * this server. A server that supports only lower versions runs a release that
+ * is too old. */
 uint32_t replica_version_least(const struct replica *replica);
 
-/* server/ reads the state through replica/inspect.h, and includes no other
- * header of the pure folders. */
+/* server/ reads the replica's state through replica/inspect.h, and includes no
+ * other header of the I/O-free layers. */
 
 #endif

@@ -13,14 +13,15 @@
  * that no client sees a partially applied transaction.
  *
  * A job runs a long read or collects a checkpoint. Other frames are processed
- * in the meantime, but deliveries usually wait (read_job.c).
+ * in the meantime, but deliveries usually wait (read/job.c).
  *
- * The preparation of a large multi makes writes and deliveries wait (multi.c).
+ * The preparation of a large multi makes writes and deliveries wait
+ * (write/multi.c).
  *
  * A frame that must wait is copied to its connection's inbox, and the
  * connection is paused, so waiting frames are limited to the data that the
  * server has already read. Frames can also wait because of fair queuing
- * (turns.h). */
+ * (tenants/fair_queue.h). */
 #ifndef CORRAL_REPLICA_INTERNAL_H
 #define CORRAL_REPLICA_INTERNAL_H
 
@@ -39,29 +40,35 @@
 #include "znode/watch.h"
 
 #define TICK_MS 20
-/* Limit for the bytes of requests that wait for a reply; the one that exceeds
- * it is the last. Neither a disk that hangs nor learners may fill the leader's
+/* The limit on the total size of pending requests, which one request may
+ * exceed. It keeps a stalled disk or busy learners from exhausting the leader's
  * memory. */
 #define WAITS_BYTES_MAX ((size_t)32 * 1024 * 1024)
-/* Part of a message between servers that is reserved for its header and a
- * connection's auth ids; the rest is for a request or a transaction. */
+/* The space in a message between servers that is reserved for the header and
+ * the client's credentials. The rest is available for a request or a
+ * transaction. */
 #define PEER_HEAD_ROOM 524288U
 
-/* ---- replica.c: valid as long as the process runs */
+/* State that lasts for the lifetime of the process (replica.c). */
 struct server_state {
     int64_t started_ms;
-    unsigned inspections; /* unreleased calls of inspect_hold() */
+    unsigned inspections; /* The number of unreleased inspect_hold() calls. */
     bool started;
-    bool fatal;     /* REPLICA_FATAL was sent: all later inputs are ignored */
-    bool work_left; /* only REPLICA_CONTINUE resumes it */
-    int64_t commits_due_ms; /* zab sends the COMMITs that it holds; 0: none */
+    /* True once REPLICA_FATAL has been emitted. All later inputs are
+     * ignored. */
+    bool fatal;
+    /* True if work is pending, which only REPLICA_CONTINUE resumes. */
+    bool work_left;
+    /* The time at which delayed COMMITs must be sent, or 0 if there are
+     * none. */
+    int64_t commits_due_ms;
     bool disk_low;
-    bool oracle; /* the same value as in zab */
+    bool oracle; /* The oracle's last verdict, as passed to zab. */
 };
 
 struct replica {
     struct replica_config config;
-    struct arena *texts; /* strings of config and policy */
+    struct arena *texts; /* Holds the strings in config and policy. */
     struct auth_policy policy;
     uint64_t self_id;
     bool standalone;
@@ -70,17 +77,18 @@ struct replica {
     struct tree *tree;
     struct prep *prep;
     struct session_table *sessions;
-    struct session_table *locals; /* sessions that only this server knows */
-    uint64_t local_last;          /* the last id of a local session */
+    struct session_table *locals; /* Sessions that only this server knows. */
+    uint64_t local_last; /* The counter in the last local session ID. */
     struct watch_table *watches;
 
-    /* Valid during a step. */
+    /* The following fields are valid only during a step. */
     struct replica_effects *out;
-    struct arena *arena; /* reset when a step begins */
+    struct arena *arena; /* Reset at the start of each step. */
     int64_t now_ms, wall_ms;
     struct budget budget;
     struct buf scratch;
-    /* Path of the current read, for the log of slow requests. */
+    /* The path of the current read, for log messages about slow or oversized
+     * replies. */
     struct slice reading;
 
     zxid_t zxid_delivered;
@@ -109,11 +117,12 @@ struct replica {
     struct job job;
     struct large_multi multi;
 
-    /* Requests and replies between leader and learner. */
+    /* Requests and replies exchanged between the leader and learners. */
     struct waits waits;
     struct proposals proposals;
     struct learner_queue learners;
-    struct ring ordered_replies; /* struct ordered_reply */
+    /* Replies from the leader that are not yet due (struct ordered_reply). */
+    struct ring ordered_replies;
     struct status status;
     struct digests digests;
     struct feed *feed;
@@ -129,16 +138,18 @@ struct replica {
     struct activity *activity;
 };
 
-/* A removed server still answers reads until it closes its clients, a moment
- * later: the client that removed the server may be connected to it, and ask for
- * the remaining members. */
+/* Returns true if this server has been removed from the ensemble but may still
+ * answer reads. It does so briefly before it disconnects its clients, because
+ * the client that removed it may be connected here and ask for the remaining
+ * members. */
 static inline bool reads_after_removal(const struct replica *r)
 {
     return r->members.removed && !r->load.active && !r->load.tree_outdated;
 }
 
-/* True if no client frame may be processed now: half a txn is applied, an
- * inspection holds the state, or there is no tree or leader yet. */
+/* Returns true if all client frames must wait, because a transaction is
+ * partially applied, an inspection is in progress, or the server is not
+ * serving. */
 static inline bool frames_wait(const struct replica *r)
 {
     return r->delivery.active || r->server.inspections > 0 ||
@@ -146,12 +157,14 @@ static inline bool frames_wait(const struct replica *r)
              reads_after_removal(r));
 }
 
-/* True if this server leads others and therefore takes no clients. */
+/* Returns true if this server must not accept clients while it is the leader
+ * (leaderServes=no). */
 static inline bool leads_only(const struct replica *r)
 {
     return r->config.leads_only && !r->standalone;
 }
 
+/* Returns true if any connection has frames waiting in its inbox. */
 static inline bool inboxes_hold(const struct replica *r)
 {
     return !list_empty(&r->conns.inboxes) || !list_empty(&r->conns.writers) ||
@@ -159,7 +172,8 @@ static inline bool inboxes_hold(const struct replica *r)
            !list_empty(&r->turns.lanes[TURN_WRITES]);
 }
 
-/* True while several identities are active in the ensemble, and take turns. */
+/* Returns true if fair queuing is active because several identities are using
+ * the ensemble. */
 static inline bool identities_several(const struct replica *r)
 {
     return r->now_ms < r->identities.several_until_ms;
@@ -180,16 +194,19 @@ static inline int request_decode(struct replica *r, struct slice frame,
     return err;
 }
 
-/* Limits of work that is done at once, and of one slice of longer work. */
+/* Returns the maximum number of child names that a read may list in one step.
+ * The following functions give similar limits for other kinds of work. */
 static inline size_t names_at_once(const struct replica *r)
 {
-    return (size_t)r->config.slice_units * 5 / 2; /* 10,000 */
+    return (size_t)r->config.slice_units * 5 / 2; /* 10,000 by default */
 }
 static inline size_t bytes_at_once(const struct replica *r)
 {
-    return (size_t)r->config.slice_units * BUDGET_BYTES_PER_UNIT; /* 2 MB */
+    /* 2 MB by default */
+    return (size_t)r->config.slice_units * BUDGET_BYTES_PER_UNIT;
 }
-/* For lookups by path, records made, watches set. */
+/* Returns the number of path lookups, encoded records or added watches that fit
+ * into one step. */
 static inline size_t nodes_per_slice(const struct replica *r)
 {
     return (size_t)r->config.slice_units / 4;
@@ -205,11 +222,12 @@ struct replica_effect *effect_push(struct replica *r,
 void replica_log(struct replica *r, enum replica_log_level level,
                  const char *event, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
-/* The caller may set log.damage in the result. */
+/* Emits REPLICA_FATAL and makes the replica ignore all further inputs. The
+ * caller may set log.damage in the returned effect. */
 struct replica_effect *replica_fatal(struct replica *r, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Quotes, escapes and truncates text for a log line. Valid until the next
- * call. */
+/* Quotes, escapes and truncates text for a log line. The result is valid until
+ * r->scratch is used again. */
 const char *quoted(struct replica *r, struct slice text);
 
 static inline enum zk_code read_find(const struct replica *r, struct slice path,
@@ -219,7 +237,7 @@ static inline enum zk_code read_find(const struct replica *r, struct slice path,
     if (slice_is_absent(path)) {
         return ZK_MARSHALLING_ERROR;
     }
-    /* ZooKeeper accepts both names for the root. */
+    /* ZooKeeper treats an empty path as the root. */
     *node = tree_find(r->tree, path.len == 0 ? SLICE_LITERAL("/") : path);
     return *node == NULL ? ZK_NO_NODE : ZK_OK;
 }
@@ -248,7 +266,8 @@ static inline struct conn *conn_find(const struct replica *r, uint64_t id)
     return link == NULL ? NULL : MAP_ENTRY(link, struct conn, by_id);
 }
 
-/* The client is alive: extends its session, here or at the leader. */
+/* Extends the connection's session because the client is alive. A learner does
+ * so by reporting the session to the leader. */
 static inline void conn_touch(struct replica *r, struct conn *conn)
 {
     if (conn->touched_ms != r->now_ms || !r->role.leading) {
@@ -256,8 +275,9 @@ static inline void conn_touch(struct replica *r, struct conn *conn)
     }
 }
 
-/* For an ensemble of one member: true if no other server can have its data. An
- * ensemble that can grow by a reconfig has learners before that. */
+/* Returns true if an ensemble of count members is standalone, so that no other
+ * server can have a copy of its data. A single server that can grow by reconfig
+ * is not standalone, because learners join it before the change. */
 static inline bool members_are_alone(const struct replica *r, size_t count)
 {
     return count == 1 && (!r->config.reconfig || r->config.standalone_enabled);

@@ -1,5 +1,5 @@
-/* Digests of tree and sessions: learners compare their own with the
- * leader's. */
+/* Detects divergence between servers. Every server periodically records digests
+ * of its tree and sessions, and learners compare theirs with the leader's. */
 #include "replica/replica_internal.h"
 
 void digest_note(struct replica *r)
@@ -26,7 +26,9 @@ static const struct inspect_digest *digest_at(const struct replica *r,
     return NULL;
 }
 
-/* Compares our digest with the leader's once we have applied its zxid. */
+/* Compares this server's digest with the leader's, once the zxid of the
+ * leader's digest has been applied here. On a mismatch, stops serving and tells
+ * zab to resynchronize. */
 static void compare(struct replica *r)
 {
     const struct inspect_digest *ours;
@@ -76,8 +78,8 @@ void digest_send(struct replica *r)
     }
 }
 
-/* Only the leader's latest digest is kept: a tree that differs once differs
- * from then on. */
+/* Only the leader's latest digest is kept, because a tree that has diverged
+ * stays different. */
 void digest_on_message(struct replica *r, const struct peer_msg *msg)
 {
     if (msg->digest.turns) {

@@ -1,7 +1,7 @@
-/* Passes the leader's replies to the clients that wait here; the leader may be
- * this server. Each reply has its place in the order: after the delivery of one
- * zxid and before the next (docs/zab.md). A message without a place closes the
- * link. */
+/* Passes the leader's replies to the waiting clients of this server, which may
+ * itself be the leader. Each reply carries a zxid, and must be handled after
+ * that transaction is applied and before the next one (docs/zab.md). A reply
+ * that violates this order causes the link to be closed. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
@@ -18,8 +18,8 @@ void from_leader(struct replica *r, const struct peer_msg *msg)
         case PEER_REFUSED:
         case PEER_SYNC_REPLY:
         case PEER_REVALIDATE_REPLY:
-            /* The leader sends one reply for each request, so a few more than
-             * there are requests do no harm. */
+            /* The leader sends one reply per request, so bound the queue by the
+             * number of pending requests plus a generous margin. */
             if (msg->observer == 0 &&
                 r->ordered_replies.count >
                     r->waits.entries.count + r->config.outstanding_max) {
@@ -29,7 +29,7 @@ void from_leader(struct replica *r, const struct peer_msg *msg)
             placed = ring_push(&r->ordered_replies);
             placed->place = msg->zxid;
             placed->msg = *msg;
-            placed->msg.payloads = NULL; /* such replies have no payload */
+            placed->msg.payloads = NULL; /* These replies have no payload. */
             placed->msg.payloads_count = 0;
             break;
         case PEER_SESSION_MOVED:
@@ -56,8 +56,9 @@ bool from_leader_due(const struct replica *r)
                    ->place <= r->zxid_delivered;
 }
 
-/* ZooKeeper answers a failed multi like this: no error in the header, and one
- * for each part: 0 before the one that failed, "inconsistency" after it. */
+/* Builds the reply to a failed multi in ZooKeeper's format. The header reports
+ * success, and each operation has its own code: ZK_OK before the failed
+ * operation, and ZK_RUNTIME_INCONSISTENCY after it. */
 static void refused_multi(struct replica *r, const struct barrier *barrier,
                           struct client_reply *reply)
 {
@@ -171,8 +172,8 @@ static void take_sync_reply(struct replica *r, const struct peer_msg *msg)
                                         .origin_request = request});
 }
 
-/* This runs before the next delivery begins, so only a late reply is behind its
- * zxid. */
+/* Due replies are handled before the next transaction is applied, so a reply
+ * with an older zxid must have arrived late, which is a protocol violation. */
 void from_leader_take(struct replica *r)
 {
     struct ordered_reply placed =

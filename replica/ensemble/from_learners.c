@@ -1,13 +1,15 @@
-/* The leader's side of requests that learners forward for their clients. They
- * are processed in the order of arrival: at once, or when no txn is half
- * applied, no job reads the tree and a proposal is possible. Each is answered
- * once, by its txn or by a barrier. A learner has checked its clients' frames,
- * so a malformed request closes the learner's link. */
+/* Handles, on the leader, the requests that learners forward for their clients.
+ * Requests are processed in arrival order, and are queued while a transaction
+ * is partially applied, an inspection is in progress or nothing can be
+ * proposed. Each request is answered exactly once, by its transaction or by a
+ * barrier. Learners validate their clients' frames, so a malformed request
+ * closes the learner's link. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-/* The limit that a learner keeps itself, plus one request over it and RECLAIM,
- * which it does not count. */
+/* The maximum queued bytes per learner. This is the limit that the learner
+ * enforces itself, plus room for the one request that may exceed it and for
+ * RECLAIM, which the learner does not count. */
 #define REMOTE_BYTES_MAX (WAITS_BYTES_MAX + PEER_FRAME_SIZE_MAX)
 
 static bool is_question(enum peer_msg_type type)
@@ -23,7 +25,8 @@ static bool may_take(const struct replica *r)
            r->server.inspections == 0;
 }
 
-/* The request comes from a session that only the learner knows. */
+/* Returns true if the request comes from a session that is local to the
+ * learner. */
 static bool is_local(const struct peer_msg *msg)
 {
     return (msg->type == PEER_REQUEST && msg->request.attachment == 0) ||
@@ -31,17 +34,20 @@ static bool is_local(const struct peer_msg *msg)
             msg->sync_request.attachment == 0);
 }
 
-/* A learner may have applied a session that we have only committed. We have to
- * wait, or we would answer "unknown session". */
+/* Returns false if the request must wait because its session is unknown and
+ * committed transactions remain to be applied. The learner may already have
+ * applied the session's creation, and rejecting the session would then be
+ * wrong. */
 static bool may_decide(const struct replica *r, const struct peer_msg *msg)
 {
     uint64_t session_id = msg->type == PEER_REVALIDATE
                               ? msg->revalidate.session_id
                               : owner_origin(0, msg).session_id;
 
+    /* RECLAIM has no session */
     return r->zxid_delivered == r->route.zxid ||
            msg->type == PEER_OPEN_SESSION || is_local(msg) ||
-           session_find(r->sessions, session_id) != NULL; /* not for RECLAIM */
+           session_find(r->sessions, session_id) != NULL;
 }
 
 static void broken(struct replica *r, uint64_t via, const char *why)
@@ -49,8 +55,9 @@ static void broken(struct replica *r, uint64_t via, const char *why)
     peer_broken(r, PEER_LINK_LEARNER, via, why);
 }
 
-/* A learner has at most as many requests outstanding as its clients may have,
- * and one RECLAIM. */
+/* Queues a request for later. Drops the link if the learner exceeds its limit,
+ * which is the maximum number of outstanding client requests plus one
+ * RECLAIM. */
 static void hold(struct replica *r, uint64_t server_id, uint64_t via,
                  const struct peer_msg *msg)
 {
@@ -82,15 +89,16 @@ static uint64_t number_of(const struct peer_msg *msg)
         case PEER_REVALIDATE:
             return msg->revalidate.origin_request;
         default:
-            return 0; /* RECLAIM */
+            return 0; /* RECLAIM has no request ID. */
     }
 }
 
-/* An observer that has moved to another follower may already have sent later
- * requests than those still on their way through the first one. The observer no
- * longer waits for these, and they must not be executed after the later ones.
- * Request ids rise as long as the observer's process lives; their upper half
- * identifies the process. */
+/* Returns true if an observer's request is stale, and otherwise records its ID.
+ * After an observer switches to another observer master, its new requests can
+ * overtake those still in transit through the old one. The observer no longer
+ * waits for the old requests, and they must not be executed out of order.
+ * Request IDs increase within a process, and their upper half identifies the
+ * process. */
 static bool is_late(struct replica *r, uint64_t server_id,
                     const struct peer_msg *msg)
 {
@@ -107,8 +115,8 @@ static bool is_late(struct replica *r, uint64_t server_id,
     return false;
 }
 
-/* The learner has decoded the request with the same code, and forwards only
- * writes. */
+/* Decodes a forwarded request. Returns false if it is malformed or not a write,
+ * which a correct learner would have detected before forwarding it. */
 static bool decode(struct replica *r, const struct peer_msg *msg,
                    struct client_request *request)
 {
@@ -128,8 +136,9 @@ static bool decode(struct replica *r, const struct peer_msg *msg,
            request_decode(r, frame, request) == 0;
 }
 
-/* Checks that this connection owns the session. If not, the request is refused
- * in its place in the order, so that its client gets a reply. */
+/* Returns true if the request's connection owns the session. Otherwise, rejects
+ * the request through a barrier, so that the client receives the error in
+ * order. */
 static bool check_owner(struct replica *r, struct origin *origin)
 {
     struct session *session = session_find(r->sessions, origin->session_id);
@@ -208,7 +217,7 @@ static void take(struct replica *r, uint64_t server_id, uint64_t via,
             owner_on_reclaim(r, server_id, msg);
             break;
         default:
-            UNREACHABLE(); /* is_question() has checked the type */
+            UNREACHABLE(); /* is_question() has validated the type. */
     }
 }
 

@@ -1,5 +1,6 @@
-/* State and functions of a leader: members, proposals, sessions, the requests
- * of its learners. */
+/* Declares the state and functions that a leader uses to propose transactions,
+ * change the membership, track session owners and queue the requests of its
+ * learners. The state of the server's current role is also declared here. */
 #ifndef CORRAL_REPLICA_ENSEMBLE_LEADER_H
 #define CORRAL_REPLICA_ENSEMBLE_LEADER_H
 
@@ -10,103 +11,134 @@
 #include "replica/clients/conns.h"
 #include "znode/prep.h"
 
-/* ---- propose.c: a barrier gives a place in the leader's order to a reply
- * without a log record: to a refusal, a sync or a resume. It is sent when
- * everything before it is committed and we still lead. */
+/* A barrier orders a reply that has no log record (a rejection, a sync or a
+ * session resume) relative to transactions. The reply is sent once all earlier
+ * proposals are committed and this server is confirmed to still be the leader
+ * (propose.c). */
 enum barrier_kind { BARRIER_REFUSED, BARRIER_SYNC, BARRIER_SESSION };
 struct barrier {
     uint64_t number;
     enum barrier_kind kind;
     uint64_t origin_id, origin_request;
-    uint64_t via; /* the learner whose link the reply takes: paths below */
+    /* The learner whose link carries the reply (see learner_queue.paths). */
+    uint64_t via;
     enum zk_code code;
-    uint32_t parts_count, part_failed; /* of a refused multi; else 0 */
-    /* SESSION: a resume, refused if ok is false. */
+    /* For a rejected multi, the number of operations and the index of the one
+     * that failed. Otherwise 0. */
+    uint32_t parts_count, part_failed;
+    /* For BARRIER_SESSION, the result of a session resume. ok is false if the
+     * resume was rejected. */
     uint64_t session_id;
     int32_t timeout_ms;
     bool ok;
 };
 
-/* ---- learner_queue.c: requests and barriers of learners */
+/* A forwarded request that is waiting in the leader's queue
+ * (learner_queue.c). */
 struct learner_request {
-    uint64_t server_id;   /* 0: its link was closed */
-    uint64_t via;         /* the learner whose link the request came on */
-    struct peer_msg msg;  /* without payloads */
-    struct blob *payload; /* a reference of this entry, or NULL */
-    /* A copy of msg's auth ids, in one allocation; or NULL. */
+    /* The originating server, or 0 if the request was discarded because its
+     * link was closed. */
+    uint64_t server_id;
+    uint64_t via;         /* The learner on whose link the request arrived. */
+    struct peer_msg msg;  /* The message, without its payloads. */
+    struct blob *payload; /* An owned reference to the payload, or NULL. */
+    /* A copy of the message's credentials in a single allocation, or NULL. */
     struct zk_auth *auth;
 };
 struct learner_queue {
-    struct ring requests; /* struct learner_request */
-    /* Number of queued requests by server id. */
+    struct ring requests; /* Waiting requests (struct learner_request). */
+    /* The number and total size of the queued requests, indexed by server
+     * ID. */
     uint32_t counts[SERVER_ID_MAX + 1];
     size_t bytes[SERVER_ID_MAX + 1];
-    struct ring barriers; /* struct barrier */
-    /* By server id: the learner whose link the last request came on, which is
-     * the server itself or the follower that feeds it; and the id of that
-     * request. Request ids rise. */
+    struct ring barriers; /* Incomplete barriers (struct barrier). */
+    /* Indexed by server ID. paths holds the learner on whose link the server's
+     * last request arrived, which is the server itself or its observer master.
+     * The array after it holds the ID of that request. Request IDs only
+     * increase. */
     uint16_t paths[SERVER_ID_MAX + 1];
     uint64_t asked[SERVER_ID_MAX + 1];
 };
 
-/* ---- role.c: valid from the begin of a role to its end; else all 0 */
+/* The state of the server's current role (role.c). All fields are 0 between
+ * roles. */
 struct role {
-    uint64_t leader_id; /* the leader that we follow, or we ourselves */
-    /* The rest is used by a leader. */
+    uint64_t leader_id; /* The ID of the leader, which may be this server. */
+    /* True on the leader. The remaining fields are used only by the leader. */
     bool leading;
     int64_t leading_since_ms;
-    /* Server that leads when the change of members is complete; 0: any. */
+    /* The server to transfer leadership to when the membership change
+     * completes, or 0 for none in particular. */
     uint64_t successor;
     /* The time of the last attempt to transfer leadership because the disk was
      * nearly full, or 0. */
     int64_t left_full_disk_ms;
 };
 
-/* ---- role.c: the service that clients get */
+/* Whether and how this server is serving clients (role.c). */
 struct service {
     bool serving;
-    bool read_only; /* no leader: clients that accept read-only mode may read */
-    int64_t leaderless_since_ms; /* 0: there is a leader */
-    uint32_t ticks;              /* since the last check of waiting clients */
+    /* True if there is no leader and the server is serving read-only
+     * clients. */
+    bool read_only;
+    /* The time at which the server stopped serving, or 0 while it has a
+     * leader. */
+    int64_t leaderless_since_ms;
+    uint32_t ticks; /* Ticks since waiting clients were last checked. */
 };
 
-/* ---- members.c, members_record.c, to_peers.c */
+/* The ensemble's membership and the protocol versions of its servers
+ * (members.c, members_record.c, to_peers.c). */
 struct replica_members {
-    struct store_members record; /* the last one delivered */
-    bool joint;                  /* its type is JOINT */
-    /* It is a FINAL that does not list this server. */
+    /* The last membership record that was applied. */
+    struct store_members record;
+    bool joint; /* True if that record is a JOINT record. */
+    /* True if the last record is a FINAL record that does not list this
+     * server. */
     bool removed;
-    /* Protocol versions of learners; 0: no link. */
+    /* The protocol version of each learner, by member index, or 0 if it is not
+     * connected. */
     uint32_t versions[MEMBERS_MAX];
-    /* By server id: the protocol version of its last link; 0: none yet. */
+    /* The protocol version of the last link to each server, by server ID, or 0
+     * if there has been none. */
     uint8_t spoke[SERVER_ID_MAX + 1];
-    bool any_older; /* than ours, since the start */
+    /* True if any server with an older protocol version has connected since
+     * startup. */
+    bool any_older;
 };
 
-/* ---- operators.c: of the other servers, by their index among the members */
+/* The operator password digests of the other servers, by member index
+ * (operators.c). */
 struct operators {
-    uint64_t server_ids[MEMBERS_MAX]; /* 0: none is known */
+    /* 0 if no digest is known for the slot. */
+    uint64_t server_ids[MEMBERS_MAX];
     uint8_t bytes[MEMBERS_MAX][HELLO_OPERATOR_SIZE];
-    struct slice digests[MEMBERS_MAX]; /* those that are accepted */
+    /* The digests that are currently accepted. */
+    struct slice digests[MEMBERS_MAX];
 };
 
-/* Chooses the digests of members. */
+/* Rebuilds the list of accepted operator digests from the current members. */
 void operators_choose(struct replica *r);
-/* A hello of the server had this digest, or none (ptr NULL). */
+/* Records the operator digest from a server's hello message. digest is absent
+ * if the server sent none. */
 void operators_take(struct replica *r, uint64_t server_id, struct slice digest);
 
-/* ---- propose.c */
+/* The leader's state for proposing transactions and barriers (propose.c). */
 struct proposals {
     struct buf txn_bytes;
-    struct ring barriers; /* struct barrier: for the leader's own clients */
+    /* Incomplete barriers (struct barrier) of the leader's own clients. */
+    struct ring barriers;
     uint64_t barrier_last;
-    int64_t quota_logged_ms[2]; /* a write that passed, one that was refused */
+    /* When an exceeded soft quota (index 0) and hard quota (index 1) were last
+     * logged. */
+    int64_t quota_logged_ms[2];
     int64_t expensive_logged_ms;
     int64_t last_ms;
-    bool frequent; /* the last two came within commit_wait_ms */
+    /* True if the last two proposals were at most commit_wait_ms apart. */
+    bool frequent;
 };
 
-/* ---- multi.c: the multi that is being prepared over several steps */
+/* A large multi that is being prepared over several steps (multi.c). */
 struct large_multi {
     /* True while the multi is in progress. No other transaction may be
      * proposed. */
@@ -128,34 +160,40 @@ void learner_queue_init(struct replica *r);
 void learner_queue_finish(struct replica *r);
 void learner_queue_add(struct replica *r, uint64_t server_id, uint64_t via,
                        const struct peer_msg *msg);
-/* Removes the oldest request and returns it; the caller frees it with
- * learner_queue_free(). */
+/* Removes the oldest request and copies it to *remote. The caller must free it
+ * with learner_queue_free(). */
 void learner_queue_take(struct replica *r, struct learner_request *remote);
 void learner_queue_free(struct learner_request *remote);
-/* A learner's link has closed: drops what came on it. */
+/* Discards the requests and barriers that arrived on a learner's link, after
+ * the link has closed. */
 void learner_queue_forget(struct replica *r, uint64_t via);
-/* Zab no longer leads: drops all requests and barriers. This happens at once,
- * not at the queued end of the role: by then a new leadership may have
- * begun. */
+/* Discards all requests and barriers. Call this function as soon as zab stops
+ * leading, without waiting for the queued role change, because a new leadership
+ * may have begun by then. */
 void learner_queue_drop(struct replica *r);
-/* The barriers up to this number are complete: sends REFUSED, SYNC_REPLY or
- * REVALIDATE_REPLY for each, with place as its zxid. */
+/* Sends a REFUSED, SYNC_REPLY or REVALIDATE_REPLY message for each completed
+ * barrier up to number. Each message carries the given zxid. */
 void learner_queue_answer(struct replica *r, uint64_t number, zxid_t place);
 
 /* ---- members_record.c */
-/* A record of members was delivered or loaded: the next checkpoints include it.
- * Takes payload; NULL: there is no record. */
+/* Stores a membership record that was applied or loaded, so that later
+ * checkpoints include it. Takes ownership of payload, which is NULL if there is
+ * no record. */
 void members_record_set(struct replica *r, zxid_t zxid, struct blob *payload);
 int members_record_load(struct replica *r, const struct record_entry *entry);
-/* The table of members has changed: pushes REPLICA_MEMBERS. */
+/* Emits REPLICA_MEMBERS and refreshes the accepted operator digests after the
+ * member table has changed. */
 void members_report(struct replica *r);
-/* Appends the last record to a checkpoint. */
+/* Appends the last membership record, if there is one, to a checkpoint. */
 void members_record_store(const struct replica *r, struct buf *list);
 
 /* ---- propose.c */
-/* This server leads, and its queue has room. */
+/* Returns true if this server is the leader and can propose a transaction
+ * now. */
 bool propose_possible(const struct replica *r);
-/* For clients' requests also no change of fences or limits is in flight. */
+/* Returns true if the leader can accept a client request. In addition to
+ * propose_possible(), this requires that no change to subtree ACLs or quotas is
+ * in flight and that the backlog of unapplied transactions is small. */
 bool propose_takes_requests(const struct replica *r);
 void propose_context(const struct replica *r, const struct origin *origin,
                      struct prep_context *context);
@@ -170,17 +208,20 @@ void propose_prepared(struct replica *r, const struct origin *origin,
                       const struct prep_context *context, struct txn *txn,
                       const struct prep_result *result);
 void propose_txn(struct replica *r, const struct txn *txn);
-/* Proposes a transaction that changes the members. */
+/* Proposes a transaction together with a membership record. members may be
+ * NULL. */
 void propose_members(struct replica *r, const struct members *members,
                      const struct txn *txn);
 void propose_refusal(struct replica *r, const struct origin *origin,
                      enum zk_code code);
-/* The who of a transaction that origin asks for; in r->arena. */
+/* Returns the encoded author (the "who" field) for a transaction from origin.
+ * The result is allocated in r->arena. */
 struct slice propose_who(struct replica *r, const struct origin *origin);
-/* Closes a session for the administrator `by`; NULL: it has expired. */
+/* Proposes closing a session. by is the administrator who requested it, or NULL
+ * if the session has expired. */
 void propose_close(struct replica *r, struct session *session,
                    const struct origin *by);
-/* Gives the barrier its place in the leader's order. */
+/* Submits a barrier to zab, ordered after everything proposed so far. */
 void propose_barrier(struct replica *r, const struct barrier *barrier);
 
 /* ---- multi.c */
@@ -195,89 +236,103 @@ bool multi_due(const struct replica *r);
 void multi_continue(struct replica *r);
 
 /* ---- members.c */
-/* Updates /zookeeper/config when a leadership begins and proposals are
- * possible. */
+/* Updates /zookeeper/config from this server's configuration if necessary.
+ * Called at the start of a leadership, once proposals are possible. */
 void members_show(struct replica *r);
-/* The members by the last record, or else by the configuration; allocated in
- * r->arena. */
+/* Fills list with the members from the last membership record, or from the
+ * configuration if there is no record. The list is allocated in r->arena. */
 void members_now(struct replica *r, struct member_list *list);
-/* The version that clients see. */
+/* Returns the configuration version that clients see in /zookeeper/config. */
 zxid_t members_version(const struct replica *r);
-/* Sets the host by which other servers know this one. */
+/* Records the host name by which other servers know this server. */
 void members_take_host(struct replica *r, struct slice host);
-/* Notes the protocol version of a learner whose link is up; 0: the link is
- * down. */
+/* Records a learner's protocol version when its link comes up, or 0 when it
+ * goes down. */
 void members_note_version(struct replica *r, uint64_t server_id,
                           uint32_t version);
-/* True if the member's copy of the data is up to date. */
+/* Returns true if the member has an up-to-date copy of the data. */
 bool members_is_here(const struct replica *r, uint64_t id);
-/* True if all members that the change leaves unchanged have such a copy, and
- * can read records of members. */
+/* Returns true if every member that must read the record of this change is
+ * synchronized and runs a release that supports membership records. */
 bool members_all_can(const struct replica *r, const struct members *change);
-/* True if records of members may be written: there is one already, or no data
- * of these members come from an older release. */
+/* Returns true if a membership record may be written. This is the case if one
+ * exists already, or if all members support such records and none has data from
+ * an older release. */
 bool members_may_change(const struct replica *r, const struct members *change);
-/* Begins a change with a JOINT record. When that is committed a FINAL record
- * follows, which also answers origin. */
+/* Starts a membership change by proposing a JOINT record. Once that is
+ * committed, a FINAL record follows, which also answers the request from
+ * origin. */
 void members_begin_change(struct replica *r, const struct origin *origin,
                           const struct members *members);
-/* A record was delivered, and its request answered. */
+/* Performs any requested leadership transfer. Called after a membership record
+ * has been applied and its request answered. */
 void members_changed(struct replica *r);
-/* A voter whose disk was emptied has lost its vote with its data. When it has a
- * copy again, the leader returns the vote by a change. */
+/* Starts a membership change if a server is waiting to join, or if a voter that
+ * lost its vote when its disk was wiped has resynchronized and can get the vote
+ * back. */
 void members_tick(struct replica *r);
 bool members_end_due(const struct replica *r);
 void members_end_change(struct replica *r);
 
 /* ---- members_change.c */
-/* Requests to a leader: each is checked, then begins a change or is refused. */
+/* Handles a reconfig request on the leader, and either starts the membership
+ * change or rejects the request. members_ask() does the same for Corral's own
+ * members request. */
 void members_reconfig(struct replica *r, const struct origin *origin,
                       const struct zk_reconfig_request *request);
 void members_ask(struct replica *r, const struct origin *origin,
                  const struct zk_members_request *request);
 
 /* ---- owner.c: the server and connection that own a session */
-/* The origin of a REQUEST or SYNC_REQUEST. */
+/* Returns the origin of a REQUEST or SYNC_REQUEST message. */
 struct origin owner_origin(uint64_t server_id, const struct peer_msg *msg);
-/* On a leader: handles the opening and resuming of sessions, for learners and
- * for its own clients. */
+/* These functions run on the leader, and open, resume and reclaim sessions for
+ * the clients of any server. */
 void owner_on_open(struct replica *r, uint64_t server_id,
                    const struct peer_msg *msg);
 void owner_on_revalidate(struct replica *r, uint64_t server_id,
                          const struct peer_msg *msg);
 void owner_on_reclaim(struct replica *r, uint64_t server_id,
                       const struct peer_msg *msg);
-/* Checks that the request comes from the session's owner. Otherwise it is
- * dropped, and its origin receives SESSION_MOVED (or its connection here is
- * closed). */
+/* Returns true if the request comes from the session's owner. A session without
+ * an owner is assigned to origin. Otherwise, sends SESSION_MOVED to the
+ * originating server, or closes the connection if it is local, and returns
+ * false. */
 bool owner_accepts(struct replica *r, struct session *session,
                    const struct origin *origin);
-/* A queued request extends its session at once, as its link may close before
- * the request is processed. */
+/* Extends the sessions named in a request that is about to be queued, because
+ * its link may close before the request is processed. */
 void owner_touch(struct replica *r, uint64_t server_id,
                  const struct peer_msg *msg);
-/* A leadership begins: only our own connections are known to own sessions. */
+/* Resets the session owners at the start of a leadership, when only this
+ * server's own connections are known. */
 void owner_begin(struct replica *r);
-/* On a learner: closes the connection whose session has moved, at once. */
+/* Handles SESSION_MOVED on a learner by immediately closing the connection that
+ * has lost its session. */
 void owner_on_moved(struct replica *r, const struct peer_msg *msg);
-/* A request of a session was delivered: if it came through another server, our
- * connection no longer owns the session. */
+/* Closes the session's local connection if the applied transaction shows that
+ * the session is now in use on another server. */
 void owner_delivered(struct replica *r, const struct txn *txn);
 int32_t owner_clamp_timeout(const struct replica *r, int32_t asked_ms);
-/* Sends an OPEN_SESSION or REVALIDATE of ours to the leader. */
+/* Sends an OPEN_SESSION or REVALIDATE message to the leader, or handles it
+ * directly if this server is the leader. */
 void owner_ask(struct replica *r, struct peer_msg *msg);
 
-/* ---- role.c: our role, its leader, and the effect of changed members */
-bool role_due(const struct replica *r); /* a role can begin now */
-void role_begin(struct replica *r);     /* as leader, follower or observer */
-/* A queued ZAB_ROLE has ended the role. */
+/* ---- role.c */
+/* Returns true if zab has a new role that this server can start. */
+bool role_due(const struct replica *r);
+/* Starts serving as the leader, a follower or an observer. */
+void role_begin(struct replica *r);
+/* Ends the current role when the queued ZAB_ROLE effect is processed. */
 void role_end(struct replica *r);
-/* Closes connections that waited too long. */
+/* While there is no leader, closes the connections that have waited too
+ * long. */
 void role_tick(struct replica *r);
 void role_set_serving(struct replica *r, bool serving);
 
 /* ---- from_learners.c */
-/* via is the learner whose link the message came on. msg is borrowed. */
+/* Handles a message from a learner. via is the learner on whose link the
+ * message arrived. msg is borrowed. */
 void from_learner(struct replica *r, uint64_t via, const struct peer_msg *msg);
 bool from_learners_due(const struct replica *r);
 void from_learners_take(struct replica *r);
@@ -285,12 +340,15 @@ void from_learners_take(struct replica *r);
 /* ---- expire.c, containers.c, long_lists.c */
 void expire_extend(struct replica *r, uint32_t ticks_late);
 void expire_sessions(struct replica *r);
-/* endSession: ends the session in place of its client. */
+/* Handles endSession, with which an administrator closes another client's
+ * session. */
 void expire_by_request(struct replica *r, const struct origin *origin,
                        uint64_t id);
 void containers_init(struct replica *r);
 void containers_finish(struct replica *r);
-void containers_end(struct replica *r); /* our leadership has ended */
+/* Discards the znodes that are waiting to be deleted, as is required when
+ * leadership ends. */
+void containers_end(struct replica *r);
 void containers_tick(struct replica *r);
 void long_lists_init(struct replica *r);
 void long_lists_tick(struct replica *r);

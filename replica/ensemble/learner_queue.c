@@ -1,5 +1,5 @@
-/* A leader's queues for its learners: requests that are not processed yet, and
- * barriers that are not complete yet. */
+/* Implements the leader's queues of unprocessed requests and incomplete
+ * barriers from its learners. */
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
@@ -33,7 +33,8 @@ void learner_queue_finish(struct replica *r)
     ring_finish(&r->learners.barriers);
 }
 
-/* One allocation has the entries and, after them, their text. */
+/* Copies credentials into a single allocation, with the strings after the
+ * array. Returns NULL if there are none. The caller must free the result. */
 static struct zk_auth *keep_auth(const struct zk_auth *auth, size_t count)
 {
     size_t size = count * sizeof(*auth);
@@ -107,8 +108,8 @@ void learner_queue_forget(struct replica *r, uint64_t via)
         struct learner_request *remote = ring_at(&r->learners.requests, i);
 
         if (remote->server_id != 0 && remote->via == via) {
-            /* The request is freed at once: the learner may reconnect often
-             * before this entry reaches the head of the queue. */
+            /* Free the request now, because the learner may reconnect many
+             * times before this entry reaches the head of the queue. */
             uncount(r, remote);
             learner_queue_free(remote);
             *remote = (struct learner_request){0};
@@ -164,7 +165,7 @@ void learner_queue_answer(struct replica *r, uint64_t number, zxid_t place)
             return;
         }
         ring_pop(&r->learners.barriers);
-        /* 0: its link was closed */
+        /* An origin_id of 0 means that the link was closed. */
         if (barrier.origin_id != 0 && zab_peer_synced(r->zab, barrier.via)) {
             send_answer(r, &barrier, place);
         }

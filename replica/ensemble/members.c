@@ -1,5 +1,6 @@
-/* The members of the ensemble: the last record of them, what /zookeeper/config
- * shows, and the end of a change. */
+/* Maintains the ensemble's membership and the /zookeeper/config znode. A
+ * membership change uses joint consensus: a JOINT record lists both the old and
+ * the new members, and a FINAL record completes the change. */
 #include <inttypes.h>
 
 #include "base/check.h"
@@ -35,9 +36,9 @@ zxid_t members_version(const struct replica *r)
     return node == NULL ? 0 : members_text_version(znode_data(node));
 }
 
-/* Replaces the host in our own line. It may be valid on this machine only, as
- * 0.0.0.0 in the compose files of the usual images, and other servers must not
- * get that. */
+/* Replaces the host in this server's own configuration line. The configured
+ * host may be meaningful only locally, such as 0.0.0.0 in the Compose files of
+ * common images, and must not be passed to other servers. */
 void members_take_host(struct replica *r, struct slice host)
 {
     char *name = text_copy(host);
@@ -72,9 +73,10 @@ void members_note_version(struct replica *r, uint64_t server_id,
     }
 }
 
-/* True if the member has to be able to read the record of this change. A member
- * that is down and is removed or moved to another machine does not: if it
- * returns with an older release, the others refuse it. */
+/* Returns true if the member must be able to read the record of this change. A
+ * member that is down and is being removed or moved to another machine is
+ * exempt, because the other servers reject it if it returns with an older
+ * release. */
 static bool is_reader(const struct replica *r, size_t slot,
                       const struct members *change)
 {
@@ -88,7 +90,8 @@ static bool is_reader(const struct replica *r, size_t slot,
            (r->members.versions[slot] != 0 || stays);
 }
 
-/* The copy may come from us or from a follower that feeds the member. */
+/* The member may be synchronized with this leader or with an observer
+ * master. */
 bool members_is_here(const struct replica *r, uint64_t id)
 {
     size_t index = zab_member_index(r->zab, id);
@@ -99,7 +102,9 @@ bool members_is_here(const struct replica *r, uint64_t id)
             (learner.synced || learner.fed));
 }
 
-/* Followers feed observers only in releases that can read the record. */
+/* Returns true if the member is synchronized and can read membership records.
+ * An observer behind an observer master always can, because every release with
+ * observer masters supports these records. */
 static bool can_read(const struct replica *r, size_t slot)
 {
     struct zab_learner learner;
@@ -140,7 +145,8 @@ bool members_may_change(const struct replica *r, const struct members *change)
 
 /* ---- /zookeeper/config ---- */
 
-/* The version is the last line, if there is one. */
+/* Returns the configuration text without its final "version=" line, if it has
+ * one. */
 static struct slice without_version(struct slice text)
 {
     size_t len = text.len;
@@ -153,7 +159,9 @@ static struct slice without_version(struct slice text)
                : text;
 }
 
-/* If the own configuration has no version, only the servers are compared. */
+/* Returns true if /zookeeper/config already matches this server's
+ * configuration. If the configuration has no version, only the server lines are
+ * compared. */
 static bool is_shown(const struct replica *r)
 {
     const struct znode *node = tree_find(r->tree, PATH);
@@ -165,8 +173,9 @@ static bool is_shown(const struct replica *r)
                         without_version(own)));
 }
 
-/* As in ZooKeeper, the first version is the begin of the epoch, if members may
- * change. */
+/* Returns this server's configuration as the text for /zookeeper/config. If
+ * reconfiguration is enabled and there is no version, the first zxid of the
+ * epoch becomes the version, as in ZooKeeper. */
 static struct slice own_text(struct replica *r)
 {
     struct slice own = r->config.members_text;
@@ -196,9 +205,9 @@ static enum zk_code prepare_text(struct replica *r, const struct origin *origin,
     return prep_request(r->prep, &request, &context, r->arena, txn, &failed);
 }
 
-/* Without a record a new leader writes its own configuration there, once per
- * leadership: while an operator edits the configuration files, servers that
- * differ would overwrite each other again and again. */
+/* If there is no membership record, a new leader publishes its own
+ * configuration. It does so only once per leadership, because servers whose
+ * files differ during an edit would otherwise keep overwriting each other. */
 void members_show(struct replica *r)
 {
     struct origin origin = {.id = r->self_id};
@@ -218,8 +227,9 @@ void members_show(struct replica *r)
 
 /* ---- JOINT and FINAL ---- */
 
-/* Both records say who asked for the change, whatever the session said before
- * or between them. Its next change says it again. */
+/* Makes the session's next write record its author again. Both membership
+ * records name the author of the change, regardless of what the session
+ * recorded before or between them. */
 static void forget_who(struct replica *r, uint64_t id)
 {
     struct session *session = session_find(r->sessions, id);
@@ -241,20 +251,21 @@ void members_begin_change(struct replica *r, const struct origin *origin,
                        .origin_request = context.origin_request,
                        .cxid = context.cxid,
                        .time_ms = context.time_ms,
-                       .op = ZK_OP_MULTI, /* an empty one */
+                       .op = ZK_OP_MULTI, /* An empty multi. */
                        .request_op = ZK_OP_MULTI};
     if (origin->session_id != 0) {
         txn.who = propose_who(r, origin);
         forget_who(r, origin->session_id);
     }
-    r->standalone = false; /* others will receive what follows */
+    /* Other servers will receive the transactions from now on. */
+    r->standalone = false;
     propose_members(r, members, &txn);
 }
 
-/* True if the member serves from other data than those that have its vote: its
- * disk was emptied or its machine replaced, and it has a copy now. The change
- * needs a quorum without that member. Begun without one it could not be
- * committed, and an election would need both machines at once. */
+/* Returns true if a voter has resynchronized onto different data than its vote
+ * is bound to, because its disk was wiped or its machine replaced. Rebinding
+ * the vote needs a quorum without that member. Otherwise, the change could not
+ * be committed, and an election would need both the old and the new machine. */
 static bool has_new_data(const struct member *member,
                          const struct zab_learner *learner)
 {
@@ -262,9 +273,9 @@ static bool has_new_data(const struct member *member,
            learner->may_replace && learner->data != member->data;
 }
 
-/* Sets member to what a record should contain for it; true if that differs from
- * the current record. The first record makes members of servers that wait for
- * one (joinEnsemble). */
+/* Updates *member to what a membership record should contain for it, and
+ * returns true if a new record is needed. The first record also admits the
+ * servers that are waiting to join (joinEnsemble). */
 static bool needs_record(const struct replica *r, struct member *member)
 {
     size_t index = zab_member_index(r->zab, member->id);
@@ -325,8 +336,9 @@ bool members_end_due(const struct replica *r)
            zab_must_end_change(r->zab);
 }
 
-/* FINAL answers the client that asked for the change. If the leader was lost,
- * that client's connection was closed, and the outcome is unknown to it. */
+/* Proposes the FINAL record, which also answers the client that requested the
+ * change. If the leader changed in between, that client was disconnected and
+ * does not learn the outcome. */
 void members_end_change(struct replica *r)
 {
     struct slice payload = blob_bytes(r->members.record.payload);
@@ -351,6 +363,6 @@ void members_end_change(struct replica *r)
     txn.request_op = ZK_OP_RECONFIG;
     txn.who = joint.who;
     forget_who(r, joint.session_id);
-    txn.set_data.version = -1; /* as in ZooKeeper */
+    txn.set_data.version = -1; /* ZooKeeper uses the same version. */
     propose_members(r, &members, &txn);
 }

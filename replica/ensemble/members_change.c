@@ -1,5 +1,6 @@
-/* Requests to change the members: ZooKeeper's reconfig, with its checks in its
- * order, and Corral's own, which can do more. */
+/* Validates requests to change the membership. ZooKeeper's reconfig request
+ * gets the same checks in the same order as in ZooKeeper. Corral's own members
+ * request supports additional operations. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -33,7 +34,8 @@ static bool is_too_long(struct replica *r, struct slice list)
     return true;
 }
 
-/* Returns 0 if the text is not a server number. */
+/* Parses a server number and returns the server ID, or 0 if the text is
+ * invalid. */
 static uint64_t id_of(struct slice text)
 {
     uint64_t number;
@@ -43,8 +45,8 @@ static uint64_t id_of(struct slice text)
                : 0;
 }
 
-/* True if other servers would learn an address that is valid on its own machine
- * only. */
+/* Returns true, and logs a warning, if a member's address is valid only on its
+ * own machine, so that other servers could not reach it. */
 static bool is_hidden(struct replica *r, const struct member_list *next)
 {
     const struct member *member = members_find_hidden(next);
@@ -61,8 +63,9 @@ static bool is_hidden(struct replica *r, const struct member_list *next)
 
 /* ---- reconfig ---- */
 
-/* ZooKeeper accepts any number. One that is too high for Corral is refused only
- * after the check of permissions. */
+/* Returns true if the line's server number is too high for Corral. ZooKeeper
+ * accepts any number, so such a line is rejected only after the permission
+ * check. */
 static bool has_high_number(struct slice line)
 {
     const uint8_t *end = line.len > 0 ? memchr(line.ptr, '=', line.len) : NULL;
@@ -76,8 +79,8 @@ static bool has_high_number(struct slice line)
     return digits >= 3 && id_of(slice_make(line.ptr + from, digits)) == 0;
 }
 
-/* Adds or replaces a member. Unlike in zoo.cfg, its line needs a client port.
- */
+/* Adds or replaces a member from a server line. Unlike in zoo.cfg, the line
+ * must include a client port. */
 static enum zk_code join(struct replica *r, struct slice line,
                          struct member_list *list)
 {
@@ -108,7 +111,7 @@ static enum zk_code read_some(struct replica *r,
         uint64_t id = id_of(part);
 
         if (part.len > 0 && id == 0) {
-            /* ZooKeeper: a NumberFormatException. */
+            /* ZooKeeper throws a NumberFormatException here. */
             return ZK_MARSHALLING_ERROR;
         }
         *next = members_without(next, id, r->arena);
@@ -160,9 +163,10 @@ static bool names_high_number(struct slice joining)
     return false;
 }
 
-/* The id of the data that get the vote: those of the machine that has a copy.
- * Another machine that had this number before then has no vote when it is
- * switched on again. 0: any data. */
+/* Returns the ID of the data directory to bind a member's vote to, or 0 if any
+ * data may vote. The data of the currently synchronized machine is preferred,
+ * so that a previous machine with the same server number cannot vote if it is
+ * switched on again. */
 static uint64_t data_of(const struct replica *r, uint64_t id,
                         const struct member *before)
 {
@@ -177,8 +181,8 @@ static uint64_t data_of(const struct replica *r, uint64_t id,
     return before != NULL && before->weight > 0 ? before->data : 0;
 }
 
-/* ZooKeeper's requests name no data. Voters that are recorded without an id of
- * their data stay so. */
+/* Binds the voters in next to their data IDs, which a reconfig request does not
+ * specify. Existing voters that have no data ID are left unbound. */
 static void name_data(const struct replica *r, const struct member_list *now,
                       struct member_list *next)
 {
@@ -272,8 +276,9 @@ static bool names_lines(const struct zk_members_request *request)
            request->action == ZK_MEMBERS_REPLACE;
 }
 
-/* Servers that become voters must have a copy already: otherwise a change from
- * one server to two would stop all writes until the copy is complete. */
+/* Returns true if all new voters are synchronized and the new members can form
+ * a quorum. Otherwise, growing from one server to two would block all writes
+ * until the new server had caught up. */
 static bool are_ready(const struct replica *r, const struct member_list *now,
                       const struct member_list *next)
 {
@@ -299,8 +304,8 @@ static bool have_addresses(const struct member_list *list)
     return true;
 }
 
-/* Keeps what the request's line does not contain: the group, and a voter's
- * weight and data. */
+/* Fills in the attributes that a server line does not contain: the member's
+ * group, and a voter's weight and data ID. */
 static void keep_vote(const struct replica *r, const struct member_list *list,
                       struct member *member)
 {
@@ -317,7 +322,8 @@ static void keep_vote(const struct replica *r, const struct member_list *list,
     }
 }
 
-/* With groups, a voter outside of them would have no vote. */
+/* Returns false if the list uses groups and some voter is in none of them,
+ * because its vote would not count. */
 static bool are_grouped(const struct member_list *list)
 {
     bool groups = members_have_groups(list);
@@ -364,7 +370,7 @@ static enum zk_code read_servers(struct replica *r,
             return ZK_NO_NODE;
         } else {
             if (member.id == r->self_id && r->standalone) {
-                /* It becomes a voter. */
+                /* A standalone server always becomes a voter. */
                 members_text_set_role(&member, false, r->arena);
             }
             keep_vote(r, next, &member);
@@ -374,8 +380,8 @@ static enum zk_code read_servers(struct replica *r,
     return ZK_OK;
 }
 
-/* The request is answered by a change without effect; then this leader
- * resigns. */
+/* Validates the target of a leadership transfer. The request is answered by a
+ * no-op membership change, after which this leader resigns. */
 static enum zk_code read_successor(const struct replica *r,
                                    const struct zk_members_request *request,
                                    const struct member_list *now)
@@ -392,7 +398,7 @@ static enum zk_code read_successor(const struct replica *r,
     return members_is_here(r, id) ? ZK_OK : ZK_NEW_CONFIG_NO_QUORUM;
 }
 
-/* True if the data that the member serves from have its vote after this
+/* Returns true if the member's current data will hold its vote after this
  * change. */
 static bool has_vote(const struct replica *r, uint64_t id,
                      const struct members *change)
@@ -406,8 +412,8 @@ static bool has_vote(const struct replica *r, uint64_t id,
            learner.data == member->data;
 }
 
-/* True if the request names a member whose new machine has no copy yet, or
- * cannot get the vote now. */
+/* Returns true if the request names an existing member whose new machine is not
+ * yet synchronized or cannot receive the vote now. */
 static bool names_absent(const struct replica *r,
                          const struct zk_members_request *request,
                          const struct members *change)
@@ -429,7 +435,8 @@ static bool names_absent(const struct replica *r,
     return false;
 }
 
-/* Checks the request and fills in change->now. */
+/* Validates a members request and fills in change->now with the resulting
+ * members. */
 static enum zk_code check(struct replica *r, const struct origin *origin,
                           const struct zk_members_request *request,
                           struct members *change)
@@ -458,7 +465,8 @@ static enum zk_code check(struct replica *r, const struct origin *origin,
     if (request->action == ZK_MEMBERS_UPGRADE
             ? !members_all_can(r, change)
             : !members_may_change(r, change)) {
-        /* Perhaps only the copy on the new machine is missing. */
+        /* Report a missing quorum if the only problem may be that the new
+         * machine is not synchronized yet. */
         return r->config.data_is_new && names_absent(r, request, change)
                    ? ZK_NEW_CONFIG_NO_QUORUM
                    : ZK_RECONFIG_DISABLED;

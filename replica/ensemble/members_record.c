@@ -1,5 +1,5 @@
-/* Adds the last record of members to each checkpoint: after a restart zab/
- * reads the log only from the checkpoint on. */
+/* Keeps the last membership record and stores it in every checkpoint, because
+ * after a restart zab reads only the log that follows the checkpoint. */
 #include "proto/members.h"
 #include "replica/replica_internal.h"
 

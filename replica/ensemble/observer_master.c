@@ -1,18 +1,23 @@
-/* Observer masters (observerMasterPort): a follower sends observers their
- * history, and forwards messages between them and the leader, which addresses
- * them by server id. Replies of the leader have a place in the order, so the
- * follower holds them until it has delivered and forwarded everything before
- * them. */
+/* Implements the observer master (observerMasterPort), a follower that
+ * replicates transactions to observers and relays messages between them and the
+ * leader. The leader addresses these observers by server ID. Its replies are
+ * ordered by zxid, so the follower holds each reply until it has applied and
+ * forwarded all earlier transactions. */
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
-#define VERSION_LEAST 3 /* of the leader's protocol */
+/* The oldest protocol version in which the leader supports observer masters. */
+#define VERSION_LEAST 3
 
 struct feed {
-    struct zab *zab; /* leads the observers; NULL: there were none yet */
+    /* A second zab instance that acts as the observers' leader. NULL until an
+     * observer connects. */
+    struct zab *zab;
     struct zab_effects effects;
-    uint64_t links; /* connected observers, by member index */
-    uint64_t seq;   /* last store op of the previous feed */
+    uint64_t links; /* A bitmap of the connected observers, by member index. */
+    /* The sequence number of the previous zab instance's last store
+     * operation. */
+    uint64_t seq;
 };
 
 void feed_init(struct replica *r)
@@ -27,8 +32,9 @@ void feed_finish(struct replica *r)
     mem_free(r->feed);
 }
 
-/* While the epoch changes in place this server may have delivered records of
- * the new one before that is current here. */
+/* Returns true if this follower can serve observers now. It cannot during an
+ * in-place epoch change, when it may have applied transactions of an epoch that
+ * is not yet its current one. */
 static bool may_feed(const struct replica *r)
 {
     return r->service.serving && !r->role.leading && r->role.leader_id != 0 &&
@@ -37,7 +43,8 @@ static bool may_feed(const struct replica *r)
            zxid_epoch(r->zxid_delivered) <= zab_epoch(r->zab);
 }
 
-/* The feed's zab has a member table of its own. */
+/* Converts a bitmap of slots in the observer master's own member table to a
+ * bitmap of this server's member indexes. */
 static uint64_t members_of(const struct replica *r, uint64_t slots)
 {
     uint64_t members = 0;
@@ -73,7 +80,7 @@ static void route_one(struct replica *r, struct zab_effect *effect)
             peer_route(r, effect);
             r->out->items[r->out->count - 1].feeds = true;
             break;
-        case ZAB_STORE: /* the feed only reads */
+        case ZAB_STORE: /* The observer master only reads the store. */
             effect->store.owner = STORE_FOR_FEED;
             effect_push(r, REPLICA_STORE)->store = effect->store;
             break;
@@ -84,7 +91,9 @@ static void route_one(struct replica *r, struct zab_effect *effect)
             replica_fatal(r, "reason=\"%s\"", effect->why)->log.damage =
                 effect->damage;
             break;
-        default: /* the feed always leads, and delivers nothing */
+        /* The observer master's zab never changes role or delivers
+         * transactions. */
+        default:
             break;
     }
 }
@@ -165,7 +174,7 @@ void feed_answer(struct replica *r, const struct peer_msg *msg)
 
     if (r->feed->zab == NULL || index == SIZE_MAX ||
         !zab_peer_synced(r->feed->zab, msg->observer)) {
-        return; /* the observer that asked has disconnected */
+        return; /* The observer has disconnected since it sent the request. */
     }
     effect = effect_push(r, REPLICA_SEND_PEER);
     effect->link = PEER_LINK_LEARNER;
@@ -176,8 +185,9 @@ void feed_answer(struct replica *r, const struct peer_msg *msg)
     r->out->merge_at = 0;
 }
 
-/* The observer knows our release, but not our leader's. CODE_OK: it can be
- * forwarded. */
+/* Returns ZK_OK if the leader's release can handle an observer's request, or
+ * else the error to reply with. The observer cannot check this itself, because
+ * it knows only this server's protocol version. */
 static enum zk_code check_request(const struct replica *r,
                                   const struct peer_msg *msg)
 {
@@ -230,7 +240,7 @@ static void take_message(struct replica *r, const struct replica_input *input)
     const struct peer_msg *msg = input->message;
 
     if (r->feed->zab == NULL) {
-        return; /* the link was dropped */
+        return; /* The link has already been dropped. */
     }
     if (!peer_msg_is_replicas(msg->type)) {
         step_feed(r, &(struct zab_input){.type = ZAB_IN_MESSAGE,
@@ -243,7 +253,9 @@ static void take_message(struct replica *r, const struct replica_input *input)
                     "a request before the observer was synced");
     } else if (zab_peer_synced(r->zab, zab_leader_id(r->zab))) {
         forward_to_leader(r, input->peer_id, msg);
-    } /* otherwise our leader is lost, and the observer's link will close */
+        /* Otherwise, the leader is lost and the observer's link is about to
+         * close. */
+    }
 }
 
 bool feed_takes(struct replica *r, const struct replica_input *input)
@@ -263,8 +275,8 @@ bool feed_takes(struct replica *r, const struct replica_input *input)
     if (index != SIZE_MAX) {
         link_down(r, index);
     }
-    /* A leader that needs no other server has no followers that could feed
-     * observers, so it does so itself. */
+    /* A leader that forms a quorum by itself may have no followers to act as
+     * observer masters, so it serves the observers directly. */
     if (input->type == REPLICA_PEER_DOWN || !input->to_feeder ||
         (r->role.leading && zab_is_quorum(r->zab, self_bit(r)))) {
         return false;

@@ -1,15 +1,17 @@
-/* Begins and ends our role, leader or learner, with its effects on connected
- * clients: without a leader their requests wait. Only a client with a request
- * in flight is disconnected, as the outcome is unknown. */
+/* Starts and ends the server's role as leader or learner, and handles the
+ * effect on connected clients. While there is no leader, their requests wait. A
+ * client with a request in flight is disconnected when the role ends, because
+ * the outcome of the request is unknown. */
 #include "base/bytes.h"
 #include "replica/replica_internal.h"
 
-#define LOOK_TICKS 5 /* between checks of waiting connections */
+/* The number of ticks between checks of the waiting connections. */
+#define LOOK_TICKS 5
 #define HANDSHAKE_HELD_MS 1000
 #define REMOVED "this server is no member of the ensemble"
 
-/* A role begins when all queued deliveries are applied, as prep needs the
- * current tree. */
+/* The scheduler also waits until all queued transactions are applied before it
+ * starts the role, because preparing requests needs the current tree. */
 bool role_due(const struct replica *r)
 {
     if (r->role.leader_id != 0 || r->load.active) {
@@ -41,7 +43,9 @@ void role_set_serving(struct replica *r, bool serving)
     r->conns.inboxes_wake = serving && inboxes_hold(r);
 }
 
-/* The clients' sessions continue at other servers; local ones end. */
+/* Disconnects the clients of a leader that does not serve clients
+ * (leaderServes=no). Global sessions continue on other servers, and local
+ * sessions end. */
 static void close_clients(struct replica *r)
 {
     CONNS_EACH (r, conn, after) {
@@ -60,8 +64,8 @@ static void lead(struct replica *r)
         close_clients(r);
     }
     owner_begin(r);
-    /* A new leader does not know which clients are alive: every session gets
-     * its whole time-out. */
+    /* Give every session its full timeout, because a new leader does not know
+     * which clients are alive. */
     session_touch_all(r->sessions, r->now_ms);
     replica_log(r, REPLICA_INFO, "leading", "epoch=%u zxid=0x%llx sessions=%zu",
                 zab_epoch(r->zab), (unsigned long long)r->zxid_delivered,
@@ -86,8 +90,8 @@ static void send_claims(struct replica *r, struct buf *claims)
     buf_clear(claims);
 }
 
-/* Reports our open connections to the new leader, before their first
- * requests. */
+/* Reports this server's open connections to the new leader in RECLAIM messages,
+ * before any of their requests are forwarded. */
 static void reclaim(struct replica *r)
 {
     struct buf claims = {0};
@@ -132,7 +136,8 @@ void role_begin(struct replica *r)
     locals_begin(r);
 }
 
-/* The next leader may commit what we proposed, or not. */
+/* Discards the leader's state. The next leader may or may not commit the
+ * outstanding proposals. */
 static void lead_end(struct replica *r)
 {
     struct session *session = NULL;
@@ -163,8 +168,8 @@ static void close_waiting(struct replica *r)
     waits_drop_all(r);
 }
 
-/* Requests of the old term are dropped even if there is a new leader
- * already. */
+/* Requests from the old epoch are dropped even if a new leader has already been
+ * elected. */
 void role_end(struct replica *r)
 {
     bool led = r->role.leading;
@@ -206,15 +211,16 @@ static void close_handshakes_of(struct replica *r, struct list *waiting)
     }
 }
 
-/* A client whose connection closes tries the next server. */
+/* Closes connections whose handshake has waited too long for a leader, so that
+ * their clients try another server. */
 static void close_handshakes(struct replica *r)
 {
     close_handshakes_of(r, &r->conns.inboxes);
     close_handshakes_of(r, &r->conns.writers);
 }
 
-/* Closes clients while half of their time-out is left, so that they can find a
- * server that has a leader. */
+/* Closes connections once half of their session timeout has passed without a
+ * leader, so that the clients have time to find a server that has one. */
 static void close_held(struct replica *r)
 {
     int64_t held_ms = r->now_ms - r->service.leaderless_since_ms;

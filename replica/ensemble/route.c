@@ -1,5 +1,6 @@
-/* Passes inputs to zab and routes its effects: messages and store operations go
- * out at once, changes of the tree are queued. */
+/* Passes inputs to zab and routes the resulting effects. Messages and store
+ * operations are emitted immediately, and changes to the tree are queued for
+ * the scheduler. */
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
@@ -64,8 +65,8 @@ struct queued_effect route_take(struct replica *r)
     return queued;
 }
 
-/* The end of a role is queued after its deliveries, but from now on no request
- * is sent to zab or to the leader. */
+/* Queues a role change after the transactions that precede it. When a role
+ * ends, requests stop being sent to zab or to the leader immediately. */
 static void route_role(struct replica *r, const struct zab_effect *effect)
 {
     static const char *const names[] = {"looking", "following", "leading",
@@ -123,9 +124,9 @@ static void route(struct replica *r, const struct zab_effect *effect)
             r->route.queued_bytes += payload_size(effect->deliver.payload);
             break;
         case ZAB_BARRIER_DONE:
-            /* Replies to learners are sent between the COMMITs before and after
-             * the barrier; replies to our own clients are queued among the
-             * deliveries. */
+            /* Send the replies to learners now, so that they fall between the
+             * COMMITs before and after the barrier. Queue the replies to local
+             * clients in order with the deliveries. */
             learner_queue_answer(r, effect->barrier, r->route.zxid);
             if (r->proposals.barriers.count > 0) {
                 enqueue(r, effect->type, effect->barrier);

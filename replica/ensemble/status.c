@@ -1,12 +1,15 @@
-/* Learners report to their leader which clients are alive, whether their disk
- * is nearly full, and whether they are lazy: then a COMMIT for which none of
- * their clients waits may come a moment later. */
+/* Sends and handles STATUS messages. A learner uses them to tell the leader
+ * which clients are alive, whether its disk is nearly full, and whether it
+ * accepts delayed commits ("lazy"). The leader may briefly delay a COMMIT to
+ * such a learner if none of the learner's clients is waiting for it. */
 #include "base/bytes.h"
 #include "replica/replica_internal.h"
 
 #define STATUS_TICKS 5U
 #define UNREAD_TICKS 25U
-#define FULL_DISK_MS 5000 /* for all learners to report their disks */
+/* The time allowed for all learners to report their disk state before
+ * leadership is transferred because of a full disk. */
+#define FULL_DISK_MS 5000
 
 void status_begin(struct replica *r)
 {
@@ -19,7 +22,8 @@ void status_begin(struct replica *r)
     r->digests.leaders.zxid = 0;
 }
 
-/* Version 1 contains only the session ids. */
+/* Encodes the live sessions for a STATUS message. Protocol version 1 carries
+ * only the session IDs, without attachments. */
 static struct blob *payload_of(const struct replica *r, struct slice touched)
 {
     size_t count = touched.len / PEER_STATUS_OWNED_SIZE;
@@ -37,7 +41,8 @@ static struct blob *payload_of(const struct replica *r, struct slice touched)
     return payload;
 }
 
-/* Observers that we feed may have watches. */
+/* Returns true if any client may be watching for changes. Attached observers
+ * count, because their clients may have watches. */
 static bool is_watched(const struct replica *r)
 {
     return watch_count(r->watches) > 0 || feed_count(r) > 0;
@@ -71,7 +76,8 @@ static void send_status(struct replica *r)
     buf_clear(&r->status.touched);
     r->identities.for_status = IDENTITY_NONE;
     r->status.number++;
-    /* Report also when there is enough space again. */
+    /* While the disk is low, keep reporting so that the leader also learns when
+     * it recovers. */
     r->status.due = r->server.disk_low;
 }
 
@@ -96,9 +102,9 @@ static void touch_lanes(struct replica *r, const struct list *lanes)
     }
 }
 
-/* Reports clients whose pings we do not read because they have to wait: for a
- * frame in their inbox, for their own request, or for the limit of all
- * requests. */
+/* Marks as alive the clients whose pings are not being read because they are
+ * waiting for a frame in their inbox, for their own request, or for the global
+ * request limit. */
 static void touch_unread(struct replica *r)
 {
     touch_inboxes(r, &r->conns.inboxes);
@@ -122,7 +128,8 @@ static void touch_unread(struct replica *r)
     }
 }
 
-/* 0: none of them has a vote. */
+/* Returns the ID of the first voter in a bitmap of members, or 0 if there is
+ * none. */
 static uint64_t first_voter(const struct replica *r, uint64_t members)
 {
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
@@ -133,9 +140,10 @@ static uint64_t first_voter(const struct replica *r, uint64_t members)
     return 0;
 }
 
-/* A leader delivers only what it has stored. So it refuses writes when its own
- * disk is nearly full, even if the disks of the other servers have room: one of
- * these takes over, if they are a quorum without us. */
+/* Transfers leadership to a voter that has free disk space, if such servers
+ * form a quorum without this one. A leader applies only what it has stored, so
+ * a leader with a nearly full disk must reject writes even if the other servers
+ * have space. */
 static void leave_full_disk(struct replica *r)
 {
     uint64_t roomy = zab_synced_learners(r->zab) & ~r->status.disks_low;
@@ -205,8 +213,8 @@ void status_tick(struct replica *r)
     }
 }
 
-/* Only a session's current connection extends it; version 1 names only the
- * server. */
+/* Extends a session if the report comes from its current owner. Protocol
+ * version 1 identifies only the server, so by_attachment is false for it. */
 static void touch(struct replica *r, const struct origin *origin,
                   bool by_attachment)
 {
@@ -260,9 +268,9 @@ void status_on_message(struct replica *r, uint64_t server_id,
     }
 }
 
-/* A write needs space on a quorum of disks and on ours, since the leader
- * delivers only what it has stored. A server that is down counts by its last
- * STATUS. */
+/* A write needs space on a quorum of servers and on this one, because the
+ * leader applies only what it has stored. A server that is down is judged by
+ * its last STATUS. */
 bool status_disk_low(const struct replica *r)
 {
     return r->server.disk_low || !zab_is_quorum(r->zab, ~r->status.disks_low);

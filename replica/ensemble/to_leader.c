@@ -1,9 +1,11 @@
-/* Sends requests to the leader: over the link, or directly if this server
- * leads. */
+/* Submits requests to the leader, either over the quorum link or directly if
+ * this server is the leader. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-/* The leader drops a learner's link when too many bytes are outstanding. */
+/* Returns true if this learner can forward another request. It limits its own
+ * outstanding requests, because the leader drops the link of a learner that has
+ * too many. */
 static bool link_possible(const struct replica *r)
 {
     return r->service.serving && r->route.ends_queued == 0 &&

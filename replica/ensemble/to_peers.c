@@ -1,8 +1,10 @@
-/* Messages to other servers, of zab and of replica/; some are merged. */
+/* Queues messages to other servers, from both zab and the replica, and merges
+ * consecutive zab messages where possible. */
 #include "replica/replica_internal.h"
 
-/* Limit of a merged message: the receiver processes the first proposals while
- * the next are on their way, and heartbeats are not delayed. */
+/* The size limit of a merged message. It lets the receiver process early
+ * proposals while later ones are in transit, and keeps heartbeats from being
+ * delayed. */
 #define MERGED_BYTES_MAX ((size_t)256 * 1024)
 
 void peer_note_version(struct replica *r, uint64_t server_id, uint32_t version)
@@ -83,7 +85,8 @@ void peer_payload(struct replica *r, struct peer_msg *msg, struct blob *payload)
     msg->payloads_count = 1;
 }
 
-/* The capacity of the array is a power of two, so that it is seldom copied. */
+/* Returns the capacity of a payload array with count entries. Capacities are
+ * powers of two, so that the array is rarely copied. */
 static size_t payloads_room(size_t count)
 {
     size_t room = 1;
@@ -128,8 +131,9 @@ static bool merge_payloads(struct replica *r, struct peer_msg *last,
     return true;
 }
 
-/* ACK and COMMIT include all earlier ones; proposals with successive zxids are
- * joined to one message. */
+/* Merges a message into the previous one if possible, and returns true on
+ * success. ACK and COMMIT are cumulative, and proposals with consecutive zxids
+ * can share a message. */
 static bool merge(struct replica *r, const struct zab_effect *effect)
 {
     const struct peer_msg *next = &effect->message;
@@ -169,7 +173,7 @@ void peer_route(struct replica *r, const struct zab_effect *effect)
     out->peers = effect->peers;
     out->message = effect->message;
     msg = &out->message;
-    /* The array is copied, as zab reuses its own in its next step. */
+    /* Copy the array, because zab reuses it in its next step. */
     if (msg->payloads_count > 0) {
         msg->payloads = ARENA_NEW(r->out->bytes, struct blob *,
                                   payloads_room(msg->payloads_count));
