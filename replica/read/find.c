@@ -1,35 +1,40 @@
-/* find: walks over a subtree, a page of nodes for each request. A walk's place
- * is kept here between the requests, because the tree has no order that a
- * client could name a place in. */
+/* Implements the find request, which traverses a subtree and returns one page
+ * of matching znodes per request. The server keeps the position of each
+ * traversal (a walk) between requests, because the tree has no order in which a
+ * client could specify a position. */
 #include "proto/find.h"
 
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 #include "znode/cursor.h"
 
-/* Walks of all clients. One that was idle for so long makes room for another,
- * whose client otherwise asks until one of them ends. */
+/* The maximum number of concurrent walks across all clients. When all slots are
+ * in use, a walk that has been idle for IDLE_MS is evicted. Otherwise, the new
+ * client must retry until a slot is free. */
 #define WALKS_MAX 32
 #define IDLE_MS 2000
 #define FOUND_MAX 500
-#define REPLY_MAX ((size_t)256 * 1024) /* bytes of a reply */
-#define FOUND_SIZE 100                 /* of a node in it, without its path */
-/* A unit of work is a node, about 60 ns. These cost about the same: */
-#define SEARCHED_PER_UNIT 256 /* bytes of data searched for a text */
-#define COMPARED_PER_UNIT 128 /* characters compared with a pattern */
+#define REPLY_MAX ((size_t)256 * 1024) /* The size limit of a reply. */
+#define FOUND_SIZE 100 /* The encoded size of a result, excluding its path. */
+/* One unit of search work is visiting a znode, which takes about 60 ns. Each of
+ * the following amounts costs about one unit too. */
+#define SEARCHED_PER_UNIT 256 /* Bytes of data searched for a string. */
+#define COMPARED_PER_UNIT 128 /* Characters compared with a pattern. */
 #define PARENTS_PER_UNIT 8
-/* Units that a node in the reply takes to be encoded and sent. */
+/* The units needed to encode and send one result. */
 #define FOUND_COST 4
-/* Budget units are shorter: see SLICE_UNITS. */
+/* The number of search units in one unit of the step's budget (see
+ * SLICE_UNITS). */
 #define NODES_PER_BUDGET 4
 
 struct find_walk {
-    uint64_t conn_id; /* 0: the slot is free */
+    uint64_t conn_id; /* 0 if the slot is free. */
     int64_t id;
-    int64_t used_ms; /* by its last request */
+    int64_t used_ms; /* The time of the walk's last request. */
     struct tree_cursor cursor;
-    /* The text was not found in the first bytes of this node's data, as they
-     * were at mzxid; the rest is searched by the next request. */
+    /* The state of a partial search through one znode's data. The first
+     * `searched` bytes of the version at mzxid do not contain the text, and the
+     * next request searches the rest. */
     const struct znode *searching;
     zxid_t mzxid;
     size_t searched;
@@ -40,21 +45,23 @@ struct finds {
     int64_t requests;
 };
 
-/* One request */
+/* The state of one find request. */
 struct finding {
     struct replica *r;
     const struct conn *conn;
     const struct zk_find_request *request;
     struct find_walk *walk;
-    size_t units; /* of work that are left */
+    size_t units; /* The remaining units of search work. */
     struct zk_found *found;
     size_t count, bytes;
     int64_t visited, unreadable;
-    /* Sums only: the node that those visited now are summed up for, and its
-     * place in the reply, NULL before something was found. */
+    /* When the request asks for totals, group is the znode under which the
+     * current znodes are totaled, and sum is its entry in the reply, or NULL
+     * before the first match. */
     const struct znode *group;
     struct zk_found *sum;
-    /* The last ACL checked: neighbours often have the same. */
+    /* The cached result of the last ACL check, because neighboring znodes often
+     * share an ACL. */
     bool acl_known, acl_allows;
     uint32_t acl_id;
 };
@@ -91,8 +98,8 @@ void find_tick(struct replica *r)
     }
 }
 
-/* Gives the walk with this number; NULL: it was ended, or is another
- * connection's. */
+/* Returns the connection's walk with this ID, or NULL if the walk has ended or
+ * belongs to another connection. */
 static struct find_walk *resume(struct replica *r, const struct conn *conn,
                                 int64_t id)
 {
@@ -100,7 +107,8 @@ static struct find_walk *resume(struct replica *r, const struct conn *conn,
         struct find_walk *walk = &r->finds->walks[i];
 
         if (walk->conn_id == conn_id(conn) && walk->id == id) {
-            /* A fence above the walk's root may be new. */
+            /* Check the root again, because a subtree ACL may have been added
+             * above it since the last request. */
             if (!walk->cursor.lost &&
                 (walk->cursor.next == NULL || !fences_exist(r->fences.table) ||
                  fence_lets(r, conn, znode_path(walk->cursor.root, r->arena),
@@ -113,7 +121,8 @@ static struct find_walk *resume(struct replica *r, const struct conn *conn,
     return NULL;
 }
 
-/* NULL: there is no room now. */
+/* Starts a walk at root. Returns NULL if all slots are in use and none is idle
+ * enough to evict. */
 static struct find_walk *begin(struct replica *r, const struct conn *conn,
                                const struct znode *root)
 {
@@ -157,8 +166,9 @@ static void spend(struct finding *finding, size_t units)
     finding->units -= min_size(units, finding->units);
 }
 
-/* Since the last request ACLs may have changed: leaves a subtree whose names
- * the client may not list any more. */
+/* Rechecks the ancestors of the current znode, because ACLs may have changed
+ * since the last request. Skips any subtree that the client may no longer
+ * list. */
 static void check_parents(struct finding *finding)
 {
     struct tree_cursor *cursor = &finding->walk->cursor;
@@ -197,7 +207,8 @@ static enum zk_find_kind kind_of(const struct znode *node)
 
 enum search { SEARCH_FOUND, SEARCH_NOT_FOUND, SEARCH_GOES_ON };
 
-/* Searches as much of the data as the request has units left for. */
+/* Searches a znode's data for the requested text, as far as the request's
+ * remaining work allows. */
 static enum search search_data(struct finding *finding,
                                const struct znode *node)
 {
@@ -236,7 +247,8 @@ static bool sums_names(const struct zk_find_request *request)
     return (request->kinds & ZK_FIND_NAME_BYTES) != 0;
 }
 
-/* Adds the node to the reply. NULL: there is no room left. */
+/* Adds an entry for the znode to the reply and returns it, or returns NULL if
+ * the reply is full. */
 static struct zk_found *add(struct finding *finding, const struct znode *node)
 {
     size_t max = min_size(REPLY_MAX, finding->r->config.reply_size_max / 2);
@@ -262,7 +274,8 @@ static struct zk_found *add(struct finding *finding, const struct znode *node)
     return found;
 }
 
-/* False: there is no room left. */
+/* Records a matching znode, either as its own entry or in its group's total.
+ * Returns false if the reply is full. */
 static bool take(struct finding *finding, const struct znode *node)
 {
     bool sums = finding->request->depth >= 0;
@@ -283,7 +296,8 @@ static bool take(struct finding *finding, const struct znode *node)
     return true;
 }
 
-/* Looks at the next node. False: the next request goes on with it. */
+/* Examines the next znode and advances the cursor. Returns false if the next
+ * request must continue with the same znode. */
 static bool visit(struct finding *finding)
 {
     const struct zk_find_request *request = finding->request;

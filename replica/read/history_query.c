@@ -1,7 +1,7 @@
-/* Passes questions to the history, which is outside the replica, and its
- * answers to their clients. A connection has one question at a time, and no
- * other request beside it: so the answer shows its earlier writes, and no reply
- * is queued behind a slow disk. */
+/* Passes queries to the history, which runs outside the replica, and returns
+ * its replies to the clients. A query runs only when its connection has no
+ * other request in flight. The result therefore reflects the client's earlier
+ * writes, and no other reply is queued waiting for a slow disk. */
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/mem.h"
@@ -82,7 +82,8 @@ enum frame_outcome history_take(struct replica *r, struct conn *conn,
         answer_refusal(r, conn, frame, reply.code);
         return FRAME_TAKEN;
     }
-    (void)zab_cluster_id(r->zab, question.cluster_id); /* else it stays 0 */
+    /* The ID stays zero if the server has none. */
+    (void)zab_cluster_id(r->zab, question.cluster_id);
     copy = ARENA_NEW(r->out->bytes, struct history_question, 1);
     *copy = history_question_copy(&question, r->out->bytes);
     effect_push(r, REPLICA_ASK_HISTORY)->question = copy;
@@ -114,6 +115,7 @@ void history_answered(struct replica *r, struct conn *conn, struct slice packet)
     } else {
         reply_send_packet(r, conn, packet);
     }
-    /* The time that it took says nothing of the service. */
+    /* Count the reply with zero latency, because slow history queries would
+     * distort the server's statistics. */
     count_answer(r, conn, ZK_OP_HISTORY, reply.xid, r->now_ms);
 }

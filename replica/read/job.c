@@ -14,7 +14,8 @@
 
 #define HEAD_SIZE ((size_t)(4 + ZK_REPLY_HEADER_SIZE))
 #define COUNT_SIZE ((size_t)4)
-/* Larger buffers are freed after a job. */
+/* A job's buffer is freed instead of being reused if it has grown beyond this
+ * size. */
 #define KEPT_MAX ((size_t)256 * 1024)
 
 #define ARENA_SIZE ((size_t)4 * 1024)
@@ -75,7 +76,7 @@ static enum job_type type_of(enum zk_op op)
         case ZK_OP_SET_WATCHES:
         case ZK_OP_SET_WATCHES2:
             return JOB_SET_WATCHES;
-        default: /* other reads are never long */
+        default: /* No other kind of read becomes a job. */
             UNREACHABLE();
     }
 }
@@ -137,7 +138,9 @@ void read_job_begin(struct replica *r, struct conn *conn,
     job->frame = blob_ref(held);
     job->taken_ms = frame->taken_ms;
     err = client_request_decode(frame->bytes, r->job.arena, &job->request);
-    CHECK(err == 0); /* it was decoded when it was found to be long */
+    /* The frame was decoded successfully when it was classified as a long
+     * read. */
+    CHECK(err == 0);
     job->type = type_of(job->request.op);
     job->zxid = r->zxid_delivered;
     job->exclusive = !lists_children(job);
@@ -183,7 +186,7 @@ static bool slice(struct replica *r, struct job *job)
     UNREACHABLE();
 }
 
-/* Turns the collected list into a packet and sends it. */
+/* Completes the reply that the job has built in job->bytes and sends it. */
 static void answer_bytes(struct replica *r, struct job *job)
 {
     struct jute_writer writer;
@@ -219,7 +222,7 @@ static void answer_bytes(struct replica *r, struct job *job)
     jute_write_int(&writer, (int32_t)(job->bytes.len - 4));
     client_write_reply_header(&writer, job->request.xid, r->zxid_delivered,
                               ZK_OK);
-    if (job->bytes.capacity > KEPT_MAX) { /* copying it would take too long */
+    if (job->bytes.capacity > KEPT_MAX) { /* Avoid copying a large reply. */
         reply_give_packet(r, job->conn, &job->bytes);
     } else {
         reply_send_packet(r, job->conn, buf_bytes(&job->bytes));

@@ -1,5 +1,7 @@
-/* Work that is queued or takes many steps: deliveries, long reads, loading of
- * the tree. */
+/* Declares the work that is queued or spans several steps: applying committed
+ * transactions, running long reads and loading the tree. A read first tries to
+ * complete within one step. If it is too large, it becomes a job, which the
+ * scheduler continues in later steps. */
 #ifndef CORRAL_REPLICA_READ_JOBS_H
 #define CORRAL_REPLICA_READ_JOBS_H
 
@@ -10,14 +12,15 @@
 #include "znode/prep.h"
 #include "znode/tree.h"
 
-/* ---- route.c: an effect of zab that is queued */
+/* An effect from zab that is waiting for the scheduler (route.c). */
 struct queued_effect {
     enum zab_effect_type type;
-    uint64_t value; /* zxid, barrier or (ROLE) the enum zab_role at that time */
+    /* A zxid, a barrier number or, for ZAB_ROLE, the new enum zab_role. */
+    uint64_t value;
     struct blob *payload;
 };
 
-/* ---- deliver.c: the txn being delivered */
+/* The transaction that is being applied (deliver.c). */
 struct delivery {
     struct arena *arena;
     bool active, reads_done, applied, fired;
@@ -27,12 +30,12 @@ struct delivery {
     struct apply_result result;
     size_t event_at, audit_at;
     struct audit_multi audit;
-    uint64_t *conn_ids; /* recipients of the event being sent */
+    uint64_t *conn_ids; /* The recipients of the watch event being sent. */
     size_t conns_count, conn_at;
-    bool more; /* the event has more recipients than these */
+    bool more; /* True if the event has another batch of recipients. */
 };
 
-/* ---- read_job.c: work that takes many steps */
+/* The kinds of job, which is work that spans several steps (job.c). */
 enum job_type {
     JOB_NONE,
     JOB_CHECKPOINT,
@@ -43,20 +46,24 @@ enum job_type {
     JOB_MULTI_READ,
     JOB_SET_WATCHES,
 };
-/* read_page.c */
+/* The phases of a childrenPage job (page.c). */
 enum page_phase { PAGE_SCANS, PAGE_SORTS, PAGE_WRITES, PAGE_DONE };
 struct page_child {
-    uint64_t key; /* if names a < b, then their keys are a <= b */
+    /* A sort key that preserves the order of names, although different names
+     * may have equal keys. */
+    uint64_t key;
     const struct znode *node;
 };
 struct job_page {
     enum page_phase phase;
-    struct slice common;      /* prefix that most names share */
-    struct page_child *items; /* a heap, then its items in order */
+    struct slice common; /* A prefix that most of the names share. */
+    /* A max-heap during the scan, and a sorted array afterward. */
+    struct page_child *items;
     size_t heap_count, count, capacity;
-    size_t bytes;  /* size of the heap's names in the reply */
-    size_t behind; /* children after the given name */
-    bool full;     /* some names were dropped from the heap */
+    size_t bytes; /* The encoded size of the names in the heap. */
+    /* The number of children that sort after the requested name. */
+    size_t behind;
+    bool full; /* True once a name has been evicted from the heap. */
 };
 /* Identifies the state that a list of children was read from. */
 struct list_version {
@@ -68,46 +75,54 @@ struct job {
     struct arena *arena;
     enum job_type type;
     struct conn *conn;  /* the connection that sent this read */
-    struct blob *frame; /* the request of a read */
+    struct blob *frame; /* The request frame of a read. */
     int64_t taken_ms;
-    struct client_request request; /* decoded from frame, in arena */
+    /* Decoded from frame, and allocated in arena. */
+    struct client_request request;
     /* The pointers to znodes in a job are valid only while job_is_current()
      * returns true, which is checked before each slice. */
     const struct znode *root, *at;
-    zxid_t zxid;                 /* the last applied zxid when the job began */
-    struct list_version version; /* of root, for JOB_NAMES and JOB_PAGE */
+    zxid_t zxid; /* the last applied zxid when the job began */
+    /* The version of root's children, for JOB_NAMES and JOB_PAGE. */
+    struct list_version version;
     /* Blocks transactions from being applied until the job finishes. */
     bool exclusive;
     size_t index, count;
     struct buf bytes; /* the reply, or a part of the checkpoint's records */
-    bool failed;      /* the reply is too large */
+    bool failed;      /* True if the reply exceeds the size limit. */
     struct job_page page;
-    struct buf verdicts; /* cached ACL checks, for read_watches.c */
+    struct buf verdicts; /* Cached ACL checks, for watches.c. */
 };
 
-/* ---- load.c */
+/* The state of loading the tree from disk (load.c). */
 struct load {
     bool active;
-    /* The disk was asked to complete a received snapshot: what is stored from
-     * now on belongs to the tree that will be loaded, not to this one. */
+    /* True once the store has been told to install a received snapshot.
+     * Everything stored from then on belongs to the tree that will be loaded,
+     * not to the one in memory. */
     bool tree_outdated;
-    uint64_t count; /* loads begun */
+    uint64_t count; /* The number of loads that have started. */
     struct marker_record marker;
     bool marker_seen;
-    zxid_t restored; /* czxid that marks a restore in the previous tree */
+    /* The czxid of /zookeeper/config in the previous tree, which changes when a
+     * backup is restored. */
+    zxid_t restored;
 };
 
-/* ---- route.c */
+/* The effects that zab has produced and the replica has not processed yet
+ * (route.c). */
 struct route {
     struct zab_effects effects;
-    struct ring queue;   /* struct queued_effect */
+    struct ring queue;   /* Waiting effects (struct queued_effect). */
     size_t queued_bytes; /* the total size of the payloads in the queue */
     /* The number of queued effects that must be processed before another long
      * read may begin. */
     size_t before_next_job;
-    zxid_t zxid; /* last delivery that zab has emitted */
-    /* Ends of roles in the queue: zab has left a role that this replica still
-     * has. */
+    /* The zxid of the last transaction that zab has delivered, which may not be
+     * applied yet. */
+    zxid_t zxid;
+    /* The number of queued role changes that end a role. While it is nonzero,
+     * zab has left a role that the replica still has. */
     unsigned ends_queued;
 };
 
@@ -116,35 +131,41 @@ void route_init(struct replica *r);
 void route_finish(struct replica *r);
 /* Removes and returns the oldest queued effect. The caller owns its payload. */
 struct queued_effect route_take(struct replica *r);
+/* Passes an input to zab and routes the resulting effects. */
 void replica_zab(struct replica *r, const struct zab_input *input);
-/* The peer has violated the protocol: drops its link, if it is still up. */
+/* Drops the link to a peer that has violated the protocol, if the link is still
+ * up. */
 void peer_broken(struct replica *r, enum peer_link link, uint64_t peer_id,
                  const char *why);
 
-/* ---- access.c */
-/* Finds the node and checks READ permission on it. */
+/* ---- authorize.c */
+/* Looks up a znode and checks that the client has READ permission on it. */
 enum zk_code read_find_readable(const struct replica *r,
                                 const struct conn *conn, struct slice path,
                                 const struct znode **node);
-/* True for the superuser, the operator, and identities that
- * config.administrators names; where the ACL of "/" is closed, also for those
- * that have all permissions on it. */
+/* Returns true if the credentials belong to an administrator: the superuser,
+ * the operator or an identity in config.administrators. If the ACL of "/" is
+ * restricted, identities with all permissions on "/" are administrators too. */
 bool access_administers(const struct replica *r, const struct zk_auth *auth,
                         size_t auth_count);
-/* True if the client may copy the whole tree: an administrator whom every fence
- * lets read. Who administers by the ACL of "/" must also be able to read every
+/* Returns true if the client may back up the whole tree. It must be an
+ * administrator that every subtree ACL allows to read. A client that is an
+ * administrator only through the ACL of "/" must also be able to read every
  * znode. */
 bool access_to_backup(const struct replica *r, const struct conn *conn);
-/* The same to replace the tree; if that ends fences, only the super user may.
- */
+/* Returns true if the client may replace the tree. The rules are those for a
+ * backup, except that only a superuser may restore while subtree ACLs are
+ * enforced, because a restore removes them. */
 bool access_to_restore(const struct replica *r, const struct conn *conn);
 bool access_to_forget(const struct replica *r, const struct conn *conn,
                       const struct zk_history_request *request);
-/* The path of a read of one node, which has to pass the fences; else ptr NULL.
- */
+/* Returns the path that a single-znode read must be checked for against subtree
+ * ACLs, or an absent slice for any other request. */
 struct slice read_path(const struct client_request *request);
 
-/* ---- read_list.c, read_page.c, read_watches.c */
+/* ---- list.c, page.c, watches.c
+ *
+ * The result of starting a read. READ_LONG means that it must run as a job. */
 enum read_status { READ_ANSWER, READ_LONG };
 enum read_status read_names(struct replica *r, struct conn *conn,
                             const struct client_request *request,
@@ -179,26 +200,30 @@ bool read_list_is_long(const struct replica *r, const struct znode *node);
 /* ---- find.c */
 void find_init(struct replica *r);
 void find_finish(struct replica *r);
-void find_tick(struct replica *r); /* ends the walks of closed connections */
+/* Ends the walks that belong to closed connections. */
+void find_tick(struct replica *r);
 enum zk_code read_found(struct replica *r, struct conn *conn,
                         const struct zk_find_request *request,
                         struct zk_find_response *reply);
 
 /* ---- read.c */
-/* Answers a read. False: it is long and must become a job; nothing was done. */
+/* Runs a read and sends its reply. Returns false, without side effects, if the
+ * read is too long for one step and must run as a job. */
 bool read_run(struct replica *r, struct conn *conn,
               const struct client_frame *frame);
 /* Returns true if the request might turn out to be a long read in
  * read_run(). */
 bool read_may_be_long(struct replica *r, const struct client_frame *frame);
 
-/* ---- read_job.c */
+/* ---- job.c */
 void job_init(struct replica *r);
 void job_finish(struct replica *r);
-/* held is the blob that contains frame. */
+/* Starts a job for a long read. held is the blob that contains frame, and the
+ * job keeps a reference to it. */
 void read_job_begin(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, struct blob *held);
-bool job_slice(struct replica *r); /* false: the job is not complete */
+/* Runs the job for one step. Returns true if it has finished. */
+bool job_slice(struct replica *r);
 /* Returns true if transactions may be applied, which is the case when there is
  * no job or the job is not exclusive. */
 bool job_allows_delivery(const struct replica *r);
@@ -213,7 +238,9 @@ void job_cancel(struct replica *r);
 void deliver_init(struct replica *r);
 void deliver_finish(struct replica *r);
 void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload);
-bool deliver_slice(struct replica *r); /* false: the delivery is not complete */
+/* Continues applying the current transaction. Returns true if it has
+ * finished. */
+bool deliver_slice(struct replica *r);
 void load_begin(struct replica *r);
 void load_chunk(struct replica *r, struct blob *payload);
 void load_end(struct replica *r, zxid_t zxid);

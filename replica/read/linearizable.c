@@ -1,8 +1,8 @@
-/* Linearizable reads (linearizableReads=all): a read waits for a barrier of the
- * leader that began after the read arrived (Raft's ReadIndex). All reads of a
- * server share one barrier at a time, a round; reads that arrive during a round
- * wait for the next. The leader sees a round as a sync of one of the waiting
- * connections. */
+/* Implements linearizable reads (linearizableReads=all). Each read waits for a
+ * barrier at the leader that started after the read arrived, like Raft's
+ * ReadIndex. All reads on a server share one barrier at a time, which is called
+ * a round, and reads that arrive during a round wait for the next one. The
+ * leader sees a round as a sync from one of the waiting connections. */
 #include "replica/replica_internal.h"
 
 uint64_t linear_round(const struct replica *r, const struct conn *conn)
@@ -25,8 +25,9 @@ bool linear_due(const struct replica *r)
            to_leader_possible(r);
 }
 
-/* A closing session needs no round: its closeSession came after its reads and
- * is delivered. */
+/* Returns the first waiting connection that is open, or NULL. Connections whose
+ * session has closed are released without a round, because their closeSession
+ * followed their reads and has already been applied. */
 static const struct conn *first_open(struct replica *r)
 {
     while (!list_empty(&r->linear.waiters)) {
@@ -58,8 +59,9 @@ void linear_begin(struct replica *r)
     to_leader_sync(r, &origin);
 }
 
-/* A round is refused if the session that sent the sync has moved or ended; its
- * connection is about to be closed. Another connection sends the next sync. */
+/* The leader rejects a round if the session that sent the sync has moved or
+ * ended. That connection is about to be closed, so it moves to the back and
+ * another connection sends the next sync. */
 void linear_end(struct replica *r, bool confirmed)
 {
     r->linear.out = false;

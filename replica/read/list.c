@@ -1,13 +1,15 @@
-/* Reads of many nodes: lists of children and ephemerals, counts, multiRead.
- * Short ones are answered at once, long ones by a job in slices, during which
- * the tree does not change. */
+/* Implements the reads that touch many znodes: getChildren, getEphemerals,
+ * getAllChildrenNumber and multiRead. Small reads are answered immediately.
+ * Large ones run as a job over several steps, and see a consistent state
+ * (job.c). */
 #include "base/check.h"
 #include "proto/jute.h"
 #include "replica/replica_internal.h"
 
-/* Length, reply header and end marker of a multi's reply. */
+/* The overhead of a multi reply: the length prefix, the reply header and the
+ * end marker. */
 #define MULTI_AROUND ((size_t)(4 + ZK_REPLY_HEADER_SIZE + 9))
-/* Nodes touched per unit of budget: about 100 ns each. */
+/* The number of znodes visited per budget unit, at about 100 ns each. */
 #define NAMES_PER_UNIT 2
 
 bool read_list_is_long(const struct replica *r, const struct znode *node)
@@ -66,7 +68,8 @@ enum read_status read_names(struct replica *r, struct conn *conn,
     return READ_ANSWER;
 }
 
-/* As in ZooKeeper, an empty prefix, blanks and "/" mean all. */
+/* Returns the path prefix of a getEphemerals request. As in ZooKeeper, an empty
+ * or blank prefix matches everything, like "/". */
 static struct slice prefix_of(const struct client_request *request)
 {
     struct slice trimmed = slice_trim(request->path.path);
@@ -112,7 +115,8 @@ enum read_status read_ephemerals(struct replica *r, struct conn *conn,
     return READ_ANSWER;
 }
 
-/* A fenced node counts, as its parent lists it; what is below it does not. */
+/* Returns the next znode to count. A znode that a subtree ACL hides is counted,
+ * because its parent lists it, but its descendants are skipped. */
 static const struct znode *count_next(const struct replica *r,
                                       const struct conn *conn,
                                       const struct znode *root,
@@ -135,7 +139,8 @@ enum read_status read_count(struct replica *r, struct conn *conn,
         return READ_ANSWER;
     }
     if (znode_parent(root) == NULL && !fences_exist(r->fences.table)) {
-        /* The count has the root twice, and the reply does not include it. */
+        /* Subtract 2, because tree_count() includes the root twice and the
+         * reply excludes it. */
         reply->value.value = (int32_t)(tree_count(r->tree) - 2);
         return READ_ANSWER;
     }
@@ -274,8 +279,8 @@ bool read_count_slice(struct replica *r, struct job *job)
     return false;
 }
 
-/* Appends one part. Of a long list it appends only the header: names_some()
- * adds the children. */
+/* Appends the result of one multiRead operation to the reply. For a long list
+ * of children, appends only the header and leaves the names to names_some(). */
 static void part_append(struct replica *r, struct job *job,
                         const struct client_request *op)
 {
@@ -312,7 +317,8 @@ static void part_append(struct replica *r, struct job *job,
                                        size - MULTI_AROUND));
 }
 
-/* Appends the parts of the reply; a long list takes several slices. */
+/* Appends the results of a multiRead until the budget is exhausted. Returns
+ * true if the reply is complete or too large. */
 bool read_multi_slice(struct replica *r, struct job *job)
 {
     do {

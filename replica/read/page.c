@@ -1,21 +1,23 @@
-/* childrenPage: children in the order of their names, after a given name, as
- * many as fit into a reply. The tree does not sort them, so each page scans
- * all: a heap keeps the least names, which are then sorted and written. The
- * tree does not change meanwhile. */
+/* Implements childrenPage, which returns as many children as fit into a reply,
+ * sorted by name and starting after a given name. The tree does not keep
+ * children sorted, so every page scans all of them. A max-heap keeps the
+ * smallest names, which are then sorted and encoded. The list of children is
+ * stable while a page is built (job.c). */
 #include "base/check.h"
 #include "base/mem.h"
 #include "proto/jute.h"
 #include "replica/replica_internal.h"
 
-/* Each page scans all children, so few large pages cost less. */
+/* Pages are large because every page scans all children. */
 #define PAGE_SIZE_MAX ((size_t)4 * 1024 * 1024)
-/* Size of the reply without the names. */
+/* The size of the reply, excluding the names. */
 #define AROUND ((size_t)(ZK_REPLY_HEADER_SIZE + 4 + ZK_STAT_SIZE + 4))
-/* Cost of a heap operation in scanned children, as it makes many
- * comparisons. */
+/* The cost of a heap operation relative to scanning one child. It is high
+ * because the operation makes many comparisons. */
 #define COST_HEAP 20
 #define SCANNED_PER_UNIT 2
-/* Number of children from which the common prefix of all names is estimated. */
+/* The number of children that are sampled to estimate the common prefix of all
+ * names. */
 #define SAMPLES 16
 
 enum read_status read_page(struct replica *r, struct conn *conn,
@@ -47,8 +49,9 @@ static struct slice guess_common(const struct znode *parent)
     return common;
 }
 
-/* The eight bytes after the common prefix. Most comparisons need no more, and
- * reading the names themselves causes cache misses. */
+/* Returns a sort key made of the eight bytes after the common prefix. The key
+ * decides most comparisons, which avoids the cache misses of reading the
+ * names. */
 static uint64_t key_of(const struct job_page *page, struct slice name)
 {
     size_t skipped = min_size(page->common.len, name.len);
@@ -94,7 +97,8 @@ static void push(struct job_page *page, const struct page_child *child)
     }
 }
 
-/* Moves the greatest item of the heap behind its end. */
+/* Removes the largest item from the heap and leaves it in the array just after
+ * the heap's end. */
 static void pop(struct job_page *page)
 {
     size_t last = --page->heap_count, at = 0;
@@ -116,7 +120,8 @@ static void pop(struct job_page *page)
     page->bytes -= jute_size_bytes(znode_name(page->items[last].node));
 }
 
-/* Scans one child; returns the cost. */
+/* Scans the next child, and adds it to the heap if it belongs on the page.
+ * Returns the cost. */
 static size_t scan(struct replica *r, struct job *job)
 {
     struct job_page *page = &job->page;
@@ -146,8 +151,8 @@ static size_t scan(struct replica *r, struct job *job)
         return 1;
     }
     push(page, &child);
-    /* A page has at least one name, however long, or the next request would
-     * start at the same place. */
+    /* Always keep at least one name, however long it is, so that the next
+     * request makes progress. */
     while (page->bytes > max && page->heap_count > 1) {
         pop(page);
         page->full = true;
@@ -187,7 +192,8 @@ static void write_name(struct replica *r, struct job *job)
 bool read_page_slice(struct replica *r, struct job *job)
 {
     struct job_page *page = &job->page;
-    size_t uncharged = 0; /* work not yet charged, in scanned children */
+    /* Work not yet charged, measured in scanned children. */
+    size_t uncharged = 0;
 
     do {
         size_t cost = 1;

@@ -1,4 +1,4 @@
-/* Reads are answered from this server's tree. */
+/* Dispatches read requests and answers them from this server's tree. */
 #include "base/check.h"
 #include "proto/history.h"
 #include "replica/read/report.h"
@@ -26,7 +26,8 @@ static enum zk_code get_data(struct replica *r, struct conn *conn,
     return ZK_OK;
 }
 
-/* Unlike other reads, exists sets its watch even if there is no node. */
+/* Handles exists. Unlike other reads, it sets its watch even if the znode does
+ * not exist. */
 static enum zk_code exists(struct replica *r, struct conn *conn,
                            const struct client_request *request,
                            struct client_reply *reply)
@@ -85,8 +86,8 @@ static enum zk_code get_acl(struct replica *r, struct conn *conn,
     return ZK_OK;
 }
 
-/* The super user is listed as "super" without a name, after the id that proved
- * it. */
+/* Handles whoAmI. A superuser gets an additional "super" entry without a name,
+ * after the ID that it authenticated with. */
 static void who_am_i(struct replica *r, const struct conn *conn,
                      struct client_reply *reply)
 {
@@ -149,7 +150,7 @@ static enum read_status read_op(struct replica *r, struct conn *conn,
         case ZK_OP_LOAD:
             reply->code = report_read(r, conn, request, &reply->report);
             break;
-        default: /* the op table has no other reads */
+        default: /* The opcode table contains no other reads. */
             UNREACHABLE();
     }
     return READ_ANSWER;

@@ -1,13 +1,17 @@
-/* Read-only mode: after some time without a leader a server answers reads of
- * clients that accept this (docs/ensembles.md). Its data are committed, but may
- * be old. The session of such a client continues or expires at other servers;
- * here only its password is checked. A client without a session gets an id that
- * means nothing to the ensemble. */
+/* Implements read-only mode (docs/ensembles.md). After some time without a
+ * leader, the server answers reads from clients that allow read-only
+ * connections. Its data is committed but may be stale. Such a client's session
+ * continues or expires on the other servers, and this server checks only its
+ * password. A client without a session gets an ID that the ensemble does not
+ * know. */
 #include "replica/replica_internal.h"
 
-#define AFTER_MS 2000 /* as ZooKeeper with its usual tickTime */
+/* The time without a leader before read-only mode starts, which matches
+ * ZooKeeper with its usual tickTime. */
+#define AFTER_MS 2000
 
-/* An empty server has no committed data to show. */
+/* Returns true if read-only mode can start now. A server without committed data
+ * never enters it. */
 static bool may_begin(const struct replica *r)
 {
     return r->config.read_only && !r->service.serving && !r->load.active &&
@@ -16,8 +20,8 @@ static bool may_begin(const struct replica *r)
            r->now_ms - r->service.leaderless_since_ms >= AFTER_MS;
 }
 
-/* No leader expires read-only sessions, so the server closes silent connections
- * itself. */
+/* Closes read-only connections that have been idle for their session timeout,
+ * because there is no leader to expire them. */
 static void close_silent(struct replica *r)
 {
     CONNS_EACH (r, conn, after) {
@@ -41,8 +45,8 @@ void read_only_tick(struct replica *r)
     }
 }
 
-/* Closes the read-only connections: their clients reconnect and get a session.
- * */
+/* Leaves read-only mode and closes the read-only connections, so that their
+ * clients reconnect and get a regular session. */
 void read_only_end(struct replica *r)
 {
     if (!r->service.read_only) {

@@ -1,4 +1,5 @@
-/* Selects the report for a request and checks who may read it. */
+/* Selects the report that a request asks for and checks the client's permission
+ * to read it. */
 #include "replica/read/report.h"
 
 #include "replica/replica_internal.h"
@@ -9,10 +10,12 @@
  * matches every query. */
 static const struct report {
     enum zk_op op;
-    const char *name; /* the query, or its beginning if takes_argument */
+    /* The exact query, or its prefix if takes_argument is true. */
+    const char *name;
     bool takes_argument;
     enum { EVERYONE, ADMINISTRATORS, SUPERUSERS } readers;
-    size_t reply_divisor; /* limits a page to a fraction of the largest reply */
+    /* A page is limited to reply_size_max divided by this value. */
+    size_t reply_divisor;
     enum zk_code (*fill)(struct replica *r, struct report_page *page);
 } reports[] = {
     {ZK_OP_SESSIONS, "", true, ADMINISTRATORS, 4, sessions_report},

@@ -13,7 +13,7 @@ struct replica;
 
 struct report_page {
     const struct conn *conn; /* the client that requests the report */
-    struct slice query;      /* without the name of the report */
+    struct slice query;      /* The query, without the name of the report. */
     struct slice after;      /* the cursor; empty for the first page */
     struct buf *lines;       /* empty at first; receives the lines */
     size_t bytes_max;        /* the page ends once it has reached this size */

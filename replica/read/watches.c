@@ -1,5 +1,5 @@
-/* Sets watches (again after a reconnect), finds and removes them. Watches
- * belong to a connection; permissions are checked when they fire. */
+/* Handles the requests that restore, add, check and remove watches. Watches
+ * belong to a connection, and permissions are checked when they fire. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
@@ -109,7 +109,8 @@ enum read_status read_set_watches(struct replica *r, struct conn *conn,
     size_t count = set->data_count + set->exist_count + set->child_count +
                    set->persistent_count + set->recursive_count;
 
-    /* ZooKeeper returns the same error; here no watch is set before it. */
+    /* Reject null paths before setting any watch. ZooKeeper returns the same
+     * error. */
     if (has_null(request)) {
         reply->code = ZK_MARSHALLING_ERROR;
         return READ_ANSWER;

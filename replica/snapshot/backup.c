@@ -1,22 +1,22 @@
-/* Backup: sends a client our latest checkpoint in parts, one for each request.
- * The disk thread reads all parts as of one zxid, whatever is written
- * meanwhile. */
+/* Streams the latest checkpoint to a client as a backup, one part per request.
+ * The disk thread reads all parts as of the same zxid, regardless of later
+ * writes. */
 #include "proto/backup.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
 #define PART_SIZE (256U * 1024)
-/* A backup that is idle for longer ends, because its reader keeps files that a
- * merge would remove. */
+/* A backup is aborted after this much idle time, because its reader pins files
+ * that compaction would otherwise delete. */
 #define IDLE_MS 60000
 #define BACKUPS_MAX 4
 
 struct backup {
-    uint64_t conn_id; /* 0: the slot is free */
-    uint64_t request; /* request id of the pending wait */
-    uint64_t seq;     /* store op of the pending read */
-    int32_t number;   /* number of the pending part */
+    uint64_t conn_id; /* 0 if the slot is free. */
+    uint64_t request; /* The ID of the pending request. */
+    uint64_t seq;     /* The sequence number of the pending disk read. */
+    int32_t number;   /* The number of the part being read. */
     struct backup_chain chain;
     int64_t asked_ms;
 };
@@ -47,7 +47,8 @@ uint64_t disk_wait(struct replica *r, struct conn *conn,
     return request;
 }
 
-/* The backup of this connection; for conn_id 0 a free slot. */
+/* Returns the connection's backup, or NULL. A conn_id of 0 finds a free
+ * slot. */
 static struct backup *find(struct replica *r, uint64_t conn_id)
 {
     for (size_t i = 0; i < BACKUPS_MAX; i++) {
@@ -67,7 +68,8 @@ static void end(struct replica *r, struct backup *backup)
     backup->conn_id = 0;
 }
 
-/* Checks the request for the next part, and finds or begins the backup. */
+/* Validates a request for a part, and sets *backup to the connection's existing
+ * or newly started backup. */
 static enum zk_code begin(struct replica *r, struct conn *conn,
                           const struct zk_backup_request *request,
                           struct backup **backup)
@@ -75,7 +77,7 @@ static enum zk_code begin(struct replica *r, struct conn *conn,
     struct backup *own = find(r, conn_id(conn));
 
     if (own != NULL && wait_find(r, own->request) != NULL) {
-        return ZK_BAD_ARGUMENTS; /* one part at a time */
+        return ZK_BAD_ARGUMENTS; /* Only one part may be requested at a time. */
     }
     *backup = own;
     if (request->number != 1) {
@@ -114,7 +116,8 @@ enum frame_outcome backup_take(struct replica *r, struct conn *conn,
     }
     if (request.backup.number == 1 && (r->checkpoint.zxid < conn->zxid_sent ||
                                        r->checkpoint.zxid < conn->zxid_seen)) {
-        /* The backup must have all that its client has seen. */
+        /* Wait for a newer checkpoint, because the backup must include
+         * everything that the client has seen. */
         return FRAME_DEFERRED;
     }
     code = begin(r, conn, &request.backup, &backup);
@@ -158,7 +161,7 @@ void backup_result(struct replica *r, const struct store_result *result)
     struct wait wait;
 
     if (backup == NULL || result->seq != backup->seq) {
-        return; /* the client has gone, or has started another backup */
+        return; /* The client has disconnected or started another backup. */
     }
     request = backup->request;
     if (result->err == 0) {
@@ -166,8 +169,8 @@ void backup_result(struct replica *r, const struct store_result *result)
         reply.backup.last = result->last;
         reply.backup.bytes = buf_bytes(&bytes);
     } else {
-        /* A newer checkpoint has replaced the one being read: the client has to
-         * start again. */
+        /* A newer checkpoint has replaced the one being read, so the client
+         * must start again. */
         reply.code = ZK_OPERATION_TIMEOUT;
     }
     if (result->last || result->err != 0) {

@@ -1,5 +1,5 @@
-/* Builds a tree and its sessions from records, and returns them as the records
- * of a checkpoint. */
+/* Builds a tree and its sessions from records and transactions, and encodes the
+ * result as the records of a checkpoint. */
 #include "replica/snapshot/builder.h"
 
 #include "base/arena.h"
@@ -10,17 +10,19 @@
 
 #define CHUNK_BYTES ((size_t)256 * 1024)
 #define ARENA_SIZE ((size_t)64 * 1024)
-#define BUCKET_MS 2000 /* sessions never expire here */
+/* An arbitrary expiry granularity, because sessions never expire in the
+ * builder. */
+#define BUCKET_MS 2000
 
 struct copy {
     struct tree *tree;
     struct session_table *sessions;
-    /* The next records to return; all sessions come first. */
+    /* The next records to encode. All sessions precede the znodes. */
     const struct session *session;
     const struct znode *znode;
-    bool begun;          /* the marker was returned */
-    struct arena *arena; /* reset for each transaction */
-    struct buf path;     /* path of the current record */
+    bool begun;          /* True once the marker record has been encoded. */
+    struct arena *arena; /* Reset for each transaction. */
+    struct buf path;     /* The path of the current record. */
 };
 
 struct copy *copy_create(uint64_t hash_seed)
@@ -89,10 +91,11 @@ void copy_txn(struct copy *copy, zxid_t zxid, const struct txn *txn)
 static void put_marker(const struct copy *copy, zxid_t zxid, struct buf *list)
 {
     struct marker_record marker = {
+        /* The root is counted twice. */
         .zxid = zxid,
         .tree_digest = tree_digest(copy->tree),
         .session_digest = session_digest(copy->sessions),
-        .znode_count = tree_count(copy->tree) - 1, /* the root counts twice */
+        .znode_count = tree_count(copy->tree) - 1,
         .session_count = session_count(copy->sessions),
     };
 

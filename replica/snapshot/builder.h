@@ -1,6 +1,6 @@
-/* Copies a tree and its sessions from another source: they are built here from
- * records, then returned as the records of a checkpoint (STORE_SNAP_CHUNK).
- * Pure. */
+/* Converts a tree and its sessions from an external source into a checkpoint.
+ * The caller adds records, replays transactions, and then reads the result in
+ * chunks for STORE_SNAP_CHUNK. The builder performs no I/O. */
 #ifndef CORRAL_REPLICA_SNAPSHOT_BUILDER_H
 #define CORRAL_REPLICA_SNAPSHOT_BUILDER_H
 
@@ -11,19 +11,22 @@
 struct copy;
 
 struct copy *copy_create(uint64_t hash_seed);
-void copy_destroy(struct copy *copy); /* copy may be NULL */
+/* Frees the builder, which may be NULL. */
+void copy_destroy(struct copy *copy);
 
-/* First the records, parents before their children. ERR_CORRUPT: a record has
- * no parent, or came twice. */
+/* These functions add a session or a znode. Parents must be added before their
+ * children. They return ERR_CORRUPT if a record is a duplicate or has no
+ * parent. */
 int copy_session(struct copy *copy, const struct session_record *session);
 int copy_znode(struct copy *copy, const struct znode_record *znode);
-/* Then, after copy_loaded(), the transactions. Records and transactions may
- * overlap, as tree_replay() allows. */
+/* Finishes adding records. Transactions can then be replayed with copy_txn().
+ * The records may already include some of the transactions, as far as
+ * tree_replay() allows. */
 void copy_loaded(struct copy *copy);
 void copy_txn(struct copy *copy, zxid_t zxid, const struct txn *txn);
 
-/* Appends the next records, about 256 kB, as of zxid. True: these are the last
- * ones. */
+/* Appends about 256 kB of checkpoint records for zxid to list. Returns true if
+ * these are the last records. */
 bool copy_take(struct copy *copy, zxid_t zxid, struct buf *list);
 
 #endif

@@ -6,15 +6,16 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-/* A checkpoint costs by its records, a restart without one by the transactions
- * to replay. Where the same few znodes change often, a checkpoint is due after
- * this many transactions for each record of checkpoint_records. */
+/* The cost of a checkpoint depends on the changed records, but the cost of a
+ * restart depends on the transactions to replay. To bound the latter when a few
+ * znodes change often, a checkpoint is also due after this many times
+ * checkpoint_records transactions. */
 #define TXNS_PER_RECORD_MAX 16
 
-/* Deliveries wait when more than this has changed while a checkpoint is
- * written. */
+/* Transactions stop being applied if this many bytes change while a checkpoint
+ * is being written. */
 #define DIRTY_BYTES_MAX ((size_t)32 * 1024 * 1024)
-/* What a record has besides path and data, about. */
+/* The approximate size of a record, excluding its path and data. */
 #define RECORD_BYTES 64
 /* A part is sent when its size reaches this constant times the budget of a
  * step. With the default budget, a part is about 1 MB. */
@@ -22,7 +23,8 @@
 /* Collection pauses while this many parts are waiting for the disk thread. */
 #define PARTS_UNWRITTEN_MAX 16
 
-/* The log grows until a checkpoint covers it, and would fill a small disk. */
+/* Returns true if the log has grown enough to require a checkpoint. The log is
+ * purged only after a checkpoint, and could otherwise fill a small disk. */
 static bool log_is_long(const struct replica *r)
 {
     return r->config.checkpoint_log_bytes != 0 &&
@@ -49,8 +51,8 @@ bool checkpoint_due(const struct replica *r)
            log_is_long(r);
 }
 
-/* Slows writers down to what the disk can write: else each checkpoint would be
- * larger than the one before. */
+/* Throttles writers to the speed of the disk. Otherwise, each checkpoint would
+ * be larger than the previous one. */
 bool checkpoint_behind(const struct replica *r)
 {
     return r->checkpoint.seq != 0 &&
@@ -91,7 +93,7 @@ static void put_marker(struct replica *r, struct buf *list)
         .zxid = r->zxid_delivered,
         .tree_digest = tree_digest(r->tree),
         .session_digest = session_digest(r->sessions),
-        .znode_count = tree_count(r->tree) - 1, /* the root is counted twice */
+        .znode_count = tree_count(r->tree) - 1, /* The root is counted twice. */
         .session_count = session_count(r->sessions),
     };
 
@@ -147,7 +149,8 @@ static void report_to_zab(struct replica *r, const struct zab_input *input)
     feed_disk(r, input);
 }
 
-/* Called for successes only: a disk error ends the process. */
+/* Handles a completed checkpoint write or log purge. Failures never get here,
+ * because a disk error terminates the process. */
 void checkpoint_result(struct replica *r, const struct store_result *result)
 {
     struct store_op op = {.type = STORE_PURGE};
@@ -169,7 +172,9 @@ void checkpoint_result(struct replica *r, const struct store_result *result)
     r->checkpoint.wall_ms = r->wall_ms;
     count_checkpoint(r, r->now_ms - r->checkpoint.started_ms);
     if (r->load.tree_outdated) {
-        return; /* the log now belongs to the received snapshot */
+        /* Do not purge, because the log now belongs to the received
+         * snapshot. */
+        return;
     }
     report_to_zab(r,
                   &(struct zab_input){
@@ -177,8 +182,8 @@ void checkpoint_result(struct replica *r, const struct store_result *result)
                       .checkpoint = {.zxid = r->checkpoint.zxid,
                                      .records = tree_count(r->tree) +
                                                 session_count(r->sessions)}});
-    /* The purge keeps log entries that are being sent to a learner; the next
-     * one removes them. */
+    /* Keep the log entries that are still being sent to a learner. A later
+     * purge removes them. */
     op.zxid = zab_purge_max(r->zab);
     if (op.zxid > feed_purge_max(r)) {
         op.zxid = feed_purge_max(r);

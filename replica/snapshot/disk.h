@@ -1,41 +1,55 @@
-/* Checkpoints, backups, and restores of the whole tree. */
+/* Declares the operations that transfer the tree to or from the disk:
+ * checkpoints, backups and restores. Each submits store operations as effects
+ * and continues when their results arrive. */
 #ifndef CORRAL_REPLICA_SNAPSHOT_DISK_H
 #define CORRAL_REPLICA_SNAPSHOT_DISK_H
 
 #include "replica/read/jobs.h"
 
-/* ---- checkpoint.c */
+/* The state of the checkpoint in progress and of the last completed one
+ * (checkpoint.c). */
 struct checkpoint {
-    uint64_t store_seq; /* sequence number of the last store op */
-    /* Sequence number of the op that writes it; 0: none. */
+    /* The sequence number of the replica's last store operation. */
+    uint64_t store_seq;
+    /* The sequence number of the operation that writes the checkpoint's last
+     * part, or 0 if none is pending. */
     uint64_t seq;
     /* Parts sent to the disk thread but not yet written. */
     unsigned parts_unwritten;
-    zxid_t taking;          /* zxid of the checkpoint being collected */
-    int64_t started_ms;     /* when its collection began */
-    zxid_t zxid;            /* zxid of the last durable checkpoint */
-    int64_t wall_ms;        /* when that became durable; 0: before the start */
-    uint64_t txns;          /* delivered since the last checkpoint began */
-    uint64_t txn_bytes;     /* their bytes */
-    int64_t dirty_since_ms; /* first delivery since then; 0: none */
+    zxid_t taking;      /* The zxid of the checkpoint in progress. */
+    int64_t started_ms; /* When the checkpoint in progress was started. */
+    zxid_t zxid;        /* The zxid of the last durable checkpoint. */
+    /* When the last checkpoint became durable, or 0 if that was before
+     * startup. */
+    int64_t wall_ms;
+    uint64_t txns; /* Transactions applied since the last checkpoint started. */
+    /* The total size of the transactions counted in txns. */
+    uint64_t txn_bytes;
+    /* When the first transaction after the start of the last checkpoint was
+     * applied, or 0 if there has been none. */
+    int64_t dirty_since_ms;
 };
 
 /* ---- checkpoint.c */
 bool checkpoint_due(const struct replica *r);
-bool checkpoint_behind(const struct replica *r); /* deliveries have to wait */
+/* Returns true if transactions must wait for the current checkpoint to be
+ * written. */
+bool checkpoint_behind(const struct replica *r);
 void checkpoint_start(struct replica *r);
 bool checkpoint_slice(struct replica *r, struct job *job);
 /* Returns true if the job is a checkpoint that must wait for the disk
  * thread. */
 bool checkpoint_waits_for_disk(const struct replica *r);
 void checkpoint_result(struct replica *r, const struct store_result *result);
-/* Starts a store op of replica/'s own, numbered by checkpoint.store_seq. */
+/* Submits a store operation on behalf of the replica instead of zab. Its
+ * sequence number is left in checkpoint.store_seq. */
 void disk_ask(struct replica *r, struct store_op *op);
 
 /* ---- backup.c */
 void backup_init(struct replica *r);
 void backup_finish(struct replica *r);
-/* Adds a wait for a reply of our disk; returns its request id. */
+/* Registers a client request that is waiting for the local disk, and returns
+ * its request ID. */
 uint64_t disk_wait(struct replica *r, struct conn *conn,
                    const struct client_frame *frame);
 enum frame_outcome backup_take(struct replica *r, struct conn *conn,

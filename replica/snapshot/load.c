@@ -1,19 +1,19 @@
-/* Loads the tree and the sessions from our disk: at the start, and after a
- * snapshot was received. */
+/* Loads the tree and the sessions from the local checkpoint, at startup and
+ * after a snapshot has been received. */
 #include "base/check.h"
 #include "base/err.h"
 #include "replica/replica_internal.h"
 
-/* Chunks may arrive faster than they are loaded. Above this number they are
- * loaded in the step that finds them, so that they do not fill the memory. */
+/* Normally one chunk is loaded per step. Once this many are queued, they are
+ * loaded without yielding, so that they do not exhaust memory. */
 #define CHUNKS_WAITING_MAX 16
 
-/* How many znodes ahead the hash table is prefetched: each lookup is a cache
- * miss. */
+/* The number of znodes to prefetch ahead in the hash table, because every
+ * lookup would otherwise miss the CPU cache. */
 #define EXPECTED_AHEAD 8
 
-/* The czxid of the config node shows when the tree was restored from a backup:
- * restore.c. */
+/* Returns the czxid of /zookeeper/config, which is the zxid at which the tree
+ * was last restored from a backup (see restore.c). */
 static zxid_t restored(const struct replica *r)
 {
     struct zk_stat stat;
@@ -24,8 +24,8 @@ static zxid_t restored(const struct replica *r)
 
 void load_begin(struct replica *r)
 {
-    /* After a received snapshot the events that a client missed are unknown:
-     * its connection is closed, and its setWatches will find them. */
+    /* Disconnect the clients, because a snapshot does not say which watch
+     * events they missed. Their setWatches requests will detect the changes. */
     CONNS_EACH (r, conn, after) {
         if (conn->state != CONN_NEW) {
             conn_close(r, conn, "the tree is loaded again");
@@ -35,8 +35,8 @@ void load_begin(struct replica *r)
     ring_clear(&r->ordered_replies);
     r->load.active = true;
     r->load.count++;
-    /* What is stored from now on belongs to this tree. A checkpoint of the
-     * older tree was complete before the snapshot was. */
+    /* Everything stored from now on belongs to the new tree. Any checkpoint of
+     * the old tree completed before the snapshot did. */
     r->load.tree_outdated = false;
     r->checkpoint.seq = 0;
     r->digests.count = 0;
@@ -70,11 +70,13 @@ static int load_entry(struct replica *r, const struct record_entry *entry)
         case 'm':
             r->load.marker_seen = true;
             err = record_get_marker(entry, &r->load.marker);
-            if (err == 0) { /* the marker's key sorts first */
+            /* The marker precedes the znodes, so the tree can be presized. */
+            if (err == 0) {
                 tree_load_expect(r->tree, r->load.marker.znode_count);
             }
             return err;
-        case 'c': /* zab/ reads this record from the disk */
+        /* The membership record, which zab reads from the disk separately. */
+        case 'c':
             return members_record_load(r, entry);
         default:
             return ERR_CORRUPT;
@@ -90,7 +92,8 @@ void load_chunk(struct replica *r, struct blob *payload)
 
     CHECK(r->load.active);
     for (int i = 0; i < EXPECTED_AHEAD; i++) {
-        (void)record_next(&ahead, &later); /* fails at the end of the list */
+        /* Failure at the end of the list is harmless. */
+        (void)record_next(&ahead, &later);
     }
     while ((err = record_next(&list, &entry)) == 0) {
         if (record_next(&ahead, &later) == 0) {
@@ -108,11 +111,12 @@ void load_chunk(struct replica *r, struct blob *payload)
     }
     blob_unref(payload);
     if (r->route.queue.count < CHUNKS_WAITING_MAX) {
-        budget_yield(&r->budget); /* one chunk for each slice */
+        budget_yield(&r->budget); /* Load only one chunk per step. */
     }
 }
 
-/* Checks that what was loaded is what was stored, by counts and digests. */
+/* Finishes loading, and verifies the counts and digests against the
+ * checkpoint's marker record. */
 void load_end(struct replica *r, zxid_t zxid)
 {
     const struct marker_record *marker = &r->load.marker;
@@ -124,7 +128,7 @@ void load_end(struct replica *r, zxid_t zxid)
     r->zxid_permissions = zxid;
     r->checkpoint.zxid = zxid;
     if (zxid == 0 && !r->load.marker_seen) {
-        return; /* the disk was empty */
+        return; /* There was no checkpoint to load. */
     }
     if (!r->load.marker_seen || marker->zxid != zxid) {
         replica_fatal(r,

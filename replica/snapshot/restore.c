@@ -1,9 +1,9 @@
-/* Restore: a client sends the leader another tree, which replaces the old one
- * in one step (docs/zab.md#another-tree).
+/* Restores a backup. A client sends the leader a new tree, which atomically
+ * replaces the current one (docs/zab.md#another-tree).
  *
- * Its records go to a staged checkpoint on our disk and into a separate tree.
- * This tree detects errors in the records before anything is changed, and gives
- * the digest for the marker. */
+ * The records are written to a staged checkpoint on disk and also loaded into a
+ * separate tree. That tree detects invalid records before anything is changed,
+ * and provides the digest for the checkpoint's marker. */
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -11,24 +11,26 @@
 #include "proto/recovery.h"
 #include "replica/replica_internal.h"
 
-/* A restored znode with a later epoch would leave too few epochs above it. */
+/* The highest epoch allowed in a restored znode. A higher one would leave too
+ * few epochs for future elections. */
 #define EPOCH_MAX (UINT32_MAX / 2)
-/* Limit of one record, which may arrive in several requests. */
+/* The size limit of one record, which may span several requests. */
 #define RECORD_MAX ((size_t)80 * 1024 * 1024)
 #define RECORD_HEADER ((size_t)8)
 #define CRC_SIZE ((size_t)4)
-/* Slices of an old tree that are freed at each tick. */
+/* The number of batches of a discarded tree that are freed per tick. */
 #define SLICES_PER_TICK 16
 #define CONFIG_PATH SLICE_LITERAL("/zookeeper/config")
 
 struct restore {
-    uint64_t conn_id; /* 0: no restore is running */
-    uint64_t request; /* request id of the pending wait */
-    uint64_t seq;     /* store op of the pending write */
-    /* The received records, or a tree to be freed; or NULL. */
+    uint64_t conn_id; /* 0 if no restore is in progress. */
+    uint64_t request; /* The ID of the pending request. */
+    uint64_t seq;     /* The sequence number of the pending disk write. */
+    /* The tree being restored, a discarded tree that is being freed, or
+     * NULL. */
     struct tree *tree;
-    struct buf rest; /* the beginning of an incomplete record */
-    zxid_t last;     /* highest zxid of its znodes */
+    struct buf rest; /* The received bytes of an incomplete record. */
+    zxid_t last;     /* The highest zxid in the received znodes. */
 };
 
 void restore_init(struct replica *r)
@@ -60,7 +62,7 @@ static enum zk_code begin(struct replica *r, const struct conn *conn)
 
     if (restore->conn_id != 0 && restore->conn_id != conn_id(conn) &&
         conn_find(r, restore->conn_id) != NULL) {
-        return ZK_THROTTLED_OP; /* another client is restoring */
+        return ZK_THROTTLED_OP; /* Another client is already restoring. */
     }
     if (status_disk_low(r)) {
         return ZK_QUOTA_EXCEEDED;
@@ -156,7 +158,8 @@ static bool add_records(struct replica *r, struct slice list)
     return err == ERR_NOT_FOUND;
 }
 
-/* The bytes may end in the middle of a record. */
+/* Adds the received bytes to the restore. A trailing incomplete record is kept
+ * for the next request. */
 static enum zk_code add(struct replica *r, struct slice bytes)
 {
     struct restore *restore = r->restore;
@@ -177,14 +180,14 @@ static enum zk_code add(struct replica *r, struct slice bytes)
     restore->rest.len -= whole.len;
     memmove(restore->rest.data, restore->rest.data + whole.len,
             restore->rest.len);
-    budget_yield(&r->budget); /* one request for each slice, as for the chunks
-                                 in load.c */
+    /* Handle only one request per step, as load.c does with chunks. */
+    budget_yield(&r->budget);
     return ZK_OK;
 }
 
-/* The new tree gets the node that describes the members of this ensemble,
- * created at the restore's zxid: its czxid shows whether and when a tree was
- * restored. */
+/* Adds this ensemble's /zookeeper/config znode to the new tree. The znode is
+ * created at the restore's zxid, so its czxid shows whether and when a restore
+ * took place. */
 static void put_config(struct replica *r, zxid_t zxid, struct buf *list)
 {
     const struct znode *node = tree_find(r->tree, CONFIG_PATH);
@@ -199,7 +202,8 @@ static void put_config(struct replica *r, zxid_t zxid, struct buf *list)
 
     record.acl = tree_acl(r->tree, znode_acl_id(node), &record.acl_count);
     record_put_znode(list, &record);
-    (void)tree_load(r->restore->tree, &record); /* replaces a built-in node */
+    /* Replaces the built-in znode. */
+    (void)tree_load(r->restore->tree, &record);
 }
 
 static void audit(struct replica *r, const struct conn *conn,
@@ -215,6 +219,8 @@ static void audit(struct replica *r, const struct conn *conn,
     }
 }
 
+/* Completes the staged checkpoint, replies to the client, and tells zab to
+ * replace the tree. */
 static enum frame_outcome end(struct replica *r, struct conn *conn,
                               const struct client_frame *frame)
 {
@@ -259,13 +265,15 @@ static enum frame_outcome end(struct replica *r, struct conn *conn,
     audit(r, conn, frame, &reply);
     answer_reply(r, conn, &reply, frame->taken_ms);
     restore->conn_id = 0;
-    tree_load_begin(restore->tree); /* restore_tick() frees the old tree */
+    /* restore_tick() frees the discarded znodes. */
+    tree_load_begin(restore->tree);
     replica_zab(r, &(struct zab_input){.type = ZAB_IN_REPLACE});
     return FRAME_TAKEN;
 }
 
-/* Discards the records received so far. Only a leader may drop its staged
- * checkpoint: a learner's is its leader's snapshot. */
+/* Aborts the restore and discards the received records. Only a leader may
+ * discard the staged checkpoint, because on a learner it holds the leader's
+ * snapshot. */
 static void drop(struct replica *r)
 {
     r->restore->conn_id = 0;
@@ -306,12 +314,14 @@ enum frame_outcome restore_take(struct replica *r, struct conn *conn,
         return FRAME_TAKEN;
     }
     if (!propose_possible(r)) {
-        /* A staged tree may be replacing ours, or we lead no longer and the
-         * staged checkpoint is a snapshot of our leader. */
+        /* Wait, because a staged tree may be replacing the current one, or this
+         * server may have lost leadership and be staging its leader's
+         * snapshot. */
         return FRAME_DEFERRED;
     }
     if (ours && wait_find(r, restore->request) != NULL) {
-        code = ZK_BAD_ARGUMENTS; /* one request at a time */
+        /* Only one request may be pending at a time. */
+        code = ZK_BAD_ARGUMENTS;
     } else if (request.restore.step == ZK_RESTORE_BEGIN) {
         code = begin(r, conn);
     } else if (ours && request.restore.step == ZK_RESTORE_RECORDS) {

@@ -1,12 +1,14 @@
-/* Collects what the clients have asked of late. */
+/* Collects statistics about recent client requests. See activity.h for the
+ * design. */
 #include "replica/stats/activity.h"
 
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
-/* The first requests of a period are all looked at, for quiet servers; of the
- * others one of GAP on average. */
+/* The first SAMPLED_FIRST requests of a period are all sampled, so that lightly
+ * loaded servers have accurate data. After that, one request in GAP is sampled
+ * on average. */
 #define SAMPLED_FIRST 16
 #define GAP 32
 
@@ -41,7 +43,8 @@ struct activity_totals activity_since(const struct replica *r,
     return since;
 }
 
-/* To a tenth: the histogram knows no more. */
+/* Rounds to a tenth of a millisecond, because the histogram is no more precise
+ * than that. */
 static double rounded(double ms)
 {
     return (double)(uint64_t)(ms * 10 + 0.5) / 10;
@@ -122,7 +125,8 @@ void activity_tick(struct replica *r)
 {
     struct activity *activity = r->activity;
 
-    if (current_period(activity)->begin_ms == 0) { /* the server has started */
+    /* This is the first tick since startup. */
+    if (current_period(activity)->begin_ms == 0) {
         current_period(activity)->begin_ms = r->now_ms;
     } else if (r->now_ms - current_period(activity)->begin_ms >=
                ACTIVITY_PERIOD_MS) {
@@ -173,7 +177,8 @@ static size_t append(char text[IDENTITY_MAX], size_t len, struct slice more)
     return len + size;
 }
 
-/* "digest:app"; "" for a client that has only an address. */
+/* Formats the client's identity, such as "digest:app", into text and returns
+ * it. The result is empty if the client has not authenticated. */
 static struct slice identity_of(const struct conn *conn,
                                 char text[IDENTITY_MAX])
 {
@@ -191,12 +196,13 @@ static struct slice identity_of(const struct conn *conn,
     return slice_make(text, len);
 }
 
-/* The path at which a request begins, or the first part of a multi. */
+/* Returns the path of a request, or of the first operation of a multi, without
+ * fully decoding it. Returns an empty slice if there is no path. */
 static struct slice path_of(const struct client_frame *frame)
 {
     bool nested = frame->header.type == ZK_OP_MULTI ||
                   frame->header.type == ZK_OP_MULTI_READ;
-    size_t at = nested ? 8 + 9 : 8; /* behind the headers */
+    size_t at = nested ? 8 + 9 : 8; /* Skip the headers. */
     size_t len;
 
     if (!frame->has_header || frame->op == NULL ||
@@ -213,7 +219,7 @@ static struct slice path_of(const struct client_frame *frame)
     return slice_make(frame->bytes.ptr + at, len);
 }
 
-/* The first two names of the path: "/app/locks". */
+/* Returns the first two components of the path, such as "/app/locks". */
 static struct slice subtree_of(struct slice path)
 {
     size_t slashes = 0;
@@ -259,8 +265,8 @@ static void keep(struct replica *r, const struct conn *conn,
     }
 }
 
-/* The distance to the next sample is random, because clients may repeat a
- * pattern of requests. */
+/* The interval to the next sample is random, so that a repeating pattern of
+ * requests cannot bias the samples. */
 void activity_sample(struct replica *r, const struct conn *conn,
                      const struct client_frame *frame, uint64_t sent)
 {
@@ -295,7 +301,8 @@ static uint8_t copy_text(char *to, size_t size, struct slice text)
     return (uint8_t)len;
 }
 
-/* The entry to replace, and the latency that the next one has to exceed. */
+/* Returns the entry to use for a new slow request, which is a free entry or
+ * else the fastest one of the minute. */
 static struct activity_slow *place_in(struct activity_minute *minute)
 {
     struct activity_slow *fastest = &minute->slow[0];
@@ -309,6 +316,8 @@ static struct activity_slow *place_in(struct activity_minute *minute)
     return fastest;
 }
 
+/* Returns the latency that a request must exceed to be among the slowest of
+ * this minute. */
 static int64_t fastest_of(const struct activity_minute *minute)
 {
     int64_t ms = minute->slow[0].ms;

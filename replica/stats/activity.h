@@ -1,8 +1,10 @@
-/* What this server's clients have asked of late, and how long it took: the
- * figures of the last minute, a point for each ten seconds of the last hour,
- * the slowest requests, and the clients and subtrees that ask most. Takes about
- * 200 kB, and as much again for the samples of a busy server. A request costs a
- * few instructions; only samples are looked at. */
+/* Tracks the recent load on this server: totals for the last minute, a data
+ * point for every ten seconds of the last hour, the slowest requests, and the
+ * busiest clients and subtrees.
+ *
+ * The statistics use about 200 kB, and as much again for the samples on a busy
+ * server. Most requests cost only a few instructions, because only a sample of
+ * them is examined. */
 #ifndef CORRAL_REPLICA_STATS_ACTIVITY_H
 #define CORRAL_REPLICA_STATS_ACTIVITY_H
 
@@ -13,10 +15,11 @@
 #include "replica/stats/samples.h"
 
 #define ACTIVITY_PERIOD_MS 10000
-#define ACTIVITY_PERIODS 7 /* a minute, and the current one */
+/* Six periods cover a minute, and one more is in progress. */
+#define ACTIVITY_PERIODS 7
 #define ACTIVITY_POINTS 360
 #define ACTIVITY_MINUTES 60
-#define ACTIVITY_SLOW_MAX 4 /* of each minute */
+#define ACTIVITY_SLOW_MAX 4 /* Slow requests kept per minute. */
 #define IDENTITY_MAX HEAVY_HITTER_KEY_MAX
 
 enum activity_kind {
@@ -26,7 +29,7 @@ enum activity_kind {
     ACTIVITY_KINDS
 };
 
-/* Copies of what struct counts has since the start. */
+/* A snapshot of the cumulative counters in struct counts. */
 struct activity_totals {
     uint64_t ops[CLIENT_OPS_COUNT];
     struct histogram reads, writes, steps[INSPECT_STEPS];
@@ -34,10 +37,10 @@ struct activity_totals {
 
 struct activity_period {
     int64_t begin_ms;
-    struct activity_totals before; /* when it began */
+    struct activity_totals before; /* The totals at the start of the period. */
     uint32_t samples;
     struct heavy_hitters loudest[ACTIVITY_KINDS];
-    struct samples kept; /* of the requests with a path */
+    struct samples kept; /* Samples of the requests that have a path. */
 };
 
 struct activity_latency {
@@ -45,10 +48,11 @@ struct activity_latency {
     double p50_ms, p99_ms;
 };
 
-/* A period that has ended. It is longer if the process was stopped. */
+/* The summary of a completed period. A period is longer than usual if the
+ * process was suspended. */
 struct activity_point {
     int64_t begin_ms, end_ms;
-    uint64_t requests; /* reads and writes among them */
+    uint64_t requests; /* All requests, including reads and writes. */
     uint64_t connections;
     struct activity_latency reads, writes;
 };
@@ -62,20 +66,24 @@ struct activity_slow {
     char path[200], address[48], identity[IDENTITY_MAX];
 };
 struct activity_minute {
-    int64_t number; /* since the clock's zero, from 1 */
+    int64_t number; /* Minutes on the monotonic clock, starting at 1. */
     size_t count;
     struct activity_slow slow[ACTIVITY_SLOW_MAX];
 };
 
 struct activity {
-    uint32_t until_sample; /* requests */
-    uint32_t gap;          /* requests that the next sample stands for */
-    /* Only slower requests may belong to the slowest of this minute. */
+    uint32_t until_sample; /* Requests remaining until the next sample. */
+    uint32_t gap; /* The number of requests that the next sample represents. */
+    /* The latency that a request must exceed to be among the slowest of this
+     * minute. */
     int64_t slow_over_ms;
     struct prng prng;
-    uint64_t periods_begun; /* period i is periods[i % ACTIVITY_PERIODS] */
+    /* The number of periods started. Period i is periods[i %
+     * ACTIVITY_PERIODS]. */
+    uint64_t periods_begun;
     struct activity_period periods[ACTIVITY_PERIODS];
-    uint64_t points_made; /* likewise */
+    /* The number of points recorded. Point i is points[i % ACTIVITY_POINTS]. */
+    uint64_t points_made;
     struct activity_point points[ACTIVITY_POINTS];
     struct activity_minute minutes[ACTIVITY_MINUTES];
 };
@@ -90,24 +98,25 @@ activity_period_at(const struct activity *activity, uint64_t number)
 void activity_init(struct replica *r);
 void activity_finish(struct replica *r);
 void activity_tick(struct replica *r);
-/* Counts a request for its client and its subtree. sent: bytes of answers that
- * were sent meanwhile. */
+/* Records a sampled request for its client and its subtree. sent is the number
+ * of reply bytes that were sent while the request was processed. */
 void activity_sample(struct replica *r, const struct conn *conn,
                      const struct client_frame *frame, uint64_t sent);
-/* Counts the answer of a long read. */
+/* Adds the reply size of a long read to the totals of its client and its
+ * subtree. */
 void activity_long_read(struct replica *r, const struct conn *conn,
                         struct slice path, uint64_t sent);
-/* Keeps an answered request if it is one of the slowest of this minute. */
+/* Records a completed request as one of the slowest of this minute. */
 void activity_slow(struct replica *r, const struct conn *conn,
                    const struct client_op *op, int64_t taken_ms);
-/* The oldest period of the last minute. A process that was stopped has had
- * fewer. */
+/* Returns the number of the oldest period within the last minute. The minute
+ * has fewer periods if the process was suspended. */
 uint64_t activity_first_period(const struct replica *r);
-/* What came since the copy was made. */
+/* Returns how much the counters have increased since the snapshot in before. */
 struct activity_totals activity_since(const struct replica *r,
                                       const struct activity_totals *before);
 struct activity_latency activity_latency(const struct histogram *times);
-/* Requests of clients, without pings. */
+/* Returns the number of client requests in totals, excluding pings. */
 uint64_t activity_requests(const struct activity_totals *totals);
 
 #endif

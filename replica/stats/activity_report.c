@@ -1,5 +1,5 @@
-/* The figures of activity.h as JSON. Only administrators see the addresses,
- * identities and paths of clients. */
+/* Formats the statistics of activity.h as JSON. Only administrators see the
+ * addresses, identities and paths of clients. */
 #include <stdio.h>
 
 #include "base/json.h"
@@ -8,9 +8,11 @@
 #include "replica/stats/activity.h"
 
 #define LOUDEST_MAX 10
-/* Without the history: how long ago the slowest requests may have been. */
+/* The number of minutes of slow requests to report, unless the query is
+ * "history". */
 #define SLOW_MINUTES 5
-/* Before a query: the answer names no path that a fence keeps from anybody. */
+/* A query prefix that omits every path that a subtree ACL hides from any
+ * client. */
 #define PUBLIC SLICE_LITERAL("public:")
 
 static void put_latency(struct json *json, const struct activity_latency *times)
@@ -42,7 +44,8 @@ static void put_steps(struct json *json, const struct slow_steps *steps)
     put_known(json, "apply_ms", steps->apply_ms);
 }
 
-/* On average. The histograms count from a write's arrival to each step. */
+/* Returns the average duration of each stage of a write. The histograms measure
+ * from the write's arrival, so consecutive averages are subtracted. */
 static struct slow_steps average_steps(const struct activity_totals *totals)
 {
     int64_t at_ms[INSPECT_STEPS];
@@ -56,7 +59,8 @@ static struct slow_steps average_steps(const struct activity_totals *totals)
             return (struct slow_steps){-1, -1, -1, -1};
         }
         at_ms[i] = (int64_t)((step->sum + count / 2) / count);
-        if (i > 0 && at_ms[i] < at_ms[i - 1]) { /* committed before synced */
+        /* A write can be committed before the local disk has stored it. */
+        if (i > 0 && at_ms[i] < at_ms[i - 1]) {
             at_ms[i] = at_ms[i - 1];
         }
     }
@@ -100,7 +104,8 @@ static void put_text(struct json *json, const char *key, struct slice text,
     json_slice(json, key, shown && text.len > 0 ? text : (struct slice){0});
 }
 
-/* conn NULL: for anybody. */
+/* Returns true if the report may show the path to this client, or to every
+ * client if conn is NULL. */
 static bool may_name(const struct replica *r, const struct conn *conn,
                      struct slice path)
 {

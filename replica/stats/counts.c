@@ -1,5 +1,5 @@
-/* Statistics: reply latencies, and how long elections and synchronization
- * take. */
+/* Maintains the server's statistics, such as reply latencies and the durations
+ * of elections and synchronization. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 #include "replica/stats/activity.h"
@@ -26,8 +26,9 @@ static void summary_add(struct inspect_summary *summary, int64_t ms)
     summary->last = value;
 }
 
-/* Called after each step. An election ends when a leader is known; from then
- * until this server serves it synchronizes. */
+/* Updates the election, synchronization and downtime statistics after each
+ * step. An election ends when a leader is known, and synchronization lasts from
+ * then until this server starts serving. */
 void counts_note_times(struct replica *r)
 {
     struct inspect_times *times = &r->counts.times;
@@ -95,7 +96,9 @@ void count_commit(struct replica *r, const struct txn *txn)
 {
     int64_t ms = r->wall_ms - txn->time_ms;
 
-    if (r->service.serving) { /* otherwise it may be an old txn */
+    /* Skip the old transactions that are replayed before the server is
+     * serving. */
+    if (r->service.serving) {
         histogram_add(&r->counts.commits, ms < 0 ? 0 : (uint64_t)ms);
     }
 }

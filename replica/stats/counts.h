@@ -1,4 +1,6 @@
-/* Statistics, the log of slow requests, and the audit log. */
+/* Declares the server's statistics, the slow request log and the audit log.
+ * Request handlers call these functions as a request passes each stage, and
+ * inspect.h exposes the totals. */
 #ifndef CORRAL_REPLICA_STATS_COUNTS_H
 #define CORRAL_REPLICA_STATS_COUNTS_H
 
@@ -8,42 +10,47 @@
 #include "replica/inspect.h"
 
 /* ---- counts.c */
-/* How long this server took to find a leader, to synchronize with it, and to
- * serve. */
+/* Measures how long this server takes to find a leader and to synchronize with
+ * it, and how long it is unavailable. */
 struct inspect_times {
-    bool looking, serving; /* state after the last step */
+    bool looking, serving; /* The state after the previous step. */
     int64_t looking_since_ms, found_ms, unserving_since_ms;
     struct inspect_summary election, sync, unavailable;
 };
 struct counts {
     uint64_t received, sent;
-    struct inspect_summary latency; /* from request to reply */
+    struct inspect_summary latency; /* The time from request to reply. */
     uint64_t auth_failed, sessions_expired, checkpoints, connections_refused;
     struct inspect_traffic traffic;
     struct inspect_summary checkpoint_ms;
-    uint64_t ops[CLIENT_OPS_COUNT]; /* replies by operation */
+    uint64_t ops[CLIENT_OPS_COUNT]; /* Reply counts by operation. */
     struct inspect_times times;
-    /* Latencies in ms. answers: by enum zk_op_kind. commits: of txns, from the
-     * proposal to the delivery here by the wall clock. */
+    /* Latency histograms in milliseconds. answers is indexed by enum
+     * zk_op_kind. commits measures the wall clock time from a transaction's
+     * proposal until it is applied here. */
     struct histogram answers[ZK_OP_INTERNAL + 1], commits;
-    struct histogram steps[INSPECT_STEPS]; /* of writes, by slow.c */
+    /* The latency of each stage of a write, recorded by slow.c. */
+    struct histogram steps[INSPECT_STEPS];
 };
 
-/* ---- audit.c: only with config.audit_user */
-/* Returns what the audit log needs of a write when the reply is sent. */
+/* ---- audit.c (used only if config.audit_user is set) */
+/* Saves a write request and its client's identity, so that the write can be
+ * audited when its reply is sent. The caller owns the result. */
 struct blob *audit_keep(struct replica *r, const struct conn *conn,
                         struct slice frame);
-/* Writes a line for an answered write, or one for each of its parts. reply is
- * NULL if the leader was lost before its reply came. */
+/* Writes the audit line for a completed write, or one line per operation for a
+ * successful multi. reply is NULL if the leader was lost before it replied. */
 void audit_answer(struct replica *r, const struct blob *kept,
                   const struct client_reply *reply);
 
 /* A committed multi whose audit lines are written over several steps. */
 struct audit_multi {
-    struct blob *kept; /* owned; NULL if there are no lines to write */
+    /* The owned result of audit_keep(), or NULL if there are no lines to
+     * write. */
+    struct blob *kept;
     struct client_request request;
     struct client_reply reply;
-    size_t written; /* number of parts */
+    size_t written; /* The number of operations audited so far. */
 };
 /* Writes lines until the budget is exhausted. Returns true if all are written.
  */
@@ -52,32 +59,41 @@ bool audit_multi_slice(struct replica *r, struct audit_multi *multi);
  * arena. */
 bool audit_decode(const struct blob *kept, struct arena *arena,
                   struct client_request *request);
-/* Writes a line for an ephemeral node that was deleted with its session. */
+/* Writes the audit line for an ephemeral znode that was deleted with its
+ * session. */
 void audit_ephemeral(struct replica *r, uint64_t session_id, struct slice path);
 
 /* ---- slow.c */
 void slow_init(struct replica *r);
 void slow_finish(struct replica *r);
-/* Times of a write on this server: zab appends it, our disk has stored it, a
- * quorum has stored it, it is applied. */
+/* These functions record when a write reaches each stage on this server:
+ * appended by zab, stored by the local disk, stored by a quorum, and
+ * applied. */
 void slow_appended(struct replica *r, const struct store_op *op);
 void slow_synced(struct replica *r, uint64_t seq);
 void slow_committed(struct replica *r, zxid_t zxid);
 void slow_delivered(struct replica *r, zxid_t zxid, const struct txn *txn);
-void slow_end(struct replica *r); /* after a delivery's reply was sent */
-/* Called when a write's reply is sent: counts how long each step took. */
+/* Clears the timings of the applied write after its reply has been sent. */
+void slow_end(struct replica *r);
+/* Adds the stage latencies of the current write to the histograms. Called when
+ * its reply is sent. */
 void slow_count(struct replica *r, int64_t taken_ms);
-/* Where the time of the write that is being answered went, in ms; below 0: not
- * known, as it was refused, or is no write. */
+/* The duration of each stage of the write being answered, in milliseconds. The
+ * values are negative if the request was rejected or is not a write. */
 struct slow_steps {
-    int64_t queue_ms;  /* until the leader's proposal had arrived here */
-    int64_t disk_ms;   /* from then until our disk had stored it */
-    int64_t quorum_ms; /* from then until a quorum had stored it */
-    int64_t apply_ms;  /* from then until the answer */
+    /* From arrival until the leader's proposal reached this server. */
+    int64_t queue_ms;
+    /* From the proposal until the local disk stored the write. */
+    int64_t disk_ms;
+    /* From the local disk write until a quorum stored the write. */
+    int64_t quorum_ms;
+    int64_t apply_ms; /* From the commit until the reply. */
 };
 struct slow_steps slow_steps(const struct replica *r, int64_t taken_ms);
-struct slice slow_path(const struct replica *r); /* "": not known */
-/* Logs a request that took long. */
+/* Returns the path of the write being answered, or an empty slice if it is
+ * unknown. */
+struct slice slow_path(const struct replica *r);
+/* Logs a request that exceeded slow_request_ms. */
 void slow_answered(struct replica *r, const struct conn *conn, enum zk_op op,
                    int32_t xid, int64_t taken_ms);
 

@@ -1,4 +1,4 @@
-/* Keeps a limited number of requests that stand for all of a period. */
+/* Keeps a bounded, evenly spaced sample of the requests in a period. */
 #include "replica/stats/samples.h"
 
 #include "base/mem.h"
@@ -14,7 +14,8 @@ static struct slice copy_to(uint8_t **to, struct slice text)
     return copy;
 }
 
-/* Gives one block, with the texts behind the struct. */
+/* Copies a sample into a single allocation, with its strings after the struct.
+ * The caller must free the result. */
 static struct sample *sample_copy(const struct sample *sample)
 {
     struct slice path = slice_make(sample->path.ptr,
@@ -30,7 +31,8 @@ static struct sample *sample_copy(const struct sample *sample)
     return copy;
 }
 
-/* The first of each two stands for both from now on. */
+/* Halves the number of samples and the sampling rate. The first sample of each
+ * pair then represents both. */
 static void halve(struct samples *samples)
 {
     for (size_t i = 0; i < SAMPLES_MAX / 2; i++) {

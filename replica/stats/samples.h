@@ -1,34 +1,38 @@
-/* Requests that stand for all of a period, each with its path and its client.
- * There are at most SAMPLES_MAX, spread evenly over the period's requests. A
- * zeroed struct is empty. */
+/* A weighted sample of the requests in a period, with the path and client of
+ * each. It holds at most SAMPLES_MAX entries, spread evenly over the period's
+ * requests. A zeroed struct samples is empty. */
 #ifndef CORRAL_REPLICA_STATS_SAMPLES_H
 #define CORRAL_REPLICA_STATS_SAMPLES_H
 
 #include "base/slice.h"
 
 #define SAMPLES_MAX 256
-/* Longer paths are cut. They are longer than the path of any fence then. */
+/* Longer paths are truncated to this length, which still exceeds the path
+ * length of any subtree ACL. */
 #define SAMPLE_PATH_MAX ((size_t)1280)
 
 struct sample {
     struct slice path;
-    struct slice identity; /* "": the client has only an address */
+    struct slice identity; /* Empty if the client has not authenticated. */
     struct slice address;
     uint64_t session_id;
-    uint64_t requests; /* that it stands for */
+    uint64_t requests; /* The number of requests that the sample represents. */
     bool writes;
 };
 
 struct samples {
     struct sample *items[SAMPLES_MAX];
     size_t count;
-    uint64_t skip;    /* samples that follow each kept one and are not kept */
-    uint64_t skipped; /* since the last kept one */
+    uint64_t skip; /* The number of samples to skip after each stored one. */
+    /* The number of samples skipped since the last stored one. */
+    uint64_t skipped;
 };
 
-void samples_finish(struct samples *samples); /* it is empty then */
-/* True: these requests now count for the last kept sample. False: the caller
- * must call samples_keep(), which copies. */
+/* Frees all samples, which leaves the struct empty and reusable. */
+void samples_finish(struct samples *samples);
+/* Returns true if the next sample should be skipped, and adds its requests to
+ * the weight of the last stored sample. Otherwise, the caller must pass the
+ * sample to samples_keep(), which copies it. */
 bool samples_skip(struct samples *samples, uint64_t requests);
 void samples_keep(struct samples *samples, const struct sample *sample);
 

@@ -1,5 +1,6 @@
-/* sessions: a line of JSON for each session that has a connection here, and on
- * the leader for all others, too. A reply has a page of them. */
+/* Produces the sessions report, one page at a time. It has a line of JSON for
+ * each session that is connected to this server. On the leader, it also lists
+ * all other sessions. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -8,24 +9,27 @@
 #include "replica/read/report.h"
 #include "replica/replica_internal.h"
 
-/* Of a session's identities: a client may have many, with long names. */
+/* The limit on the total length of the identities reported for a session,
+ * because a client can have many long ones. */
 #define IDS_BYTES_MAX ((size_t)512)
-#define COST_LINE 8 /* in sessions that are passed over */
-/* A page ends with the ids of some of its sessions: the next page continues
- * behind the latest that still exists. */
+/* The cost of formatting a line, relative to skipping one session. */
+#define COST_LINE 8
+/* The cursor holds the IDs of up to this many sessions from the page. The next
+ * page continues after the latest of them that still exists. */
 #define PLACES 8
 #define PLACES_SIZE (1 + PLACES * 20)
 
 /* The position of a page in the session tables. */
 struct scan {
     const struct session_table *table;
-    struct session *at; /* the last session that it has passed; NULL: none */
+    struct session *at; /* The last session visited, or NULL at the start. */
     uint64_t places[PLACES];
     size_t places_count;
     size_t visits;
 };
 
-/* False: none of the places exists any more. */
+/* Positions the scan at a cursor. Returns false if the cursor is invalid or
+ * none of its sessions exists any longer. */
 static bool find_place(const struct replica *r, struct slice after,
                        struct scan *scan)
 {
@@ -42,7 +46,7 @@ static bool find_place(const struct replica *r, struct slice after,
         scan->table = r->locals;
     }
     if (*rest == '\0') {
-        return true; /* the list's begin */
+        return true; /* A cursor without IDs means the start of the table. */
     }
     while (rest != NULL && scan->at == NULL) {
         uint64_t id;
@@ -56,7 +60,8 @@ static bool find_place(const struct replica *r, struct slice after,
     return scan->at != NULL;
 }
 
-/* Latest first. */
+/* Returns the cursor for the next page, which lists the latest session first.
+ * It is allocated in r->arena. */
 static struct slice name_places(const struct replica *r,
                                 const struct scan *scan)
 {
@@ -71,7 +76,9 @@ static struct slice name_places(const struct replica *r,
     return slice_make(text, len);
 }
 
-/* Keeps the session in the place of the last one, or behind it. */
+/* Records the current session as the latest entry of the cursor. It normally
+ * overwrites the previous entry, and a new entry is started at the given
+ * interval. */
 static void note_place(struct scan *scan, size_t every)
 {
     if (scan->places_count == 0 ||
@@ -89,8 +96,8 @@ static void put_connection(const struct replica *r, const struct conn *conn,
     struct slice address = {0};
     size_t room = IDS_BYTES_MAX;
 
-    connected_ms =
-        connected_ms < 0 ? 0 : connected_ms; /* the clock went back */
+    /* The wall clock may have been set back. */
+    connected_ms = connected_ms < 0 ? 0 : connected_ms;
     json_open(json, "ids", '[');
     for (size_t i = 0; i < conn->auth.count; i++) {
         const struct zk_auth *auth = &conn->auth.items[i];
@@ -117,7 +124,8 @@ static void put_connection(const struct replica *r, const struct conn *conn,
     json_int(json, "watches",
              (int64_t)watch_conn_count(r->watches, conn_id(conn)));
     json_int(json, "connected_ms", connected_ms);
-    /* Each request and ping has an answer. */
+    /* The last reply shows when the client was last heard from, because every
+     * request and ping is answered. */
     json_int(json, "heard_ms",
              conn->counts.last_response_ms == 0
                  ? connected_ms
@@ -161,7 +169,8 @@ enum zk_code sessions_report(struct replica *r, struct report_page *page)
         return ZK_BAD_ARGUMENTS;
     }
     if (!find_place(r, page->after, &scan)) {
-        return ZK_OPERATION_TIMEOUT; /* begin again */
+        /* The cursor is stale, so the client must start again. */
+        return ZK_OPERATION_TIMEOUT;
     }
     while (cost < most && page->lines->len < page->bytes_max) {
         struct session *next = session_next(scan.table, scan.at);

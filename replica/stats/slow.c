@@ -1,21 +1,26 @@
-/* Times of a write's steps on this server: counted for all writes, logged for
- * slow ones. */
+/* Measures when each write is proposed, stored, committed and answered on this
+ * server. The timings feed histograms for all writes and are logged for slow
+ * ones. */
 #include "base/line.h"
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
-/* A write between its proposal and its delivery here */
+/* The timings of a write between its proposal and its application on this
+ * server. */
 struct slow_write {
     zxid_t zxid;
-    uint64_t seq; /* store op that appends it */
+    /* The sequence number of the store operation that appends it. */
+    uint64_t seq;
     int64_t proposed_ms, synced_ms, committed_ms;
-    struct slice path; /* set in delivered only */
+    struct slice path; /* Set only in slow.delivered. */
 };
 struct slow {
-    struct ring writes; /* struct slow_write, by rising zxid */
-    /* How many of the oldest writes have reached this step. */
+    /* Writes in progress (struct slow_write), in zxid order. */
+    struct ring writes;
+    /* The numbers of writes at the front of the queue that have been synced and
+     * committed. */
     size_t synced, committed;
-    /* The write that is being answered; zxid 0: none. */
+    /* The write being answered. Its zxid is 0 if there is none. */
     struct slow_write delivered;
 };
 
@@ -88,7 +93,7 @@ void slow_end(struct replica *r)
 static void note_step(struct replica *r, enum inspect_step step, int64_t at_ms,
                       int64_t taken_ms)
 {
-    if (at_ms >= taken_ms) { /* 0: this step was skipped */
+    if (at_ms >= taken_ms) { /* at_ms is 0 if the stage was skipped. */
         histogram_add(&r->counts.steps[step], (uint64_t)(at_ms - taken_ms));
     }
 }
@@ -97,7 +102,7 @@ void slow_count(struct replica *r, int64_t taken_ms)
 {
     const struct slow_write *write = &r->slow->delivered;
 
-    if (write->zxid != 0) { /* otherwise it was refused */
+    if (write->zxid != 0) { /* A rejected write has no timings. */
         note_step(r, INSPECT_PROPOSED, write->proposed_ms, taken_ms);
         note_step(r, INSPECT_SYNCED, write->synced_ms, taken_ms);
         note_step(r, INSPECT_COMMITTED, write->committed_ms, taken_ms);
@@ -118,7 +123,8 @@ struct slow_steps slow_steps(const struct replica *r, int64_t taken_ms)
     if (write->proposed_ms == 0) {
         return (struct slow_steps){-1, -1, -1, -1};
     }
-    if (synced_ms == 0) { /* a quorum was faster */
+    /* A quorum stored the write before the local disk did. */
+    if (synced_ms == 0) {
         synced_ms = write->committed_ms;
     }
     return (struct slow_steps){
@@ -136,7 +142,8 @@ struct slice slow_path(const struct replica *r)
     return r->slow->delivered.path;
 }
 
-/* In ms since the request arrived. Nothing if the write had no such step. */
+/* Appends the milliseconds from the request's arrival to a stage, unless the
+ * write skipped that stage. */
 static void put_step(struct line *way, const char *name, int64_t at_ms,
                      int64_t taken_ms)
 {

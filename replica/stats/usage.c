@@ -1,6 +1,8 @@
-/* load with the query "usage PATH": which clients of this server use PATH and
- * each of its children. Its pages have the sampled requests of the last minute,
- * then the watches, then the fences. docs/wire-protocol.md has the lines. */
+/* Produces the usage report (the load request with the query "usage PATH"),
+ * which shows the clients of this server that use PATH and each of its
+ * children. The pages list the sampled requests of the last minute, then the
+ * watches, and then the subtree ACLs. docs/wire-protocol.md describes the
+ * format. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,14 +15,15 @@
 #include "replica/stats/activity.h"
 
 #define PLACE_DIGITS_MAX 18
-#define LINE_BYTES 48 /* without its texts */
+/* The approximate size of a line, excluding its strings. */
+#define LINE_BYTES 48
 #define PATH_BYTES_PER_UNIT 64
 
-/* What one session does in one child. */
+/* One session's use of one child of PATH. */
 struct use {
-    struct slice name; /* absent: at PATH itself */
+    struct slice name; /* The name of the child, or absent for PATH itself. */
     uint64_t session_id;
-    struct slice identity, address; /* of samples */
+    struct slice identity, address; /* Set only for sampled requests. */
     uint64_t reads, writes, watches;
 };
 
@@ -30,8 +33,8 @@ struct page {
     struct slice path;
     struct use *uses;
     size_t count;
-    size_t units; /* of work that are left */
-    size_t bytes; /* of the reply that are left, roughly */
+    size_t units; /* The remaining units of work for this page. */
+    size_t bytes; /* The approximate number of bytes left in the reply. */
 };
 
 static bool has_room(const struct page *page)
@@ -45,8 +48,8 @@ static void spend(struct page *page, size_t units, size_t bytes)
     page->bytes -= min_size(bytes, page->bytes);
 }
 
-/* True if path is root or below it. *name is then the child of root that path
- * is in, or absent. */
+/* Returns true if path is root or a descendant of it. Sets *name to the child
+ * of root that contains path, or to an absent slice if path is root. */
 static bool child_of(struct slice root, struct slice path, struct slice *name)
 {
     *name = (struct slice){0};
@@ -62,7 +65,8 @@ static bool child_of(struct slice root, struct slice path, struct slice *name)
     return true;
 }
 
-/* Adds a use at path, if it belongs to the report. */
+/* Adds a use of path to the page, if the path is within the report's subtree
+ * and the client may read it. */
 static void add(struct page *page, struct slice path, struct use use)
 {
     path.len = min_size(path.len, SAMPLE_PATH_MAX);
@@ -74,7 +78,7 @@ static void add(struct page *page, struct slice path, struct use use)
     }
 }
 
-/* ---- The parts. Each returns where the next page begins. ----------------- */
+/* ---- Report sections. Each function returns the cursor of the next page. */
 
 static struct slice place(struct replica *r, char part, uint64_t number)
 {
@@ -84,7 +88,8 @@ static struct slice place(struct replica *r, char part, uint64_t number)
                       (size_t)snprintf(text, 24, "%c%" PRIu64, part, number));
 }
 
-/* at: a period's number times SAMPLES_MAX, and a sample's. */
+/* Adds sampled requests to the page. at is the starting position, computed as
+ * the period number times SAMPLES_MAX plus the sample index. */
 static struct slice add_samples(struct page *page, uint64_t at)
 {
     const struct activity *activity = page->r->activity;
@@ -137,7 +142,8 @@ static struct slice add_watches(struct page *page, uint64_t at)
     return place(page->r, 'f', 0);
 }
 
-/* Puts a fence if it is at or above PATH, or at one of its children. */
+/* Writes a line for a subtree ACL if it is on PATH, on an ancestor of PATH or
+ * on one of its children. */
 static void put_fence(struct page *page, const struct fence *fence,
                       struct buf *out)
 {
@@ -162,8 +168,9 @@ static void put_fence(struct page *page, const struct fence *fence,
     spend(page, COST_USAGE_LINE, LINE_BYTES + name.len);
 }
 
-/* at: how many fences earlier pages have passed. A path would name the place
- * better, but may be that of a fence behind another. */
+/* Writes the subtree ACLs, skipping the first `at` of them, which earlier pages
+ * covered. A path would be a more stable cursor, but could reveal a subtree ACL
+ * that another one hides. */
 static struct slice put_fences(struct page *page, uint64_t at, struct buf *out)
 {
     const struct map *map = &page->r->fences.table->by_path;
@@ -216,7 +223,8 @@ static void put_use(const struct use *use, struct buf *out)
     buf_append_text(out, "\n");
 }
 
-/* Puts a line for each session and child. */
+/* Writes one line for each combination of session and child, merging duplicate
+ * entries. */
 static void put_uses(struct page *page, struct buf *out)
 {
     qsort(page->uses, page->count, sizeof(*page->uses), compare_uses);
@@ -243,7 +251,8 @@ static void put_period(const struct replica *r, struct buf *out)
                r->now_ms - first->begin_ms);
 }
 
-/* Reads the number behind the part's letter. */
+/* Parses the position that follows the section letter in a cursor. Returns
+ * false if it is invalid. */
 static bool read_place(struct slice after, uint64_t *at)
 {
     *at = 0;
