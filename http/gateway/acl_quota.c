@@ -1,4 +1,5 @@
-/* ACLs and quotas. */
+/* Implements /v1/acl and /v1/quota. As in ZooKeeper, the quota of a path is
+ * stored in a limits znode and a stats znode under /zookeeper/quota. */
 #include <stdio.h>
 #include <string.h>
 
@@ -59,15 +60,18 @@ void api_acl_set(struct call *call)
     call_if(call, OF_ACL, set_acl);
 }
 
-/* ---- quotas -------------------------------------------------------------- */
+/* ---- Reading quotas ---- */
 
-/* A call about the node below /zookeeper/quota that belongs to its path. */
+/* The state of a quota request. node is the znode under /zookeeper/quota that
+ * corresponds to the request's path, and limits and stats are its children. */
 struct quota_call {
     struct call *call;
     struct quota quota;
     char *node, *limits, *stats;
 };
 
+/* Allocates the state of a quota request. Replies with an error and returns
+ * NULL if the path is the root or the gateway uses a chroot. */
 static struct quota_call *quota_begin(struct call *call)
 {
     const char *hosts = call->session->ensemble->options.hosts;
@@ -89,7 +93,8 @@ static struct quota_call *quota_begin(struct call *call)
     return quota;
 }
 
-/* Returns the call, which is still to be answered. */
+/* Frees the quota state and returns its call, which the caller must still reply
+ * to. */
 static struct call *quota_free(struct quota_call *quota)
 {
     struct call *call = quota->call;
@@ -101,7 +106,8 @@ static struct call *quota_free(struct quota_call *quota)
     return call;
 }
 
-/* code: of what was asked, or answered. */
+/* Replies with an error and frees the quota state if code, the result of
+ * sending a request or of its reply, is an error. */
 static void quota_ask(struct quota_call *quota, int code)
 {
     if (code != CORRAL_OK) {
@@ -156,7 +162,7 @@ void api_quota_get(struct call *call)
     }
 }
 
-/* ---- setting one --------------------------------------------------------- */
+/* ---- Setting a quota ---- */
 
 static void on_quota_done(void *arg, const struct corral_result *result)
 {
@@ -167,8 +173,8 @@ static void on_quota_done(void *arg, const struct corral_result *result)
     }
 }
 
-/* The limits and the use in one multi: servers count as soon as there are
- * limits. */
+/* Creates the limits znode and the stats znode in one multi, because the
+ * servers start tracking usage as soon as the limits exist. */
 static void on_quota_path(void *arg, const struct corral_result *result)
 {
     static const char nothing_yet[] = "count=0,bytes=0";
@@ -205,7 +211,9 @@ static void on_quota_set(void *arg, const struct corral_result *result)
     }
 }
 
-/* Is there a quota above or below? The last part has what stands below. */
+/* Returns true if an ancestor or a descendant of the path has a quota. The last
+ * part of the result lists the children of the quota znode, and the other parts
+ * are the limits of the ancestors. */
 static bool has_others(const struct corral_result *result)
 {
     const struct corral_result *below = &result->parts[result->parts_count - 1];
@@ -235,6 +243,8 @@ static int write_limits(struct quota_call *quota)
     return code;
 }
 
+/* Handles the probe for fence support, and rejects a nested quota if the server
+ * lacks it. */
 static void on_fences(void *arg, const struct corral_result *result)
 {
     if (result->code == CORRAL_UNIMPLEMENTED) {
@@ -260,9 +270,9 @@ static void on_line(void *arg, const struct corral_result *result)
     quota_ask(quota, code);
 }
 
-/* Servers without fences check only the nearest node with a quota. There,
- * quotas above or below one another would not both hold: looks for them, all in
- * one request. */
+/* Looks for quotas on the ancestors and descendants of the path, in a single
+ * multi. Servers that do not support fences enforce only the nearest quota, so
+ * nested quotas would not work on them. */
 static int ask_line(struct quota_call *quota)
 {
     char *above = mem_copy_text(quota->node), *slash;
@@ -297,7 +307,8 @@ static void on_quota_exists(void *arg, const struct corral_result *result)
     quota_ask(arg, result->code == CORRAL_OK ? ask_line(arg) : result->code);
 }
 
-/* What a read answers can be changed and sent back, as a whole. */
+/* Validates the request body. The read-only fields of a GET response are
+ * accepted, so that a client can edit that response and send it back. */
 static bool check_quota(const struct call *call, cJSON *json, struct buf *why)
 {
     const char *path;
@@ -343,9 +354,10 @@ void api_quota_set(struct call *call)
     cJSON_Delete(json);
 }
 
-/* ---- deleting one -------------------------------------------------------- */
+/* ---- Deleting a quota ---- */
 
-/* Parents that are empty go, too. */
+/* Continues upward and deletes each ancestor under /zookeeper/quota that has
+ * become empty. */
 static void on_parent_deleted(void *arg, const struct corral_result *result)
 {
     struct quota_call *quota = arg;

@@ -1,4 +1,5 @@
-/* POST /v1/forget: erases old values from the history of all servers. */
+/* Implements POST /v1/forget, which redacts old values from the history of all
+ * servers. */
 #include "http/gateway/history_calls.h"
 
 static void answer_forgotten(struct call *call, struct reports *reports)
@@ -46,8 +47,9 @@ void api_forget_post(struct call *call)
         forget_at_all(call);
         return;
     }
-    /* May the caller forget this? Only this server sees the caller's address.
-     * Up to zxid 0 there is nothing to erase. */
+    /* Check the caller's permission on this server first, because only this
+     * server sees the caller's address. A redaction up to zxid 0 performs the
+     * check without erasing anything. */
     call_ask(call, corral_history(call->client, call->path, &options,
                                   on_permission, call));
 }

@@ -1,4 +1,5 @@
-/* Calls that are answered by reports of all servers. */
+/* Queues and runs the API calls that need a report from every server.
+ * Collecting reports blocks, so each collection runs on a background thread. */
 #include <string.h>
 
 #include "base/mem.h"
@@ -8,22 +9,28 @@
 enum {
     ASK_MS = 3000,
     ASKED_MAX = 100,
-    ASKING_MAX = 4 /* of them at once: each opens a session at each server */
+    /* The maximum number of concurrent collections. Each collection opens a
+     * session on every server. */
+    ASKING_MAX = 4
 };
 
+/* A queued or running collection of reports for one API call. */
 struct asking {
-    struct list link; /* in gateway->asked */
+    struct list link; /* entry in gateway->asked */
     struct background *background;
-    struct call *call; /* the listener's thread only */
-    bool begun;        /* the same; false: it waits for others to end */
+    struct call *call; /* accessed only on the listener thread */
+    /* False while the job is queued. Accessed only on the listener thread. */
+    bool begun;
     enum zk_op op;
-    const char *query; /* static text, or NULL */
-    char *forgotten;   /* instead of those two: a path; or NULL */
+    const char *query; /* a static string, or NULL */
+    /* The path to redact, or NULL. If set, op and query are not used. */
+    char *forgotten;
     bool recursive;
     answer_reports_fn *answer;
     struct own_access own;
     struct server_login login;
-    struct buf user; /* what login and own.access.client.sasl... point to */
+    /* the storage for the credentials in login and in own's SASL options */
+    struct buf user;
     struct reports reports;
 };
 
@@ -69,8 +76,9 @@ static struct asking *find_waiting(const struct gateway *gateway)
 
 static void on_asked(void *arg);
 
-/* Begins as many of those that wait as may be asked at once. An answer may
- * bring the next call of the same connection, which changes the list. */
+/* Starts queued jobs until the concurrency limit is reached. The list is
+ * searched again for each job, because sending a reply can dispatch the
+ * connection's next request, which modifies the list. */
 static void ask_next(struct gateway *gateway)
 {
     struct asking *asking;
@@ -80,7 +88,9 @@ static void ask_next(struct gateway *gateway)
         asking->begun = true;
         gateway->asking_count++;
         if (http_is_gone(asking->call->request)) {
-            on_asked(asking); /* no server was asked */
+            /* The client has disconnected, so complete the job without querying
+             * any server. */
+            on_asked(asking);
             free_asking(asking);
         } else {
             background_start(&asking->background, gateway,
@@ -102,8 +112,9 @@ static void on_asked(void *arg)
     ask_next(gateway);
 }
 
-/* The caller has proved to be an administrator here. The other servers accept
- * this server's operator. */
+/* Uses the operator credentials in file, which the other servers also accept.
+ * The HTTP client must already have been verified as an administrator on this
+ * server. */
 static void log_in_as_operator(struct asking *asking, const char *file)
 {
     const char *why;
@@ -138,7 +149,8 @@ static void log_in_as_caller(struct asking *asking,
     }
 }
 
-/* Takes asking, which has the question and its answer. */
+/* Queues the job and takes ownership of it. Replies with 503 if the queue is
+ * full or the gateway is stopping. */
 static void enqueue(struct call *call, struct asking *asking, bool as_operator)
 {
     struct gateway *gateway = call->session->gateway;
@@ -193,7 +205,8 @@ void api_reports_end(struct gateway *gateway)
 
         list_remove(&asking->link);
         if (asking->begun) {
-            background_drop(&asking->background); /* may free asking */
+            /* This call may free the job. */
+            background_drop(&asking->background);
         } else {
             free_asking(asking);
         }

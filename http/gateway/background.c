@@ -1,4 +1,5 @@
-/* Runs work on a thread, and reports its end to the listener's. */
+/* Runs blocking work on a detached thread, and reports its completion to the
+ * listener thread. */
 #include "http/gateway/background.h"
 
 #include <pthread.h>
@@ -8,8 +9,11 @@
 #include "io/thread.h"
 
 struct background {
-    struct http *http;        /* NULL: dropped; under the lock */
-    struct background **slot; /* the listener's thread only */
+    /* NULL if the work was abandoned. Protected by the lock. */
+    struct http *http;
+    /* the owner's pointer to this struct; accessed only on the listener
+     * thread */
+    struct background **slot;
     struct background_work work;
 };
 
@@ -70,7 +74,9 @@ void background_drop(struct background **slot)
     struct background *background = *slot;
 
     if (background != NULL) {
-        *slot = NULL; /* it may be in arg */
+        /* Clear the slot first, because it may be inside arg, which the worker
+         * can free as soon as the work is abandoned. */
+        *slot = NULL;
         (void)pthread_mutex_lock(&lock);
         background->http = NULL;
         (void)pthread_mutex_unlock(&lock);

@@ -1,8 +1,10 @@
-/* Lists of children, a page at a time.
+/* Implements /v1/children, which lists a znode's children in pages, and
+ * /v1/count.
  *
- * Servers give whole lists, in no order. So the last list that a session has
- * read is kept, and used as long as the node's stat says that it is still true:
- * turning the pages of 100,000 children costs the servers one list. */
+ * Servers return the complete list, unsorted. Each session therefore caches the
+ * last list that it read, and reuses it while the znode's stat shows no change.
+ * Paging through 100,000 children then requires only one listing from the
+ * servers. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,25 +14,29 @@
 enum {
     PAGE = 1000,
     PAGE_MAX = 10000,
-    KEPT_MAX = 4 << 20,      /* bytes of a list that is kept */
-    KEPT_ALL_MAX = 32 << 20, /* the same of all sessions */
-    ASKED = 256, /* bytes that the library needs for a request on its way */
+    KEPT_MAX = 4 << 20, /* the maximum size of one cached list, in bytes */
+    /* the maximum size of all sessions' cached lists, in bytes */
+    KEPT_ALL_MAX = 32 << 20,
+    /* the approximate bytes that the client library uses per outstanding
+     * request */
+    ASKED = 256,
 };
 
 struct names {
     char *path;
-    struct corral_stat stat; /* of the node when the list was read */
-    struct buf text;         /* the names, each with a NUL */
-    const char **items;      /* sorted */
+    struct corral_stat stat; /* the parent's stat when the list was read */
+    struct buf text;         /* the NUL-terminated names */
+    const char **items;      /* pointers into text, sorted by name */
     size_t count;
 };
 
-/* A page whose children's stats are being read. */
+/* A page of children for which the stats are being read. */
 struct page {
     struct call *call;
-    struct corral_stat stat; /* of the parent */
-    size_t behind;           /* children behind the last one */
-    size_t count, missing;   /* answers that are missing */
+    struct corral_stat stat; /* the parent's stat */
+    size_t behind;           /* the number of children after this page */
+    /* the number of items, and of outstanding stat requests */
+    size_t count, missing;
     struct item {
         struct page *page;
         char *name;
@@ -39,7 +45,7 @@ struct page {
     } items[];
 };
 
-/* Names in their order, a part of all. */
+/* A contiguous range of the sorted list of children. */
 struct part {
     const char *const *items;
     size_t count, behind;
@@ -68,7 +74,9 @@ void api_names_drop(struct api_session *session)
     }
 }
 
-/* False: it is too long, or there are too many. */
+/* Replaces the session's cached list with names and takes ownership of it.
+ * Returns false, without taking ownership, if a cache size limit would be
+ * exceeded. */
 static bool keep(struct api_session *session, struct names *names)
 {
     size_t size = size_of(names);
@@ -82,6 +90,8 @@ static bool keep(struct api_session *session, struct names *names)
     return true;
 }
 
+/* Returns true if names is the cached list for path, and neither the children
+ * nor the ACL have changed since it was read. */
 static bool is_true_still(const struct names *names, const char *path,
                           const struct corral_stat *stat)
 {
@@ -152,7 +162,8 @@ static void on_item(void *arg, const struct corral_result *result)
 {
     struct item *item = arg;
 
-    if (result->code == CORRAL_OK) { /* else it has just been deleted */
+    /* An error means that the child was deleted after the listing. */
+    if (result->code == CORRAL_OK) {
         item->found = true;
         item->stat = *result->stat;
     }
@@ -171,7 +182,9 @@ static void read_stats(struct call *call, const struct part *part)
     page->stat = *part->stat;
     page->behind = part->behind;
     page->count = part->count;
-    page->missing = part->count + 1; /* until all are asked for */
+    /* The extra count keeps the page alive until all requests have been
+     * sent. */
+    page->missing = part->count + 1;
     http_hold(call->request, part->count * (sizeof(struct item) + ASKED));
     for (size_t i = 0; i < part->count; i++) {
         struct item *item = &page->items[i];
@@ -192,6 +205,8 @@ static void read_stats(struct call *call, const struct part *part)
     }
 }
 
+/* Replies with the first page of the range, and reads the children's stats
+ * first if the request asks for them. */
 static void answer(struct call *call, const struct part *part)
 {
     struct part shown = *part;
@@ -234,12 +249,14 @@ static void on_page(void *arg, const struct corral_result *result)
                                 .stat = result->stat});
 }
 
+/* Replies with the names that follow the "after" parameter. */
 static void answer_from(struct call *call, const struct names *names)
 {
     const char *after = http_query(call->request, "after");
     size_t from = 0, to = names->count;
 
-    while (after != NULL && from < to) { /* the first one behind it */
+    /* Use binary search to find the first name that sorts after the cursor. */
+    while (after != NULL && from < to) {
         size_t middle = from + (to - from) / 2;
 
         if (strcmp(names->items[middle], after) <= 0) {
@@ -261,7 +278,8 @@ static void on_list(void *arg, const struct corral_result *result)
     bool kept;
 
     if (code == CORRAL_MARSHALLING_ERROR) {
-        /* Too long for one reply: Corral's servers give pages themselves. */
+        /* The list is too long for one reply, so use server-side paging, which
+         * only Corral supports. */
         code = corral_children_page(call->client, call->path,
                                     http_query(call->request, "after"), on_page,
                                     call);
@@ -314,7 +332,7 @@ void api_children_get(struct call *call)
              corral_exists(call->client, call->path, NULL, on_stat, call));
 }
 
-/* ---- their number -------------------------------------------------------- */
+/* ---- /v1/count ---- */
 
 static void on_count(void *arg, const struct corral_result *result)
 {

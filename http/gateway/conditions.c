@@ -1,13 +1,16 @@
-/* On what conditions a call is done: If-Match, If-None-Match (RFC 9110, 13) and
- * the parameter version.
+/* Implements conditional requests with If-Match and If-None-Match (RFC 9110,
+ * section 13) and with the "version" query parameter.
  *
- * An entity tag has numbers of the node's stat: "VERSION-CZXID-PZXID-OTHER",
- * where an ACL's version is aversion, and OTHER the version that the first
- * number is not. The first two tell which data it is of, also when the node was
- * deleted and created again; the rest changes with what else an answer shows.
- * "VERSION" alone is any node's. Weak tags, W/"...", count as strong ones, also
- * for If-Match: proxies make ours weak when they compress an answer, and they
- * still identify the data. */
+ * An entity tag is built from the znode's stat as "VERSION-CZXID-PZXID-OTHER".
+ * For data, VERSION is the data version and OTHER is the ACL version; for an
+ * ACL, the two are swapped. The first two numbers identify the content, even if
+ * the znode was deleted and re-created. The other two change with the rest of
+ * the stat in the response. A tag that consists only of VERSION matches any
+ * znode with that version.
+ *
+ * Weak tags (W/"...") are treated as strong tags, even for If-Match. Proxies
+ * weaken tags when they compress a response, but the tags still identify the
+ * content. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +22,9 @@ enum { NUMBERS = 4 };
 
 struct tag {
     int64_t numbers[NUMBERS];
-    size_t count; /* 0: not one of ours */
+    /* the number of valid numbers, or 0 if the tag is not in the gateway's
+     * format */
+    size_t count;
 };
 
 static struct tag tag_of(enum tagged what, const struct corral_stat *stat)
@@ -44,7 +49,8 @@ void call_add_tag(struct call *call, enum tagged what,
     http_add_header(call->request, "ETag", text);
 }
 
-/* Numbers with "-" between, until end. */
+/* Parses the hyphen-separated numbers between text and end into tag. Sets
+ * tag->count to 0 if the text has another format. */
 static void read_numbers(const char *text, const char *end, struct tag *tag)
 {
     tag->count = 0;
@@ -66,8 +72,9 @@ static void read_numbers(const char *text, const char *end, struct tag *tag)
     }
 }
 
-/* Takes the next tag of a list, and moves behind it. False: the end, or, where
- * *list is not at its end, malformed. */
+/* Parses the next entity tag of a comma-separated list, and advances *list past
+ * it. Returns false at the end of the list or on a syntax error. After a syntax
+ * error, *list is not at the end of the string. */
 static bool take_tag(const char **list, struct tag *tag)
 {
     const char *at = *list + strspn(*list, ", \t"), *end;
@@ -80,7 +87,8 @@ static bool take_tag(const char **list, struct tag *tag)
     }
     read_numbers(at + 1, end, tag);
     *list = end + 1;
-    return strchr(", \t", **list) != NULL; /* or the end */
+    /* strchr() also matches the terminating NUL. */
+    return strchr(", \t", **list) != NULL;
 }
 
 static bool is_sound(const char *list)
@@ -95,7 +103,8 @@ static bool is_sound(const char *list)
     return *list == '\0';
 }
 
-/* Is it a tag of what has this one? whole: of all that an answer shows. */
+/* Returns true if tag matches there, the znode's current tag. Compares all
+ * numbers in tag if whole is true, and otherwise only the version and czxid. */
 static bool is_same(const struct tag *tag, const struct tag *there, bool whole)
 {
     size_t count = whole || tag->count < 2 ? tag->count : 2;
@@ -108,7 +117,8 @@ static bool is_same(const struct tag *tag, const struct tag *there, bool whole)
     return count > 0;
 }
 
-/* Has one of the headers of this name a tag of what is there? */
+/* Returns true if any request header with the given name contains "*" or a tag
+ * that matches the znode's current tag. */
 static bool has_tag(const struct call *call, const char *header,
                     const struct tag *there, bool whole)
 {
@@ -134,7 +144,8 @@ static bool has_header(const struct call *call, const char *name)
     return http_header(call->request, name) != NULL;
 }
 
-/* Answers what is no list of tags. */
+/* Checks the syntax of If-Match and If-None-Match. If either is invalid,
+ * replies with 400 and returns false. */
 static bool are_sound(struct call *call)
 {
     static const char *const headers[] = {"If-Match", "If-None-Match"};
@@ -157,20 +168,22 @@ static bool are_sound(struct call *call)
     return true;
 }
 
-/* The library has no reason for it, but may keep one of an earlier call. */
+/* Replies with 412. Clears the client library's error reason first, because it
+ * may be left over from an earlier request. */
 static void fail(struct call *call)
 {
     reason_set("");
     call_fail(call, CORRAL_BAD_VERSION, call->path);
 }
 
-/* ---- reads --------------------------------------------------------------- */
+/* ---- Reads ---- */
 
 bool call_wants(struct call *call, enum tagged what,
                 const struct corral_stat *stat)
 {
     struct tag there = tag_of(what, stat);
-    /* Bare data do not show the rest of the stat. */
+    /* A raw response does not include the stat, so only the content must
+     * match. */
     bool whole = http_query(call->request, "raw") == NULL;
 
     if (!are_sound(call)) {
@@ -190,22 +203,26 @@ bool call_wants(struct call *call, enum tagged what,
     return true;
 }
 
-/* ---- writes -------------------------------------------------------------- */
+/* ---- Writes ---- */
 
 bool call_may_create(struct call *call)
 {
     if (!are_sound(call)) {
         return false;
     }
-    if (has_header(call, "If-Match")) { /* nothing is there yet */
+    /* If-Match can never be satisfied by a znode that does not exist yet. */
+    if (has_header(call, "If-Match")) {
         fail(call);
         return false;
     }
-    return true; /* a create replaces nothing, as If-None-Match wants it */
+    /* A create never overwrites a znode, so it always satisfies
+     * If-None-Match. */
+    return true;
 }
 
-/* Of ?version=, which may also be an entity tag without its quotes. count 0:
- * any. False: refused. */
+/* Parses the "version" query parameter, which may also be an entity tag without
+ * quotes. Sets tag->count to 0 if any version is acceptable. If the value is
+ * invalid, replies with 400 and returns false. */
 static bool read_version(struct call *call, struct tag *tag)
 {
     const char *text = http_query(call->request, "version");
@@ -223,8 +240,9 @@ static bool read_version(struct call *call, struct tag *tag)
     return true;
 }
 
-/* The only version that may be replaced, as far as that can be said without
- * asking for the node. False: it cannot. */
+/* Returns true if the request's conditions reduce to a single expected version
+ * (or -1), which is stored in *version. Returns false if the znode's stat is
+ * needed to evaluate them. */
 static bool is_plain(const struct call *call, const struct tag *wanted,
                      int32_t *version)
 {
@@ -266,8 +284,9 @@ static void on_there(void *arg, const struct corral_result *result)
         fail(call);
         return;
     }
-    /* A write in between changes the version. Only a node that is deleted and
-     * created again in this moment could be mistaken. */
+    /* Pass the version that was checked, so that a concurrent write makes this
+     * write fail. Only a znode that is deleted and re-created in the meantime
+     * could go undetected. */
     call->write(call, (int32_t)there.numbers[0]);
 }
 

@@ -1,9 +1,10 @@
-/* How all servers of an ensemble are: GET /v1/ensemble.
+/* Implements GET /v1/ensemble, which reports the status of all servers.
  *
- * All calls that come while the servers are asked, and soon after, share the
- * answer: a hundred open consoles cost the servers as much as one. Callers who
- * may not read the members have an answer of their own, with the servers that
- * the gateway was given, and those that tell everybody who the others are. */
+ * Requests that arrive during a poll of the servers, or shortly after it, share
+ * its result, so a hundred open web consoles cause no more load than one.
+ * Callers who may not read /zookeeper/config use a separate poll. That poll
+ * covers only the gateway's configured servers and the members that those
+ * servers disclose without authentication. */
 
 #include <event2/event.h>
 
@@ -24,17 +25,19 @@ struct waiter {
     struct call *call;
 };
 
-/* What the caller may know. */
+/* A pending read of /zookeeper/config, which determines whether the caller may
+ * see the membership. */
 struct reading {
-    struct call *call;  /* NULL: it did not wait for that */
-    struct event *late; /* without a quorum nobody may be able to say */
+    struct call *call; /* NULL if the call stopped waiting for the read */
+    /* Limits the wait, because the read may never complete without a quorum. */
+    struct event *late;
 };
 
-/* What the thread works on. */
+/* The input and the result of the background thread that polls the servers. */
 struct asking {
-    struct survey *survey; /* the listener's thread only */
+    struct survey *survey; /* accessed only on the listener thread */
     struct own_access own;
-    char *members; /* for servers_ask() */
+    char *members; /* the known membership, which is passed to servers_ask() */
     struct servers servers;
 };
 
@@ -65,7 +68,8 @@ static void answer(struct call *call, const struct survey *survey)
     call_free(call);
 }
 
-/* Answers all waiting calls: with what was heard, or with nothing. */
+/* Replies to all waiting calls, with the result of the poll if heard is true,
+ * and otherwise with 503. */
 static void answer_all(struct survey *survey, bool heard)
 {
     while (!list_empty(&survey->waiting)) {
@@ -104,7 +108,8 @@ static void ask_servers(void *arg)
                       &why);
 }
 
-/* may_read: the caller, the members. */
+/* Replies from a recent poll, or waits for a new one. may_read is true if the
+ * caller may read the membership. */
 static void answer_by_survey(struct call *call, bool may_read)
 {
     struct ensemble *ensemble = call->session->ensemble;
@@ -171,7 +176,8 @@ void api_ensemble_get(struct call *call)
     static const struct timeval connects = {0, CONNECT_MS * 1000L};
     struct reading *reading;
 
-    /* Without a quorum the last known members count. */
+    /* While the client is disconnected, for example without a quorum, use the
+     * last known membership. */
     if (corral_state(call->client) != CORRAL_STATE_CONNECTED &&
         call->session->reads_members) {
         answer_by_survey(call, true);

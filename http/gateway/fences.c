@@ -1,4 +1,5 @@
-/* The calls of /v1/fences. */
+/* Implements /v1/fences, which lists, sets and removes subtree ACLs
+ * (fences). */
 #include <string.h>
 
 #include "base/mem.h"
@@ -8,7 +9,8 @@
 #include "http/gateway/input.h"
 #include "proto/path.h"
 
-/* problem: with the call's path, or NULL. False: refused. */
+/* Replies with 400 and returns false if the gateway uses a chroot or if
+ * problem, an error message about the request's path, is not NULL. */
 static bool may_begin(struct call *call, const char *problem)
 {
     if (strchr(call->session->ensemble->options.hosts, '/') != NULL) {
@@ -20,9 +22,10 @@ static bool may_begin(struct call *call, const char *problem)
     return problem == NULL;
 }
 
-/* ---- the list ------------------------------------------------------------ */
+/* ---- Listing fences ---- */
 
-/* reports: NULL if the servers were not asked. */
+/* Replies with the list of fences. reports contains the servers' counts of
+ * denied requests, or is NULL if the counts were not requested. */
 static void answer_fences(struct call *call, struct reports *reports)
 {
     struct json *json = call_begin(call, NULL);
@@ -52,7 +55,9 @@ static void on_list(void *arg, const struct corral_result *result)
         answer_fences(call, NULL);
     } else if (call->fences->count == 0) {
         answer_fences(call, &(struct reports){0});
-    } else { /* only the superuser can have read a fence */
+    } else {
+        /* The operator credentials are safe to use here, because only the
+         * superuser can have read a fence. */
         api_reports_ask(call, ZK_OP_LOAD, FENCES_QUERY,
                         call->session->ensemble->operator_file != NULL,
                         answer_fences);
@@ -70,12 +75,12 @@ void api_fences_get(struct call *call)
     }
 }
 
-/* ---- changes ------------------------------------------------------------- */
+/* ---- Changing fences ---- */
 
 struct fence_call {
     struct call *call;
     struct fence_change change;
-    struct arena *arena; /* has this struct, and the ACL */
+    struct arena *arena; /* the arena that holds this struct and the ACL */
 };
 
 static void on_changed(void *arg, const struct corral_result *result)
@@ -96,7 +101,8 @@ static const char *copy_text(struct arena *arena, const char *text)
         .ptr;
 }
 
-/* Copies the ACL, with its passwords hashed. NULL, or why not. */
+/* Copies the ACL into the change and hashes its passwords. Returns NULL on
+ * success, or a static error message. */
 static const char *take_acl(struct fence_call *asked,
                             const struct corral_acl_list *acl)
 {

@@ -1,5 +1,6 @@
-/* /v1/find and /v1/du: what Corral's servers find, page by page. subtree.c
- * walks over the tree of servers that cannot search. */
+/* Implements /v1/find and /v1/du with Corral's server-side search, one page at
+ * a time. For servers that do not support searching, subtree.c traverses the
+ * tree instead. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,16 +14,18 @@ struct search {
     struct call *call;
     struct search_request asked;
     bool asking, done;
-    int tries; /* left, to reach a server that cannot search */
+    /* the remaining attempts to reconnect before falling back to a traversal */
+    int tries;
     struct found_totals totals;
-    /* du: the child whose sums are not complete yet; or "" */
+    /* For du, the path of the child whose totals are being accumulated. Empty
+     * if there is none. */
     struct buf child;
     struct found_sums child_sums;
 };
 
 static void go_on(void *arg);
 
-/* ---- parameters ---------------------------------------------------------- */
+/* ---- Parameters ---- */
 
 /* Parses the query parameters. Returns false after rejecting the call. */
 static bool take_parameters(struct call *call, struct search_request *asked)
@@ -53,7 +56,7 @@ static bool take_parameters(struct call *call, struct search_request *asked)
     return call_number(call, "limit", 1, INT64_MAX, &asked->limit);
 }
 
-/* ---- the answer ---------------------------------------------------------- */
+/* ---- Response ---- */
 
 static struct json *begin_line(struct call *call, const char *path)
 {
@@ -85,6 +88,8 @@ static struct slice child_of(const char *root, const char *path)
     return slice_make(path, name + strcspn(path + name, "/"));
 }
 
+/* Writes one search result, or for du, adds it to the totals of the child that
+ * contains it. */
 static void take(struct search *search, const struct corral_result *part)
 {
     struct found_sums sums = found_sums_of_part(&search->asked.find, part);
@@ -123,8 +128,9 @@ static void finish(struct search *search)
     mem_free(search);
 }
 
-/* Apache's server ends the connection after an operation that it does not know:
- * waits for the next one. */
+/* Falls back to a client-side traversal once the client has reconnected.
+ * ZooKeeper closes the connection when it receives an unknown operation such as
+ * find. */
 static void on_connected(void *arg, const struct corral_result *result)
 {
     struct search *search = arg;
@@ -142,6 +148,8 @@ static void on_connected(void *arg, const struct corral_result *result)
     mem_free(search);
 }
 
+/* Ends the call with an error, or falls back to a traversal if the server does
+ * not support find. */
 static void fail(struct search *search, int code)
 {
     struct call *call = search->call;
@@ -184,7 +192,8 @@ static void on_page(void *arg, const struct corral_result *result)
     go_on(search);
 }
 
-/* After a page, when the client has taken the answer so far, or has gone. */
+/* Requests the next page or completes the response. Called after each page, and
+ * when the HTTP client has consumed the output or disconnected. */
 static void go_on(void *arg)
 {
     struct search *search = arg;

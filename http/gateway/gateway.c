@@ -1,4 +1,5 @@
-/* Finds what a request asks for. */
+/* Routes requests under /v1 to their handlers, validates their parameters, and
+ * creates and stops the gateway. */
 #include "http/gateway/gateway.h"
 
 #include <event2/event.h>
@@ -13,21 +14,23 @@
 #include "http/csrf.h"
 #include "http/gateway/gateway_internal.h"
 
-/* What a call takes beside its parameters. */
+/* The inputs that a route accepts in addition to its query parameters. */
 enum takes {
-    PATH = 1,       /* of a node, behind the call's name; none is "/" */
-    GIVEN_PATH = 2, /* the same, which must be there */
+    /* An optional znode path after the route name. The default is "/". */
+    PATH = 1,
+    GIVEN_PATH = 2, /* A required znode path after the route name. */
     BODY = 4,
     CONDITIONS = 8, /* If-Match and If-None-Match */
 };
 
-/* What stands behind /v1/, and what it takes. Nothing else is let through: what
- * a call does not know must not be the call without it. */
+/* The routes under /v1/ and the inputs that each one accepts. Any other input
+ * is rejected, because silently ignoring it could change the meaning of a
+ * request. */
 static const struct route {
     const char *name;
-    enum http_method method; /* GET answers HEAD, too */
+    enum http_method method; /* GET routes also handle HEAD. */
     int takes;
-    call_fn *fn; /* NULL: answer_about() */
+    call_fn *fn; /* NULL for /v1 itself, which answer_about() handles */
     const char *parameters;
 } routes[] = {
     {"", HTTP_GET, 0, NULL, ""},
@@ -85,7 +88,8 @@ static const struct route {
 };
 enum { ROUTES_COUNT = ARRAY_SIZE(routes) };
 
-/* Reads that the history answers if they have ?at=. */
+/* Maps each read handler to the handler that reads from the history instead
+ * when the request has the "at" parameter. */
 static const struct {
     call_fn *present, *past;
 } reads[] = {{api_node_get, past_node_get},
@@ -94,8 +98,8 @@ static const struct {
              {api_tree_get, past_tree_get},
              {api_export_get, past_export_get}};
 
-/* Parameters without a value, which are there or not; and those that may be
- * there several times. */
+/* flags names the boolean query parameters, which need no value. lists names
+ * the parameters that may be repeated. */
 static const char flags[] =
     "raw base64 nodata ephemeral sequential container parents stat "
     "history addresses refused trial state recursive values deleted";
@@ -148,8 +152,9 @@ static bool is_repeated(struct http_request *request, size_t i)
     return false;
 }
 
-/* Answers a parameter that the call does not know, or that says nothing
- * certain. Numbers are checked where they are read. */
+/* Validates the query parameter with index i. If it is unknown, repeated or an
+ * invalid flag, replies with 400 and returns false. Numeric values are
+ * validated by the handlers. */
 static bool check_parameter(const struct route *route,
                             struct http_request *request, size_t i)
 {
@@ -178,7 +183,8 @@ static bool check_parameter(const struct route *route,
     return true;
 }
 
-/* The caller's identity must be certain, too. */
+/* Replies with 400 and returns false if an authentication or session header is
+ * repeated, because the caller's identity would be ambiguous. */
 static bool is_one_caller(struct http_request *request)
 {
     static const char *const headers[] = {"Authorization", "Corral-Login",
@@ -194,15 +200,17 @@ static bool is_one_caller(struct http_request *request)
     return true;
 }
 
-/* Some programs send an object with each request, an empty one if there is
- * nothing to say. */
+/* Returns true if the body is empty or "{}". Some HTTP clients send an empty
+ * object with every request. */
 static bool says_nothing(struct slice body)
 {
     body = slice_trim(body);
     return body.len == 0 || slice_equal_text(body, "{}");
 }
 
-/* rest: what stands behind the call's name. */
+/* Returns true if the route accepts the request's parameters, path, body and
+ * headers. Otherwise, replies with 400. rest is the part of the URL path after
+ * the route name. */
 static bool check_request(const struct route *route,
                           struct http_request *request, const char *rest)
 {
@@ -233,7 +241,8 @@ static bool check_request(const struct route *route,
     return is_one_caller(request);
 }
 
-/* Names those by which the call is made. */
+/* Rejects the request's method, and lists the methods that the route
+ * supports. */
 static void refuse_method(struct http_request *request, const char *name,
                           size_t len)
 {
@@ -254,7 +263,8 @@ static void refuse_method(struct http_request *request, const char *name,
     buf_finish(&allowed);
 }
 
-/* NULL: answered. */
+/* Returns the route for a valid request. Otherwise, replies with an error and
+ * returns NULL. */
 static const struct route *find_route(struct http_request *request,
                                       const char *name, size_t len)
 {
@@ -414,7 +424,9 @@ static void begin_stop(void *arg)
         survey_end(&gateway->ensembles[i].surveys[1]);
     }
     api_reports_end(gateway);
-    gateway->sessions_count++; /* nobody else posts the semaphore */
+    /* Hold an extra count so that freeing the last session does not also post
+     * the semaphore. */
+    gateway->sessions_count++;
     api_session_end_all(gateway);
     gateway->sessions_count--;
     if (gateway->sessions_count == 0) {

@@ -1,7 +1,7 @@
-/* The JSON gateway: /v1 of a listener, over clients of the library.
- * docs/http.md is its contract.
+/* Serves the JSON API under /v1 on an HTTP listener, by translating each
+ * request into requests of the client library. docs/http.md specifies the API.
  *
- * Thread: all of it runs on the listener's. Nothing blocks it. */
+ * The gateway runs on the listener thread and never blocks that thread. */
 #ifndef CORRAL_HTTP_GATEWAY_GATEWAY_H
 #define CORRAL_HTTP_GATEWAY_GATEWAY_H
 
@@ -11,31 +11,37 @@
 
 struct gateway;
 
-/* The client that makes a call. */
+/* Identifies the HTTP client that sent a request. */
 struct gateway_caller {
     const struct sockaddr_storage *address;
-    const char *certificate; /* its id, or NULL */
+    /* the identity from the TLS client certificate, or NULL */
+    const char *certificate;
 };
 
 struct gateway_ensemble {
-    const char *name;                     /* shown to people, and in URLs */
-    const struct corral_options *options; /* hosts, TLS; the gateway sets the
-                                             rest. What its pointers point to
-                                             lives as long as the gateway. */
-    /* For servers in this process: gives a socket that is connected to them, or
-     * -1. NULL: the hosts are dialled. */
+    const char *name; /* the name that is displayed and used in URLs */
+    /* The hosts and TLS settings. The gateway sets the other options. The
+     * referenced strings must outlive the gateway. */
+    const struct corral_options *options;
+    /* If the server runs in this process, returns a socket that is connected to
+     * it, or -1 on failure. If this is NULL, the gateway connects to the hosts
+     * over the network. */
     int (*connect)(void *arg, const struct gateway_caller *caller);
     void *arg;
-    /* A name and password are a SASL user's, unless the call says else. */
+    /* If true, Basic credentials are used for SASL, unless the Corral-Login
+     * header selects digest authentication. */
     bool sasl;
-    /* For servers in this process: credentials for the other servers, for
-     * callers that are administrators here. NULL: the callers' own. */
+    /* If the server runs in this process, the file with the operator
+     * credentials. They are used to query the other servers on behalf of
+     * callers who are administrators on this server. If this is NULL, each
+     * caller's own credentials are used. */
     const char *operator_file;
 };
 
-/* At least one ensemble: the first is meant where none is named. Copied. Adds
- * its route; before http_start(). sessions_max: clients of the library, each
- * with up to three descriptors. */
+/* Creates the gateway and registers its route. Must be called before
+ * http_start(). The ensembles are copied. There must be at least one, and the
+ * first is the default for requests that name none. sessions_max limits the
+ * number of sessions, each of which uses up to three file descriptors. */
 struct gateway *gateway_create(struct http *http,
                                const struct gateway_ensemble *ensembles,
                                size_t count, size_t sessions_max);
@@ -46,15 +52,19 @@ typedef const char *gateway_admit_fn(void *arg,
  * 403 if admit refuses it. Call this function before http_start(). */
 void gateway_restrict(struct gateway *gateway, gateway_admit_fn *admit,
                       void *arg);
-/* For servers in this process, while they still answer: closes all sessions and
- * opens no others. Any thread. */
+/* Closes all sessions and refuses new ones. An in-process server calls this
+ * while it can still process the close requests. May be called from any
+ * thread. */
 void gateway_close(struct gateway *gateway);
 bool gateway_has_sessions(const struct gateway *gateway);
-/* Ends all sessions, waiting at most a second for the servers to hear of it;
- * those of servers in this process are left, as these answer no more.
- * Any thread but the listener's; before http_stop(), while the listener runs.
- * gateway_destroy() comes after that. */
+/* Closes all sessions, and waits up to one second for the servers to
+ * acknowledge. Sessions on an in-process server are abandoned instead, because
+ * that server no longer replies.
+ *
+ * Must be called before http_stop(), while the listener is running, and not
+ * from the listener thread. Call gateway_destroy() afterwards. */
 void gateway_stop(struct gateway *gateway);
-void gateway_destroy(struct gateway *gateway); /* NULL is fine */
+/* Frees the gateway. Accepts NULL. */
+void gateway_destroy(struct gateway *gateway);
 
 #endif

@@ -1,9 +1,12 @@
-/* What the calls of the gateway share.
+/* Declares the types and helpers that the gateway's request handlers share.
  *
- * gateway.c finds the call, checks its parameters and finds its session;
- * nodes.c, children.c, subtree.c, find.c, access.c, multi.c, watch.c, locks.c,
- * line.c answer. A call is asked of a client of the library, whose callback
- * answers the HTTP request, whether its client still listens or not. */
+ * Each HTTP request is represented by a struct call. gateway.c finds the route,
+ * validates the parameters, selects a session and invokes the handler. The
+ * handler sends an asynchronous request through the session's client, and the
+ * callback sends the HTTP response, even if the HTTP client has disconnected.
+ *
+ * Every function that completes the response also frees the call, so the call
+ * must not be used afterwards. */
 #ifndef CORRAL_HTTP_GATEWAY_GATEWAY_INTERNAL_H
 #define CORRAL_HTTP_GATEWAY_GATEWAY_INTERNAL_H
 
@@ -20,12 +23,12 @@
 #include "http/gateway/background.h"
 #include "http/gateway/gateway.h"
 
-/* The last answer to GET /v1/ensemble. */
+/* The cached response to GET /v1/ensemble, and the poll that refreshes it. */
 struct survey {
-    struct buf answer;   /* JSON */
-    int64_t answered_ms; /* 0: never */
-    struct list waiting; /* calls that want the answer that is being made */
-    struct background *asking; /* asks the servers; or NULL */
+    struct buf answer;   /* the JSON response */
+    int64_t answered_ms; /* when the last poll completed, or 0 if none has */
+    struct list waiting; /* the calls that are waiting for the current poll */
+    struct background *asking; /* the running poll, or NULL */
 };
 
 struct ensemble {
@@ -33,104 +36,134 @@ struct ensemble {
     struct corral_options options;
     int (*connect)(void *arg, const struct gateway_caller *caller);
     void *arg;
-    bool sasl; /* names and passwords are for SASL, unless a call says digest */
-    char *operator_file; /* or NULL */
-    /* ensemble.c: */
-    struct buf members;       /* text of /zookeeper/config */
-    struct survey surveys[2]; /* [1]: for callers who may read it */
+    /* Use SASL for Basic credentials, unless a request selects digest. */
+    bool sasl;
+    char *operator_file; /* the file with the operator credentials, or NULL */
+    /* The following fields belong to ensemble.c. */
+    struct buf members; /* the last known content of /zookeeper/config */
+    /* Index 1 is for callers who may read /zookeeper/config, and index 0 for
+     * all others. */
+    struct survey surveys[2];
 };
 
 struct gateway {
     struct http *http;
     struct ensemble *ensembles;
     size_t ensembles_count;
-    struct list sessions; /* of struct api_session: those that calls may use */
-    atomic_size_t sessions_count; /* all, those that are closing included */
+    /* the struct api_session entries that new calls may use */
+    struct list sessions;
+    /* the number of sessions, including those that are closing */
+    atomic_size_t sessions_count;
     size_t sessions_max;
-    size_t names_held; /* bytes of all sessions' names */
-    struct list asked; /* api_reports.c: calls that wait for all servers */
-    size_t asked_count, asking_count; /* of them; that have a thread */
-    size_t comparing_count;  /* plans.c: differences and plans in the making */
+    size_t names_held; /* the total bytes of the sessions' cached child lists */
+    /* the report collections that are queued or running (api_reports.c) */
+    struct list asked;
+    /* the number of report collections, and how many of them are running */
+    size_t asked_count, asking_count;
+    /* the number of diffs and plans that are being computed (plans.c) */
+    size_t comparing_count;
     gateway_admit_fn *admit; /* NULL admits every request */
     void *admit_arg;
     struct event *sweep;
-    bool closing; /* no new sessions */
+    bool closing; /* New sessions are refused. */
     bool stopping;
-    void *stopped; /* sem_t that gateway_stop() waits for */
+    void *stopped; /* the sem_t that gateway_stop() waits on */
 };
 
 /* ---- session.c ----------------------------------------------------------- */
 
-/* One client of the library. Calls with a token have their own, others share
- * one for each client address, identity and ensemble. */
+/* A ZooKeeper session that the gateway uses on behalf of HTTP clients. A
+ * dedicated session is identified by a token. Requests without a token share
+ * one session per combination of client address, identity and ensemble. */
 struct api_session {
     struct gateway *gateway;
     struct ensemble *ensemble;
     struct corral *client;
     struct list link;
-    char token[GUARD_TOKEN_SIZE];    /* "": shared */
-    char *key;                       /* of a shared one; it holds credentials */
-    struct sockaddr_storage address; /* of the client that made it */
-    char *certificate;               /* that client's; NULL: none */
-    /* The credentials of its calls: "name:password", or if by_sasl is set the
-     * name and the password, each with a NUL; empty: none. */
+    char token[GUARD_TOKEN_SIZE]; /* empty for a shared session */
+    /* The lookup key of a shared session. It contains credentials. */
+    char *key;
+    /* the address of the HTTP client that created the session */
+    struct sockaddr_storage address;
+    /* the identity from that client's TLS certificate, or NULL */
+    char *certificate;
+    /* The session's credentials as "name:password". If by_sasl is set, the name
+     * and password are separate NUL-terminated strings. Empty for an anonymous
+     * session. */
     struct buf user;
     bool by_sasl;
     int idle_max_ms;
     int64_t idle_since_ms;
-    bool opening;         /* POST /v1/session waits for the servers */
-    bool reads_members;   /* it has read /zookeeper/config */
-    bool walks;           /* its servers neither search nor list sessions */
-    size_t users;         /* calls that are being answered */
-    bool over;            /* closed when its last call is answered */
-    bool closing, closed; /* the client */
-    struct http_request *close_call; /* answered when all is over; or NULL */
-    struct list locks;               /* of locks.c */
-    struct names *names; /* of children.c: the list that was read last */
+    bool opening; /* POST /v1/session is waiting for the connection. */
+    /* The session has permission to read /zookeeper/config. */
+    bool reads_members;
+    /* The servers support neither find nor session reports, so fallbacks are
+     * used. */
+    bool walks;
+    size_t users; /* the number of calls in progress */
+    /* The session has ended, and closes when its last call completes. */
+    bool over;
+    bool closing, closed; /* the progress of closing the client */
+    /* the DELETE request to reply to once the session is closed, or NULL */
+    struct http_request *close_call;
+    /* the locks that the session holds or waits for (locks.c) */
+    struct list locks;
+    struct names *names; /* the cached list of children, or NULL (children.c) */
 };
 
-/* The session that a request means, held until api_session_release(). NULL: the
- * request was answered, as there is none. */
+/* Returns the session for a request, and opens a shared session if necessary.
+ * The caller must call api_session_release(). On failure, replies with an error
+ * and returns NULL. */
 struct api_session *api_session_find(struct gateway *gateway,
                                      struct http_request *request);
-/* The same, but a new one with a token: its time-out is the parameter's. */
+/* Like api_session_find(), but creates a dedicated session with a new token.
+ * The "timeout" query parameter sets the session timeout. */
 struct api_session *api_session_create(struct gateway *gateway,
                                        struct http_request *request);
 void api_session_release(struct api_session *session);
-/* No call will find it any more. */
+/* Removes the session from the gateway so that no new call can use it. The
+ * session is closed when its last call completes. */
 void api_session_end(struct api_session *session);
 void api_session_sweep(struct gateway *gateway, int64_t now_ms);
-/* Calls that are not answered yet end with CLOSING. */
+/* Closes all sessions. Calls in progress fail with CORRAL_CLOSING. */
 void api_session_end_all(struct gateway *gateway);
 
 /* ---- call.c: one request ------------------------------------------------- */
 
-enum tagged { OF_DATA, OF_ACL }; /* what has the version or entity tag */
+/* Selects whether a version or entity tag refers to a znode's data or to its
+ * ACL. */
+enum tagged { OF_DATA, OF_ACL };
 struct call;
-/* version: which may be replaced; -1: any. */
+/* Performs a conditional write. version is the expected version, or -1 for any
+ * version. */
 typedef void call_write_fn(struct call *call, int32_t version);
 
 struct call {
     struct api_session *session;
-    struct corral *client; /* the session's */
+    struct corral *client; /* the session's client */
     struct http_request *request;
-    const char *path;           /* the node's; lives as long as the request */
-    bool has_parents;           /* POST /v1/node: they were made */
-    enum tagged condition_of;   /* what call_if() compares */
-    call_write_fn *write;       /* called by call_if() if the conditions hold */
-    struct corral_result *line; /* of a lock, until its sessions are known */
-    struct fence_list *fences;  /* until the servers have counted */
-    struct buf out;             /* the answer: call_begin() */
+    const char *path; /* the znode path, valid as long as the request */
+    /* POST /v1/node has already created the missing parents. */
+    bool has_parents;
+    /* whether call_if() checks the data version or the ACL version */
+    enum tagged condition_of;
+    call_write_fn *write; /* called by call_if() if the conditions hold */
+    /* a lock's wait queue, saved while the session reports are collected */
+    struct corral_result *line;
+    /* the fences, saved while the counts of denied requests are collected */
+    struct fence_list *fences;
+    struct buf out; /* the response body, started by call_begin() */
     struct json json;
     bool streams; /* call_write_line() has begun the response */
 };
 
-/* Begins the object that call_answer() sends; path: its first field, or NULL.
- */
+/* Starts the JSON object that call_answer() sends. Unless path is NULL, it is
+ * written as the first field. */
 struct json *call_begin(struct call *call, const char *path);
-/* Frees the call, too: the last thing that is done with it. */
+/* Sends the object from call_begin() with the given HTTP status, and frees the
+ * call. */
 void call_answer(struct call *call, int status);
-void call_answer_nothing(struct call *call); /* 204 */
+void call_answer_nothing(struct call *call); /* Replies with 204 No Content. */
 void call_answer_raw(struct call *call, struct slice data);
 /* Sends the object from call_begin() as one line of a streamed response. */
 void call_write_line(struct call *call);
@@ -142,54 +175,67 @@ void call_fail_lines(struct call *call, int code, const char *about);
 /* Registers resume to run when the client has consumed the output so far or has
  * disconnected. NULL removes the registration. */
 void call_on_resume(struct call *call, void (*resume)(void *arg), void *arg);
-/* Sends the object with the status of a code of the library. */
+/* Sends the object from call_begin() with the HTTP status that corresponds to a
+ * client error code. */
 void call_answer_error(struct call *call, int code);
-/* code: of the library; about: a path, or NULL. */
+/* Replies with the error for a client error code. about is the affected path,
+ * or NULL. */
 void call_fail(struct call *call, int code, const char *about);
-/* The same with a message that says more than the code's text; or NULL. */
+/* Like call_fail(), but uses message instead of the code's default text, unless
+ * message is NULL. */
 void call_fail_as(struct call *call, int code, const char *message);
-/* False: code is an error about its node, and the call has failed. */
+/* Returns true if code is CORRAL_OK. Otherwise, replies with an error for the
+ * call's path and returns false. */
 bool call_check(struct call *call, int code);
-/* A request's callback that answers 204, or that it has failed. */
+/* A request callback that replies with 204 on success, and otherwise with the
+ * error. arg is the call. */
 void call_on_done(void *arg, const struct corral_result *result);
-/* Answers with the stat of a node. */
+/* Replies with the path and stat of a znode. */
 void call_answer_stat(struct call *call, int status, const char *path,
                       const struct corral_stat *stat);
-/* Checks what a function of the library returned. If it is OK, the function's
- * callback answers the call. */
+/* Checks the result of submitting an asynchronous request, and replies with an
+ * error if that failed. Otherwise, the request's callback must reply. */
 void call_ask(struct call *call, int code);
 void call_refuse(struct call *call, int status, const char *name,
                  const char *message);
-/* 400 for what the caller sent. Frees why. */
+/* Replies with 400 and the message in why, and frees why. */
 void call_refuse_input(struct call *call, const char *name, struct buf *why);
-/* 503: http_may_last() says no. */
+/* Replies with 503 and Retry-After, for example when http_may_last() refuses
+ * another long-lived request. */
 void call_busy(struct call *call);
-/* For a call whose request is answered without call_answer(). */
+/* Frees the call. Use this function if the response was sent without the
+ * helpers above. */
 void call_free(struct call *call);
 
-/* False: refused, as its session is shared. what: wants one of its own. */
+/* Returns true if the call uses a dedicated session. Otherwise, replies with
+ * 400 and returns false. what names the feature that requires the session. */
 bool call_has_own_session(struct call *call, const char *what);
-/* Of ?name=; leaves *value where there is none. False: refused. */
+/* Parses the query parameter name as an integer between least and most. Leaves
+ * *value unchanged if the parameter is absent. If it is invalid, replies with
+ * 400 and returns false. */
 bool call_number(struct call *call, const char *name, int64_t least,
                  int64_t most, int64_t *value);
-/* The same before there is a call. False: answered. */
+/* Like call_number(), for a request that does not have a struct call yet. */
 bool request_number(struct http_request *request, const char *name,
                     int64_t least, int64_t most, int64_t *value);
 
 /* ---- conditions.c: If-Match, If-None-Match, ?version= -------------------- */
 
-/* Adds the header ETag. */
+/* Adds the ETag header to the response. */
 void call_add_tag(struct call *call, enum tagged what,
                   const struct corral_stat *stat);
-/* Checks the conditions of a read. False: answered. */
+/* Evaluates If-Match and If-None-Match for a read. Returns true if the read may
+ * proceed. Otherwise, replies with 304 or an error and returns false. */
 bool call_wants(struct call *call, enum tagged what,
                 const struct corral_stat *stat);
-/* May a node be created? False: answered. */
+/* Returns true if the request's conditions allow creating a znode. Otherwise,
+ * replies with an error and returns false. */
 bool call_may_create(struct call *call);
-/* Writes if the conditions hold, else answers. */
+/* Calls write if the request's conditions are met, and otherwise replies with
+ * an error. */
 void call_if(struct call *call, enum tagged what, call_write_fn *write);
 
-/* ---- the calls ----------------------------------------------------------- */
+/* ---- Request handlers ---- */
 
 typedef void call_fn(struct call *call);
 call_fn api_node_get, api_node_create, api_node_set, api_node_delete;
@@ -203,43 +249,48 @@ call_fn api_sync_post, api_multi_post, api_whoami_get;
 call_fn api_watch_get, api_changes_get, api_ensemble_get;
 call_fn api_lock_get, api_lock_post, api_lock_delete;
 call_fn api_log_get, api_history_get, api_forget_post;
-call_fn api_diff_get, api_undo, api_revert, api_undelete; /* GET and POST */
-/* past.c: the reads with ?at= */
+/* These handlers serve both GET and POST. */
+call_fn api_diff_get, api_undo, api_revert, api_undelete;
+/* The handlers for reads with the "at" parameter, in history_reads.c. */
 call_fn past_node_get, past_acl_get, past_children_get, past_tree_get,
     past_export_get;
 call_fn api_session_post, api_session_get, api_session_delete;
 
-/* Finds by reading each node, for servers that cannot search. */
+/* Runs find or du by reading every znode of the subtree, for servers that do
+ * not support searching. */
 void subtree_find(struct call *call, const struct search_request *asked);
 /* Sends one znode of an export, preceded by the header if it is the first. */
 struct export_node;
 void subtree_write_export(struct call *call, const struct export_node *node);
 
-void api_names_drop(struct api_session *session); /* children.c */
-void api_locks_drop(
-    struct api_session *session); /* locks.c: before its client ends */
+/* Frees the session's cached list of children. */
+void api_names_drop(struct api_session *session);
+/* Destroys the session's locks. Must be called before its client is closed. */
+void api_locks_drop(struct api_session *session);
 
 call_fn api_sessions_get, api_sessions_delete, api_load_get;
 
-/* api_reports.c */
-/* Answers with what all servers have reported. */
+/* ---- api_reports.c ---- */
+/* Replies to a call after the reports of all servers have been collected. */
 typedef void answer_reports_fn(struct call *call, struct reports *reports);
-/* Asks all servers with the caller's credentials, or with operator_file for a
- * caller that has proved to be an administrator here. query: static text, or
- * NULL. */
+/* Collects a report from every server and then calls answer. Uses the caller's
+ * credentials, or the operator credentials if as_operator is true, in which
+ * case the caller must already have been verified as an administrator. query
+ * must be a static string or NULL. */
 void api_reports_ask(struct call *call, enum zk_op op, const char *query,
                      bool as_operator, answer_reports_fn *answer);
-/* Has all servers forget: with operator_file if there is one, so the caller
- * must have proved the right to it here. */
+/* Sends a redaction to every server and then calls answer. Uses the operator
+ * credentials if they are configured, so the caller's permission must already
+ * have been verified on this server. */
 void api_reports_forget(struct call *call, const struct forget_request *request,
                         answer_reports_fn *answer);
-/* Answers waiting calls without waiting for servers. */
+/* Fails all pending report calls with 503, without waiting for the servers. */
 void api_reports_end(struct gateway *gateway);
 
-/* ensemble.c */
+/* ---- ensemble.c ---- */
 void survey_init(struct survey *survey);
 void survey_finish(struct survey *survey);
-/* Answers waiting calls without waiting for servers. */
+/* Abandons the running poll and fails the waiting calls with 503. */
 void survey_end(struct survey *survey);
 
 #endif

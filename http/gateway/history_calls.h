@@ -1,18 +1,24 @@
-/* What the calls about the history share: log.c, past.c, plans.c and
- * api_forget.c. */
+/* Declares the helpers that the history handlers in log.c, history_reads.c,
+ * plans.c and api_forget.c share. */
 #ifndef CORRAL_HTTP_GATEWAY_HISTORY_CALLS_H
 #define CORRAL_HTTP_GATEWAY_HISTORY_CALLS_H
 
 #include "client-lib/history/moment_text.h"
 #include "http/gateway/gateway_internal.h"
 
-/* For a server whose index is behind: less than proxies wait. */
+/* How long a query waits for a server's history index to catch up. This is
+ * shorter than common proxy timeouts. */
 #define HISTORY_WAIT_MS 20000
 
-/* Of ?name=; leaves *moment where there is none. False: refused. */
+/* Parses the query parameter name as a time or zxid. Leaves *moment unchanged
+ * if the parameter is absent. If it is invalid, replies with 400 and returns
+ * false. */
 bool call_moment(struct call *call, const char *name, struct moment *moment);
-int call_depth(const struct call *call); /* by ?recursive */
-/* False: the page has an error, and the call has failed. */
+/* Returns CORRAL_ALL_DEPTHS if the request has the "recursive" parameter, and
+ * otherwise 0. */
+int call_depth(const struct call *call);
+/* Returns true if the history query succeeded. Otherwise, replies with the
+ * page's error and returns false. */
 bool call_check_page(struct call *call, const struct corral_page *page);
 
 #endif

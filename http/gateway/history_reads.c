@@ -1,5 +1,6 @@
-/* Reads with ?at=: a node, its ACL, its children or its subtree as they were.
- * The answers have the form of those about the present. */
+/* Implements reads with the "at" parameter, which return a znode, its ACL, its
+ * children or its subtree at an earlier point in time. The responses have the
+ * same format as those of ordinary reads. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,21 +14,24 @@
 enum { CHILDREN = 1000, CHILDREN_MAX = 10000 };
 
 struct past;
-/* Answers the call, or goes on with the next page. */
+/* Processes one page of results, and then either completes the response or
+ * requests the next page. */
 typedef void take_page_fn(struct past *past, const struct corral_page *page);
 
 struct past {
     struct call *call;
     struct corral_history_options options;
     take_page_fn *take;
-    char *next;   /* of the last page; NULL: there is no other */
-    int64_t zxid; /* what the moment meant */
-    int notes;    /* of the first page */
-    bool known;   /* those two */
+    char *next; /* the cursor for the next page, or NULL after the last page */
+    int64_t zxid; /* the zxid that the requested point in time resolved to */
+    int notes;    /* the corral_page_note flags of the first page */
+    bool known;   /* True once zxid and notes are set. */
     bool asking;  /* a page request is outstanding */
     int64_t limit, shown;
-    int64_t seen;            /* children, with those up to ?after= */
-    struct corral_stat stat; /* of their parent */
+    /* the number of children seen, including those skipped by the "after"
+     * parameter */
+    int64_t seen;
+    struct corral_stat stat; /* the parent's stat, when listing children */
 };
 
 static void past_free(struct past *past)
@@ -36,7 +40,8 @@ static void past_free(struct past *past)
     mem_free(past);
 }
 
-/* For answers whose body has no place for it. */
+/* Reports the resolved zxid in response headers, because raw responses and
+ * exports cannot include it in the body. */
 static void add_headers(const struct past *past)
 {
     struct http_request *request = past->call->request;
@@ -66,7 +71,8 @@ static void fail(struct past *past, const struct corral_page *page)
 {
     struct call *call = past->call;
 
-    buf_finish(&call->out); /* a list of children that was begun */
+    /* Discard any partially written list of children. */
+    buf_finish(&call->out);
     if (call->streams) {
         json_page_error(call_begin(call, NULL), page, call->path);
         end_lines(past);
@@ -96,8 +102,9 @@ static void on_page(void *arg, const struct corral_page *page)
     past->take(past, page);
 }
 
-/* At first, after a page, and when the client has taken the answer so far or
- * has gone. */
+/* Requests the next page, unless a request is outstanding or the HTTP client is
+ * slow to read. Also called when the client has consumed the output or
+ * disconnected. */
 static void ask(void *arg)
 {
     struct past *past = arg;
@@ -152,9 +159,10 @@ static void begin(struct call *call, take_page_fn *take, int depth, int flags)
     ask(past);
 }
 
-/* ---- one node ------------------------------------------------------------ */
+/* ---- Single znodes ---- */
 
-/* Why an entry has no data; NULL: it has them. */
+/* Returns a message that explains why the entry's data is unavailable, or NULL
+ * if it is available. */
 static const char *why_no_data(const struct corral_entry *node)
 {
     return (node->flags & CORRAL_ENTRY_FORGOTTEN) != 0
@@ -166,7 +174,8 @@ static const char *why_no_data(const struct corral_entry *node)
                : NULL;
 }
 
-/* A state that cannot be given as it was asked for. */
+/* Fails the read because a znode cannot be returned as requested. why is the
+ * explanation. */
 static void fail_at(struct past *past, int code,
                     const struct corral_entry *node, const char *why)
 {
@@ -188,7 +197,8 @@ static void take_raw(struct past *past, const struct corral_entry *node)
     }
 }
 
-/* NULL: the call has failed, or goes on with the next page. */
+/* Returns the page's single entry. If the page is empty, requests the next page
+ * or fails with CORRAL_NO_NODE, and returns NULL. */
 static const struct corral_entry *only_node(struct past *past,
                                             const struct corral_page *page)
 {
@@ -238,7 +248,7 @@ void past_acl_get(struct call *call)
     begin(call, take_node, 0, CORRAL_HISTORY_EXACT_ACLS);
 }
 
-/* ---- its children -------------------------------------------------------- */
+/* ---- Children ---- */
 
 static void take_child(struct past *past, const struct corral_entry *child)
 {
@@ -269,7 +279,7 @@ static void take_children(struct past *past, const struct corral_page *page)
 
     for (size_t i = 0; i < page->entries_count && past->shown < past->limit;
          i++) {
-        if (call->out.len == 0) { /* the parent comes first */
+        if (call->out.len == 0) { /* The first entry is the parent. */
             past->stat = page->entries[i].stat;
             json_open(call_begin(call, call->path), "children", '[');
         } else {
@@ -294,9 +304,10 @@ void past_children_get(struct call *call)
     begin(call, take_children, 1, 0);
 }
 
-/* ---- its subtree --------------------------------------------------------- */
+/* ---- Subtrees ---- */
 
-/* False: there is no more to ask for. */
+/* Requests the next page. Returns false if there are no more pages or the limit
+ * has been reached. */
 static bool go_on(struct past *past)
 {
     if (past->next == NULL || past->shown >= past->limit) {
@@ -338,7 +349,8 @@ void past_tree_get(struct call *call)
     begin(call, take_tree, CORRAL_ALL_DEPTHS, 0);
 }
 
-/* False: an import could not create the node as it was: the call has failed. */
+/* Sends one znode of an export. Fails the call and returns false if the znode's
+ * data or ACL is unavailable, because an import could not restore it. */
 static bool write_export_node(struct past *past,
                               const struct corral_entry *node)
 {
@@ -364,7 +376,8 @@ static bool write_export_node(struct past *past,
     return true;
 }
 
-/* The last line has no moment, as an import takes no other keys. */
+/* Sends one page of an export. The trailer omits the resolved zxid, because an
+ * import rejects unknown keys. */
 static void take_export(struct past *past, const struct corral_page *page)
 {
     bool root = strcmp(past->call->path, "/") == 0;

@@ -1,4 +1,4 @@
-/* JSON that people send or import, as what the library takes. */
+/* Parses and validates the JSON in request bodies and in export files. */
 #include "http/gateway/input.h"
 
 #include <string.h>
@@ -12,18 +12,18 @@
 
 enum type {
     TYPE_TEXT,
-    TYPE_DATA, /* bytes, which may come as base64; null: none */
-    TYPE_ID,   /* the same, but never null, and without zero bytes */
+    TYPE_DATA, /* a string, base64 data, or null for no data */
+    TYPE_ID,   /* a string or base64 data without NUL bytes */
     TYPE_NUMBER,
     TYPE_BOOL,
-    TYPE_ANY /* its reader checks the type */
+    TYPE_ANY /* The code that reads the value checks its type. */
 };
 
-/* Every key that a body, or a line of an export, may have. */
+/* All keys that may appear in a request body or in a line of an export. */
 static const struct key {
     const char *name;
     enum type type;
-    int64_t most; /* of a number, from -1 on */
+    int64_t most; /* the maximum value of a number; the minimum is always -1 */
 } keys[] = {
     {"op", TYPE_TEXT, 0},
     {"path", TYPE_ID, 0},
@@ -51,7 +51,8 @@ static const struct key {
 
 #define BASE64 "_base64"
 
-/* cJSON ends a text at a NUL, which would lose data in silence. */
+/* Returns true if the JSON text contains a literal or escaped NUL. cJSON would
+ * silently truncate the string at that point. */
 static bool has_nul(struct slice body)
 {
     const char *at = (const char *)body.ptr;
@@ -65,7 +66,8 @@ static bool has_nul(struct slice body)
             if (left >= 6 && memcmp(at, "\\u0000", 6) == 0) {
                 return true;
             }
-            at++; /* a backslash behind this one begins nothing */
+            /* Skip the escaped character, which may be another backslash. */
+            at++;
             left--;
         }
     }
@@ -115,9 +117,10 @@ cJSON *input_parse(struct call *call)
     return json;
 }
 
-/* ---- objects ------------------------------------------------------------- */
+/* ---- Objects ---- */
 
-/* The key that a name means, "data" and "data_base64" the same one; or NULL. */
+/* Returns the definition of a key, or NULL if the key is unknown. A name such
+ * as "data_base64" resolves to "data" and sets *base64. */
 static const struct key *find_key(const char *name, bool *base64)
 {
     size_t len = strlen(name), tail = strlen(BASE64);
@@ -160,7 +163,8 @@ static bool is_whole_number(const cJSON *item, int64_t most)
            number == (double)(int64_t)number;
 }
 
-/* Puts the bytes in the place of their base64, which is longer. */
+/* Decodes a base64 string in place, and stores the decoded length in
+ * valuedouble. Returns false if the item is not valid base64. */
 static bool decode(cJSON *item)
 {
     struct buf bytes = {0};
@@ -178,7 +182,8 @@ static bool decode(cJSON *item)
     return sound;
 }
 
-/* NULL, or what it should be. */
+/* Checks the item against the key's type. Returns NULL if it matches, or a
+ * description of the expected type. */
 static const char *check_type(cJSON *item, const struct key *key, bool base64)
 {
     if (base64) {

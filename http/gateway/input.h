@@ -1,5 +1,6 @@
-/* JSON that callers send, and lines of an export, as what the library takes.
- * Texts point into the JSON. */
+/* Parses and validates the JSON in request bodies and in export files, and
+ * converts it to the client library's types. Returned strings point into the
+ * parsed JSON. */
 #ifndef CORRAL_HTTP_GATEWAY_INPUT_H
 #define CORRAL_HTTP_GATEWAY_INPUT_H
 
@@ -10,24 +11,30 @@
 
 struct call;
 
-/* One JSON text, which the caller deletes. NULL: see why (static text). */
+/* Parses a single JSON value. The caller must free the result with
+ * cJSON_Delete(). On failure, returns NULL and sets *why to a static
+ * message. */
 cJSON *input_read(struct slice text, const char **why);
-/* The same of the request's body. NULL: refused. */
+/* Parses the request body like input_read(). On failure, replies with 400 and
+ * returns NULL. */
 cJSON *input_parse(struct call *call);
 
-/* Is it an object that has all keys of needs, maybe some of may, and nothing
- * else, each once and of its type? Both are lists of words. What comes as
- * KEY_base64 is decoded in place and read as KEY. False: why names the key. */
+/* Returns true if object has all keys in needs and no others except those in
+ * may. Both are space-separated lists. Each key must appear only once and have
+ * the correct type. A value under KEY_base64 is decoded in place and treated as
+ * KEY. On failure, appends a message that names the key to why. */
 bool input_check(cJSON *object, const char *needs, const char *may,
                  struct buf *why);
-/* These read an object that was checked. Without the key: NULL, false,
- * otherwise. */
+/* The following functions read a field of an object that passed input_check().
+ * If the key is absent, they return NULL, false or otherwise. */
 struct slice input_bytes(const cJSON *object, const char *key);
 const char *input_text(const cJSON *object, const char *key);
 bool input_bool(const cJSON *object, const char *key);
 int64_t input_number(const cJSON *object, const char *key, int64_t otherwise);
 
-/* A list of scheme, id and perms, or a name of one. False: see why. */
+/* Parses an ACL, which is either an array of objects with "scheme", "id" and
+ * "perms", or the name of a predefined ACL. The caller must call
+ * input_acl_free(). On failure, appends a message to why and returns false. */
 bool input_acl(cJSON *json, struct corral_acl_list *list, struct buf *why);
 void input_acl_free(const cJSON *json, struct corral_acl_list *list);
 

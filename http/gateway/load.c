@@ -1,5 +1,5 @@
-/* GET /v1/load: what the servers did in the last minute, and in the last
- * hour. */
+/* Implements GET /v1/load, which reports the servers' load during the last
+ * minute and the last hour. */
 #include <cJSON.h>
 
 #include "client-lib/admin/load_merge.h"
@@ -21,7 +21,8 @@ static void answer_whole(struct call *call, struct reports *reports)
     answer(call, reports, true);
 }
 
-/* This machine asked the other servers, and may be an administrator to them. */
+/* Replies without client details. The other servers may have included them
+ * because they treat the gateway's machine as an administrator. */
 static void answer_others(struct call *call, struct reports *reports)
 {
     answer(call, reports, false);
@@ -35,8 +36,10 @@ static const char *query_of(const struct call *call, bool public)
     return public ? "public:" : NULL;
 }
 
-/* This server says who asked only if the caller is an administrator. The
- * operator, who asks the others then, passes fences that the caller may not. */
+/* Uses the local server's report to determine the caller's privileges, and then
+ * queries all servers. The report lists top clients only if the caller is an
+ * administrator. If the caller may not see behind fences, only public data is
+ * requested, because the operator credentials bypass fences. */
 static void on_own_load(void *arg, const struct corral_result *result)
 {
     cJSON *load;

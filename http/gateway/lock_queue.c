@@ -1,11 +1,12 @@
-/* GET /v1/lock: who holds a lock, and who waits. */
+/* Implements GET /v1/lock, which lists the holders and waiters of a lock. */
 #include <corral/recipes.h>
 
 #include "client-lib/admin/lock_queue.h"
 #include "client-lib/result.h"
 #include "http/gateway/gateway_internal.h"
 
-/* sessions: NULL: not known. */
+/* Replies with the lock's wait queue. sessions is NULL if session details are
+ * unavailable. */
 static void answer_line(struct call *call, const struct corral_result *line,
                         const struct session_list *sessions)
 {
@@ -36,7 +37,8 @@ static void on_sessions(struct call *call, struct reports *reports)
 
 static void on_line(void *arg, const struct corral_result *result);
 
-/* Is the caller an administrator? */
+/* Handles the local session report, which succeeds only for an administrator.
+ * Only then are the sessions of all servers collected. */
 static void on_first_page(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
@@ -46,8 +48,10 @@ static void on_first_page(void *arg, const struct corral_result *result)
                         call->session->ensemble->operator_file != NULL,
                         on_sessions);
     } else if (result->code == CORRAL_UNIMPLEMENTED) {
-        /* Apache's server closes the connection: it is asked once, and the line
-         * is read again on the next one, which other calls want, too. */
+        /* ZooKeeper closes the connection after an unknown operation. Remember
+         * not to send it again, and read the queue once more so that the
+         * response waits for the new connection, which later calls also
+         * need. */
         call->session->walks = true;
         call_ask(call,
                  corral_claim_line(call->client, call->path, on_line, call));

@@ -1,4 +1,5 @@
-/* Locks that a session of a caller's own holds. */
+/* Implements POST and DELETE /v1/lock, which acquire and release locks in a
+ * dedicated session. */
 #include <corral/recipes.h>
 #include <string.h>
 
@@ -9,10 +10,12 @@
 enum { WAIT_MAX_MS = 24 * 3600 * 1000 };
 
 struct lock {
-    struct list link; /* of the session's locks */
+    struct list link; /* entry in the session's list of locks */
     struct corral_claim *claim;
-    struct call *call; /* that waits, or gives it up; NULL: it is held */
-    bool dropped;      /* with its session */
+    /* the call that is acquiring or releasing the lock, or NULL while the lock
+     * is held */
+    struct call *call;
+    bool dropped; /* The lock is being destroyed together with its session. */
     char path[];
 };
 
@@ -35,7 +38,8 @@ static void lock_free(struct lock *lock)
     mem_free(lock);
 }
 
-/* Destroying a claim calls back calls that still wait for it. */
+/* Destroying a lock handle invokes the callback of any call that is still
+ * waiting for it. */
 void api_locks_drop(struct api_session *session)
 {
     while (!list_empty(&session->locks)) {
@@ -46,7 +50,7 @@ void api_locks_drop(struct api_session *session)
     }
 }
 
-/* ---- taking it, and giving it up ----------------------------------------- */
+/* ---- Acquiring and releasing ---- */
 
 static void on_acquired(void *arg, int code)
 {
@@ -72,7 +76,8 @@ static void on_acquired(void *arg, int code)
     }
 }
 
-/* Nobody waits for the lock any more: ends in on_acquired(). */
+/* Cancels the acquisition when the HTTP client disconnects. on_acquired() then
+ * completes the call. */
 static void on_gone(void *arg)
 {
     const struct lock *lock = arg;
@@ -80,12 +85,15 @@ static void on_gone(void *arg)
     (void)corral_claim_release(lock->claim, NULL, NULL);
 }
 
-/* "bob@192.0.2.7 over HTTP": this process holds it for somebody else. */
+/* Describes the HTTP client on whose behalf the gateway holds the lock, for
+ * example "bob@192.0.2.7 over HTTP". */
 static void put_caller(const struct call *call, struct buf *out)
 {
     const struct buf *user = &call->session->user;
 
-    if (user->len > 0) { /* the password follows a colon or a NUL */
+    /* Use only the user name. The password follows it after a colon or a
+     * NUL. */
+    if (user->len > 0) {
         const char *name = (const char *)user->data;
 
         recipe_identity_put(out, slice_make(name, strcspn(name, ":")));
@@ -182,7 +190,7 @@ void api_lock_delete(struct call *call)
     code = corral_claim_release(lock->claim, on_released, lock);
     if (code == CORRAL_OK) {
         lock->call = call;
-    } else { /* it was lost before */
+    } else { /* The lock had already been lost. */
         lock_free(lock);
         call_fail(call, code, call->path);
     }

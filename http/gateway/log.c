@@ -1,4 +1,5 @@
-/* /v1/log and /v1/history, and what all calls about the history share. */
+/* Implements /v1/log and /v1/history, and the helpers that all history handlers
+ * share. */
 #include <string.h>
 
 #include "base/clock.h"
@@ -9,14 +10,16 @@
 enum {
     PAGE = 100,
     PAGE_MAX = 10000,
-    SEARCH_MS = 2000 /* then a page without changes is an answer, too */
+    /* How long to keep searching for a matching change before returning an
+     * empty page. */
+    SEARCH_MS = 2000
 };
 
 struct log {
     struct call *call;
     struct corral_history_options options;
     int64_t until_ms;
-    int notes; /* of all pages */
+    int notes; /* the corral_page_note flags of all pages so far */
 };
 
 bool call_moment(struct call *call, const char *name, struct moment *moment)
@@ -99,7 +102,8 @@ static void on_log(void *arg, const struct corral_page *page)
     mem_free(log);
 }
 
-/* False: refused. */
+/* Parses the query parameters of /v1/log into options. If any is invalid,
+ * replies with 400 and returns false. */
 static bool take_conditions(struct call *call,
                             struct corral_history_options *options)
 {

@@ -1,4 +1,5 @@
-/* Several operations at once, all or none; or several reads. */
+/* Implements POST /v1/multi, which executes several writes atomically or
+ * several reads in one request. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,7 +10,8 @@
 
 enum { OPS_MAX = 10000 };
 
-/* What the library is given; its texts and data live in the JSON. */
+/* The operations to pass to corral_multi(). Their strings and data point into
+ * the parsed JSON. */
 struct ops {
     struct corral_op *items;
     struct corral_acl_list *acls;
@@ -17,7 +19,7 @@ struct ops {
     size_t count;
 };
 
-/* What each operation must have, and may have. */
+/* The required and the optional keys of each operation type. */
 static const struct type {
     const char *name;
     enum corral_op_type type;
@@ -31,7 +33,8 @@ static const struct type {
     {"children", CORRAL_OP_CHILDREN, "op path", ""},
 };
 
-/* NULL: why says what is wrong. */
+/* Returns the operation type that the "op" field names. If it is unknown,
+ * appends a message to why and returns NULL. */
 static const struct type *find_type(const cJSON *json, struct buf *why)
 {
     const char *name =
@@ -47,7 +50,8 @@ static const struct type *find_type(const cJSON *json, struct buf *why)
     return NULL;
 }
 
-/* NULL, or what is wrong. */
+/* Parses the create mode and TTL of a create operation. Returns NULL on
+ * success, or an error message. */
 static const char *read_kind(const struct call *call, const cJSON *json,
                              struct corral_op *op)
 {
@@ -85,7 +89,8 @@ static const char *read_kind(const struct call *call, const cJSON *json,
                : "\"ttl_ms\" is of the kind ttl, and more than 0";
 }
 
-/* False: why says what is wrong. */
+/* Parses one operation into the next slot of ops. On failure, appends a message
+ * to why and returns false. */
 static bool read_op(const struct call *call, cJSON *json, struct ops *ops,
                     struct buf *why)
 {
@@ -119,7 +124,9 @@ static bool read_op(const struct call *call, cJSON *json, struct ops *ops,
         wrong = read_kind(call, json, op);
         if (cJSON_GetObjectItemCaseSensitive(json, "data") == NULL &&
             data.ptr == NULL) {
-            op->data = ""; /* but null makes a node without data */
+            /* A missing "data" key means empty data. Only an explicit null
+             * creates a znode with null data. */
+            op->data = "";
         }
     }
     buf_append_text(why, wrong == NULL ? "" : wrong);
@@ -138,7 +145,7 @@ static void ops_finish(struct ops *ops, size_t count)
     mem_free(ops->acl_json);
 }
 
-/* ---- the answer ---------------------------------------------------------- */
+/* ---- Response ---- */
 
 /* The details of one operation that the HTTP reply needs but the result of a
  * multi does not include. */
@@ -147,7 +154,7 @@ struct part {
     enum corral_op_type type;
     char *path;
     bool has_stat;
-    struct corral_stat stat; /* of the parent, for CORRAL_OP_CHILDREN */
+    struct corral_stat stat; /* the parent's stat, for CORRAL_OP_CHILDREN */
 };
 
 /* Tracks the requests of one HTTP call. The struct is freed after the last

@@ -1,11 +1,12 @@
-/* Single nodes: read, create, write, delete; and sync. */
+/* Implements /v1/node, which reads, creates, updates and deletes a single
+ * znode, and /v1/sync. */
 #include <string.h>
 
 #include "base/mem.h"
 #include "client-lib/acl_text.h"
 #include "http/gateway/gateway_internal.h"
 
-/* ---- read ---------------------------------------------------------------- */
+/* ---- Read ---- */
 
 static void on_read(void *arg, const struct corral_result *result)
 {
@@ -39,7 +40,8 @@ static void on_read(void *arg, const struct corral_result *result)
 
 void api_node_get(struct call *call)
 {
-    /* Asking whether a node exists needs no permission to read it. */
+    /* Use exists if the data is not needed, because it does not require read
+     * permission. */
     call_ask(call,
              http_query(call->request, "nodata") != NULL ||
                      http_method(call->request) == HTTP_HEAD
@@ -47,9 +49,10 @@ void api_node_get(struct call *call)
                  : corral_get(call->client, call->path, NULL, on_read, call));
 }
 
-/* ---- create -------------------------------------------------------------- */
+/* ---- Create ---- */
 
-/* False: refused. */
+/* Parses the create mode and TTL from the query parameters. If they are
+ * invalid, replies with 400 and returns false. */
 static bool read_kind(struct call *call, struct corral_create_options *options)
 {
     struct http_request *request = call->request;
@@ -145,7 +148,7 @@ void api_node_create(struct call *call)
     }
 }
 
-/* ---- write and delete ---------------------------------------------------- */
+/* ---- Update and delete ---- */
 
 static void on_set(void *arg, const struct corral_result *result)
 {

@@ -1,16 +1,19 @@
-/* /v1/diff, and the calls that bring earlier states back: /v1/undo, /v1/revert
- * and /v1/undelete. GET makes a plan. POST makes the same plan again from its
- * base, and the servers check it against the present. */
+/* Implements /v1/diff, and the calls that restore earlier states: /v1/undo,
+ * /v1/revert and /v1/undelete. GET returns a plan without applying it. POST
+ * rebuilds the same plan from its base zxid and applies it, and the servers
+ * verify that the affected znodes have not changed since then. */
 #include "client-lib/admin/history_json.h"
 #include "client-lib/admin/plan_json.h"
 #include "http/gateway/history_calls.h"
 
 enum {
-    BYTES_MAX = 16 << 20, /* of the nodes that one call compares */
-    COMPARING_MAX = 8     /* calls at once */
+    /* the maximum total size of the znodes that one call compares */
+    BYTES_MAX = 16 << 20,
+    COMPARING_MAX = 8 /* the maximum number of concurrent diffs and plans */
 };
 
-/* False: refused. */
+/* Reserves one of the slots for concurrent diffs and plans. If none is free,
+ * replies with 503 and returns false. */
 static bool begin_comparing(struct call *call)
 {
     struct gateway *gateway = call->session->gateway;
@@ -30,7 +33,8 @@ static void end_comparing(const struct call *call)
     call->session->gateway->comparing_count--;
 }
 
-/* code: of the function that was to begin the work. */
+/* Releases the slot and replies with an error if code shows that the diff or
+ * plan could not be started. */
 static void check_begun(struct call *call, int code)
 {
     if (code != CORRAL_OK) {
@@ -49,7 +53,7 @@ static bool wants_values(const struct call *call)
     return http_query(call->request, "nodata") == NULL;
 }
 
-/* As call_moment(), for one that must be there. */
+/* Like call_moment(), but rejects the request if the parameter is missing. */
 static bool take_moment(struct call *call, const char *name,
                         struct moment *moment)
 {
@@ -63,7 +67,9 @@ static bool take_moment(struct call *call, const char *name,
     return false;
 }
 
-/* what: the zxid that is meant. False: refused. */
+/* Parses a required query parameter as a zxid. If it is missing or invalid,
+ * replies with 400 and returns false. what describes the parameter in the error
+ * message. */
 static bool take_zxid(struct call *call, const char *name, const char *what,
                       struct moment *moment)
 {
@@ -79,7 +85,7 @@ static bool take_zxid(struct call *call, const char *name, const char *what,
     return false;
 }
 
-/* ---- differences --------------------------------------------------------- */
+/* ---- Diffs ---- */
 
 static void on_diff(void *arg, struct corral_diff *diff)
 {
@@ -113,14 +119,15 @@ void api_diff_get(struct call *call)
     }
 }
 
-/* ---- plans --------------------------------------------------------------- */
+/* ---- Plans ---- */
 
 static bool applies(const struct call *call)
 {
     return http_method(call->request) == HTTP_POST;
 }
 
-/* Do the servers refuse the plan because its nodes have changed? */
+/* Returns true if the servers rejected the plan because its znodes have changed
+ * since it was made. */
 static bool is_outdated(const struct corral_plan *plan)
 {
     return plan->applied == 0 &&
@@ -130,7 +137,8 @@ static bool is_outdated(const struct corral_plan *plan)
             plan->code == CORRAL_NO_CHILDREN_FOR_EPHEMERALS);
 }
 
-/* A plan that is refused is still an answer to GET. */
+/* Replies with the plan and frees it. For GET, a plan that cannot be applied is
+ * still a successful response. */
 static void answer_plan(void *arg, struct corral_plan *plan)
 {
     struct call *call = arg;
@@ -184,7 +192,9 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
                        &base)) {
             return;
         }
-        if (base.at == 0) { /* to the library it means the present */
+        /* Reject 0, because the client library would interpret it as the
+         * current state. */
+        if (base.at == 0) {
             call_refuse(call, 400, "BAD_ARGUMENTS", "no plan has the base 0x0");
             return;
         }
@@ -196,7 +206,9 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
     }
 }
 
-/* A time such as "10m" would mean another moment than it did in the plan. */
+/* Parses the "at" parameter of a POST, which must be a zxid. A relative time
+ * such as "10m" would resolve to a different state than it did when the plan
+ * was shown. */
 static bool take_plans_zxid(struct call *call, struct moment *at)
 {
     return take_zxid(call, "at", "the zxid of the plan that GET shows", at);

@@ -1,4 +1,7 @@
-/* The clients of the library behind the gateway's calls. */
+/* Manages the ZooKeeper sessions that the gateway uses on behalf of HTTP
+ * clients. Anonymous and authenticated requests without a token reuse shared
+ * sessions, and POST /v1/session creates a dedicated one. Idle sessions are
+ * closed. */
 #include <semaphore.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,14 +14,18 @@
 #include "http/csrf.h"
 #include "http/gateway/gateway_internal.h"
 
-/* The header that says what a name and password are for. */
+/* The header that selects digest or SASL authentication for Basic
+ * credentials. */
 #define LOGIN "Corral-Login"
 
 enum {
-    SHARED_TIMEOUT_MS = 6 * 1000, /* so long a call waits for a server */
+    /* This also limits how long a call waits for a server. */
+    SHARED_TIMEOUT_MS = 6 * 1000,
     TOKEN_TIMEOUT_MS = 30 * 1000,
     TOKEN_TIMEOUT_MAX_MS = 24 * 3600 * 1000,
-    SHARED_IDLE_MS = 30 * 1000, /* a new one costs the ensemble a write */
+    /* Idle sessions are kept this long because creating a session costs a
+     * write. */
+    SHARED_IDLE_MS = 30 * 1000,
 };
 
 static void free_if_unused(struct api_session *session);
@@ -62,7 +69,8 @@ static struct api_session *find_shared(struct gateway *gateway, const char *key)
     return NULL;
 }
 
-/* Whose calls may share a session. */
+/* Builds the lookup key for a shared session from the ensemble and the client's
+ * address and credentials. The caller must free the result. */
 static char *make_key(const struct ensemble *ensemble,
                       const struct http_request *request)
 {
@@ -90,7 +98,8 @@ static int connect_session(void *arg)
                                  .certificate = session->certificate});
 }
 
-/* Ends the shared session that nobody has used for longest. */
+/* Closes the least recently used shared session that has no call in
+ * progress. */
 static void end_idle(struct gateway *gateway)
 {
     struct api_session *idle = NULL;
@@ -116,7 +125,9 @@ static void on_state(void *arg, const struct corral_event *event)
     }
 }
 
-/* user: "name:password" for the scheme digest, or empty. NULL: answered. */
+/* Creates a session and its client. user is "name:password" for digest
+ * authentication, or empty. On failure, replies with an error and returns
+ * NULL. */
 static struct api_session *open_client(struct gateway *gateway,
                                        struct http_request *request,
                                        struct corral_options options,
@@ -145,7 +156,8 @@ static struct api_session *open_client(struct gateway *gateway,
     options.listener = on_state;
     options.listener_arg = session;
     options.read_only = shared;
-    if (ensemble->connect != NULL) { /* not over a network */
+    /* An in-process connection does not need TLS. */
+    if (ensemble->connect != NULL) {
         options.tls = CORRAL_TLS_OFF;
         options.tls_ca = options.tls_cert = options.tls_password = NULL;
     }
@@ -164,7 +176,8 @@ static struct api_session *open_client(struct gateway *gateway,
     }
     gateway->sessions_count++;
     list_push_back(&gateway->sessions, &session->link);
-    /* It is sent before all requests, on each connection. */
+    /* The client sends these credentials on every connection, before any
+     * request. */
     if (user.len > 0 && corral_add_auth(session->client, "digest", user.ptr,
                                         user.len, NULL, NULL) != CORRAL_OK) {
         http_error(request, 401, "AUTH_FAILED", "%s", corral_reason());
@@ -174,8 +187,10 @@ static struct api_session *open_client(struct gateway *gateway,
     return session;
 }
 
-/* The caller's credentials: user gets "name:password", or the options do,
- * pointing to what is behind user's end. False: answered. */
+/* Decodes the request's Basic credentials into user. For digest authentication,
+ * user then contains "name:password". For SASL, the credentials in options
+ * point into user's storage, and user's length is set to 0. On failure, replies
+ * with an error and returns false. */
 static bool read_login(struct http_request *request,
                        const struct ensemble *ensemble, struct buf *user,
                        struct corral_options *options)
@@ -227,7 +242,8 @@ static void keep_user(struct api_session *session, const struct buf *user,
     buf_append(&session->user, slice_make(user->data, len));
 }
 
-/* NULL: answered. */
+/* Opens a session with the request's credentials. On failure, replies with an
+ * error and returns NULL. */
 static struct api_session *open_session(struct gateway *gateway,
                                         struct http_request *request,
                                         int timeout_ms, bool shared)
@@ -296,7 +312,9 @@ struct api_session *api_session_find(struct gateway *gateway,
     return session;
 }
 
-/* Those that last as long as their callers like leave a quarter to others. */
+/* Returns true if another dedicated session may be created. Clients can keep
+ * these sessions open indefinitely, so a quarter of the limit is reserved for
+ * shared sessions. */
 static bool may_have_own(const struct gateway *gateway)
 {
     size_t max = gateway->sessions_max, count = 0;
@@ -333,7 +351,7 @@ struct api_session *api_session_create(struct gateway *gateway,
     return session;
 }
 
-/* ---- the end ------------------------------------------------------------- */
+/* ---- Closing sessions ---- */
 
 void api_session_release(struct api_session *session)
 {
@@ -370,8 +388,8 @@ static void close_client(struct api_session *session)
     }
 }
 
-/* Closes a session that is over when its last user has gone, and frees it when
- * that is done. */
+/* Closes the client of an ended session once no call uses it, and frees the
+ * session once the client is closed. */
 static void free_if_unused(struct api_session *session)
 {
     struct gateway *gateway = session->gateway;
@@ -408,7 +426,9 @@ void api_session_sweep(struct gateway *gateway, int64_t now_ms)
         int64_t idle_ms = now_ms - session->idle_since_ms;
 
         if (session->opening && idle_ms > SHARED_TIMEOUT_MS) {
-            close_client(session); /* answers the call that waits for it */
+            /* Closing the client fails the POST request that is waiting for the
+             * connection. */
+            close_client(session);
         } else if (session->users == 0 && idle_ms > session->idle_max_ms) {
             api_session_end(session);
         }

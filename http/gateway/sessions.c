@@ -1,4 +1,5 @@
-/* The sessions of all servers: GET /v1/sessions, and the end of one. */
+/* Implements /v1/sessions, which lists the sessions on all servers and
+ * terminates a session. */
 #include "client-lib/admin/session_list.h"
 #include "http/gateway/gateway_internal.h"
 
@@ -41,7 +42,8 @@ void api_sessions_get(struct call *call)
         api_reports_ask(call, ZK_OP_SESSIONS, NULL, false, answer_sessions);
         return;
     }
-    /* Is the caller an administrator? The others see our address, not his. */
+    /* Check the caller's permissions on this server first, because the other
+     * servers see the gateway's address instead of the caller's. */
     code =
         client_report(call->client, ZK_OP_SESSIONS, NULL, on_first_page, call);
     if (code != CORRAL_OK) {

@@ -11,8 +11,9 @@
 #include "http/gateway/gateway_internal.h"
 
 enum {
-    WINDOW = 64,       /* znodes that are read or deleted concurrently */
-    WINDOW_EXPORT = 8, /* the same for an export, which also holds their data */
+    WINDOW = 64, /* znodes that are read or deleted concurrently */
+    /* the window for an export, which is smaller because it holds znode data */
+    WINDOW_EXPORT = 8,
     PROGRESS_MS = 200, /* the interval between progress lines of a deletion */
 };
 #define PATHS_MAX ((size_t)256 << 20) /* limits the bytes of stored paths */
@@ -32,7 +33,7 @@ struct subtree {
     struct walk walk;
     int64_t nodes, limit; /* reported znodes, and their maximum */
     int code;             /* the first error */
-    char *about;          /* the path that caused it */
+    char *about;          /* the path that caused the first error */
     /* DELETE collects all paths first, and then deletes them in reverse. */
     struct buf to_delete; /* NUL-terminated paths */
     size_t deletions;     /* outstanding delete requests */

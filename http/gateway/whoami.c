@@ -1,4 +1,5 @@
-/* The caller's identity, and sessions with a token. */
+/* Implements /v1/whoami, which reports the caller's identities, and
+ * /v1/session, which creates, shows and closes a dedicated session. */
 #include <string.h>
 
 #include "http/gateway/gateway_internal.h"
@@ -25,7 +26,7 @@ void api_whoami_get(struct call *call)
     }
 }
 
-/* ---- sessions ------------------------------------------------------------ */
+/* ---- Dedicated sessions ---- */
 
 static void answer_session(struct call *call, int status)
 {
@@ -45,7 +46,8 @@ static void answer_session(struct call *call, int status)
     call_answer(call, status);
 }
 
-/* The servers have answered: the session is there. */
+/* Completes POST /v1/session. The reply to the first request proves that the
+ * session has been established. */
 static void on_opened(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
@@ -59,7 +61,7 @@ static void on_opened(void *arg, const struct corral_result *result)
                   NULL);
         return;
     }
-    /* The servers have the last word. */
+    /* Use the negotiated timeout, which may differ from the requested one. */
     call->session->idle_max_ms = corral_timeout_ms(call->client);
     answer_session(call, 201);
 }
