@@ -25,6 +25,6 @@ zab_libzab_a_SOURCES = \
 	zab/sync_snap.c \
 	zab/view.c \
 	zab/zab.c zab/zab.h \
-	zab/zab_internal.h
+	zab/zab_internal.h zab/zab_state.h
 EXTRA_DIST += zab/README
 zab_libs = zab/libzab.a $(proto_libs)
