@@ -1,10 +1,11 @@
-# Non-recursive: each folder lists its own files in local.mk.
+# The build is non-recursive: each directory lists its files in a local.mk.
 ACLOCAL_AMFLAGS = -I scripts/m4
 
 corral_includes = -I$(top_srcdir) -I$(top_builddir) -I$(top_srcdir)/client-lib
 AM_CPPFLAGS = $(corral_includes) -D_GNU_SOURCE $(CORRAL_FORTIFY) \
 	$(EVENT_CFLAGS) $(PROTOBUF_C_CFLAGS) $(SSL_CFLAGS) $(ZLIB_CFLAGS)
-# Of every object; the strict warnings are for our own code only.
+# These flags apply to every object, whereas the strict warnings do not apply to
+# tests or generated code.
 corral_code_cflags = $(CORRAL_CODE) $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) \
 	$(CORRAL_FUZZ)
 AM_CFLAGS = $(corral_code_cflags) $(CORRAL_WARNINGS) $(CORRAL_WERROR)
@@ -12,7 +13,7 @@ AM_LDFLAGS = $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) $(CORRAL_NO_LTO)
 test_cflags = $(corral_code_cflags) -Wall -Wextra $(CORRAL_WERROR) \
 	$(CRITERION_CFLAGS)
 
-# What a request passes through.
+# Compile the code on the request path with link-time optimization.
 base/%.$(OBJEXT) proto/%.$(OBJEXT) zab/%.$(OBJEXT) znode/%.$(OBJEXT) \
 session/%.$(OBJEXT) replica/%.$(OBJEXT): AM_CFLAGS += $(CORRAL_LTO_OBJECTS)
 
@@ -25,7 +26,7 @@ EXTRA_DIST = LICENSE README.md HACKING.md quickstart runtests \
 	contrib/prometheus/alerts.yml contrib/prometheus/alerts-test.yml \
 	contrib/test-suites/java \
 	contrib/test-suites/TestingServer.java \
-	scripts/common.sh scripts/ensemble.sh scripts/packages \
+	scripts/README scripts/common.sh scripts/ensemble.sh scripts/packages \
 	scripts/requirements scripts/same_code scripts/testbuild.sh \
 	Dockerfile .dockerignore compose.yaml .clang-format .clang-tidy
 noinst_LIBRARIES =

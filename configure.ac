@@ -59,7 +59,7 @@ the server and SASL: omit --enable-tests])])
 AM_CONDITIONAL([SERVER], [test "x$enable_server" != xno])
 AM_CONDITIONAL([SASL], [test "x$with_sasl" != xno])
 
-# Compiler flags: ours are strict, those of tests and generated code plain.
+# Compiler flags. The strict warnings do not apply to tests or generated code.
 CORRAL_CHECK_CFLAGS([CORRAL_WARNINGS], [ \
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion \
     -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition \
@@ -78,8 +78,9 @@ AS_IF([test -n "$enable_sanitize" && test "x$enable_sanitize" != xno], [
 AS_IF([test "x$enable_coverage" = xyes], [CORRAL_COVERAGE="--coverage"])
 AS_IF([test "x$sanitized" = xno && test "x$enable_coverage" != xyes],
     [CORRAL_FORTIFY="-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2"])
-# corrald alone is optimized across files; all else links the same objects'
-# ordinary code, and quickly. Clang has no such objects.
+# Only corrald uses link-time optimization. The objects also contain regular
+# code ("fat" objects), so that other programs link quickly without it. Clang
+# does not support such objects.
 AS_IF([test "x$enable_lto" != xno && test "x$sanitized" = xno &&
         test "x$enable_coverage" != xyes && test "x$enable_fuzz" != xyes], [
     AC_MSG_CHECKING([whether $CC optimizes across files])
@@ -143,8 +144,8 @@ AS_IF([test "x$enable_server" != xno], [
 AC_SUBST([LEVELDB_LIBS])
 AC_SUBST([SNAPPY_LIBS])
 
-# Apache's C client, beside which ours is measured. Optional. Past libtool, which
-# would take our own libzookeeper_mt.la for it.
+# Apache's C client is an optional baseline for benchmarks. The -Wl prefix
+# bypasses libtool, which would substitute Corral's own libzookeeper_mt.la.
 AC_CHECK_HEADER([zookeeper/zookeeper.h],
     [AC_CHECK_LIB([zookeeper_mt], [zookeeper_init], [apache_client=yes])])
 AC_SUBST([APACHE_CLIENT_LIBS], [-Wl,-lzookeeper_mt])

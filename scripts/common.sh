@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2154
-# Shared by quickstart and runtests: installing what is missing, building out
-# of tree. Sourced with $root set to the source tree.
+# Functions shared by quickstart and runtests, which install missing packages
+# and build out of tree. Set $root to the source tree before sourcing this file.
 
 say() {
     printf '%s\n' "$*"
@@ -71,8 +71,9 @@ need() {
         as_root=sudo
     fi
     log=$(mktemp)
-    # A machine may never have fetched the package lists.
-    # shellcheck disable=SC2086 # words
+    # If the installation fails, update the package lists and retry, because
+    # they may never have been fetched.
+    # shellcheck disable=SC2086 # word splitting is intended
     if ! $as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y \
         --no-install-recommends $missing >"$log" 2>&1; then
         { $as_root apt-get update &&
@@ -85,7 +86,7 @@ need() {
     rm -f "$log"
 }
 
-# prepared: there is a configure script.
+# Generates the configure script if it does not exist.
 prepared() {
     [ -x "$root/configure" ] && [ -f "$root/Makefile.in" ] ||
         (cd "$root" && autoreconf -fi >build-autoreconf.log 2>&1) || {
@@ -94,8 +95,8 @@ prepared() {
     }
 }
 
-# configured DIR [configure arguments]: a build directory that is ready. All of
-# make's commands start faster with sh than with bash, which configure prefers.
+# configured DIR [configure arguments]: configures a build directory if needed.
+# Selects /bin/sh, which starts faster than configure's default of bash.
 configured() {
     dir=$1
     shift
@@ -116,8 +117,9 @@ configured() {
     }
 }
 
-# A source tree that was built in itself stays as it is. make would take its
-# programs for ours, so ours are built from a copy of what a release has.
+# Copies the distributed source files into the build directory. This is needed
+# if the source tree has an in-tree build, whose outputs make would otherwise
+# reuse. The source tree is left unchanged.
 copied_source() {
     source=$dir/source
     make -C "$root" distdir distdir="$source" >"$dir/source.log" 2>&1 || {
@@ -127,14 +129,15 @@ copied_source() {
     }
 }
 
-# Whether the build directory was configured for $source.
+# Succeeds if the build directory was configured for $source.
 reads_source() {
     from=$(sed -n 's/^srcdir = //p' "$dir/Makefile")
     [ "$(cd "$dir" && cd "$from" && pwd -P)" = "$(cd "$source" && pwd -P)" ]
 }
 
-# Makefile includes one file for each object, which lists its headers. Where it
-# is missing configure has make write it, with a few processes for each.
+# Creates the placeholder dependency file that the Makefile includes for each
+# object. This is faster than configure, which starts several processes per
+# file.
 dependency_files() {
     # shellcheck disable=SC2016 # make's variable
     sed -n 's/^@AMDEP_TRUE@.*@am__quote@\(.*\)\$(DEPDIR)\(.*\)@am__quote@.*/\1.deps\2/p' \
@@ -143,8 +146,8 @@ dependency_files() {
     awk '{ print "# dummy" >$0; close($0) }' dependency-files
 }
 
-# What gcc compiles is kept: distcheck compiles once more what the first build
-# did, from another directory, so their paths must not tell them apart.
+# Configures ccache to ignore the build directory, so that distcheck can reuse
+# the objects of the first build.
 cached_gcc() {
     export CCACHE_DIR="$root/build-tests/ccache" CCACHE_BASEDIR="$root" \
         CCACHE_NOHASHDIR=1
@@ -164,12 +167,12 @@ built() {
     done
 }
 
-# The same for one who waits: says what is made, and how much of it is done.
+# built_visibly DIR TARGETS...: runs make and shows its progress.
 built_visibly() {
     dir=$1
     shift
     rm -f "$dir/make.failed"
-    # A dry run prints what a real one will echo.
+    # Count the build steps with a dry run.
     steps=$(make -C "$dir" -n "$@" 2>/dev/null | grep -c '^echo "  [A-Z]')
     {
         make -C "$dir" -j"$(nproc)" "$@" 2>&1 || : >"$dir/make.failed"
@@ -180,7 +183,8 @@ built_visibly() {
     }
 }
 
-# On a terminal one line that changes, elsewhere a line for each tenth.
+# Reads make's output and reports progress. On a terminal it updates a single
+# line, and otherwise it prints a line for every 10 percent.
 told_steps() { # STEPS
     done=0
     tenth=0
@@ -191,7 +195,7 @@ told_steps() { # STEPS
             GEN) what=making ;;
             *) continue ;;
         esac
-        # Objects of a library are named after it: x/libx_la-file.lo.
+        # Strip the library prefix from object names such as x/libx_la-file.lo.
         name=${file##*/}
         name=${name##*-}
         file=${file%"${file##*/}"}${name%.*o}

@@ -1,15 +1,16 @@
 #!/bin/sh
-# Runs a whole ensemble on this machine, in the foreground: writes a zoo.cfg for
-# each server, starts them all, says how to connect and who leads, and stops all
-# of them on Ctrl-C. quickstart calls it.
+# Runs an ensemble on this machine in the foreground, on behalf of quickstart.
+# It writes a zoo.cfg for each server, starts the servers, prints the connection
+# string and the leader, and stops the servers on Ctrl-C.
 #
 #   scripts/ensemble.sh --bin CORRALD [--servers N] [--observers N]
 #                       [--base-port P] [--data DIR]
 #
-# Server I has the client port P+I-1, the quorum port 707 above and the election
-# port 1707 above that: 2181, 2888, 3888 for the first one, and 8080 for HTTP. DIR/extra.cfg, when
-# it is there, is added to each zoo.cfg. Exit status: 0 after Ctrl-C or SIGTERM
-# when every server ended cleanly.
+# Server I uses client port P+I-1. Its quorum port is the client port plus 707,
+# and its election port is the client port plus 1707. By default, the first
+# server uses 2181, 2888 and 3888, and 8080 for HTTP. If DIR/extra.cfg exists,
+# it is appended to each zoo.cfg. The exit status is 0 if every server shut down
+# cleanly after Ctrl-C or SIGTERM.
 set -u
 root=$(cd "$(dirname "$0")/.." && pwd)
 # shellcheck source=scripts/common.sh
@@ -54,7 +55,7 @@ bin=$(cd "$(dirname "$bin")" && pwd)/${bin##*/}
 mkdir -p "$dir" || exit 1
 dir=$(cd "$dir" && pwd)
 
-# 8080 and on for the usual client ports.
+# Prints a server's HTTP port. With the default base port, these start at 8080.
 page_port() {
     port=$((base_port + 5898 + $1))
     [ $port -le 65535 ] || port=$((port - 10000))
@@ -65,7 +66,7 @@ client_port() {
     echo $((base_port + $1 - 1))
 }
 
-# Whether somebody listens on a TCP port of this machine.
+# Succeeds if a process listens on the given TCP port.
 in_use() {
     hex=$(printf '%04X' "$1")
     cat /proc/net/tcp /proc/net/tcp6 2>/dev/null |
@@ -87,7 +88,8 @@ check_ports() {
     [ -z "$taken" ] || die "ports in use:${taken%;}: choose another --base-port"
 }
 
-# What a directory was made for it stays: members do not change by themselves.
+# Exits if the data directory was created for a different number of servers or
+# observers, because this script does not reconfigure an ensemble.
 check_members() {
     if [ -f "$dir/members" ]; then
         read -r had_servers had_observers <"$dir/members"
@@ -111,7 +113,7 @@ write_configs() {
             echo "tickTime=2000"
             echo "initLimit=10"
             echo "syncLimit=5"
-            # All clients come from one address, and all servers fill one disk.
+            # All clients share one address, and all servers share one disk.
             echo "maxClientCnxns=0"
             echo "diskReserve=2M"
             echo "preAllocSize=2048"
@@ -129,8 +131,8 @@ write_configs() {
     done
 }
 
-# pid_1, pid_2, ...: the processes, 0 when one ended. No other process has a hand
-# in that: Ctrl-C may end it.
+# pid_1, pid_2, ... hold the servers' process IDs, or 0 after a server exits.
+# They are accessed without subprocesses, which Ctrl-C could kill.
 for id in $(seq $all); do
     eval "pid_$id=0"
 done
@@ -141,7 +143,7 @@ is_running() { # ID
     [ "$pid" != 0 ] && kill -0 "$pid" 2>/dev/null
 }
 
-# Its exit status, once.
+# Waits for a server, clears its process ID and returns its exit status.
 collect() { # ID
     eval "pid=\$pid_$1; pid_$1=0"
     wait "$pid"
@@ -157,10 +159,12 @@ start_all() {
     done
 }
 
-# Says who leads, each time that a server begins to: its log tells, also when it
-# was started again by hand. At the first time there is something to try.
+# Announces each new leader, and suggests a command after the first election. It
+# follows the log files, so it also covers servers that were restarted manually.
 tell_leaders() {
-    logs=$(mktemp -u) # not in $dir: a shared folder may refuse pipes
+    # Create the FIFO outside $dir, because a shared folder may not support
+    # FIFOs.
+    logs=$(mktemp -u)
     mkfifo "$logs" || exit 1
     tail -q -n +1 -F "$dir"/*/corrald.log >"$logs" 2>/dev/null &
     pid_tail=$!
@@ -182,8 +186,9 @@ $next}"
     pid_leaders=$!
 }
 
-# Those whose process is gone are reported once; the others go on. Ctrl-C ends
-# them and reaches us, in either order.
+# Reports each server that has exited, once, and fails if none is left. Ctrl-C
+# may reach a server before it reaches this script, so the function waits
+# briefly before it reports an exit.
 look_after() {
     left=0
     for id in $(seq $all); do
@@ -204,7 +209,7 @@ look_after() {
     [ $left -gt 0 ]
 }
 
-# Sleeps so that a signal is noticed at once.
+# Sleeps in the background, so that a signal interrupts the wait immediately.
 nap() { # SECONDS
     sleep "$1" &
     napping=$!
@@ -219,7 +224,8 @@ any_running() {
     return 1
 }
 
-# SIGTERM to all, after half a minute SIGKILL. Whether all ended cleanly.
+# Sends SIGTERM to all servers, and SIGKILL after 30 seconds. Succeeds if all
+# servers exited cleanly.
 stop_all() {
     trap '' INT TERM HUP PIPE
     trap - EXIT
@@ -272,7 +278,8 @@ say_how() {
 check_members
 check_ports
 write_configs
-stop= # also when nobody reads us any more
+# Stop on SIGPIPE too, which means that the output is no longer being read.
+stop=
 trap 'stop=yes' INT TERM HUP PIPE
 trap stop_all EXIT
 pid_tail=

@@ -1,11 +1,11 @@
 #!/bin/bash
-# One of the builds that runtests tests: configures build-tests/NAME, if it is
-# not, and makes the targets there.
+# Configures one of the test builds in build-tests/NAME, if necessary, and makes
+# the given targets there.
 #
 #   scripts/testbuild.sh gcc|release|asan|tsan|fuzz|coverage [TARGET...]
 #
-# Both compilers see everything, and their warnings are errors here; what clang
-# builds has sanitizers.
+# All code is compiled with both gcc and clang, with warnings treated as errors.
+# The clang builds use sanitizers.
 set -u
 root=$(cd "$(dirname "$0")/.." && pwd)
 # shellcheck source=scripts/common.sh
@@ -13,12 +13,13 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 
 out=$root/build-tests
 name=${1:-}
-# A sanitizer needs lines to report, not variables: clang is faster so.
+# Sanitizer reports need only line tables, which are faster to generate than
+# full debug information.
 flags="CFLAGS=-O1 -gline-tables-only"
-# What configure finds out about clang holds for each of its builds.
+# All clang builds share one configure cache.
 clang=(CC=clang "$flags" --disable-static "--cache-file=$out/clang.cache")
 case $name in
-    # Without link-time optimization it takes half the time.
+    # Disabling link-time optimization halves the build time.
     gcc) options=(CC=/usr/lib/ccache/gcc --disable-lto "--cache-file=$out/gcc.cache") ;;
     release) options=(CC=/usr/lib/ccache/gcc --disable-tests "--cache-file=$out/gcc.cache") ;;
     asan) options=("${clang[@]}" "--enable-sanitize=address,undefined") ;;

@@ -1,7 +1,7 @@
-# The service: its unit, its user, and a first zoo.cfg, which is yours from then
-# on. All of it with the paths that make install uses.
+# Installs the systemd unit, the service user and an initial zoo.cfg, with the
+# installation paths substituted. An existing zoo.cfg is never overwritten.
 service_files = contrib/systemd/corral.service contrib/systemd/corral.conf contrib/systemd/zoo.cfg
-EXTRA_DIST += $(service_files:=.in)
+EXTRA_DIST += $(service_files:=.in) contrib/systemd/README
 CLEANFILES += $(service_files)
 sysusersdir = $(prefix)/lib/sysusers.d
 if SERVER
@@ -26,7 +26,7 @@ if SERVER
 install-data-hook:
 	@test -f "$(zoo_cfg)" || { $(MKDIR_P) "$(DESTDIR)$(sysconfdir)/corral" && \
 		$(INSTALL_DATA) contrib/systemd/zoo.cfg "$(zoo_cfg)"; }
-# One that was changed stays.
+# Remove zoo.cfg only if it is unmodified.
 uninstall-hook:
 	@if cmp -s contrib/systemd/zoo.cfg "$(zoo_cfg)"; then rm -f "$(zoo_cfg)"; fi
 endif

@@ -1,5 +1,5 @@
 # CORRAL_CHECK_CFLAGS(VARIABLE, FLAGS)
-# Puts those of FLAGS that the compiler knows into VARIABLE and substitutes it.
+# Appends the FLAGS that the compiler supports to VARIABLE, and substitutes it.
 AC_DEFUN([CORRAL_CHECK_CFLAGS], [
     for flag in $2; do
         AC_MSG_CHECKING([whether $CC takes $flag])

@@ -1,9 +1,11 @@
 #!/usr/bin/python3
-"""Files that call one another in a circle can only be understood together,
-so calls in a folder run one way. Finds the circles in the symbols of the
-object files; none may have more files than its folder's limit.
+"""Checks for dependency cycles between the files of a directory, because files
+in a cycle can only be understood together. The call graph is built from the
+symbols of the object files. No cycle may contain more files than its
+directory's limit.
 
-Usage: circles.py SOURCE_DIR BUILD_DIR [FOLDER]: shows who calls whom there"""
+Usage: circles.py SOURCE_DIR BUILD_DIR [FOLDER]
+If FOLDER is given, its call graph is also printed."""
 
 import os
 import re
@@ -12,7 +14,8 @@ import sys
 from typing import Dict, List, Set
 
 MAX = 4
-# Folders with another limit; 1: no circle at all. These only go down.
+# Directories whose limit differs from MAX. A limit of 1 forbids cycles. These
+# limits may be lowered, but never raised.
 LIMITS = {
     'client-lib': 15,
     'replica': 1,
@@ -31,14 +34,16 @@ Graph = Dict[str, Dict[str, List[str]]]
 
 
 def folders(source: str, build: str) -> Dict[str, Dict[str, str]]:
-    """Of each folder the object files whose source is still there."""
+    """Returns the object files of each directory, omitting those whose source
+    file no longer exists."""
     found: Dict[str, Dict[str, str]] = {}
     for path, inner, names in os.walk(build):
         inner[:] = [name for name in inner if name not in SKIPPED]
         folder = os.path.relpath(path, build)
         unit = os.path.dirname(folder) if TOPICS.fullmatch(folder) else folder
         for name in names:
-            file = name.split('-')[-1][:-2] + '.c'  # libx_la-file.o
+            # Object files are named like libx_la-file.o.
+            file = name.split('-')[-1][:-2] + '.c'
             if name.endswith('.o') and os.path.exists(
                     os.path.join(source, folder, file)):
                 found.setdefault(unit, {})[os.path.join(path, name)] = (
@@ -47,7 +52,8 @@ def folders(source: str, build: str) -> Dict[str, Dict[str, str]]:
 
 
 def calls(objects: Dict[str, str]) -> Graph:
-    """Which names of which other files a file uses."""
+    """Returns, for each file, the symbols that it uses from each other
+    file."""
     defined: Dict[str, str] = {}
     used: Dict[str, Set[str]] = {file: set() for file in objects.values()}
     symbols = subprocess.run(

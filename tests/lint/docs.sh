@@ -1,10 +1,10 @@
 #!/bin/sh
-# Each key of the configuration is in docs/configuration.md below its class, each
-# operation in docs/compat.md, each four-letter word in docs/operations.md, each
-# alert in docs/troubleshooting.md; files and functions that the maps of the code
-# name exist.
+# Checks that the documentation covers every configuration key (in the right
+# section of docs/configuration.md), operation (docs/compat.md), four-letter
+# command (docs/operations.md) and alert (docs/troubleshooting.md). Also checks
+# that the files and functions named in the developer documentation exist.
 # Usage: docs.sh SOURCE_DIR
-# shellcheck disable=SC2016 # backquotes of Markdown
+# shellcheck disable=SC2016 # the backquotes are Markdown
 cd "${1:-${srcdir:-.}}" || exit 99
 failed=0
 complain() {
@@ -12,8 +12,8 @@ complain() {
     failed=1
 }
 
-# "class name" of each row of the table; TLS rows stand for ssl.X and
-# ssl.quorum.X
+# Extract "CLASS NAME" from each row of the key table. A TLS row defines both
+# ssl.X and ssl.quorum.X.
 keys=$(sed -n \
     -e 's/^    \(WORKS\|RANGE\|SECRET\|YES_NO\)("\([^"]*\)"[,)].*/works \2/p' \
     -e 's/^    {\.name = "\([^"]*\)"[,)].*/works \1/p' \
@@ -25,8 +25,8 @@ keys=$(sed -n \
     -e 's/^    REFUSED[A-Z_]*("\([^"]*\)"[,)].*/refused \1/p' \
     server/config/keys.c)
 [ "$(echo "$keys" | wc -l)" -gt 200 ] || complain 'server/config/keys.c: not read'
-# Keys that work have a row each. The others stand in lists, in the first cells
-# of the tables below a heading for their class.
+# Each supported key has its own table row. Other keys are listed in the first
+# column of the table under the heading for their class.
 documented=$(awk -F'|' '
     /^## /  { class = "works" }
     /^### / { class = $0 == "### Ignored" ? "ignored" : \
@@ -67,7 +67,7 @@ for alert in $alerts; do
         complain "docs/troubleshooting.md: no row of $alert"
 done
 
-# What the maps of the code name is there.
+# Check that the functions and files named in the developer documentation exist.
 maps='docs/ARCHITECTURE.md docs/life-of-a-write.md docs/decisions.md HACKING.md'
 sources=$(find . -path './build*' -prune -o -name '*.[ch]' -print)
 names=$(echo "$sources" | xargs grep -ohE '[a-z][a-z0-9_]+' |

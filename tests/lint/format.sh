@@ -1,6 +1,7 @@
 #!/bin/sh
-# clang-format over our C files: Debian 12's, as each version breaks some lines
-# elsewhere. Usage: format.sh SOURCE_DIR
+# Checks the formatting of the C files. Requires clang-format 14 (Debian 12),
+# because other versions break some lines differently.
+# Usage: format.sh SOURCE_DIR
 cd "${1:-${srcdir:-.}}" || exit 99
 command -v clang-format >/dev/null 2>&1 || {
     echo 'format: skipped: clang-format is not installed'
@@ -13,7 +14,8 @@ case $(clang-format --version) in
         exit 77
         ;;
 esac
-# shellcheck disable=SC2046 # words: each folder with C files has a local.mk
+# Every directory with C files has a local.mk.
+# shellcheck disable=SC2046 # word splitting is intended
 find $(dirname -- */local.mk) -name '*.[ch]' ! -name '*.pb-c.*' | sort |
     xargs clang-format --dry-run -Werror &&
     echo 'format: ok'

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""The public headers still declare what released ones did: options have grown
-at their end only, enums have new values only, all else is the same.
-tests/released/VERSION/corral has the headers of each release, as they were.
-And what users read names only functions that the headers declare.
+"""Checks that the public headers are compatible with every release. Option
+structs and enums may only grow at the end, and all other declarations must be
+unchanged. The released headers are in tests/released/VERSION/corral.
 
+Also checks that the documentation mentions only declared functions.
 Usage: headers.py SOURCE_DIR"""
 
 import glob
@@ -16,8 +16,8 @@ Declared = Dict[str, str]
 
 
 def declared(path: str) -> Declared:
-    """What a header declares: "struct corral_stat" and its fields, the name of
-    a function and its prototype, a code and its number."""
+    """Returns a header's declarations. Maps each struct or enum to its body,
+    each function to its prototype, and each error code to its value."""
     with open(path) as f:
         text = re.sub(r'/\*.*?\*/|\\$', ' ', f.read(), flags=re.S | re.M)
     found: Declared = {}
@@ -35,7 +35,7 @@ def declared(path: str) -> Declared:
 
 
 def parts(name: str, body: str) -> List[str]:
-    """Fields or values, in their order."""
+    """Returns a struct's fields or an enum's values, in order."""
     return [part.strip() for part in
             body.split(',' if name.startswith('enum') else ';')
             if part.strip()]
@@ -49,7 +49,8 @@ def still_has(name: str, then: str, now: str) -> bool:
 
 
 def unknown_names() -> List[str]:
-    """Functions that are written of and that nobody declares."""
+    """Returns an error for each function that is mentioned in the
+    documentation but not declared in a public header."""
     headers = glob.glob('client-lib/corral/*.h')
     known = {name for path in headers for name in declared(path)}
     complaints = []

@@ -1,13 +1,13 @@
 #!/usr/bin/python3
-"""Figures of how much there is to read, for one column each: revisions of git,
-or directories. Without any: the working tree.
+"""Prints code size metrics, with one column for each git revision or
+directory. The default is the working tree.
 
     tests/lint/house.py [REVISION|DIRECTORY]...
 
-Counted are the .c, .h and .def files of the product: neither tests,
-examples/ nor what the build generates. A line of code has more than blanks and
-comments. Members of nested structs without a name count for the outer one;
-structs of settings and of reports are lists by nature, and left out."""
+It counts the product's .c, .h and .def files, excluding tests, examples and
+generated files. Blank lines and comments do not count as code. Members of
+anonymous nested structs count toward the outer struct. Structs that hold
+settings or reports are omitted, because they are naturally long."""
 import io
 import os
 import re
@@ -31,7 +31,7 @@ WORDS = {
 
 
 def read(tree: str) -> Iterator[Tuple[str, str]]:
-    """Path and text of each file that counts."""
+    """Yields the path and text of each file to be measured."""
     if os.path.isdir(tree):
         for folder, inner, names in os.walk(tree):
             inner[:] = [name for name in inner if not name.startswith('.')]
@@ -62,12 +62,12 @@ def root() -> str:
 
 
 def members(body: str) -> int:
-    """Names that a struct declares. Lists of parameters, sizes and what an
-    enum has are no members."""
+    """Returns the number of members in a struct body, ignoring parameter
+    lists, array sizes and enum values."""
     body = re.sub(r'enum\s*\w*\s*\{[^}]*\}', 'int', body)
     body = re.sub(r'\(\*\s*(\w+)\)\s*\([^;]*\)', r'\1', body)
     body = re.sub(r'\[[^]]*\]|\([^;]*?\)', '', body)
-    # The name behind a nested struct is a member, too.
+    # The name that follows a nested struct also counts as a member.
     body = re.sub(r'(struct|union)\s*\w*\s*\{', '', body)
     return sum(part.count(',') + 1
                for part in body.replace('}', ' ').split(';')

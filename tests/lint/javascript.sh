@@ -1,6 +1,6 @@
 #!/bin/sh
-# Looks at our JavaScript with eslint, and at its types, which stand in JSDoc
-# comments, with tsc. Usage: javascript.sh SOURCE_DIR
+# Checks the JavaScript files with eslint, and their JSDoc types with tsc.
+# Usage: javascript.sh SOURCE_DIR
 cd "${1:-${srcdir:-.}}" || exit 99
 files=$(find . -name '*.js' -not -path './build*' -not -path './.git/*' | sort)
 [ -n "$files" ] || {
@@ -13,10 +13,11 @@ for tool in eslint tsc; do
         exit 77
     }
 done
-export NODE_PATH=/usr/share/nodejs # Debian's eslint under another node
+# Let Debian's eslint find its modules even if node is not Debian's build.
+export NODE_PATH=/usr/share/nodejs
 failed=0
 sources=$(echo "$files" | grep -v '^\./tests/')
-# shellcheck disable=SC2086 # words
+# shellcheck disable=SC2086 # word splitting is intended
 {
     eslint --no-eslintrc --format unix --env browser,es2020 \
         --parser-options ecmaVersion:2020,sourceType:module \

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Checks that #include lines follow the layers of docs/ARCHITECTURE.md.
 # Usage: layers.sh SOURCE_DIR
-# shellcheck disable=SC2013,SC2046,SC2254 # words, patterns
+# shellcheck disable=SC2013,SC2046,SC2254 # splitting and patterns are intended
 src=${1:-${srcdir:-.}}
 cd "$src" || exit 99
 failed=0
@@ -9,7 +9,8 @@ failed=0
 pure='assert inttypes limits stdalign stdarg stdbool stddef stdint stdio stdlib string'
 
 allowed() { # WORD LIST
-    set -f # a * in the list is a pattern, not the files here
+    # Disable globbing, so that a * in the list is not expanded to file names.
+    set -f
     for item in $2; do
         case $1 in $item) set +f && return 0 ;; esac
     done
@@ -123,7 +124,7 @@ client-lib/admin http tools/guard tools' '*'
 done
 check tools/dump 'base proto store tools' '*'
 
-# No folder of the product is left out.
+# Check that every source directory has a rule above.
 for file in $(find $(dirname -- */local.mk) -name '*.c' 2>/dev/null |
     grep -vE '^(tests|examples)/'); do
     case $checked in
@@ -135,19 +136,20 @@ for file in $(find $(dirname -- */local.mk) -name '*.c' 2>/dev/null |
     esac
 done
 
-# Only the interface of replica/, its views and its copies are for server/.
+# server/ may include only the public headers of replica/: the main interface,
+# the inspection interface and the snapshot builder.
 if grep -Hn '#include "replica/' server/*.[ch] server/*/*.[ch] 2>/dev/null |
     grep -v -e 'replica/replica.h' -e 'replica/inspect.h' \
         -e 'replica/snapshot/builder.h'; then
     echo 'server/: only replica.h, inspect.h and snapshot/builder.h of replica/'
     failed=1
 fi
-# The container's program knows only the configuration of the server.
+# tools/container/ may include only the server's configuration header.
 if grep -Hn '#include "server/' tools/container/*.[ch] | grep -v 'config/config.h"'; then
     echo 'tools/container/: of server/ only config/config.h'
     failed=1
 fi
-# Nothing new depends on the data of old releases.
+# Prevent new dependencies on the storage format of old releases.
 if grep -rn --include='*.[ch]' '#include "store/old/' store server tools |
     grep -v -e '^store/old/' -e '^store/examine.c' -e '^store/store_internal.h' \
         -e '^server/maintenance/downgrade.c'; then
@@ -180,8 +182,9 @@ if grep -HnE '#include "server/[a-z]+/[a-z_]+_internal\.h"' server/*.[ch] \
     echo 'server/: an _internal.h is private to its subdirectory'
     failed=1
 fi
-# Recipes stand on <corral/corral.h> as any program might; the client does not
-# know them, nor the drop-ins.
+# Recipes are built on the public API, plus the few internal headers listed
+# here. The core client must not depend on the recipes or on the compatibility
+# layer.
 if grep -n '#include "client-lib/' client-lib/recipes/*.[ch] |
     grep -v -e '"client-lib/recipes/' -e '"client-lib/reason.h"' \
         -e '"client-lib/result.h"' -e '"client-lib/sized.h"' \
@@ -206,7 +209,8 @@ if grep -rnE --include='*.[ch]' "(^|[^a-z_])($unportable|fts_open)\\(" $checked 
     echo 'these calls are not portable: use base/portable.h'
     failed=1
 fi
-# A release has only the headers that a local.mk names.
+# Every header must be listed in a local.mk, or the release tarball will lack
+# it.
 listed=$(grep -ohE '[a-z][a-z0-9_./-]*\.h' Makefile.am $(find [a-z]* -name local.mk))
 if find $(dirname -- */local.mk) -name '*.h' ! -name '*.pb-c.h' |
     grep -v '^tests/' | grep -vxF "$listed"; then

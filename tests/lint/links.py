@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Links of the Markdown pages lead to a file that is there, and to a heading
-of it; every row of a table has as many cells as its first one. Usage: links.py
-SOURCE_DIR"""
+"""Checks that links in Markdown pages point to existing files and headings,
+and that all rows of a table have the same number of cells.
+Usage: links.py SOURCE_DIR"""
 import os
 import re
 import sys
@@ -21,7 +21,7 @@ def pages(root: str) -> Iterator[str]:
 
 
 def prose(path: str) -> List[Tuple[int, str]]:
-    """Its lines with their numbers, without blocks of code."""
+    """Returns a page's numbered lines, excluding code blocks."""
     lines: List[Tuple[int, str]] = []
     fenced = False
     with open(path, encoding='utf-8') as page:
@@ -34,7 +34,7 @@ def prose(path: str) -> List[Tuple[int, str]]:
 
 
 def anchors(path: str) -> Set[str]:
-    """As GitHub makes them of headings."""
+    """Returns the anchors that GitHub generates for a page's headings."""
     found: Set[str] = set()
     for _, line in prose(path):
         if line.startswith('#'):

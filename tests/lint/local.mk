@@ -13,9 +13,10 @@ dist_noinst_SCRIPTS = \
 	tests/lint/size.sh \
 	tests/lint/tables.sh \
 	tests/lint/test_layers.sh
-EXTRA_DIST += tests/lint/untyped.txt
+EXTRA_DIST += tests/lint/untyped.txt tests/lint/README
 
-# make lint: also what only those who work on Corral have the tools for.
+# "make lint" adds the checks that require developer tools to those of "make
+# check".
 lint: lint-sources
 	$(srcdir)/tests/lint/scripts.sh $(srcdir) || test $$? = 77
 	$(srcdir)/tests/lint/javascript.sh $(srcdir) || test $$? = 77

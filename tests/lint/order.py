@@ -1,8 +1,6 @@
 #!/usr/bin/python3
-"""Callees stand above their callers, so a file reads from its parts to the
-whole. A static function is declared ahead only where functions call one
-another in a circle.
-
+"""Checks that static functions are defined before their callers. A forward
+declaration is allowed only for mutually recursive functions.
 Usage: order.py SOURCE_DIR"""
 
 import glob
@@ -28,7 +26,8 @@ def words(text: str) -> Set[str]:
 
 
 def parts(text: str) -> Iterator[Part]:
-    """In their order; macros first, as only those who use them call."""
+    """Yields a file's top-level definitions in order. Macros come first,
+    because their calls take effect only where they are expanded."""
     text = WITHOUT.sub('""', text)
     for macro in DIRECTIVE.findall(text):
         match = re.match(r'\s*#\s*define (\w+)(.*)', macro, re.S)
@@ -75,8 +74,8 @@ def reached(graph: Dict[str, Set[str]], name: str) -> Set[str]:
 
 
 def needless(text: str) -> List[str]:
-    """Functions that are declared ahead, and that no function above them
-    calls in a circle."""
+    """Returns the functions whose forward declaration is not required by
+    mutual recursion."""
     declared: Set[str] = set()
     above: Set[str] = set()
     graph: Dict[str, Set[str]] = {}

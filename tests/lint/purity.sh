@@ -1,6 +1,8 @@
 #!/bin/sh
-# The pure archives keep no state and call nothing of the world, so that any
-# number of replicas fit in one process. Usage: purity.sh BUILD_DIR
+# Checks that the deterministic libraries have no mutable global state and do
+# not use I/O, clocks, threads or randomness. This allows any number of replicas
+# to run in one process.
+# Usage: purity.sh BUILD_DIR
 build=${1:-.}
 failed=0
 banned='time|clock_gettime|gettimeofday|rand|srand|random|getenv|open|open64|openat|fopen|socket|connect|bind|read|write|fsync|fdatasync|sleep|usleep|nanosleep|pthread_[a-z_]*|event_(add|del|new|free|assign|active|base_[a-z_]*)|evbuffer_[a-z_]*|leveldb_[a-z_]*'
@@ -11,14 +13,16 @@ for lib in base proto proto/apache zab znode session replica; do
         echo "$archive is missing"
         exit 1
     }
-    # base/'s clock, log, check, portable and text_file are for the world above.
+    # Exempt the files of base/ that wrap the operating system for higher
+    # layers.
     nm -A "$archive" 2>/dev/null |
         grep -v -E '(clock|log|check|portable|text_file)\.o:|pb-c\.o:' >"$build/purity.tmp"
     if grep -E " U ($banned)\$" "$build/purity.tmp"; then
         echo "$lib/: calls into the world"
         failed=1
     fi
-    # Sections, not nm's letter: .data.rel.ro is constant after loading.
+    # Check section names rather than nm's symbol types, because nm reports
+    # .data.rel.ro as data although it is read-only after loading.
     if objdump -t "$archive" 2>/dev/null | awk -v lib="$lib" '
         /^lib|\.o:/ { object = $1 }
         object ~ /(clock|log|check|portable|text_file)\.o:/ || object ~ /pb-c\.o:/ { next }

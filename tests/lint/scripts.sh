@@ -1,7 +1,8 @@
 #!/bin/sh
-# Looks at our shell with shellcheck, at our Python with flake8 and mypy. Files in
-# untyped.txt are older than this lint: they need no type hints, and pyflakes
-# alone looks at them. Usage: scripts.sh SOURCE_DIR
+# Checks shell scripts with shellcheck, and Python files with flake8 and mypy.
+# The files listed in untyped.txt need no type hints, and are checked only with
+# pyflakes.
+# Usage: scripts.sh SOURCE_DIR
 cd "${1:-${srcdir:-.}}" || exit 99
 for tool in shellcheck flake8 mypy; do
     command -v $tool >/dev/null 2>&1 || {
@@ -16,9 +17,9 @@ typed=$(echo "$python" | grep -vxF -f $older)
 shell=$(grep -rIlE --exclude-dir='build*' --exclude-dir=.git --exclude='configure*' \
     -e '^#!.*[/ ](ba|da)?sh( |$)' -e '^# shellcheck shell=' .)
 
-# shellcheck disable=SC2046,SC2086 # words
+# shellcheck disable=SC2046,SC2086 # word splitting is intended
 {
-    # Whatever imports copy would get ours.
+    # Reject file names such as copy.py, which would shadow a standard module.
     /usr/bin/python3 -c 'import pathlib, sys
 hide = [p for p in sys.argv[1:] if pathlib.Path(p).stem in sys.stdlib_module_names]
 sys.exit("named like a module of Python: %s" % hide if hide else 0)' $python || failed=1

@@ -1,9 +1,11 @@
 #!/bin/sh
-# File sizes, line lengths, tabs, marks without a name. Usage: size.sh SOURCE_DIR
-# shellcheck disable=SC2046,SC2086 # words
+# Checks the C files for excessive length, long lines, tabs, a missing opening
+# comment, and TODO markers without an owner.
+# Usage: size.sh SOURCE_DIR
+# shellcheck disable=SC2046,SC2086 # word splitting is intended
 cd "${1:-${srcdir:-.}}" || exit 99
 failed=0
-folders=$(dirname -- */local.mk) # each folder with C files has one
+folders=$(dirname -- */local.mk) # Every directory with C files has a local.mk.
 files=$(find $folders -name '*.[ch]' -o -name '*.def' | sort)
 
 for file in $files; do
@@ -13,7 +15,7 @@ for file in $files; do
         failed=1
     fi
 done
-# Every .c file opens with one line that says its job.
+# Every .c file must start with a comment that states its purpose.
 awk 'FNR == 1 && !/^\/\* [^ ]/ { print FILENAME ": does not open with its job"; n++ }
     END { exit n > 0 }' $(find $folders -name '*.c') || failed=1
 tab=$(printf '\t')

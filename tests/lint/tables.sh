@@ -1,8 +1,8 @@
 #!/bin/sh
-# The tables of the code are in the docs: every operation, error code and
-# four-letter word has its place in docs/wire-protocol.md. Usage: tables.sh
-# SOURCE_DIR
-# shellcheck disable=SC2015 # all three, or it ends
+# Checks that docs/wire-protocol.md lists every operation, error code and
+# four-letter command that the code defines.
+# Usage: tables.sh SOURCE_DIR
+# shellcheck disable=SC2015 # exit unless all three tables are found
 cd "${1:-${srcdir:-.}}" || exit 99
 page=docs/wire-protocol.md
 failed=0
@@ -12,7 +12,7 @@ missing() {
     failed=1
 }
 
-# Multi-line entries of an X-macro joined, one per line.
+# Prints the entries of an X-macro, one per line, joining continuation lines.
 entries() { # FILE START-OF-ENTRY
     sed 's/\\$//' "$1" | tr -s ' \n' '  ' | grep -o "X($2[^)]*)"
 }

@@ -1,6 +1,7 @@
 #!/bin/sh
-# layers.sh finds includes that the layers forbid, and only these: each is tried
-# alone in a tree of one file. Usage: test_layers.sh SOURCE_DIR
+# Tests that layers.sh rejects forbidden includes and accepts all others. Each
+# case runs in a source tree that contains a single file.
+# Usage: test_layers.sh SOURCE_DIR
 lint=$(cd "${1:-${srcdir:-.}}" && pwd)/tests/lint/layers.sh
 tree=$(mktemp -d) || exit 99
 trap 'rm -rf "$tree"' EXIT

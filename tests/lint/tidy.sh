@@ -1,8 +1,9 @@
 #!/bin/sh
-# clang-tidy over our C files. Usage: tidy.sh SOURCE_DIR BUILD_DIR short|long
-# short: its analyzer gives a function up after 10,000 states in place of
-# 225,000, which takes a tenth of the time.
-# shellcheck disable=SC2016 # for the inner shell
+# Runs clang-tidy on the C files.
+# Usage: tidy.sh SOURCE_DIR BUILD_DIR short|long
+# In short mode, the analyzer explores at most 10,000 states per function
+# instead of 225,000, which is ten times faster.
+# shellcheck disable=SC2016 # expanded by the inner shell
 src=$1 build=$2 how=$3
 cd "$src" || exit 99
 command -v clang-tidy >/dev/null 2>&1 || {
