@@ -1,9 +1,9 @@
 /* The Access tab of a znode, and the ACL editor that it shares with
  * fences.js. */
-import { api, at } from "./api.js";
-import { attempt, messageOf, say } from "./dialogs.js";
-import { button, fill, h, titled } from "./dom.js";
-import { fromBase64, visible } from "./text.js";
+import { api, apiPath } from "./api.js";
+import { messageOf, runAndReportErrors, showToast } from "./dialogs.js";
+import { button, h, labelCells, setChildren } from "./dom.js";
+import { escapeInvisible, fromBase64 } from "./text.js";
 import { unsaved } from "./unsaved.js";
 
 /** @typedef {import("./api.js").Permission} Permission */
@@ -21,26 +21,26 @@ const HINT = "An ACL is for this node alone: its children have their own. “wor
  * @param {string} path
  * @returns {Promise<HTMLElement>}
  */
-export async function access(path) {
+export async function accessPanel(path) {
     const element = h("div", { class: "access" });
     const panel = { element };
     const load = async () => {
-        unsaved.drop(panel);
+        unsaved.remove(panel);
         try {
-            const { acl, tag } = await api.tagged(at("acl", path));
+            const { acl, tag } = await api.getWithEtag(apiPath("acl", path));
             const save = async () => {
-                await api.call(at("acl", path), { method: "PUT", tag,
+                await api.call(apiPath("acl", path), { method: "PUT", tag,
                     body: JSON.stringify(acl) });
-                say("Access changed.");
+                showToast("Access changed.");
                 await load();
             };
 
-            fill(element, aclEditor(acl, () => unsaved.keep(path, "access", panel), [
-                button(null, "Save", () => attempt(save), { class: "primary" }),
-                button(null, "Cancel", () => attempt(load)),
+            setChildren(element, aclEditor(acl, () => unsaved.add(path, "access", panel), [
+                button(null, "Save", () => runAndReportErrors(save), { class: "primary" }),
+                button(null, "Cancel", () => runAndReportErrors(load)),
             ]), h("p", { class: "hint" }, HINT));
         } catch (error) {
-            fill(element, h("p", { class: "empty" }, messageOf(error)));
+            setChildren(element, h("p", { class: "empty" }, messageOf(error)));
         }
     };
 
@@ -56,18 +56,18 @@ export async function access(path) {
  * @param {HTMLElement} [element] the container to render into
  */
 export function aclEditor(acl, note = () => { }, buttons = [], element = h("div")) {
-    const again = () => {
+    const redraw = () => {
         note();
         aclEditor(acl, note, buttons, element);
     };
     const titles = ["Scheme", "Identity", ...Object.values(PERMISSIONS), ""];
     const body = h("tbody", { oninput: note }, acl.map((entry, i) =>
-        titled(titles, h("tr", {},
-            h("td", {}, text(entry, "scheme", "world")),
-            h("td", {}, text(entry, "id", "anyone")),
+        labelCells(titles, h("tr", {},
+            h("td", {}, entryInput(entry, "scheme", "world")),
+            h("td", {}, entryInput(entry, "id", "anyone")),
             Object.keys(PERMISSIONS).map((letter) => h("td", {}, h("input", {
                 type: "checkbox", checked: entry.perms.includes(letter),
-                "aria-label": `${visible(idOf(entry))}: ${PERMISSIONS[letter]}`,
+                "aria-label": `${escapeInvisible(idOf(entry))}: ${PERMISSIONS[letter]}`,
                 onchange: () => {
                     /* The API writes an empty permission set as "-". */
                     entry.perms = entry.perms.includes(letter)
@@ -76,15 +76,15 @@ export function aclEditor(acl, note = () => { }, buttons = [], element = h("div"
                 } }))),
             h("td", {}, button("close", "", () => {
                 acl.splice(i, 1);
-                again();
+                redraw();
             }, { title: "Remove this entry" }))))));
 
-    fill(element, h("table", {}, h("thead", {}, h("tr", {},
+    setChildren(element, h("table", {}, h("thead", {}, h("tr", {},
         titles.map((title) => h("th", {}, title)))), body),
     h("div", { class: "bar" },
         button("plus", "Add", () => {
             acl.push({ scheme: "digest", id: "", perms: "r" });
-            again();
+            redraw();
         }), buttons));
     return element;
 }
@@ -103,7 +103,7 @@ export function idOf({ id, id_base64: base64 }) {
  * @param {"scheme" | "id"} key
  * @param {string} example the placeholder text
  */
-function text(entry, key, example) {
+function entryInput(entry, key, example) {
     const fixed = key === "id" && entry.id === undefined;
     const input = h("input", { value: key === "id" ? idOf(entry) : entry[key],
         placeholder: example, disabled: fixed, title: fixed

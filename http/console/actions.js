@@ -1,10 +1,12 @@
 /* Dialogs that create, copy, move, export and import znodes. Each dialog
  * asks for confirmation and then shows the progress of the operation. */
-import { api, at, join, nameOf, parentOf } from "./api.js";
-import { exportOf, move, parseExport, readAll, write } from "./copies.js";
-import { ask, choice, field, progress, say, valueOf } from "./dialogs.js";
+import { api, apiPath, join, nameOf, parentOf } from "./api.js";
+import { createNodes, exportSiblings, moveSubtree, parseExport, readSubtree }
+    from "./copies.js";
+import { field, formValue, selectField, showDialog, showProgress, showToast }
+    from "./dialogs.js";
 import { download, h } from "./dom.js";
-import { count, counted, visible } from "./text.js";
+import { escapeInvisible, formatCount, pluralize } from "./text.js";
 
 /**
  * Shows the dialog that creates a child of parent.
@@ -12,10 +14,10 @@ import { count, counted, visible } from "./text.js";
  * @returns {Promise<string | null>} the new path, or null if cancelled
  */
 export function createNode(parent) {
-    return ask(`New node below ${visible(parent)}`, [
+    return showDialog(`New node below ${escapeInvisible(parent)}`, [
         field("Name", "name", { required: true, pattern: "[^\\/]+",
             title: "a name without /" }),
-        choice("Kind", "kind", { "": "persistent: stays until it is deleted",
+        selectField("Kind", "kind", { "": "persistent: stays until it is deleted",
             container: "container: is deleted after its last child",
             ttl: "TTL: is deleted an hour after its last change" }),
         h("label", { class: "check" }, h("input", { type: "checkbox",
@@ -23,13 +25,13 @@ export function createNode(parent) {
         h("label", {}, h("span", {}, "Data"), h("textarea", { name: "data",
             rows: 4, spellcheck: "false" })),
     ], "Create", async (form) => {
-        const kind = valueOf(form, "kind");
-        const made = await api.json(at("node",
-            join(parent, valueOf(form, "name"))), { method: "POST",
-            body: valueOf(form, "data"), query: {
+        const kind = formValue(form, "kind");
+        const made = await api.json(apiPath("node",
+            join(parent, formValue(form, "name"))), { method: "POST",
+            body: formValue(form, "data"), query: {
                 container: kind === "container",
                 ttl: kind === "ttl" && 3600000,
-                sequential: valueOf(form, "sequential") !== "",
+                sequential: formValue(form, "sequential") !== "",
             } });
 
         return made.path;
@@ -41,7 +43,7 @@ export function createNode(parent) {
 export function explainBackup() {
     const corral = "corral --auth-file /var/lib/corral/operator.auth";
 
-    return ask("Backup and restore", [
+    return showDialog("Backup and restore", [
         ["On the machine of a server, this copies all data as of one moment:",
             `${corral} backup FILE`],
         ["This brings back a deleted subtree, while clients go on:",
@@ -54,17 +56,17 @@ export function explainBackup() {
 
 /* ---- Copying and moving ---- */
 
-const LOST = "Containers and nodes with a TTL become persistent, as servers do not "
+const COPY_LIMITS_HINT = "Containers and nodes with a TTL become persistent, as servers do not "
     + "tell them apart. Quotas and fences stay where they are.";
 
 /**
  * Notifies the user that ephemeral znodes were skipped, if there are any.
  * @param {import("./copies.js").Exported[]} ephemerals
  */
-function sayLeftOut(ephemerals) {
+function reportSkippedEphemerals(ephemerals) {
     if (ephemerals.length > 0) {
-        say(`Left out: ${count(ephemerals.length)} ephemeral, as ${
-            visible(ephemerals[0].path)}.`);
+        showToast(`Left out: ${formatCount(ephemerals.length)} ephemeral, as ${
+            escapeInvisible(ephemerals[0].path)}.`);
     }
 }
 
@@ -72,8 +74,8 @@ function sayLeftOut(ephemerals) {
  * Returns the path if there is only one, and otherwise the number of paths.
  * @param {string[]} paths
  */
-function nameAll(paths) {
-    return paths.length === 1 ? visible(paths[0]) : counted(paths.length, "node");
+function describePaths(paths) {
+    return paths.length === 1 ? escapeInvisible(paths[0]) : pluralize(paths.length, "node");
 }
 
 /**
@@ -84,17 +86,17 @@ function nameAll(paths) {
  * @param {(copy: import("./copies.js").Copy, rename: import("./copies.js").Rename, status: HTMLElement, signal: AbortSignal) => Promise<void>} act
  * @returns {Promise<string | null>} the destination, or null if cancelled
  */
-function askTarget(verb, paths, hint, act) {
+function promptForTarget(verb, paths, hint, act) {
     const [first] = paths, parent = parentOf(first);
     const place = paths.length === 1 ? field("To", "target", { required: true,
         value: first, pattern: "/.*[^\\/]", title: "a whole path, as /app/new" })
         : field("Below", "target", { required: true, value: parent,
             pattern: "/|/.*[^\\/]", title: "the path of a node, as /app" });
 
-    return ask(`${verb} ${nameAll(paths)}`, [
-        place, h("p", { class: "hint" }, `${hint} ${LOST}`),
+    return showDialog(`${verb} ${describePaths(paths)}`, [
+        place, h("p", { class: "hint" }, `${hint} ${COPY_LIMITS_HINT}`),
     ], verb, async (form, status, signal) => {
-        const target = valueOf(form, "target");
+        const target = formValue(form, "target");
         /** @type {import("./copies.js").Copy} */
         const all = { root: parent, nodes: [], ephemerals: [] };
 
@@ -103,8 +105,8 @@ function askTarget(verb, paths, hint, act) {
         }
         for (const path of paths) {
             const before = all.nodes.length;
-            const { nodes, ephemerals } = await readAll(path, (found) =>
-                progress(status, `${count(before + found)} read`, NaN), signal);
+            const { nodes, ephemerals } = await readSubtree(path, (found) =>
+                showProgress(status, `${formatCount(before + found)} read`, NaN), signal);
 
             all.nodes = all.nodes.concat(nodes);
             all.ephemerals = all.ephemerals.concat(ephemerals);
@@ -122,11 +124,11 @@ function askTarget(verb, paths, hint, act) {
  * @returns {Promise<string | null>} the destination, or null if cancelled
  */
 export function copyNodes(paths) {
-    return askTarget("Copy", paths,
+    return promptForTarget("Copy", paths,
         "All nodes below are copied, too, except ephemeral ones.",
         async ({ nodes, ephemerals }, rename, status, signal) => {
-            await write(nodes, rename, status, signal);
-            sayLeftOut(ephemerals);
+            await createNodes(nodes, rename, status, signal);
+            reportSkippedEphemerals(ephemerals);
         });
 }
 
@@ -136,15 +138,15 @@ export function copyNodes(paths) {
  * @returns {Promise<string | null>} the destination, or null if cancelled
  */
 export function moveNodes(paths) {
-    return askTarget("Move", paths,
+    return promptForTarget("Move", paths,
         "Up to 200 nodes move at once: nobody sees half of it. More are copied, "
         + "then deleted.",
         async ({ nodes, ephemerals }, rename, status, signal) => {
             if (ephemerals.length > 0) {
                 throw new Error("Ephemeral nodes belong to their sessions and cannot "
-                    + `move: ${visible(ephemerals[0].path)}.`);
+                    + `move: ${escapeInvisible(ephemerals[0].path)}.`);
             }
-            await move(nodes, rename, status, signal);
+            await moveSubtree(nodes, rename, status, signal);
         });
 }
 
@@ -157,17 +159,17 @@ export function moveNodes(paths) {
 export async function exportNodes(paths) {
     const top = paths.length === 1 ? paths[0] : parentOf(paths[0]);
 
-    await ask(`Export ${nameAll(paths)}`, [
+    await showDialog(`Export ${describePaths(paths)}`, [
         h("p", {}, "All nodes as lines of JSON, for “Import” here or “corral import”",
-            paths.length > 1 && `, with ${visible(top)} above them`, "."),
-        h("p", { class: "hint" }, LOST),
+            paths.length > 1 && `, with ${escapeInvisible(top)} above them`, "."),
+        h("p", { class: "hint" }, COPY_LIMITS_HINT),
     ], "Export", async (_form, status, signal) => {
-        const file = paths.length > 1 ? await exportOf(paths, signal)
-            : await (await api.call(at("export", top), { signal })).blob();
+        const file = paths.length > 1 ? await exportSiblings(paths, signal)
+            : await (await api.call(apiPath("export", top), { signal })).blob();
 
         /* Parsing throws if the download was truncated. */
         parseExport(new Uint8Array(await file.arrayBuffer()));
-        progress(status, "", 1);
+        showProgress(status, "", 1);
         download(file, `${nameOf(top) || "root"}.jsonl`);
         return true;
     });
@@ -179,7 +181,7 @@ export async function exportNodes(paths) {
  * @returns {Promise<string | null>} the imported root, or null if cancelled
  */
 export function importNodes(parent) {
-    return ask(`Import below ${visible(parent)}`, [
+    return showDialog(`Import below ${escapeInvisible(parent)}`, [
         field("File", "file", { type: "file", required: true,
             accept: ".jsonl,.ndjson,application/x-ndjson" }),
         h("p", { class: "hint" }, "A file of “Export” or “corral export”. Nodes "
@@ -194,10 +196,10 @@ export function importNodes(parent) {
         const made = nodes.filter(({ path }) => path !== "/");
         const top = nodes.find(({ path }) => path === "/");
 
-        await write(made, rename, status, signal);
-        sayLeftOut(ephemerals);
+        await createNodes(made, rename, status, signal);
+        reportSkippedEphemerals(ephemerals);
         if (top?.data || top?.data_base64 || top?.acl) {
-            say("Left out: data and access of /, as it is there already.");
+            showToast("Left out: data and access of /, as it is there already.");
         }
         return made.length > 0 ? rename(made[0].path) : parent;
     });

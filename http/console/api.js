@@ -22,7 +22,7 @@
 /** @typedef {{user: string, password: string, kind?: string}} Login */
 
 /** An error response from the API, or a failure to reach the server. */
-export class Refusal extends Error {
+export class ApiError extends Error {
     /**
      * @param {number} status the HTTP status, or 0 if there was no response
      * @param {string} name the error code, such as "NO_NODE"
@@ -39,8 +39,8 @@ export class Refusal extends Error {
  * Returns true if a request failed because the servers are unavailable.
  * @param {unknown} error
  */
-export function isAway(error) {
-    return error instanceof Refusal && (error.status === 0 || error.status === 503);
+export function isUnavailable(error) {
+    return error instanceof ApiError && (error.status === 0 || error.status === 503);
 }
 
 /**
@@ -48,7 +48,7 @@ export function isAway(error) {
  * @param {unknown} error
  */
 export function isForbidden(error) {
-    return error instanceof Refusal && error.name === "NO_AUTH";
+    return error instanceof ApiError && error.name === "NO_AUTH";
 }
 
 /** @typedef {{method?: string, query?: Record<string, string | number | boolean>, body?: BodyInit, tag?: string, signal?: AbortSignal}} Options */
@@ -69,7 +69,7 @@ class Api {
     }
 
     /** Fetches the CSRF token, the server version and the list of ensembles. */
-    async open() {
+    async loadInfo() {
         const about = await this.json("");
 
         this.token = about.token;
@@ -138,28 +138,28 @@ class Api {
             if (options.signal?.aborted) {
                 throw error;
             }
-            throw new Refusal(0, "NO_ANSWER",
+            throw new ApiError(0, "NO_ANSWER",
                 "no answer from the server that this page came from");
         }
         if (response.ok) {
             return response;
         }
-        const refusal = await refusalOf(response);
+        const refusal = await parseApiError(response);
 
         if (refusal.name === "TOKEN" && !again) {
             /* The CSRF token has expired, so renew it and retry once. */
-            await this.open();
+            await this.loadInfo();
             return this.call(call, options, true);
         }
         if (refusal.name === "QUOTA_EXCEEDED") {
-            refusal.message = await this.whatIsFull() ?? refusal.message;
+            refusal.message = await this.explainQuotaError() ?? refusal.message;
         }
         throw refusal;
     }
 
     /** Returns the cause of a QUOTA_EXCEEDED error, or null if it is unknown.
      * Servers use that code both for an exceeded quota and for a full disk. */
-    async whatIsFull() {
+    async explainQuotaError() {
         try {
             return (await this.json("/ensemble")).refuses_writes
                 ? "the disks of the servers are full" : "that is over a quota";
@@ -184,7 +184,7 @@ class Api {
      * in a later conditional write.
      * @param {string} call
      */
-    async tagged(call) {
+    async getWithEtag(call) {
         const response = await this.call(call);
 
         return { ...await response.json(), tag: response.headers.get("ETag") };
@@ -196,12 +196,12 @@ class Api {
      * @param {string} call
      * @param {Options} [options]
      */
-    async* lines(call, options) {
-        for await (const line of linesOf(await this.call(call, options))) {
+    async* streamJson(call, options) {
+        for await (const line of readLines(await this.call(call, options))) {
             const item = JSON.parse(line);
 
             if (item.error !== undefined) {
-                throw new Refusal(200, item.error, item.message);
+                throw new ApiError(200, item.error, item.message);
             }
             yield item;
         }
@@ -214,13 +214,13 @@ export const api = new Api();
  * Converts an error response into an exception object.
  * @param {Response} response
  */
-async function refusalOf(response) {
+async function parseApiError(response) {
     try {
         const { error, message } = await response.json();
 
-        return new Refusal(response.status, error, message);
+        return new ApiError(response.status, error, message);
     } catch {
-        return new Refusal(response.status, "HTTP", `status ${response.status}`);
+        return new ApiError(response.status, "HTTP", `status ${response.status}`);
     }
 }
 
@@ -229,7 +229,7 @@ async function refusalOf(response) {
  * @param {Response} response
  * @returns {AsyncGenerator<string>}
  */
-export async function* linesOf(response) {
+export async function* readLines(response) {
     const reader = /** @type {ReadableStream<Uint8Array>} */ (response.body)
         .getReader();
     const decoder = new TextDecoder();
@@ -258,7 +258,7 @@ export async function* linesOf(response) {
  * @param {string} call the endpoint, such as "node"
  * @param {string} path
  */
-export function at(call, path) {
+export function apiPath(call, path) {
     return `/${call}${path.split("/").map(encodeURIComponent).join("/")}`;
 }
 

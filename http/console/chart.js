@@ -1,5 +1,5 @@
 /* Small SVG line charts of time series, and percentage bars. */
-import { h, shape } from "./dom.js";
+import { h, svgElement } from "./dom.js";
 
 const WIDTH = 320, HEIGHT = 88;
 
@@ -44,15 +44,15 @@ export function chart(title, format, lines, seconds, least = 1) {
     const known = lines.flatMap(([, series]) => series.values)
         .filter((value) => !Number.isNaN(value));
     const top = roundUp(Math.max(least, ...known));
-    const svg = shape("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`,
+    const svg = svgElement("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`,
         preserveAspectRatio: "none", role: "img", "aria-label": title });
 
     for (const part of [0.5, 1]) {
-        svg.append(shape("line", { x1: 0, x2: WIDTH, y1: HEIGHT * part,
+        svg.append(svgElement("line", { x1: 0, x2: WIDTH, y1: HEIGHT * part,
             y2: HEIGHT * part, class: "grid" }));
     }
     lines.forEach(([, series], number) => {
-        svg.append(shape("path", { d: path(series.values, top),
+        svg.append(svgElement("path", { d: svgPathData(series.values, top),
             class: `line line-${number}` }));
     });
     return h("figure", { class: "chart" },
@@ -69,7 +69,7 @@ export function chart(title, format, lines, seconds, least = 1) {
  * Returns a horizontal percentage bar.
  * @param {number} part the filled fraction, from 0 to 1
  */
-export function bar(part) {
+export function percentBar(part) {
     return h("span", { class: "part" }, h("i", { style:
         `width: ${(Math.min(1, part || 0) * 100).toFixed(1)}%` }));
 }
@@ -79,7 +79,7 @@ export function bar(part) {
  * @param {number[]} values
  * @param {number} top the maximum of the y axis
  */
-function path(values, top) {
+function svgPathData(values, top) {
     let text = "", drawn = false;
 
     values.forEach((value, i) => {

@@ -1,14 +1,15 @@
 /* The Children tab of a znode: a sortable, filterable list in which several
  * children can be selected for a bulk operation. */
 import { copyNodes, exportNodes, moveNodes } from "./actions.js";
-import { api, at, join, linkTo } from "./api.js";
+import { api, apiPath, join, linkTo } from "./api.js";
 import { deleteNodes } from "./deletion.js";
-import { attempt, copyText, messageOf } from "./dialogs.js";
-import { button, fill, h, icon, isNarrow } from "./dom.js";
-import { Line } from "./lock.js";
+import { copyText, messageOf, runAndReportErrors } from "./dialogs.js";
+import { button, h, icon, isNarrow, setChildren } from "./dom.js";
+import { LockQueue } from "./lock.js";
 import { menu } from "./menu.js";
 import { Rows } from "./rows.js";
-import { ago, count, date, size, visible } from "./text.js";
+import { escapeInvisible, formatAge, formatCount, formatDate, formatSize }
+    from "./text.js";
 
 /** @typedef {import("./api.js").ChildNode} ChildNode */
 /** @typedef {"name" | "bytes" | "children" | "mtime" | "owner"} Column */
@@ -17,7 +18,7 @@ import { ago, count, date, size, visible } from "./text.js";
 const ROW = 32, ROW_NARROW = 44;
 const CHILDREN_MAX = 10000;
 // The pause after a reload, as a multiple of the time that the reload took.
-const REST = 5;
+const PAUSE_FACTOR = 5;
 // The filter field is hidden if there are fewer children than this.
 const FILTER_FROM = 12;
 
@@ -29,7 +30,7 @@ const COLUMNS = [["name", "Name"], ["children", "Children"], ["bytes", "Size"],
  * @param {ChildNode} child
  * @param {Column} column
  */
-function keyOf({ name, stat }, column) {
+function sortKey({ name, stat }, column) {
     return column === "name" ? name : stat?.[column] ?? "";
 }
 
@@ -38,7 +39,7 @@ function keyOf({ name, stat }, column) {
  * number stays visible when the name is truncated.
  * @param {string} name
  */
-function nameParts(name) {
+function splitNumericSuffix(name) {
     const end = /\d{4,10}$/u.exec(name)?.[0] ?? "";
 
     return [h("span", {}, name.slice(0, name.length - end.length)),
@@ -73,14 +74,14 @@ export class Children {
         this.timer = 0;
         // The znode's pzxid when the latest reload was requested.
         this.pzxid = NaN;
-        this.rows = new Rows(this.height, (index) => this.row(this.shown[index]),
+        this.rows = new Rows(this.height, (index) => this.renderRow(this.shown[index]),
             { class: "children" });
         this.head = h("div", { class: "row head", role: "row" });
         this.bar = h("div", { class: "bar chosen-bar" });
         this.filter = h("input", { type: "search", placeholder: "Filter by name",
             "aria-label": "Filter by name", oninput: () => this.draw() });
         this.note = h("p", { class: "hint" }, "Reading…");
-        this.line = new Line(path);
+        this.line = new LockQueue(path);
         this.list = h("div", { class: "child-list" }, this.bar, this.head,
             this.rows.element, this.note);
         this.element = h("div", {}, this.line.element, this.list);
@@ -96,14 +97,14 @@ export class Children {
                 await this.load();
                 this.timer = window.setTimeout(() => {
                     this.timer = 0;
-                }, REST * (Date.now() - began));
+                }, PAUSE_FACTOR * (Date.now() - began));
             }, 0);
         }
     }
 
     async load() {
         try {
-            const page = await api.json(at("children", this.path),
+            const page = await api.json(apiPath("children", this.path),
                 { query: { stat: true, limit: CHILDREN_MAX } });
             const names = new Set(page.children.map(
                 (/** @type {ChildNode} */ { name }) => name));
@@ -115,7 +116,7 @@ export class Children {
             this.draw();
             this.line.show([...names]);
         } catch (error) {
-            fill(this.note, messageOf(error));
+            setChildren(this.note, messageOf(error));
         }
     }
 
@@ -127,20 +128,20 @@ export class Children {
             name.toLowerCase().includes(wanted));
         if (this.column !== "name" || this.down) {
             this.shown.sort((a, b) => {
-                const one = keyOf(a, this.column), other = keyOf(b, this.column);
+                const one = sortKey(a, this.column), other = sortKey(b, this.column);
 
                 return one === other ? 0 : one < other ? -sign : sign;
             });
         }
-        fill(this.head, h("input", { type: "checkbox", "aria-label": "All",
+        setChildren(this.head, h("input", { type: "checkbox", "aria-label": "All",
             checked: this.chosen.size > 0 && this.chosen.size === this.shown.length,
-            onchange: () => this.chooseAll() }),
+            onchange: () => this.toggleSelectAll() }),
         COLUMNS.map(([column, title]) => h("button", { type: "button",
             class: column, "aria-sort": column !== this.column ? null
                 : this.down ? "descending" : "ascending",
             onclick: () => this.sort(column) }, title)));
         this.drawBar();
-        fill(this.note, this.left > 0 ? `${count(this.left)} more are not shown: `
+        setChildren(this.note, this.left > 0 ? `${formatCount(this.left)} more are not shown: `
             + "these are the first by name." : this.shown.length === 0
             ? "None has this in its name." : "");
         this.list.classList.toggle("owned", this.all.some(({ stat }) =>
@@ -168,14 +169,14 @@ export class Children {
             this.bar.lastChild?.remove();
         }
         if (paths.length > 0) {
-            this.bar.append(h("b", {}, `${count(paths.length)} chosen`),
+            this.bar.append(h("b", {}, `${formatCount(paths.length)} chosen`),
                 button("copy", "Copy paths", () => copyText(paths.join("\n"))),
-                button("trash", "Delete", () => attempt(async () => {
+                button("trash", "Delete", () => runAndReportErrors(async () => {
                     await deleteNodes(paths);
                 }), { class: "danger" }),
                 menu("More", [
-                    { icon: "copy", text: "Copy…", act: () => this.put(copyNodes) },
-                    { icon: "move", text: "Move…", act: () => this.put(moveNodes) },
+                    { icon: "copy", text: "Copy…", act: () => this.runOnSelection(copyNodes) },
+                    { icon: "move", text: "Move…", act: () => this.runOnSelection(moveNodes) },
                     { icon: "down", text: "Export…", act: () => exportNodes(paths) },
                 ]),
                 button(null, "None", () => {
@@ -190,7 +191,7 @@ export class Children {
      * path.
      * @param {(paths: string[]) => Promise<string | null>} act
      */
-    async put(act) {
+    async runOnSelection(act) {
         const target = await act(this.paths);
 
         if (target !== null) {
@@ -207,7 +208,7 @@ export class Children {
         this.draw();
     }
 
-    chooseAll() {
+    toggleSelectAll() {
         if (this.chosen.size < this.shown.length) {
             this.shown.forEach(({ name }) => this.chosen.add(name));
         } else {
@@ -217,7 +218,7 @@ export class Children {
     }
 
     /** @param {ChildNode} child */
-    row({ name, stat }) {
+    renderRow({ name, stat }) {
         const path = join(this.path, name);
 
         return h("div", { class: "row", role: "row", onclick:
@@ -228,20 +229,20 @@ export class Children {
                 }
             } },
         h("input", { type: "checkbox", checked: this.chosen.has(name),
-            "aria-label": `Choose ${visible(name)}`, onchange: () => {
+            "aria-label": `Choose ${escapeInvisible(name)}`, onchange: () => {
                 if (!this.chosen.delete(name)) {
                     this.chosen.add(name);
                 }
                 this.draw();
             } }),
-        h("a", { class: "name", title: visible(name), href:
+        h("a", { class: "name", title: escapeInvisible(name), href:
             linkTo(path) },
         icon(stat?.owner ? "clock" : stat?.children ? "folder" : "node"),
-        nameParts(visible(name))),
-        h("span", { class: "children" }, stat?.children ? count(stat.children) : ""),
-        h("span", { class: "bytes" }, stat ? size(stat.bytes) : ""),
-        h("span", { class: "mtime", title: stat?.mtime ? date(stat.mtime) : null },
-            stat?.mtime ? ago(stat.mtime) : ""),
+        splitNumericSuffix(escapeInvisible(name))),
+        h("span", { class: "children" }, stat?.children ? formatCount(stat.children) : ""),
+        h("span", { class: "bytes" }, stat ? formatSize(stat.bytes) : ""),
+        h("span", { class: "mtime", title: stat?.mtime ? formatDate(stat.mtime) : null },
+            stat?.mtime ? formatAge(stat.mtime) : ""),
         h("span", { class: "owner mono" }, stat?.owner ?? ""));
     }
 }

@@ -1,7 +1,7 @@
 /* Text viewer and editor with syntax highlighting. Line numbers are drawn
  * with CSS, so they are not included when the user copies the text. */
-import { fill, h } from "./dom.js";
-import { faultOf, partsOf } from "./json.js";
+import { h, setChildren } from "./dom.js";
+import { findSyntaxError, tokenize } from "./json.js";
 
 /** @typedef {import("./json.js").Fault} Fault */
 
@@ -15,20 +15,20 @@ export const COLOURS_MAX = 50000;
  * @param {boolean} json whether to highlight JSON syntax
  * @param {number} wrong the 1-based line to mark as an error, or 0 for none
  */
-function coloured(text, json, wrong = 0) {
+function highlight(text, json, wrong = 0) {
     /** @type {(Node | string)[]} */
     const pieces = [];
     let line = 0, at = 0;
-    const begin = () => {
+    const startLine = () => {
         line++;
         pieces.push(h("i", { "data-line": line,
             class: line === wrong ? "wrong" : null }));
     };
-    const put = (/** @type {string} */ part, /** @type {string} */ kind) => {
+    const appendText = (/** @type {string} */ part, /** @type {string} */ kind) => {
         part.split("\n").forEach((piece, i) => {
             if (i > 0) {
                 pieces.push("\n");
-                begin();
+                startLine();
             }
             if (piece !== "") {
                 pieces.push(kind === "" ? piece : h("span", { class: kind }, piece));
@@ -36,13 +36,13 @@ function coloured(text, json, wrong = 0) {
         });
     };
 
-    begin();
-    for (const part of json ? partsOf(text) : []) {
-        put(text.slice(at, part.at), "");
-        put(part.text, part.kind === "sign" ? "" : part.kind);
+    startLine();
+    for (const part of json ? tokenize(text) : []) {
+        appendText(text.slice(at, part.at), "");
+        appendText(part.text, part.kind === "sign" ? "" : part.kind);
         at = part.at + part.text.length;
     }
-    put(text.slice(at), "");
+    appendText(text.slice(at), "");
     return pieces;
 }
 
@@ -53,7 +53,7 @@ function coloured(text, json, wrong = 0) {
  */
 export function codeView(text, json) {
     return h("pre", { tabindex: 0, class: "code" },
-        coloured(text.replace(/\n$/u, ""), json));
+        highlight(text.replace(/\n$/u, ""), json));
 }
 
 /**
@@ -61,7 +61,7 @@ export function codeView(text, json) {
  * @param {string} text
  * @param {number} at
  */
-export function placeOf(text, at) {
+export function lineAndColumn(text, at) {
     const before = text.slice(0, at).split("\n");
 
     return { line: before.length, column: before[before.length - 1].length + 1 };
@@ -96,25 +96,25 @@ export class Editor {
         const { value } = this.area;
         const small = value.length <= COLOURS_MAX;
 
-        this.fault = this.json ? faultOf(value) : null;
+        this.fault = this.json ? findSyntaxError(value) : null;
 
-        const place = this.fault && placeOf(value, this.fault.at);
+        const place = this.fault && lineAndColumn(value, this.fault.at);
 
         this.layer.parentElement?.classList.toggle("bare", !small);
         if (small) {
             /* Append a zero-width space, because an empty last line would
              * otherwise have no height. */
-            fill(this.layer, coloured(value, this.json, place?.line), "\u200b");
+            setChildren(this.layer, highlight(value, this.json, place?.line), "\u200b");
         }
-        fill(this.state, this.fault && place && h("button", { type: "button",
-            class: "wrong", onclick: () => this.showFault() },
+        setChildren(this.state, this.fault && place && h("button", { type: "button",
+            class: "wrong", onclick: () => this.goToError() },
         `Line ${place.line}, column ${place.column}: ${this.fault.why}`));
     }
 
-    showFault() {
+    goToError() {
         if (this.fault !== null) {
             const { at } = this.fault;
-            const { line } = placeOf(this.area.value, at);
+            const { line } = lineAndColumn(this.area.value, at);
 
             this.area.focus();
             this.area.setSelectionRange(at, at + 1);

@@ -1,8 +1,8 @@
 /* Lists one server's client connections and their ephemeral znodes. It uses
  * the AdminServer commands, which do not require an administrator. */
-import { fill, h, titled } from "./dom.js";
-import { paths as links } from "./paths.js";
-import { count, having } from "./text.js";
+import { h, labelCells, setChildren } from "./dom.js";
+import { pathLinks as links } from "./paths.js";
+import { filterByText, formatCount } from "./text.js";
 
 /** @typedef {{session_id: string, remote_socket_address: string, session_timeout?: number, outstanding_requests?: number, packets_received?: number, avg_latency?: number}} Connection */
 
@@ -17,7 +17,7 @@ const TITLES = ["Client", "Session", "Time-out", "Requests", "Waiting",
  * @param {string} name
  * @returns {Promise<any>}
  */
-async function command(name) {
+async function runAdminCommand(name) {
     const response = await fetch(`commands/${name}`);
 
     return response.ok ? JSON.parse((await response.text())
@@ -38,11 +38,11 @@ function hexId(id) {
  * @param {string} wanted the initial filter text
  * @returns {Promise<HTMLElement | null>}
  */
-export async function connections(wanted) {
-    const [all, dump] = await Promise.all([command("connections"),
-        command("dump")]);
+export async function loadConnectionList(wanted) {
+    const [all, dump] = await Promise.all([runAdminCommand("connections"),
+        runAdminCommand("dump")]);
 
-    return all === null ? null : list([...all.connections,
+    return all === null ? null : connectionTable([...all.connections,
         ...all.secure_connections ?? []], dump?.session_id_to_ephemeral_paths ?? {},
         wanted);
 }
@@ -53,26 +53,26 @@ export async function connections(wanted) {
  * @param {Record<string, string[]>} ephemerals paths by session ID
  * @param {string} wanted the initial filter text
  */
-function list(all, ephemerals, wanted) {
+function connectionTable(all, ephemerals, wanted) {
     const filter = h("input", { type: "search", placeholder:
         "Filter by address, session or path", "aria-label": "Filter", value: wanted,
     oninput: () => draw() });
     const body = h("tbody");
     const left = h("p", { class: "hint" });
     const draw = () => {
-        const found = having(all, filter.value,
+        const found = filterByText(all, filter.value,
             (one) => [one.remote_socket_address], ({ session_id: id }) =>
                 [hexId(id), ...ephemerals[id] ?? []]);
 
-        fill(body, found.slice(0, SHOWN).map((one) =>
-            row(one, ephemerals[one.session_id] ?? [])));
-        fill(left, found.length > SHOWN
-            ? `${count(found.length - SHOWN)} more: filter to see them.`
+        setChildren(body, found.slice(0, SHOWN).map((one) =>
+            connectionRow(one, ephemerals[one.session_id] ?? [])));
+        setChildren(left, found.length > SHOWN
+            ? `${formatCount(found.length - SHOWN)} more: filter to see them.`
             : found.length === 0 && filter.value !== "" ? "None of them has this." : "");
     };
 
     draw();
-    return h("div", {}, h("h2", {}, `${count(all.length)} connected to this server`),
+    return h("div", {}, h("h2", {}, `${formatCount(all.length)} connected to this server`),
         filter, h("div", { class: "wide" }, h("table", {}, h("thead", {}, h("tr", {},
             TITLES.map((title) => h("th", {}, title)))), body)), left);
 }
@@ -81,12 +81,12 @@ function list(all, ephemerals, wanted) {
  * @param {Connection} one
  * @param {string[]} paths
  */
-function row(one, paths) {
-    return titled(TITLES, h("tr", {}, h("th", { scope: "row" }, one.remote_socket_address),
+function connectionRow(one, paths) {
+    return labelCells(TITLES, h("tr", {}, h("th", { scope: "row" }, one.remote_socket_address),
         h("td", {}, h("span", { class: "mono" }, hexId(one.session_id))),
         h("td", {}, one.session_timeout === undefined ? ""
             : `${one.session_timeout / 1000} s`),
-        h("td", {}, count(one.packets_received ?? 0)),
-        h("td", {}, count(one.outstanding_requests ?? 0)),
+        h("td", {}, formatCount(one.packets_received ?? 0)),
+        h("td", {}, formatCount(one.outstanding_requests ?? 0)),
         h("td", {}, links(paths))));
 }

@@ -1,9 +1,9 @@
 /* Copies, moves and imports subtrees. Znodes are read in the export format,
  * from the servers or from a file, and are recreated with their data, ACLs
  * and sequence counters. */
-import { api, at, parentOf, Refusal } from "./api.js";
-import { progress } from "./dialogs.js";
-import { count, toBase64, visible } from "./text.js";
+import { api, ApiError, apiPath, parentOf } from "./api.js";
+import { showProgress } from "./dialogs.js";
+import { escapeInvisible, formatCount, toBase64 } from "./text.js";
 
 /** @typedef {{path: string, data?: string | null, data_base64?: string, acl?: import("./api.js").Permission[], kind?: string, sequence?: number, stat?: import("./api.js").Stat}} Exported */
 /**
@@ -16,12 +16,12 @@ const BATCH_BYTES = 400000;
 export const BATCH_NODES = 200;
 // The maximum number of dummy creates used to advance a sequence counter. This
 // many take a minute or two.
-const NUMBERS_MAX = 1000000;
+const DUMMY_CREATES_MAX = 1000000;
 // A numeric suffix this far beyond the parent's sequence counter is assumed to
 // be chosen by the application rather than by the server.
 const LATE_CREATES = 1000000;
 // The name of the dummy znode that is created to advance a sequence counter.
-const COUNTED = "corral-import";
+const DUMMY_NAME = "corral-import";
 
 /* ---- Reading and parsing ---- */
 
@@ -33,12 +33,12 @@ const COUNTED = "corral-import";
  * @param {AbortSignal} [signal]
  * @returns {Promise<Copy>}
  */
-export async function readAll(path, tell, signal = undefined) {
+export async function readSubtree(path, tell, signal = undefined) {
     /** @type {Copy} */
     const copy = { root: path, nodes: [], ephemerals: [] };
     let whole = false, bytes = 0;
 
-    for await (const line of api.lines(at("export", path),
+    for await (const line of api.streamJson(apiPath("export", path),
         { query: { stat: true }, signal })) {
         whole = line.nodes !== undefined;
         if (line.path !== undefined) {
@@ -59,19 +59,19 @@ export async function readAll(path, tell, signal = undefined) {
  * @param {string[]} paths
  * @param {AbortSignal} signal
  */
-export async function exportOf(paths, signal) {
+export async function exportSiblings(paths, signal) {
     const root = parentOf(paths[0]);
     /** @type {Exported[]} */
     const found = [];
 
-    for await (const line of api.lines(at("export", root), { signal })) {
+    for await (const line of api.streamJson(apiPath("export", root), { signal })) {
         if (line.path !== undefined) {
             found.push(line);
             break; /* Only the first znode, which is the parent, is needed. */
         }
     }
     for (const path of paths) {
-        const { nodes, ephemerals } = await readAll(path, () => { }, signal);
+        const { nodes, ephemerals } = await readSubtree(path, () => { }, signal);
 
         found.push(...nodes, ...ephemerals);
     }
@@ -122,7 +122,7 @@ function countKeys(value) {
  * @param {string} text valid JSON
  * @param {any} value the result of parsing text
  */
-function hasDoubledKey(text, value) {
+function hasDuplicateKey(text, value) {
     let keys = 0;
 
     for (let at = text.indexOf('"'); at >= 0; at = text.indexOf('"', at)) {
@@ -141,7 +141,7 @@ function hasDoubledKey(text, value) {
  * @param {any} object
  * @param {string[]} known
  */
-function unknownKey(object, known) {
+function checkKeys(object, known) {
     const key = Object.keys(object ?? {}).find((name) => !known.includes(name));
 
     return key === undefined ? null : `“${key}” is not known here`;
@@ -152,7 +152,7 @@ function unknownKey(object, known) {
  * @param {any} acl
  * @returns {string | null}
  */
-function aclFault(acl) {
+function validateAcl(acl) {
     if (acl === undefined || ["open", "read", "creator"].includes(acl)) {
         return null;
     }
@@ -160,7 +160,7 @@ function aclFault(acl) {
         return "“acl” is no list";
     }
     for (const entry of acl) {
-        const why = unknownKey(entry, ["scheme", "id", "id_base64", "perms"]);
+        const why = checkKeys(entry, ["scheme", "id", "id_base64", "perms"]);
 
         if (why !== null) {
             return why;
@@ -180,7 +180,7 @@ const KEYS = ["path", "data", "data_base64", "acl", "kind", "sequence", "stat"];
  * @param {any} line
  * @returns {string | null}
  */
-function fault(line) {
+function validateExportLine(line) {
     if (typeof line?.path !== "string" || !line.path.startsWith("/")) {
         return line?.path_base64 !== undefined || line?.root_base64 !== undefined
             ? "a name that is not UTF-8, which no client can make"
@@ -188,7 +188,7 @@ function fault(line) {
     }
     if (line.path !== "/" && line.path.slice(1).split("/").some(
         (/** @type {string} */ name) => ["", ".", ".."].includes(name))) {
-        return `no path: ${visible(line.path)}`;
+        return `no path: ${escapeInvisible(line.path)}`;
     }
     if (typeof line.data !== "string" && line.data !== null &&
         typeof line.data_base64 !== "string") {
@@ -201,7 +201,7 @@ function fault(line) {
         line.sequence >= 0)) {
         return "“sequence” is no number";
     }
-    return unknownKey(line, KEYS) ?? aclFault(line.acl) ??
+    return checkKeys(line, KEYS) ?? validateAcl(line.acl) ??
         (line.kind === undefined || line.kind === "ephemeral" ? null
             : "a kind that is not known here");
 }
@@ -231,7 +231,7 @@ export function parseExport(bytes) {
         } catch {
             refuse("this is no JSON");
         }
-        if (hasDoubledKey(text, line)) {
+        if (hasDuplicateKey(text, line)) {
             refuse("a key is there twice");
         }
         if (ended) {
@@ -243,9 +243,9 @@ export function parseExport(bytes) {
         if (line?.corral_export !== undefined && found === 0 && !headed) {
             if (line.corral_export !== 1 || typeof line.root !== "string") {
                 refuse(line.root_base64 === undefined
-                    ? "an export of a newer release" : fault(line) ?? "");
+                    ? "an export of a newer release" : validateExportLine(line) ?? "");
             }
-            const odd = unknownKey(line, ["corral_export", "root"]);
+            const odd = checkKeys(line, ["corral_export", "root"]);
 
             if (odd !== null) {
                 refuse(odd);
@@ -261,7 +261,7 @@ export function parseExport(bytes) {
             ended = true;
             return;
         }
-        const why = fault(line);
+        const why = validateExportLine(line);
 
         if (why !== null) {
             refuse(why);
@@ -269,7 +269,7 @@ export function parseExport(bytes) {
         copy.root = copy.root || line.path;
         if (copy.root !== "/" && line.path !== copy.root &&
             !line.path.startsWith(`${copy.root}/`)) {
-            refuse(`not below ${visible(copy.root)}`);
+            refuse(`not below ${escapeInvisible(copy.root)}`);
         }
         found++;
         if (line.kind === "ephemeral") {
@@ -293,7 +293,7 @@ export function parseExport(bytes) {
  * Returns the length of a text in UTF-8 bytes.
  * @param {string | null | undefined} text
  */
-function size(text) {
+function utf8Length(text) {
     return text ? new TextEncoder().encode(text).length : 0;
 }
 
@@ -301,8 +301,8 @@ function size(text) {
  * Estimates the size in bytes of the request that creates a znode.
  * @param {Exported} node
  */
-function weight(node) {
-    return size(node.path) + 100 + size(node.data) +
+function estimateRequestSize(node) {
+    return utf8Length(node.path) + 100 + utf8Length(node.data) +
         (node.data_base64?.length ?? 0) * 3 / 4;
 }
 
@@ -311,7 +311,7 @@ function weight(node) {
  * @param {Exported} node
  * @param {Rename} rename
  */
-function creation(node, rename) {
+function createOperation(node, rename) {
     /* Send long texts as Base64, because JSON escapes could multiply their
      * size. */
     const data = node.data && node.data.length > BATCH_BYTES
@@ -325,7 +325,7 @@ function creation(node, rename) {
  * Returns the sequence number at the end of a path, or -1 if there is none.
  * @param {string} path
  */
-function numberOf(path) {
+function sequenceNumberOf(path) {
     const [, digits] = path.match(/(?:^|[^0-9])([0-9]{10})$/u) ?? [];
 
     return digits === undefined || Number(digits) > 0x7fffffff ? -1
@@ -344,7 +344,7 @@ function missingCreates(nodes) {
         [path, { sequence, next: sequence, children: 0 }]));
 
     for (const { path } of nodes) {
-        const parent = parents.get(parentOf(path)), number = numberOf(path);
+        const parent = parents.get(parentOf(path)), number = sequenceNumberOf(path);
 
         if (parent !== undefined && path !== "/") {
             parent.children++;
@@ -356,11 +356,11 @@ function missingCreates(nodes) {
     const missing = [...parents].map(([path, { next, children }]) =>
         /** @type {[string, number]} */ ([path, next - children]))
         .filter(([, creates]) => creates > 0);
-    const far = missing.find(([, creates]) => creates > NUMBERS_MAX);
+    const far = missing.find(([, creates]) => creates > DUMMY_CREATES_MAX);
 
     if (far !== undefined) {
-        throw new Error(`The next sequential node below ${visible(far[0])} is to `
-            + `have a number over ${count(far[1])}, which takes too long here: see `
+        throw new Error(`The next sequential node below ${escapeInvisible(far[0])} is to `
+            + `have a number over ${formatCount(far[1])}, which takes too long here: see `
             + "“corral import --keep-numbers”.");
     }
     return missing;
@@ -371,8 +371,8 @@ function missingCreates(nodes) {
  * @param {string} parent
  * @param {number} creates
  */
-function counting(parent, creates) {
-    const path = `${parent}/${COUNTED}`;
+function advanceCounterOps(parent, creates) {
+    const path = `${parent}/${DUMMY_NAME}`;
 
     return Array.from({ length: 2 * creates }, (_, i) =>
         ({ op: i % 2 === 0 ? "create" : "delete", path }));
@@ -387,7 +387,7 @@ async function multi(operations) {
 }
 
 /** @param {AbortSignal} [signal] */
-function checkStopped(signal) {
+function throwIfAborted(signal) {
     if (signal?.aborted) {
         throw new Error("Stopped");
     }
@@ -400,7 +400,7 @@ function checkStopped(signal) {
  * @param {HTMLElement} status
  * @param {AbortSignal} [signal] cancels the operation between batches
  */
-export async function write(nodes, rename, status, signal = undefined) {
+export async function createNodes(nodes, rename, status, signal = undefined) {
     const missing = missingCreates(nodes);
     let done = 0;
 
@@ -414,29 +414,29 @@ export async function write(nodes, rename, status, signal = undefined) {
                 /** @type {Exported} */
                 const node = nodes[done + batch.length];
 
-                bytes += weight(node);
+                bytes += estimateRequestSize(node);
                 if (batch.length > 0 && bytes > BATCH_BYTES) {
                     break;
                 }
-                batch.push(creation(node, rename));
+                batch.push(createOperation(node, rename));
             }
             await multi(batch);
             done += batch.length;
-            checkStopped(signal);
-            progress(status, `${count(done)} of ${count(nodes.length)}`,
+            throwIfAborted(signal);
+            showProgress(status, `${formatCount(done)} of ${formatCount(nodes.length)}`,
                 done / nodes.length);
         }
         for (const [path, creates] of missing) {
             for (let left = creates; left > 0; left -= BATCH_NODES) {
-                progress(status, `sequence numbers below ${visible(path)}`,
+                showProgress(status, `sequence numbers below ${escapeInvisible(path)}`,
                     1 - left / creates);
-                await multi(counting(rename(path), Math.min(left, BATCH_NODES)));
-                checkStopped(signal);
+                await multi(advanceCounterOps(rename(path), Math.min(left, BATCH_NODES)));
+                throwIfAborted(signal);
             }
         }
     } catch (error) {
         throw done === 0 ? error : new Error(`${/** @type {Error} */ (error)
-            .message}. ${count(done)} of ${count(nodes.length)} nodes are made${
+            .message}. ${formatCount(done)} of ${formatCount(nodes.length)} nodes are made${
             done === nodes.length ? ", without their sequence numbers" : ""}.`);
     }
 }
@@ -446,7 +446,7 @@ export async function write(nodes, rename, status, signal = undefined) {
  * if the znode's version has changed since it was read.
  * @param {Exported[]} nodes
  */
-function deletions(nodes) {
+function deleteOperations(nodes) {
     return [...nodes].reverse().map(({ path, stat }) =>
         ({ op: "delete", path, version: stat?.version }));
 }
@@ -455,8 +455,8 @@ function deletions(nodes) {
  * Returns true if an error was caused by a concurrent modification.
  * @param {unknown} error
  */
-function isChange(error) {
-    return error instanceof Refusal &&
+function isConflict(error) {
+    return error instanceof ApiError &&
         ["BAD_VERSION", "NOT_EMPTY", "NO_NODE"].includes(error.name);
 }
 
@@ -466,12 +466,12 @@ function isChange(error) {
  * @param {Copy} copy
  * @returns {Promise<boolean>}
  */
-export async function deleteSeen({ nodes, ephemerals }) {
+export async function deleteIfUnchanged({ nodes, ephemerals }) {
     try {
-        await multi([...deletions(ephemerals), ...deletions(nodes)]);
+        await multi([...deleteOperations(ephemerals), ...deleteOperations(nodes)]);
         return true;
     } catch (error) {
-        if (isChange(error)) {
+        if (isConflict(error)) {
             return false;
         }
         throw error;
@@ -486,31 +486,31 @@ export async function deleteSeen({ nodes, ephemerals }) {
  * @param {HTMLElement} status
  * @param {AbortSignal} signal
  */
-export async function move(nodes, rename, status, signal) {
+export async function moveSubtree(nodes, rename, status, signal) {
     const numbers = missingCreates(nodes);
-    const bytes = nodes.reduce((sum, node) => sum + weight(node), 0) +
+    const bytes = nodes.reduce((sum, node) => sum + estimateRequestSize(node), 0) +
         numbers.reduce((sum, [path, creates]) =>
-            sum + 2 * creates * (100 + size(rename(path))), 0);
+            sum + 2 * creates * (100 + utf8Length(rename(path))), 0);
     let left = nodes.length;
 
     try {
         if (nodes.length <= BATCH_NODES && bytes <= BATCH_BYTES) {
-            await multi([...nodes.map((node) => creation(node, rename)),
+            await multi([...nodes.map((node) => createOperation(node, rename)),
                 ...numbers.flatMap(([path, creates]) =>
-                    counting(rename(path), creates)), ...deletions(nodes)]);
+                    advanceCounterOps(rename(path), creates)), ...deleteOperations(nodes)]);
             return;
         }
-        await write(nodes, rename, status, signal);
+        await createNodes(nodes, rename, status, signal);
         for (; left > 0; left -= BATCH_NODES) {
-            await multi(deletions(nodes.slice(Math.max(0, left - BATCH_NODES),
+            await multi(deleteOperations(nodes.slice(Math.max(0, left - BATCH_NODES),
                 left)));
-            progress(status, `${count(nodes.length - left)} old nodes deleted`,
+            showProgress(status, `${formatCount(nodes.length - left)} old nodes deleted`,
                 1 - left / nodes.length);
         }
     } catch (error) {
-        throw !isChange(error) ? error : new Error("Somebody has changed these nodes "
+        throw !isConflict(error) ? error : new Error("Somebody has changed these nodes "
             + `meanwhile. ${nodes.length <= BATCH_NODES && bytes <= BATCH_BYTES
-                ? "Nothing was moved." : `All are copied, and ${count(left)} old `
+                ? "Nothing was moved." : `All are copied, and ${formatCount(left)} old `
                 + "ones are still there."}`);
     }
 }

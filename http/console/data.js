@@ -2,20 +2,20 @@
  * hexadecimal. Editing preserves every byte that the user does not change. */
 import { nameOf } from "./api.js";
 import { codeView, COLOURS_MAX, Editor } from "./code.js";
-import { difference } from "./difference.js";
-import { ask, attempt, say } from "./dialogs.js";
-import { button, download, fill, h, isNarrow } from "./dom.js";
-import { indented, isJson } from "./json.js";
+import { renderDiff } from "./difference.js";
+import { runAndReportErrors, showDialog, showToast } from "./dialogs.js";
+import { button, download, h, isNarrow, setChildren } from "./dom.js";
+import { isJson, prettyPrint } from "./json.js";
 import { menu } from "./menu.js";
 import { Rows } from "./rows.js";
 import { bytesOf, save } from "./saving.js";
-import { plain, spread } from "./shown.js";
-import { asText, count, equal, fromHex, hexLine, hexText, oddEnds, visible,
-    whyNoText } from "./text.js";
+import { plainMapping, prettyJsonMapping } from "./shown.js";
+import { asText, bytesEqual, describeLineEndings, escapeInvisible, explainBinary,
+    formatCount, fromHex, hexLine, hexText } from "./text.js";
 import { unsaved } from "./unsaved.js";
 
 /** @typedef {import("./api.js").Content} Content */
-/** @typedef {import("./shown.js").Shown} Shown */
+/** @typedef {import("./shown.js").TextMapping} Shown */
 /** @typedef {"text" | "spread" | "hex"} Form */
 /**
  * An edit in progress. "before" holds the bytes that saving will overwrite.
@@ -63,9 +63,9 @@ export class Data {
         } else if (!this.changed) {
             this.edit();
         } else if (content.stat.mzxid !== this.draft.replaces.stat.mzxid) {
-            this.tell("Somebody has changed these data since you began.",
-                button(null, "Show", () => ask("Changed by somebody else", [
-                    difference(/** @type {Draft} */ (this.draft).before,
+            this.showNotice("Somebody has changed these data since you began.",
+                button(null, "Show", () => showDialog("Changed by somebody else", [
+                    renderDiff(/** @type {Draft} */ (this.draft).before,
                         this.bytes)], "Close", async () => true, "note")));
         }
     }
@@ -75,8 +75,8 @@ export class Data {
      * @param {string} text
      * @param {HTMLElement} [more]
      */
-    tell(text, more) {
-        fill(this.notice, text, " ", more);
+    showNotice(text, more) {
+        setChildren(this.notice, text, " ", more);
         this.notice.hidden = false;
     }
 
@@ -97,8 +97,8 @@ export class Data {
 
     draw() {
         this.notice.hidden = true;
-        fill(this.element, h("div", { class: "bar" },
-            this.forms(this.form, this.bytes, (form) => {
+        setChildren(this.element, h("div", { class: "bar" },
+            this.viewModeButtons(this.form, this.bytes, (form) => {
                 this.wanted = form;
                 this.draw();
             }),
@@ -109,8 +109,8 @@ export class Data {
             menu("Files", [{ icon: "down", text: "Save as file", act: () =>
                 download(new Blob([new Uint8Array(this.bytes)]),
                     nameOf(this.content?.path ?? "")) },
-            { icon: "up", text: "Load from file…", act: () => this.load() }])),
-        this.view());
+            { icon: "up", text: "Load from file…", act: () => this.loadFromFile() }])),
+        this.renderContent());
     }
 
     /**
@@ -119,7 +119,7 @@ export class Data {
      * @param {Uint8Array} bytes
      * @param {(form: Form) => void} choose
      */
-    forms(form, bytes, choose) {
+    viewModeButtons(form, bytes, choose) {
         const text = asText(bytes);
         /** @type {[Form, string, boolean, string][]} */
         const forms = [["text", "Text", text !== null, "As it is stored"],
@@ -133,7 +133,7 @@ export class Data {
                 onclick: () => choose(value) }, name)));
     }
 
-    view() {
+    renderContent() {
         const { bytes, form } = this;
         const text = asText(bytes);
 
@@ -143,17 +143,17 @@ export class Data {
         }
         if (text === null || form === "hex") {
             return [text === null && h("p", { class: "hint" },
-                `Shown as bytes: ${whyNoText(bytes)}`), hexView(bytes)];
+                `Shown as bytes: ${explainBinary(bytes)}`), hexView(bytes)];
         }
-        return [textView(form === "spread" ? indented(text) : text, isJson(text)),
-            h("p", { class: "hint" }, oddEnds(text))];
+        return [textView(form === "spread" ? prettyPrint(text) : text, isJson(text)),
+            h("p", { class: "hint" }, describeLineEndings(text))];
     }
 
     /* ---- Editing ---- */
 
     edit() {
         if (this.content !== null) {
-            this.begin(this.form, this.bytes, this.content);
+            this.openEditor(this.form, this.bytes, this.content);
         }
     }
 
@@ -163,15 +163,15 @@ export class Data {
      * @param {Uint8Array} bytes
      * @param {Content} replaces the znode version that saving will overwrite
      */
-    begin(form, bytes, replaces) {
+    openEditor(form, bytes, replaces) {
         const before = bytesOf(replaces);
         const text = form === "hex" ? null : asText(bytes);
-        const shown = text === null ? plain(hexText(bytes))
-            : form === "spread" ? spread(text) : plain(text);
+        const shown = text === null ? plainMapping(hexText(bytes))
+            : form === "spread" ? prettyJsonMapping(text) : plainMapping(text);
         const editor = new Editor(shown.value, text !== null &&
             isJson(asText(before) ?? ""), (value, caret) => {
-            shown.change(value, caret);
-            this.note();
+            shown.applyEdit(value, caret);
+            this.trackUnsaved();
         });
         const draft = { form: text === null ? /** @type {Form} */ ("hex") : form,
             shown, editor, replaces, before };
@@ -183,11 +183,11 @@ export class Data {
                 this.save();
             }
         });
-        fill(this.element, h("div", { class: "bar" },
-            this.forms(draft.form, bytes, (other) => this.change(other)),
+        setChildren(this.element, h("div", { class: "bar" },
+            this.viewModeButtons(draft.form, bytes, (other) => this.switchViewMode(other)),
             button(null, "Save", () => this.save(), { class: "primary",
                 title: "Save (Ctrl+S)", id: "save" }),
-            button(null, "Cancel", () => this.giveUp()),
+            button(null, "Cancel", () => this.cancelEdit()),
             button(null, "Show changes", () => this.showChanges()),
             text !== null && isJson(text) && button(null, "Format…", () =>
                 this.format(), { title: "Store JSON with a line for each value" })),
@@ -214,16 +214,16 @@ export class Data {
         }
         const { edited } = this;
 
-        return edited === null || !equal(edited, this.draft.before);
+        return edited === null || !bytesEqual(edited, this.draft.before);
     }
 
     /** Records whether there are unsaved changes, so that the browser can
      * warn before the user leaves the page. */
-    note() {
+    trackUnsaved() {
         if (this.changed) {
-            unsaved.keep(this.content?.path ?? "", "data", this);
+            unsaved.add(this.content?.path ?? "", "data", this);
         } else {
-            unsaved.drop(this);
+            unsaved.remove(this);
         }
     }
 
@@ -231,15 +231,15 @@ export class Data {
      * Switches the editor to another view mode, keeping the edited content.
      * @param {Form} form
      */
-    change(form) {
+    switchViewMode(form) {
         const { edited, draft } = this;
 
         if (edited === null) {
-            say("These are not pairs of hexadecimal digits.", "error");
+            showToast("These are not pairs of hexadecimal digits.", "error");
         } else if (form === "spread" && !isJson(asText(edited) ?? "")) {
-            say("The text is no JSON as it is now.", "error");
+            showToast("The text is no JSON as it is now.", "error");
         } else if (draft !== null) {
-            this.begin(form, edited, draft.replaces);
+            this.openEditor(form, edited, draft.replaces);
         }
     }
 
@@ -247,8 +247,8 @@ export class Data {
         const { draft, edited } = this;
 
         if (draft !== null && edited !== null) {
-            ask("Changes that are not saved", [
-                difference(draft.before, edited)], "Close",
+            showDialog("Changes that are not saved", [
+                renderDiff(draft.before, edited)], "Close",
             async () => true, "note");
         }
     }
@@ -258,32 +258,32 @@ export class Data {
         const text = edited && asText(edited);
 
         if (draft === null || edited === null || !text || !isJson(text)) {
-            say("The text is no JSON as it is now.", "error");
+            showToast("The text is no JSON as it is now.", "error");
             return;
         }
-        const formatted = new TextEncoder().encode(indented(text));
+        const formatted = new TextEncoder().encode(prettyPrint(text));
 
-        if (await ask("Store it with a line for each value?", [
+        if (await showDialog("Store it with a line for each value?", [
             h("p", { class: "hint" }, "Only blanks between the values change. "
-                + "Nothing is saved yet."), difference(edited, formatted),
+                + "Nothing is saved yet."), renderDiff(edited, formatted),
         ], "Format", async () => true)) {
-            this.begin("text", formatted, draft.replaces);
-            this.note();
+            this.openEditor("text", formatted, draft.replaces);
+            this.trackUnsaved();
         }
     }
 
-    async giveUp() {
-        if (!this.changed || await ask("Give up what you have typed?", [
-            difference(/** @type {Draft} */ (this.draft).before,
+    async cancelEdit() {
+        if (!this.changed || await showDialog("Give up what you have typed?", [
+            renderDiff(/** @type {Draft} */ (this.draft).before,
                 this.edited ?? new Uint8Array())], "Give up", async () => true,
         "danger")) {
-            this.end();
+            this.closeEditor();
         }
     }
 
-    end() {
+    closeEditor() {
         this.draft = null;
-        unsaved.drop(this);
+        unsaved.remove(this);
         this.draw();
     }
 
@@ -296,14 +296,14 @@ export class Data {
             return;
         }
         if (edited === null) {
-            say("These are not pairs of hexadecimal digits.", "error");
+            showToast("These are not pairs of hexadecimal digits.", "error");
         } else if (!this.changed) {
-            this.end();
+            this.closeEditor();
         } else if (draft.editor.fault === null ||
-            await ask("This is no JSON any more", [
+            await showDialog("This is no JSON any more", [
                 h("p", {}, `${draft.editor.state.textContent} Save it all the same?`),
             ], "Save", async () => true)) {
-            await attempt(() => this.write(edited, draft.replaces));
+            await runAndReportErrors(() => this.write(edited, draft.replaces));
         }
     }
 
@@ -321,16 +321,16 @@ export class Data {
                 /* Continue editing, based on the version that is now stored. */
                 this.draft.replaces = theirs;
                 this.draft.before = bytesOf(theirs);
-                this.note();
+                this.trackUnsaved();
             }
             return;
         }
-        this.end();
-        say("Saved.");
+        this.closeEditor();
+        showToast("Saved.");
         await this.reread();
     }
 
-    load() {
+    loadFromFile() {
         const { content } = this;
         const input = h("input", { type: "file", onchange: async () => {
             const file = input.files?.[0];
@@ -340,12 +340,12 @@ export class Data {
             }
             const bytes = new Uint8Array(await file.arrayBuffer());
 
-            if (await ask(`Replace the data of ${visible(content.path)}?`, [
-                h("p", {}, `${visible(file.name)} has ${count(bytes.length)} bytes, `
-                    + `the node ${count(this.bytes.length)}.`),
-                difference(this.bytes, bytes)], "Replace", async () => true,
+            if (await showDialog(`Replace the data of ${escapeInvisible(content.path)}?`, [
+                h("p", {}, `${escapeInvisible(file.name)} has ${formatCount(bytes.length)} bytes, `
+                    + `the node ${formatCount(this.bytes.length)}.`),
+                renderDiff(this.bytes, bytes)], "Replace", async () => true,
             "danger")) {
-                await attempt(() => this.write(bytes, content));
+                await runAndReportErrors(() => this.write(bytes, content));
             }
         } });
 
@@ -374,8 +374,8 @@ function textView(text, json) {
         return codeView(text.replace(/\r\n?/gu, "\n"), json);
     }
     const pre = h("pre", { tabindex: 0 }, text.slice(0, COLOURS_MAX));
-    const more = button(null, `Show all ${count(text.length)} characters`, () => {
-        fill(pre, text);
+    const more = button(null, `Show all ${formatCount(text.length)} characters`, () => {
+        setChildren(pre, text);
         more.remove();
     });
 

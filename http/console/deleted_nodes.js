@@ -2,12 +2,13 @@
  * recreated, shows who deleted them, and offers to restore them. A recursive
  * deletion appears as a single row. */
 import { linkTo, parentOf } from "./api.js";
-import { attempt, field, valueOf } from "./dialogs.js";
-import { button, fill, h, titled } from "./dom.js";
-import { gapText, hidesAuthors, Log, noHistory, when, who } from "./history.js";
-import { forAdministrators } from "./login.js";
+import { field, formValue, runAndReportErrors } from "./dialogs.js";
+import { button, h, labelCells, setChildren } from "./dom.js";
+import { gapText, hidesAuthors, historyErrorNotice, Log, renderAuthor, renderTime }
+    from "./history.js";
+import { adminOnlyHint } from "./login.js";
 import { undelete } from "./plans.js";
-import { counted, date, visible } from "./text.js";
+import { escapeInvisible, formatDate, pluralize } from "./text.js";
 
 /** @typedef {import("./history.js").Change} Change */
 /**
@@ -28,7 +29,7 @@ const PAUSE_MS = 10000;
  * @param {Change} older
  * @param {Change} newer
  */
-function belongTogether(older, newer) {
+function isSameRecursiveDelete(older, newer) {
     return older.session === newer.session && newer.time - older.time <= PAUSE_MS;
 }
 
@@ -40,13 +41,13 @@ export class DeletedNodes {
         this.form = h("form", { class: "filters", onsubmit:
             (/** @type {Event} */ event) => {
                 event.preventDefault();
-                this.begin();
+                this.reload();
             } },
         field("Below", "path", { value: "/", required: true, pattern: "/|/.*[^\\/]",
             title: "the path of a node, as /app" }),
         field("By user", "user"),
         h("label", { class: "check" }, h("input", { type: "checkbox", name: "ephemeral",
-            onchange: () => this.begin() }), "ephemeral nodes, too"),
+            onchange: () => this.reload() }), "ephemeral nodes, too"),
         h("button", {}, "Show"));
         this.body = h("div");
         this.element = h("section", { class: "page", "aria-label": "Deleted nodes" },
@@ -71,18 +72,18 @@ export class DeletedNodes {
      */
     show(path) {
         this.form.path.value = path ?? this.form.path.value;
-        return this.begin();
+        return this.reload();
     }
 
     hide() { }
 
-    begin() {
-        this.log = new Log(valueOf(this.form, "path"), { recursive: true, deleted: true,
-            user: valueOf(this.form, "user").trim() || false });
+    reload() {
+        this.log = new Log(formValue(this.form, "path"), { recursive: true, deleted: true,
+            user: formValue(this.form, "user").trim() || false });
         this.rows = [];
         this.byPath.clear();
-        fill(this.body, h("p", { class: "empty" }, "Reading the history…"));
-        return this.more();
+        setChildren(this.body, h("p", { class: "empty" }, "Reading the history…"));
+        return this.loadMore();
     }
 
     /**
@@ -90,13 +91,13 @@ export class DeletedNodes {
      * if any.
      * @param {Change} change
      */
-    wholeOf(change) {
+    findAncestorDeletion(change) {
         for (let path = change.path; path !== "/";) {
             path = parentOf(path);
 
             const whole = this.byPath.get(path);
 
-            if (whole !== undefined && belongTogether(change, whole.first)) {
+            if (whole !== undefined && isSameRecursiveDelete(change, whole.first)) {
                 return whole;
             }
         }
@@ -112,7 +113,7 @@ export class DeletedNodes {
             this.rows.push(own);
             return;
         }
-        const whole = this.wholeOf(change);
+        const whole = this.findAncestorDeletion(change);
 
         if (whole !== undefined) {
             whole.first = change;
@@ -123,12 +124,12 @@ export class DeletedNodes {
         }
     }
 
-    async more() {
+    async loadMore() {
         const { log } = this, wanted = this.rows.length + ROWS;
 
         try {
             for (let i = 0; i < PAGES && this.rows.length < wanted && !log.ended; i++) {
-                const page = await log.page();
+                const page = await log.nextPage();
 
                 if (log !== this.log) {
                     return;
@@ -138,7 +139,7 @@ export class DeletedNodes {
             this.draw();
         } catch (error) {
             if (log === this.log) {
-                fill(this.body, noHistory(error));
+                setChildren(this.body, historyErrorNotice(error));
             }
         }
     }
@@ -146,34 +147,34 @@ export class DeletedNodes {
     draw() {
         const { rows, log } = this, tops = rows.map(({ top }) => top);
 
-        fill(this.body, tops.every(({ type }) => type === "gap") && log.ended &&
+        setChildren(this.body, tops.every(({ type }) => type === "gap") && log.ended &&
             h("p", { class: "empty" }, "The history has no deleted nodes here."),
         rows.length > 0 && h("table", { class: "deletions" },
             h("thead", {}, h("tr", {}, TITLES.map((title) => h("th", {}, title)))),
-            h("tbody", {}, rows.map((row) => this.row(row)))),
+            h("tbody", {}, rows.map((row) => this.renderRow(row)))),
         !log.ended && h("p", {}, button(null, "Older deletions", (event) => {
             /** @type {HTMLButtonElement} */ (event.currentTarget).disabled = true;
-            this.more();
+            this.loadMore();
         }), this.reached > 0 && h("span", { class: "hint" },
-            ` The list reaches back to ${date(this.reached)}.`)),
-        hidesAuthors(tops) && forAdministrators("who deleted each node"));
+            ` The list reaches back to ${formatDate(this.reached)}.`)),
+        hidesAuthors(tops) && adminOnlyHint("who deleted each node"));
     }
 
     /** @param {Deletion} deletion */
-    row({ top, below }) {
+    renderRow({ top, below }) {
         if (top.type === "gap") {
             return h("tr", {}, h("td", { colspan: TITLES.length, class: "gap" },
                 gapText(top)));
         }
-        return titled(TITLES, h("tr", {},
+        return labelCells(TITLES, h("tr", {},
             h("th", { scope: "row" }, h("div", {},
-                h("a", { class: "path", href: linkTo(top.path) }, visible(top.path)),
+                h("a", { class: "path", href: linkTo(top.path) }, escapeInvisible(top.path)),
                 below > 0 && h("div", { class: "quiet" },
-                    `with ${counted(below, "node")} below`))),
-            h("td", {}, when(top)), h("td", {}, who(top)),
+                    `with ${pluralize(below, "node")} below`))),
+            h("td", {}, renderTime(top)), h("td", {}, renderAuthor(top)),
             h("td", {}, top.stat.owner !== null
                 ? h("span", { class: "quiet" }, "ephemeral")
-                : button("undo", "Bring back…", () => attempt(async () => {
+                : button("undo", "Bring back…", () => runAndReportErrors(async () => {
                     if (await undelete(top.path)) {
                         this.go(top.path);
                     }

@@ -1,11 +1,13 @@
 /* Deletes subtrees. The dialog previews what will be deleted and keeps a
  * copy in memory, so that the user can undo the deletion while the page is
  * open. */
-import { api, at, nameOf } from "./api.js";
-import { BATCH_NODES, deleteSeen, readAll, write } from "./copies.js";
-import { ask, attempt, field, messageOf, progress, valueOf } from "./dialogs.js";
-import { button, fill, h } from "./dom.js";
-import { count, counted, size, visible } from "./text.js";
+import { api, apiPath, nameOf } from "./api.js";
+import { BATCH_NODES, createNodes, deleteIfUnchanged, readSubtree }
+    from "./copies.js";
+import { field, formValue, messageOf, runAndReportErrors, showDialog, showProgress }
+    from "./dialogs.js";
+import { button, h, setChildren } from "./dom.js";
+import { escapeInvisible, formatCount, formatSize, pluralize } from "./text.js";
 
 /** @typedef {import("./copies.js").Copy} Copy */
 /**
@@ -16,7 +18,7 @@ import { count, counted, size, visible } from "./text.js";
 
 const KEPT_NODES = 20000, KEPT_BYTES = 32000000;
 // To delete more znodes than this, the user must type the name to confirm.
-const SURE_NODES = 100;
+const CONFIRM_THRESHOLD = 100;
 // The maximum number of attempts to delete a concurrently modified subtree.
 const TRIES = 5;
 const SESSIONS_SHOWN = 5;
@@ -26,9 +28,9 @@ const SESSIONS_SHOWN = 5;
  * @param {string} path
  * @returns {Promise<Found>}
  */
-async function look(path) {
+async function inspectSubtree(path) {
     try {
-        const copy = await readAll(path, (nodes, bytes) => {
+        const copy = await readSubtree(path, (nodes, bytes) => {
             if (nodes > KEPT_NODES || bytes > KEPT_BYTES) {
                 throw new Error("it is too much for this page to keep");
             }
@@ -37,7 +39,7 @@ async function look(path) {
         return { path, copy, why: "",
             nodes: copy.nodes.length + copy.ephemerals.length };
     } catch (error) {
-        const below = await api.json(at("count", path)).catch(() => null);
+        const below = await api.json(apiPath("count", path)).catch(() => null);
 
         return { path, copy: null, nodes: (below?.count ?? NaN) + 1,
             why: messageOf(error) };
@@ -45,8 +47,8 @@ async function look(path) {
 }
 
 /** @param {number} number */
-function nodes(number) {
-    return counted(number, "node");
+function formatNodeCount(number) {
+    return pluralize(number, "node");
 }
 
 /**
@@ -54,25 +56,25 @@ function nodes(number) {
  * sessions, or false if there are none.
  * @param {import("./copies.js").Exported[]} ephemerals
  */
-function owners(ephemerals) {
+function ephemeralWarning(ephemerals) {
     const sessions = [...new Set(ephemerals.map(({ stat }) => stat?.owner))];
 
     return ephemerals.length > 0 && h("div", { class: "notice" },
         h("p", {}, `${ephemerals.length === 1 ? "One is" : `${
-            count(ephemerals.length)} are`} ephemeral, of ${sessions.length === 1
-            ? "a session that is" : `${count(sessions.length)} sessions that are`
+            formatCount(ephemerals.length)} are`} ephemeral, of ${sessions.length === 1
+            ? "a session that is" : `${formatCount(sessions.length)} sessions that are`
         } alive. Their programs may lose a lock, or be taken for dead:`),
         ephemerals.slice(0, SESSIONS_SHOWN).map(({ path, stat }) =>
-            h("div", { class: "mono" }, `${visible(path)} (${stat?.owner})`)),
+            h("div", { class: "mono" }, `${escapeInvisible(path)} (${stat?.owner})`)),
         ephemerals.length > SESSIONS_SHOWN &&
-            `and ${count(ephemerals.length - SESSIONS_SHOWN)} more`);
+            `and ${formatCount(ephemerals.length - SESSIONS_SHOWN)} more`);
 }
 
 /**
  * Returns the preview of a deletion: its size, and whether it can be undone.
  * @param {Found[]} all
  */
-function describe(all) {
+function describeDeletion(all) {
     const below = all.reduce((sum, one) => sum + one.nodes - 1, 0);
     const copies = all.map(({ copy }) => copy);
     const lost = all.find(({ copy }) => copy === null);
@@ -85,9 +87,9 @@ function describe(all) {
     return [
         h("p", {}, below === 0 ? `No nodes are below ${it}` : h("b", {},
             Number.isNaN(below) ? `All nodes below ${it} go, too`
-                : `${nodes(below)} below ${it} go${below === 1 ? "es" : ""}, too`),
-        lost === undefined ? `. ${size(bytes)} of data.` : "."),
-        owners(copies.flatMap((copy) => copy?.ephemerals ?? [])),
+                : `${formatNodeCount(below)} below ${it} go${below === 1 ? "es" : ""}, too`),
+        lost === undefined ? `. ${formatSize(bytes)} of data.` : "."),
+        ephemeralWarning(copies.flatMap((copy) => copy?.ephemerals ?? [])),
         h("p", { class: lost === undefined ? "hint" : "error" },
             lost !== undefined ? `This page cannot take it back: ${lost.why}.`
                 : copies.every((copy) => copy?.nodes.length === 0)
@@ -105,14 +107,14 @@ function describe(all) {
  * @param {AbortSignal} signal
  * @returns {Promise<Copy | null>} the copy for undo, if one was kept
  */
-async function remove({ path, copy, nodes: number }, status, signal) {
+async function deleteSubtree({ path, copy, nodes: number }, status, signal) {
     let seen = copy;
 
     for (let i = 0; i < TRIES && seen !== null && number <= BATCH_NODES; i++) {
-        if (await deleteSeen(seen)) {
+        if (await deleteIfUnchanged(seen)) {
             return seen;
         }
-        seen = await readAll(path, () => { }, signal);
+        seen = await readSubtree(path, () => { }, signal);
         if (seen.nodes.length + seen.ephemerals.length !== number) {
             throw new Error("Somebody has created or deleted nodes below it "
                 + "meanwhile. Nothing is deleted: look again.");
@@ -121,10 +123,10 @@ async function remove({ path, copy, nodes: number }, status, signal) {
     let done = 0;
 
     try {
-        for await (const line of api.lines(at("tree", path),
+        for await (const line of api.streamJson(apiPath("tree", path),
             { method: "DELETE", signal })) {
             done = line.deleted;
-            progress(status, `${count(done)} of ${count(line.found)}`,
+            showProgress(status, `${formatCount(done)} of ${formatCount(line.found)}`,
                 done / Math.max(1, line.found));
         }
     } catch (error) {
@@ -148,29 +150,29 @@ export async function deleteNodes(paths) {
     /** @type {Found[]} */
     let all = [];
     const sure = h("div");
-    const word = paths.length === 1 ? visible(nameOf(first)).trim()
+    const word = paths.length === 1 ? escapeInvisible(nameOf(first)).trim()
         : String(paths.length);
-    const looked = Promise.all(paths.map(look)).then((found) => {
+    const looked = Promise.all(paths.map(inspectSubtree)).then((found) => {
         all = found;
-        fill(what, describe(all));
-        if (!(all.reduce((sum, one) => sum + one.nodes, 0) <= SURE_NODES)) {
-            fill(sure, field(`Type “${word}” to go on`, "name",
+        setChildren(what, describeDeletion(all));
+        if (!(all.reduce((sum, one) => sum + one.nodes, 0) <= CONFIRM_THRESHOLD)) {
+            setChildren(sure, field(`Type “${word}” to go on`, "name",
                 { required: true }));
             sure.querySelector("input")?.focus();
         }
     });
 
-    return await ask(paths.length === 1 ? `Delete ${visible(first)}?`
-        : `Delete ${nodes(paths.length)}?`, [
+    return await showDialog(paths.length === 1 ? `Delete ${escapeInvisible(first)}?`
+        : `Delete ${formatNodeCount(paths.length)}?`, [
         paths.length > 1 && h("div", { class: "chosen" }, paths.map((path) =>
-            h("div", { class: "mono" }, visible(path)))),
+            h("div", { class: "mono" }, escapeInvisible(path)))),
         what, sure,
     ], "Delete", async (form, status, signal) => {
-        if (sure.hasChildNodes() && valueOf(form, "name").trim() !== word) {
+        if (sure.hasChildNodes() && formValue(form, "name").trim() !== word) {
             throw new Error(`That is not “${word}”.`);
         }
         while (all.length > 0) {
-            const copy = await remove(all[0], status, signal);
+            const copy = await deleteSubtree(all[0], status, signal);
 
             deleted.add(all[0].path, copy, true);
             all.shift();
@@ -183,7 +185,7 @@ export async function deleteNodes(paths) {
 async function pathsBelow(path) {
     const paths = new Set();
 
-    for await (const line of api.lines(at("tree", path))) {
+    for await (const line of api.streamJson(apiPath("tree", path))) {
         paths.add(line.path);
     }
     return paths;
@@ -209,14 +211,14 @@ class Deleted {
     add(path, copy, all) {
         const status = h("span");
         /** @type {HTMLElement} */
-        const line = h("div", {}, h("span", {}, `Deleted ${all ? "" : "a part of "}${visible(path)}${
+        const line = h("div", {}, h("span", {}, `Deleted ${all ? "" : "a part of "}${escapeInvisible(path)}${
             copy !== null && copy.nodes.length > 1
-                ? ` with ${nodes(copy.nodes.length - 1)}` : ""}.`),
+                ? ` with ${formatNodeCount(copy.nodes.length - 1)}` : ""}.`),
         copy !== null && copy.nodes.length > 0 && button("undo", "Take back", () =>
-            attempt(async () => {
+            runAndReportErrors(async () => {
                 const there = all ? new Set() : await pathsBelow(path);
 
-                await write(copy.nodes.filter((node) => !there.has(node.path)),
+                await createNodes(copy.nodes.filter((node) => !there.has(node.path)),
                     (same) => same, status);
                 line.remove();
                 this.onback(path);

@@ -1,5 +1,5 @@
 /* Modal dialogs, form fields, toast notifications and progress bars. */
-import { button, fill, h } from "./dom.js";
+import { button, h, setChildren } from "./dom.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
@@ -23,7 +23,7 @@ const unsent = new Map();
  * @param {Promise<unknown>} [ready] submitting is disabled until it resolves
  * @returns {Promise<T | null>} the result of act, or null if cancelled
  */
-export function ask(title, fields, action, act, kind = "", ready = undefined) {
+export function showDialog(title, fields, action, act, kind = "", ready = undefined) {
     return new Promise((resolve) => {
         const status = h("div", { class: "status", role: "status" });
         const submit = h("button", { class: `primary ${kind}` }, action);
@@ -56,13 +56,13 @@ export function ask(title, fields, action, act, kind = "", ready = undefined) {
             running = new AbortController();
             dialog.classList.add("busy");
             submit.disabled = true;
-            fill(status);
+            setChildren(status);
             try {
                 result = await act(form, status, running.signal);
                 unsent.delete(title);
                 dialog.close("sent");
             } catch (error) {
-                fill(status, h("p", { class: "error" }, error instanceof Error &&
+                setChildren(status, h("p", { class: "error" }, error instanceof Error &&
                     error.name === "AbortError" ? "Stopped." : messageOf(error)));
             }
             running = null;
@@ -107,7 +107,7 @@ export function closeDialogs() {
  * @param {HTMLFormElement} form
  * @param {string} name
  */
-export function valueOf(form, name) {
+export function formValue(form, name) {
     return String(new FormData(form).get(name) ?? "");
 }
 
@@ -128,7 +128,7 @@ export function field(label, name, attributes = {}) {
  * @param {string} name
  * @param {Record<string, string>} choices maps values to their labels
  */
-export function choice(label, name, choices) {
+export function selectField(label, name, choices) {
     return h("label", {}, h("span", {}, label), h("select", { name },
         Object.entries(choices).map(([value, text]) =>
             h("option", { value }, text))));
@@ -144,7 +144,7 @@ export function messageOf(error) {
  * @param {string} text
  * @param {string} [kind] "error" for an error message
  */
-export function say(text, kind = "") {
+export function showToast(text, kind = "") {
     /** @type {HTMLElement} */
     const line = h("div", { class: `toast ${kind}`, role: "status" }, text,
         button("close", "", () => line.remove(), { title: "Close" }));
@@ -164,7 +164,7 @@ export async function copyText(text) {
     const done = document.execCommand("copy");
 
     area.remove();
-    say(done ? "Copied." : "The browser does not let this page copy.",
+    showToast(done ? "Copied." : "The browser does not let this page copy.",
         done ? "" : "error");
 }
 
@@ -172,11 +172,11 @@ export async function copyText(text) {
  * Runs an action and shows any error as a toast notification.
  * @param {() => Promise<unknown>} act
  */
-export async function attempt(act) {
+export async function runAndReportErrors(act) {
     try {
         await act();
     } catch (error) {
-        say(messageOf(error), "error");
+        showToast(messageOf(error), "error");
     }
 }
 
@@ -186,7 +186,7 @@ export async function attempt(act) {
  * @param {string} text
  * @param {number} part the completed fraction from 0 to 1, or NaN if unknown
  */
-export function progress(status, text, part) {
-    fill(status, h("progress", { max: 1,
+export function showProgress(status, text, part) {
+    setChildren(status, h("progress", { max: 1,
         value: Number.isNaN(part) ? null : part }), h("p", {}, text));
 }

@@ -1,7 +1,7 @@
 /* Computes and renders a line-by-line diff of two versions of a znode's
  * data. */
 import { h } from "./dom.js";
-import { asText, count, hexLine } from "./text.js";
+import { asText, formatCount, hexLine } from "./text.js";
 
 /** @typedef {{sign: " " | "-" | "+", text: string}} Line */
 
@@ -20,7 +20,7 @@ const BESIDE = 60, PIECE_MAX = 600;
  * @param {string[]} after
  * @returns {Line[]}
  */
-function compare(before, after) {
+function diffByLcs(before, after) {
     const wide = after.length + 1;
 
     if (before.length * after.length > TABLE_MAX) {
@@ -61,7 +61,7 @@ function compare(before, after) {
  * @param {string[]} after
  * @returns {Line[]}
  */
-function linesOf(before, after) {
+function diffLines(before, after) {
     const most = Math.min(before.length, after.length);
     let first = 0, last = 0;
 
@@ -76,7 +76,7 @@ function linesOf(before, after) {
         /** @type {Line} */ ({ sign: " ", text });
 
     return [...before.slice(0, first).map(same),
-        ...compare(before.slice(first, before.length - last),
+        ...diffByLcs(before.slice(first, before.length - last),
             after.slice(first, after.length - last)),
         ...before.slice(before.length - last).map(same)];
 }
@@ -86,7 +86,7 @@ function linesOf(before, after) {
  * data.
  * @param {Uint8Array} bytes
  */
-function split(bytes) {
+function splitLines(bytes) {
     const text = asText(bytes);
 
     return text !== null ? text.match(/[^\r\n]*(?:\r\n|\r|\n)|[^\r\n]+$/gu) ?? []
@@ -103,7 +103,7 @@ function splitHex(bytes) {
  * Replaces CR and LF with visible symbols.
  * @param {string} text
  */
-function withEnds(text) {
+function showLineEndings(text) {
     return text.replace(/\r/gu, "␍").replace(/\n/gu, "↵");
 }
 
@@ -123,14 +123,14 @@ function changedLine({ sign, text }, other) {
         other[other.length - 1 - last]) {
         last++;
     }
-    const before = withEnds(text.slice(0, first));
-    const middle = withEnds(text.slice(first, text.length - last));
-    const after = withEnds(text.slice(text.length - last));
+    const before = showLineEndings(text.slice(0, first));
+    const middle = showLineEndings(text.slice(first, text.length - last));
+    const after = showLineEndings(text.slice(text.length - last));
 
     return h("div", { class: sign === "-" ? "old" : "new" }, `${sign} `,
         before.length > 2 * BESIDE ? `…${before.slice(-BESIDE)}` : before,
         h("mark", {}, middle.length > PIECE_MAX
-            ? `${middle.slice(0, PIECE_MAX)}… (${count(middle.length)} characters)`
+            ? `${middle.slice(0, PIECE_MAX)}… (${formatCount(middle.length)} characters)`
             : middle),
         after.length > 2 * BESIDE ? `${after.slice(0, BESIDE)}…` : after);
 }
@@ -140,7 +140,7 @@ function changedLine({ sign, text }, other) {
  * @param {Line[]} lines
  * @returns {HTMLElement[]}
  */
-function draw(lines) {
+function renderDiffLines(lines) {
     const near = new Set();
     /** @type {HTMLElement[]} */
     const drawn = [];
@@ -151,9 +151,9 @@ function draw(lines) {
             near.add(at);
         }
     });
-    const tellSkipped = () => {
+    const flushSkipped = () => {
         if (skipped > 0) {
-            drawn.push(h("div", { class: "skipped" }, `⋯ ${count(skipped)} line${
+            drawn.push(h("div", { class: "skipped" }, `⋯ ${formatCount(skipped)} line${
                 skipped === 1 ? "" : "s"}`));
             skipped = 0;
         }
@@ -164,13 +164,13 @@ function draw(lines) {
             skipped++;
             return;
         }
-        tellSkipped();
+        flushSkipped();
         drawn.push(line.sign === " " ? h("div", {}, `  ${line.text.length >
             2 * BESIDE ? `${line.text.slice(0, 2 * BESIDE)}…`
             : line.text.replace(/[\r\n]+$/u, "")}`)
-            : changedLine(line, partner(lines, i)));
+            : changedLine(line, counterpartText(lines, i)));
     });
-    tellSkipped();
+    flushSkipped();
     return drawn;
 }
 
@@ -180,7 +180,7 @@ function draw(lines) {
  * @param {Line[]} lines
  * @param {number} i
  */
-function partner(lines, i) {
+function counterpartText(lines, i) {
     const { sign } = lines[i];
     let first = i, behind = i;
 
@@ -211,12 +211,12 @@ function partner(lines, i) {
  * @param {Uint8Array} after
  * @returns {HTMLElement}
  */
-export function difference(before, after) {
-    const old = split(before), changed = split(after);
-    const lines = old !== null && changed !== null ? linesOf(old, changed)
-        : linesOf(splitHex(before), splitHex(after));
+export function renderDiff(before, after) {
+    const old = splitLines(before), changed = splitLines(after);
+    const lines = old !== null && changed !== null ? diffLines(old, changed)
+        : diffLines(splitHex(before), splitHex(after));
 
     return lines.every(({ sign }) => sign === " ")
         ? h("p", { class: "hint" }, "Nothing differs.")
-        : h("div", { class: "difference", tabindex: 0 }, draw(lines));
+        : h("div", { class: "difference", tabindex: 0 }, renderDiffLines(lines));
 }

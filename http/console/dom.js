@@ -49,7 +49,7 @@ function append(element, children) {
  * @param {Element} element
  * @param {...(Child | Child[])} children
  */
-export function fill(element, ...children) {
+export function setChildren(element, ...children) {
     element.replaceChildren();
     append(element, children);
 }
@@ -76,7 +76,7 @@ function replaceDifferences(shown, wanted) {
  * @param {Element} element
  * @param {...(Child | Child[])} children
  */
-export function renew(element, ...children) {
+export function patchChildren(element, ...children) {
     const wanted = [...h("div", {}, ...children).childNodes];
 
     if (element.childNodes.length === wanted.length) {
@@ -92,7 +92,7 @@ export function renew(element, ...children) {
  * @param {string[]} titles
  * @param {HTMLTableRowElement} row
  */
-export function titled(titles, row) {
+export function labelCells(titles, row) {
     [...row.cells].forEach((cell, i) => {
         if (cell.colSpan === 1) {
             cell.dataset.title = titles[i];
@@ -136,10 +136,10 @@ const ICONS = {
  * @returns {SVGSVGElement}
  */
 export function icon(name) {
-    const svg = shape("svg", { viewBox: "0 0 16 16", class: "icon",
+    const svg = svgElement("svg", { viewBox: "0 0 16 16", class: "icon",
         "aria-hidden": "true" });
 
-    svg.append(shape("path", { d: ICONS[name] }));
+    svg.append(svgElement("path", { d: ICONS[name] }));
     return /** @type {SVGSVGElement} */ (svg);
 }
 
@@ -149,7 +149,7 @@ export function icon(name) {
  * @param {Record<string, string | number>} attributes
  * @returns {SVGElement}
  */
-export function shape(tag, attributes) {
+export function svgElement(tag, attributes) {
     const element = document.createElementNS("http://www.w3.org/2000/svg", tag);
 
     for (const [name, value] of Object.entries(attributes)) {

@@ -1,23 +1,23 @@
 /* The Ensemble page, which shows the role, lag and load of each server. */
 import { chart, Series } from "./chart.js";
-import { fill, h, renew, titled } from "./dom.js";
-import { health, isDown, SOON_MS } from "./health.js";
+import { h, labelCells, patchChildren, setChildren } from "./dom.js";
+import { FAST_POLL_MS, health, isDown } from "./health.js";
 import { Load } from "./load.js";
-import { count, counted, size, visible } from "./text.js";
+import { escapeInvisible, formatCount, formatSize, pluralize } from "./text.js";
 
 /** @typedef {import("./health.js").Server} Server */
 
-const LOOKS = 150;
+const SAMPLES = 150;
 const TITLES = ["Server", "Role", "Behind", "zxid", "Connections", "Waiting",
     "Mean latency", "Disk free", "Version"];
 
 /** The metrics of one server, sampled while this page is open. */
 class History {
     constructor() {
-        this.rate = new Series(LOOKS);
-        this.latency = new Series(LOOKS);
-        this.connections = new Series(LOOKS);
-        this.outstanding = new Series(LOOKS);
+        this.rate = new Series(SAMPLES);
+        this.latency = new Series(SAMPLES);
+        this.connections = new Series(SAMPLES);
+        this.outstanding = new Series(SAMPLES);
         this.received = NaN;
         this.at = NaN;
     }
@@ -67,7 +67,7 @@ export class Ensemble {
         health.closely = true;
         health.listeners.add(this.listener);
         this.draw();
-        health.look();
+        health.poll();
         this.load.show().then(() => this.draw());
     }
 
@@ -80,38 +80,38 @@ export class Ensemble {
     draw() {
         const servers = health.report?.servers ?? [];
 
-        renew(this.servers, summary(), servers.length > 0 &&
+        patchChildren(this.servers, healthSummary(), servers.length > 0 &&
             h("div", { class: "wide" }, h("table", { class: "servers" },
                 h("thead", {}, h("tr", {}, TITLES.map((title) =>
                     h("th", {}, title)))),
-                h("tbody", {}, servers.map(row)))),
+                h("tbody", {}, servers.map(serverRow)))),
         servers.length === 1 && servers[0].role === "standalone" &&
             h("p", { class: "hint" }, "Three servers survive the loss of one: "
                 + "docs/ensembles.md, “From packages to an ensemble”."));
         if (!this.load.known && health.verdict.state === "bad") {
             /* No metrics are available, and the summary already reports the
              * outage. */
-            fill(this.figures);
+            setChildren(this.figures);
         } else if (!this.load.known) {
-            fill(this.figures, this.load.element,
-                servers.length > 0 && this.charts(servers));
+            setChildren(this.figures, this.load.element,
+                servers.length > 0 && this.renderCharts(servers));
         } else if (this.figures.childElementCount !== 1) {
-            fill(this.figures, this.load.element);
+            setChildren(this.figures, this.load.element);
         }
     }
 
     /** @param {Server[]} servers */
-    charts(servers) {
+    renderCharts(servers) {
         const known = servers.slice(0, 8);
         /** @type {(key: "rate" | "latency" | "connections" | "outstanding") => [string, Series][]} */
-        const lines = (key) => known.map((server) => [visible(server.server),
+        const lines = (key) => known.map((server) => [escapeInvisible(server.server),
             this.historyOf(server)[key]]);
-        const seconds = LOOKS * SOON_MS / 1000;
-        const whole = (/** @type {number} */ value) => count(Math.round(value));
+        const seconds = SAMPLES * FAST_POLL_MS / 1000;
+        const whole = (/** @type {number} */ value) => formatCount(Math.round(value));
 
         return h("div", { class: "charts" },
             chart("Requests a second", whole, lines("rate"), seconds),
-            chart("Average latency", ms, lines("latency"), seconds),
+            chart("Average latency", formatMs, lines("latency"), seconds),
             chart("Connections", whole, lines("connections"), seconds),
             chart("Requests waiting", whole, lines("outstanding"), seconds));
     }
@@ -119,7 +119,7 @@ export class Ensemble {
 
 /** Returns a summary of the ensemble's health, suggested remedies and data
  * size. */
-export function summary() {
+export function healthSummary() {
     const { state, text, help } = health.verdict;
     const servers = health.report?.servers ?? [];
     const one = servers.find(({ role }) => role === "leader") ??
@@ -131,27 +131,27 @@ export function summary() {
     return h("div", { class: `summary ${state}` }, h("p", {}, text),
         help.length > 0 && h("ul", {}, help.map((line) => h("li", {}, line))),
         one !== undefined && h("p", { class: "facts" }, [
-            one.nodes !== null && counted(one.nodes, "node"),
-            one.data_bytes !== null && size(one.data_bytes),
-            one.ephemerals !== null && `${count(one.ephemerals)} ephemeral`,
-            one.watches !== null && counted(watches, "watch", "watches"),
+            one.nodes !== null && pluralize(one.nodes, "node"),
+            one.data_bytes !== null && formatSize(one.data_bytes),
+            one.ephemerals !== null && `${formatCount(one.ephemerals)} ephemeral`,
+            one.watches !== null && pluralize(watches, "watch", "watches"),
         ].filter((fact) => fact !== false).join(" · ")));
 }
 
 /** @param {Server} server */
-function row(server) {
+function serverRow(server) {
     const cells = [
-        number(server.lag), server.zxid,
-        number(server.connections), number(server.outstanding),
-        server.latency_ms !== null && ms(server.latency_ms),
-        server.disk_free_bytes !== null && size(server.disk_free_bytes),
+        formatOptionalCount(server.lag), server.zxid,
+        formatOptionalCount(server.connections), formatOptionalCount(server.outstanding),
+        server.latency_ms !== null && formatMs(server.latency_ms),
+        server.disk_free_bytes !== null && formatSize(server.disk_free_bytes),
         /* Show only Corral's version, without the ZooKeeper version prefix. */
         server.version?.replace(/^.*corral-/u, ""),
     ];
 
-    return titled(TITLES, h("tr", {},
+    return labelCells(TITLES, h("tr", {},
         h("th", { scope: "row" }, server.number !== null &&
-            h("span", { class: "number" }, server.number), visible(server.server)),
+            h("span", { class: "number" }, server.number), escapeInvisible(server.server)),
         h("td", {}, h("span", { class: `role ${server.role ?? "down"}` },
             server.role ?? (isDown(server) ? "down" : "waits")),
         server.role !== null && server.problem !== null &&
@@ -164,11 +164,11 @@ function row(server) {
 }
 
 /** @param {number} value */
-function ms(value) {
+function formatMs(value) {
     return `${value.toFixed(value < 10 ? 2 : 0)} ms`;
 }
 
 /** @param {number | null} value */
-function number(value) {
-    return value === null ? "" : count(value);
+function formatOptionalCount(value) {
+    return value === null ? "" : formatCount(value);
 }

@@ -1,11 +1,13 @@
 /* The Fences page, which lists and edits subtree ACLs (fences) and shows the
  * requests that each has denied. A trial is a subtree ACL in dry-run mode. */
 import { aclEditor, idOf } from "./access.js";
-import { api, at, isForbidden, linkTo, linkToSessions, Refusal } from "./api.js";
-import { ask, attempt, field, messageOf, say, valueOf } from "./dialogs.js";
-import { button, fill, h, icon, titled } from "./dom.js";
+import { api, ApiError, apiPath, isForbidden, linkTo, linkToSessions }
+    from "./api.js";
+import { field, formValue, messageOf, runAndReportErrors, showDialog, showToast }
+    from "./dialogs.js";
+import { button, h, icon, labelCells, setChildren } from "./dom.js";
 import { logInHint } from "./login.js";
-import { ago, count, counted, visible } from "./text.js";
+import { escapeInvisible, formatAge, formatCount, pluralize } from "./text.js";
 
 /** @typedef {import("./api.js").Permission} Permission */
 /**
@@ -34,27 +36,27 @@ const NO_PERMISSION = "You have no permission: only the superuser sees and chang
 export async function fenceBadges(path) {
     /** @type {Report | null} */
     const report = api.superuser
-        ? await api.json(at("fences", path)).catch(() => null) : null;
+        ? await api.json(apiPath("fences", path)).catch(() => null) : null;
 
     return (report?.fences ?? []).filter((fence) => fence.path === "/" ||
         `${path}/`.startsWith(`${fence.path}/`)).map((fence) =>
         h("a", { class: "badge", href: "#fences" }, icon("fence"),
-            `${fence.trial ? "trial" : "fence"} at ${visible(fence.path)}`));
+            `${fence.trial ? "trial" : "fence"} at ${escapeInvisible(fence.path)}`));
 }
 
 /**
  * Renders the number of requests that a subtree ACL has denied, by client.
  * @param {Fence} fence
  */
-function refused({ refused: all, clients, trial }) {
+function renderDenials({ refused: all, clients, trial }) {
     const others = clients.reduce((rest, { requests }) => rest - requests, all);
 
     return all === 0 ? h("span", { class: "quiet" }, "none") : [
-        h("div", {}, h("b", {}, count(all)), trial && " would have been"),
-        ...clients.map(({ client, requests }) => h("div", {}, `${count(requests)} from `,
+        h("div", {}, h("b", {}, formatCount(all)), trial && " would have been"),
+        ...clients.map(({ client, requests }) => h("div", {}, `${formatCount(requests)} from `,
             h("a", { href: linkToSessions(client.replace(/^ip:/u, "")) },
-                visible(client)))),
-        others > 0 && h("div", {}, `${count(others)} from others`),
+                escapeInvisible(client)))),
+        others > 0 && h("div", {}, `${formatCount(others)} from others`),
     ];
 }
 
@@ -64,11 +66,11 @@ function refused({ refused: all, clients, trial }) {
  * @param {string} path
  * @param {import("./api.js").Options} options
  */
-async function change(path, options) {
-    await api.call(at("fences", path), options);
-    await api.call(at("acl", path)).catch((error) => {
-        if (error instanceof Refusal && error.name === "NO_NODE") {
-            say(`There is no node “${visible(path)}” yet. Is the path right?`, "error");
+async function setFence(path, options) {
+    await api.call(apiPath("fences", path), options);
+    await api.call(apiPath("acl", path)).catch((error) => {
+        if (error instanceof ApiError && error.name === "NO_NODE") {
+            showToast(`There is no node “${escapeInvisible(path)}” yet. Is the path right?`, "error");
         }
     });
 }
@@ -88,7 +90,7 @@ export class Fences {
         try {
             this.draw(await api.json("/fences", { query: { refused: true } }));
         } catch (error) {
-            fill(this.body, isForbidden(error)
+            setChildren(this.body, isForbidden(error)
                 ? logInHint(NO_PERMISSION)
                 : h("p", { class: "empty" }, messageOf(error)));
         }
@@ -98,35 +100,35 @@ export class Fences {
 
     /** @param {Report} report */
     draw({ fences, servers, missing }) {
-        fill(this.body,
+        setChildren(this.body,
             !api.superuser ? logInHint(NO_PERMISSION) : h("div", { class: "bar" },
                 button("plus", "New fence…", () => this.edit(null),
                     { class: "primary" }),
                 button("refresh", "Count again", () => this.show())),
             servers.filter(({ problem }) => problem !== null).map((one) =>
                 h("p", { class: "notice" },
-                    `Not counted: ${visible(one.server)}: ${one.problem}.`)),
-            missing > 0 && h("p", { class: "notice" }, `Not counted: ${counted(missing,
+                    `Not counted: ${escapeInvisible(one.server)}: ${one.problem}.`)),
+            missing > 0 && h("p", { class: "notice" }, `Not counted: ${pluralize(missing,
                 "server")}, as it is not known where clients reach them.`),
             fences.length === 0 ? h("p", { class: "empty" }, "There are no fences.")
                 : h("div", { class: "wide" }, h("table", { class: "fences" },
                     h("thead", {}, h("tr", {}, TITLES.map((title) =>
                         h("th", {}, title)))),
-                    h("tbody", {}, fences.map((fence) => this.row(fence))))));
+                    h("tbody", {}, fences.map((fence) => this.renderRow(fence))))));
     }
 
     /** @param {Fence} fence */
-    row(fence) {
-        return titled(TITLES, h("tr", {},
+    renderRow(fence) {
+        return labelCells(TITLES, h("tr", {},
             h("th", { scope: "row" }, h("a", { class: "path",
-                href: linkTo(fence.path) }, visible(fence.path))),
+                href: linkTo(fence.path) }, escapeInvisible(fence.path))),
             h("td", {}, h("div", {}, h("b", {}, fence.trial ? "trial" : "fence"),
-                h("div", { class: "quiet" }, `set ${ago(fence.time)}`))),
+                h("div", { class: "quiet" }, `set ${formatAge(fence.time)}`))),
             h("td", {}, fence.closed ? h("span", { class: "error" },
                 "Only the superuser, as a newer release has made it: set it again.")
                 : h("div", {}, fence.acl.map((entry) => h("div", { class: "mono" },
-                    visible(`${entry.scheme}:${idOf(entry)}:${entry.perms}`))))),
-            h("td", {}, h("div", {}, refused(fence))),
+                    escapeInvisible(`${entry.scheme}:${idOf(entry)}:${entry.perms}`))))),
+            h("td", {}, h("div", {}, renderDenials(fence))),
             h("td", {}, h("div", { class: "bar" },
                 fence.trial && button(null, "Enforce…", () => this.enforce(fence)),
                 button(null, "Change…", () => this.edit(fence)),
@@ -139,10 +141,10 @@ export class Fences {
      * @param {Promise<unknown>} asked resolves to null if cancelled
      * @param {string} done the success message
      */
-    async after(asked, done) {
+    async finishDialog(asked, done) {
         if (await asked !== null) {
-            say(done);
-            await attempt(() => this.show());
+            showToast(done);
+            await runAndReportErrors(() => this.show());
         }
     }
 
@@ -155,7 +157,7 @@ export class Fences {
         const acl = fence?.acl.map((entry) => ({ ...entry })) ??
             [{ scheme: "digest", id: "", perms: "cdrwa" }];
 
-        return this.after(ask(fence === null ? "New fence"
+        return this.finishDialog(showDialog(fence === null ? "New fence"
             : `Change the ${fence.trial ? "trial" : "fence"}`, [
             field("Subtree", "path", { required: true, value: fence?.path,
                 readonly: fence !== null, placeholder: "/shop",
@@ -167,28 +169,28 @@ export class Fences {
             h("label", { class: "check" }, h("input", { type: "checkbox",
                 name: "trial", checked: fence?.trial ?? true }),
             "only a trial: refuse nobody, but count"),
-        ], "Save", (form) => change(valueOf(form, "path"), {
-            method: "PUT", query: { trial: valueOf(form, "trial") !== "" },
+        ], "Save", (form) => setFence(formValue(form, "path"), {
+            method: "PUT", query: { trial: formValue(form, "trial") !== "" },
             body: JSON.stringify(acl) })), "Saved.");
     }
 
     /** @param {Fence} trial */
     enforce({ path, refused: requests }) {
-        return this.after(ask(`Enforce the trial at ${visible(path)}?`, [
+        return this.finishDialog(showDialog(`Enforce the trial at ${escapeInvisible(path)}?`, [
             h("p", {}, "It becomes the fence of this subtree. It would have refused "
-                + `${counted(requests, "request")} so far.`),
-        ], "Enforce", () => change(path, { method: "POST" })),
+                + `${pluralize(requests, "request")} so far.`),
+        ], "Enforce", () => setFence(path, { method: "POST" })),
         "The fence is in force.");
     }
 
     /** @param {Fence} fence */
     remove({ path, trial }) {
-        return this.after(ask(`Remove the ${trial ? "trial" : "fence"} at ${
-            visible(path)}?`, [
+        return this.finishDialog(showDialog(`Remove the ${trial ? "trial" : "fence"} at ${
+            escapeInvisible(path)}?`, [
             h("p", {}, trial ? "Its counts are lost. A fence at this path stays."
                 : "The subtree is then open to all whom the ACLs of its nodes, and "
                 + "other fences, allow. A trial at this path goes, too."),
-        ], "Remove", () => api.call(at("fences", path),
+        ], "Remove", () => api.call(apiPath("fences", path),
             { method: "DELETE", query: { trial } }), "danger"), "Removed.");
     }
 }

@@ -1,8 +1,8 @@
 /* Polls the ensemble's health and summarizes it for an operator. Each server
  * is queried directly, so this also works without a quorum. */
-import { api, Refusal } from "./api.js";
+import { api, ApiError } from "./api.js";
 import { messageOf } from "./dialogs.js";
-import { count, visible } from "./text.js";
+import { escapeInvisible, formatCount } from "./text.js";
 
 /**
  * The status of one server. Unknown values are null.
@@ -42,9 +42,9 @@ import { count, visible } from "./text.js";
 /** @typedef {"good" | "warn" | "bad" | "unknown"} State */
 /** @typedef {{state: State, text: string, help: string[]}} Verdict */
 
-const LOOK_MS = 10000;
+const POLL_MS = 10000;
 // The polling interval while the Ensemble page is open or during an outage.
-export const SOON_MS = 2000;
+export const FAST_POLL_MS = 2000;
 
 /** @param {Server} server */
 export function isDown({ problem }) {
@@ -53,7 +53,7 @@ export function isDown({ problem }) {
 
 /** @param {Server} server */
 function nameOfServer({ number, server }) {
-    return number === null ? visible(server) : `Server ${number} (${visible(server)})`;
+    return number === null ? escapeInvisible(server) : `Server ${number} (${escapeInvisible(server)})`;
 }
 
 /**
@@ -61,7 +61,7 @@ function nameOfServer({ number, server }) {
  * the suggested remedy.
  * @param {Server[]} servers
  */
-function advise(servers) {
+function describeProblems(servers) {
     /** @type {Map<string, string[]>} */
     const lines = new Map();
 
@@ -83,9 +83,9 @@ function advise(servers) {
  * @param {Report} report
  * @returns {Verdict}
  */
-export function judge(report) {
+export function assessHealth(report) {
     const { servers, serves, whole, missing, voters, voters_up: up } = report;
-    const help = advise(servers);
+    const help = describeProblems(servers);
     const spare = up - Math.floor(voters / 2) - 1;
     /** @type {(state: State, text: string) => Verdict} */
     const verdict = (state, text) => ({ state, text, help });
@@ -95,7 +95,7 @@ export function judge(report) {
     if (!serves) {
         return verdict("bad", `Nobody serves clients${voters < 2 ? "."
             : !servers.some(isDown) ? ": each server says what it waits for."
-            : `: ${Math.floor(voters / 2) + 1} of the ${count(voters)} voters have `
+            : `: ${Math.floor(voters / 2) + 1} of the ${formatCount(voters)} voters have `
             + "to be up and to reach one another."}`);
     }
     if (report.refuses_writes) {
@@ -109,7 +109,7 @@ export function judge(report) {
     }
     if (missing > 0 || voters === 0) {
         return verdict("warn", missing === 0 ? "It serves."
-            : `It serves. Servers not shown: ${count(missing)}. Where clients reach `
+            : `It serves. Servers not shown: ${formatCount(missing)}. Where clients reach `
             + "them is not known.");
     }
     if (voters === 1 && servers.length > 1) {
@@ -144,33 +144,33 @@ class Health {
         // Poll more often, because the Ensemble page is open.
         this.closely = false;
         this.looking = false;
-        document.addEventListener("visibilitychange", () => this.look());
+        document.addEventListener("visibilitychange", () => this.poll());
     }
 
     /**
      * Stores the health summary and notifies the listeners.
      * @param {Verdict} verdict
      */
-    say(verdict) {
+    publish(verdict) {
         this.verdict = verdict;
         this.listeners.forEach((listener) => listener(this));
     }
 
-    async look() {
+    async poll() {
         clearTimeout(this.timer);
         if (this.looking) {
             return;
         }
         this.looking = true;
         if (!document.hidden) {
-            await this.ask();
+            await this.fetchReport();
         }
         this.looking = false;
-        this.timer = window.setTimeout(() => this.look(),
-            this.closely || this.verdict.state === "bad" ? SOON_MS : LOOK_MS);
+        this.timer = window.setTimeout(() => this.poll(),
+            this.closely || this.verdict.state === "bad" ? FAST_POLL_MS : POLL_MS);
     }
 
-    async ask() {
+    async fetchReport() {
         try {
             /** @type {Report} */
             const report = await api.json("/ensemble");
@@ -184,10 +184,10 @@ class Health {
                 this.numbers.set(address, server.number);
             }
             this.report = report;
-            this.say(judge(report));
+            this.publish(assessHealth(report));
         } catch (error) {
             this.report = null;
-            this.say(error instanceof Refusal && error.status === 0
+            this.publish(error instanceof ApiError && error.status === 0
                 ? { state: "bad", text: "The server that this page came from does not "
                     + "answer.", help: ["Each other server has this console, too."] }
                 : { state: "unknown", text: `${messageOf(error)}.`, help: [] });

@@ -1,10 +1,10 @@
 /* Code shared by the history views: reads the change log, and renders
  * authors, times and error messages. */
-import { api, at, isForbidden, linkToSessions, Refusal } from "./api.js";
+import { api, ApiError, apiPath, isForbidden, linkToSessions } from "./api.js";
 import { messageOf } from "./dialogs.js";
 import { h } from "./dom.js";
 import { logInHint } from "./login.js";
-import { ago, date, visible } from "./text.js";
+import { escapeInvisible, formatAge, formatDate } from "./text.js";
 
 /**
  * The state of a znode at one point in time.
@@ -48,8 +48,8 @@ export class Log {
      * Fetches the next page. A page can be empty even if more pages follow.
      * @returns {Promise<Change[]>}
      */
-    async page() {
-        const { changes, next } = await api.json(at("log", this.path),
+    async nextPage() {
+        const { changes, next } = await api.json(apiPath("log", this.path),
             { query: { ...this.query, next: this.next } });
 
         this.next = next ?? false;
@@ -62,7 +62,7 @@ export class Log {
  * Returns the zxid that precedes the given zxid.
  * @param {string} zxid
  */
-export function before(zxid) {
+export function previousZxid(zxid) {
     return `0x${(BigInt(zxid) - 1n).toString(16)}`;
 }
 
@@ -72,8 +72,8 @@ export function isDeletion({ type }) {
 }
 
 /** @param {Change} change */
-export function when({ time }) {
-    return h("span", {}, date(time), h("span", { class: "quiet" }, `, ${ago(time)}`));
+export function renderTime({ time }) {
+    return h("span", {}, formatDate(time), h("span", { class: "quiet" }, `, ${formatAge(time)}`));
 }
 
 /**
@@ -82,7 +82,7 @@ export function when({ time }) {
  * @param {Change} change
  * @returns {HTMLElement | false}
  */
-export function who({ type, by_server: byServer, users, address, session }) {
+export function renderAuthor({ type, by_server: byServer, users, address, session }) {
     const link = session !== null &&
         h("a", { href: linkToSessions(session), class: "mono" }, session);
 
@@ -95,8 +95,8 @@ export function who({ type, by_server: byServer, users, address, session }) {
     if (address === null) {
         return link && h("span", {}, "session ", link);
     }
-    return h("span", {}, Boolean(users) && [h("b", {}, visible(users ?? "")), " at "],
-        visible(address), link && [", session ", link]);
+    return h("span", {}, Boolean(users) && [h("b", {}, escapeInvisible(users ?? "")), " at "],
+        escapeInvisible(address), link && [", session ", link]);
 }
 
 /**
@@ -104,12 +104,12 @@ export function who({ type, by_server: byServer, users, address, session }) {
  * @param {Change[]} changes
  */
 export function hidesAuthors(changes) {
-    return changes.some((change) => change.type !== "gap" && who(change) === false);
+    return changes.some((change) => change.type !== "gap" && renderAuthor(change) === false);
 }
 
 /** @param {Change} gap */
 export function gapText({ time, zxid }) {
-    return `A gap: this server’s history lacks changes up to ${date(time)} (zxid ${
+    return `A gap: this server’s history lacks changes up to ${formatDate(time)} (zxid ${
         zxid}). Another server may have them.`;
 }
 
@@ -131,11 +131,11 @@ export function missingNotice({ data_missing: why }, which) {
  * Returns the message to show when the history cannot be read.
  * @param {unknown} error
  */
-export function noHistory(error) {
+export function historyErrorNotice(error) {
     if (isForbidden(error)) {
         return logInHint("You have no permission to read the history of this path.");
     }
-    const none = error instanceof Refusal &&
+    const none = error instanceof ApiError &&
         ["HISTORY_OFF", "UNIMPLEMENTED"].includes(error.name);
 
     return h("p", { class: "empty" }, none ? [h("b", {}, "This server keeps no history."),

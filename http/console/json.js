@@ -21,7 +21,7 @@ const ESCAPES = /\\(?!["\\/bfnrt]|u[0-9a-fA-F]{4})/u;
  * @param {string} text
  * @returns {Part[]}
  */
-export function partsOf(text) {
+export function tokenize(text) {
     /** @type {Part[]} */
     const parts = [];
 
@@ -47,7 +47,7 @@ const VALUE = "a value", ITEM = "a value or ]", KEY = "a key in quotes",
  * @param {Part} part
  * @returns {string | null}
  */
-function faultOfPart({ kind, text }) {
+function tokenError({ kind, text }) {
     if (kind === "odd") {
         return text.startsWith('"') ? "This text has no closing quote."
             : /^'/u.test(text) ? "JSON has double quotes only."
@@ -63,7 +63,7 @@ function faultOfPart({ kind, text }) {
  * @param {Part[]} [parts] the tokens of text
  * @returns {Fault | null}
  */
-export function faultOf(text, parts = partsOf(text)) {
+export function findSyntaxError(text, parts = tokenize(text)) {
     /** @type {string[]} */
     const open = [];
     const next = () => open.length === 0 ? END
@@ -71,7 +71,7 @@ export function faultOf(text, parts = partsOf(text)) {
     let wanted = VALUE;
 
     for (const { kind, at, text: part } of parts) {
-        const why = faultOfPart({ kind, at, text: part });
+        const why = tokenError({ kind, at, text: part });
         const isValue = wanted === VALUE || wanted === ITEM;
         const isKey = wanted === KEY || wanted === FIRST_KEY;
 
@@ -107,7 +107,7 @@ export function faultOf(text, parts = partsOf(text)) {
  * @param {Part[]} parts the tokens of a valid JSON text
  * @returns {string[]}
  */
-export function gapsOf(parts) {
+export function indentationOf(parts) {
     let depth = 0, before = "";
 
     return parts.map(({ text }) => {
@@ -129,8 +129,8 @@ export function gapsOf(parts) {
  * Pretty-prints JSON. Only the whitespace between tokens changes.
  * @param {string} text
  */
-export function indented(text) {
-    const parts = partsOf(text), gaps = gapsOf(parts);
+export function prettyPrint(text) {
+    const parts = tokenize(text), gaps = indentationOf(parts);
 
     return parts.map((part, i) => gaps[i] + part.text).join("");
 }

@@ -1,9 +1,9 @@
 /* Live updates. One server-sent event stream watches all displayed znodes.
  * The stream is closed while the tab is hidden, because browsers allow only
  * six connections per server. */
-import { api, linesOf } from "./api.js";
+import { api, readLines } from "./api.js";
 
-const AGAIN_MS = 2000;
+const RETRY_MS = 2000;
 // The debounce delay, so that expanding ten znodes reopens the stream only
 // once.
 const WAIT_MS = 150;
@@ -41,7 +41,7 @@ export class Live {
         this.missed = false;
         document.addEventListener("visibilitychange", () => {
             this.missed = this.missed || document.hidden;
-            this.begin(0);
+            this.scheduleReconnect(0);
         });
     }
 
@@ -53,7 +53,7 @@ export class Live {
     watch(paths) {
         if (paths.join("\n") !== this.paths.join("\n")) {
             this.paths = paths;
-            this.begin(WAIT_MS);
+            this.scheduleReconnect(WAIT_MS);
         }
     }
 
@@ -61,7 +61,7 @@ export class Live {
      * Reopens the stream after a delay.
      * @param {number} wait the delay in milliseconds
      */
-    begin(wait) {
+    scheduleReconnect(wait) {
         clearTimeout(this.timer);
         this.timer = window.setTimeout(() => this.run(), wait);
     }
@@ -72,14 +72,14 @@ export class Live {
         this.stream = stream;
         if (!document.hidden && this.paths.length > 0) {
             try {
-                await this.read(stream, () => before?.abort());
+                await this.readStream(stream, () => before?.abort());
             } catch {
                 /* The stream is reopened below. */
             }
             if (this.stream === stream) {
                 this.missed = true;
                 this.onstate(false);
-                this.begin(AGAIN_MS);
+                this.scheduleReconnect(RETRY_MS);
             }
         }
         before?.abort();
@@ -90,7 +90,7 @@ export class Live {
      * @param {AbortController} stream
      * @param {() => void} ready called once the watches are established
      */
-    async read(stream, ready) {
+    async readStream(stream, ready) {
         const query = new URLSearchParams();
         const watched = new Set();
         let length = 0, event = "";
@@ -116,14 +116,14 @@ export class Live {
         if (!response.ok) {
             throw new Error(`status ${response.status}`);
         }
-        for await (const line of linesOf(response)) {
+        for await (const line of readLines(response)) {
             if (line.startsWith("event: ")) {
                 event = line.slice(7).trim();
             } else if (line === "" && event !== "") {
                 if (event === "ready") {
                     ready();
                 }
-                this.take(event, watched);
+                this.handleStatusEvent(event, watched);
                 event = "";
             } else if (line.startsWith("data: ") && event === "change") {
                 this.onchange(JSON.parse(line.slice(6)));
@@ -136,7 +136,7 @@ export class Live {
      * @param {string} event
      * @param {Set<string>} watched
      */
-    take(event, watched) {
+    handleStatusEvent(event, watched) {
         if (event === "lost") {
             this.missed = true;
             this.onstate(false);

@@ -1,12 +1,12 @@
 /* The Load section of the Ensemble page: the last hour's metrics, the
  * busiest clients and the slowest requests. The servers record these
  * metrics, so they are available as soon as the page opens. */
-import { api, isAway, linkTo, linkToSessions, parentOf } from "./api.js";
-import { bar, chart, Series } from "./chart.js";
+import { api, isUnavailable, linkTo, linkToSessions, parentOf } from "./api.js";
+import { chart, percentBar, Series } from "./chart.js";
 import { messageOf } from "./dialogs.js";
-import { fill, h, renew, titled } from "./dom.js";
-import { forAdministrators } from "./login.js";
-import { ago, count, size, visible } from "./text.js";
+import { h, labelCells, patchChildren, setChildren } from "./dom.js";
+import { adminOnlyHint } from "./login.js";
+import { escapeInvisible, formatAge, formatCount, formatSize } from "./text.js";
 
 /** @typedef {{count: number, p50_ms: number | null, p99_ms: number | null}} Times */
 /** @typedef {{time: number, period_ms: number, requests: number, connections: number, reads: Times, writes: Times}} Point */
@@ -37,7 +37,7 @@ import { ago, count, size, visible } from "./text.js";
  * @property {Server[]} servers
  */
 
-const LOOK_MS = 10000, POINT_MS = 10000, HOUR_S = 3600;
+const POLL_MS = 10000, POINT_MS = 10000, HOUR_S = 3600;
 const POINTS = HOUR_S * 1000 / POINT_MS;
 // A sample newer than this is extended to the present, because the next sample
 // is still being collected.
@@ -45,7 +45,7 @@ const LATE_MS = 2.5 * POINT_MS;
 const SERVERS_SHOWN = 8, RANKS_SHOWN = 6;
 // The smallest y-axis range of latency charts, so that noise does not look like
 // a spike.
-const CALM_MS = 10;
+const MIN_SCALE_MS = 10;
 const TITLES = ["Took", "When", "Operation", "Most for", "Path", "Client", "Server"];
 
 /** @type {Record<Step, string>} */
@@ -73,40 +73,40 @@ function seriesOf({ time = 0, history = [] }, valueOf) {
 }
 
 /** @param {Server[]} servers */
-function charts(servers) {
+function loadCharts(servers) {
     /* Include unresponsive servers, so that each server keeps its color. */
     const known = servers.slice(0, SERVERS_SHOWN);
     /** @type {(title: string, format: (value: number) => string, valueOf: (point: Point) => number | null) => HTMLElement} */
     const draw = (title, format, valueOf) => chart(title, format,
-        known.map((server) => [visible(server.server), seriesOf(server, valueOf)]),
-        HOUR_S, format === ms ? CALM_MS : 1);
-    const whole = (/** @type {number} */ value) => count(Math.round(value));
+        known.map((server) => [escapeInvisible(server.server), seriesOf(server, valueOf)]),
+        HOUR_S, format === formatMs ? MIN_SCALE_MS : 1);
+    const whole = (/** @type {number} */ value) => formatCount(Math.round(value));
 
     return h("div", { class: "charts" },
         draw("Requests a second", whole, ({ requests, period_ms: ms }) =>
             requests / ms * 1000),
         draw("Connections", whole, ({ connections }) => connections),
-        draw("Reads: half took at most", ms, ({ reads }) => reads.p50_ms),
-        draw("Reads: 99 % took at most", ms, ({ reads }) => reads.p99_ms),
-        draw("Writes: half took at most", ms, ({ writes }) => writes.p50_ms),
-        draw("Writes: 99 % took at most", ms, ({ writes }) => writes.p99_ms));
+        draw("Reads: half took at most", formatMs, ({ reads }) => reads.p50_ms),
+        draw("Reads: 99 % took at most", formatMs, ({ reads }) => reads.p99_ms),
+        draw("Writes: half took at most", formatMs, ({ writes }) => writes.p50_ms),
+        draw("Writes: 99 % took at most", formatMs, ({ writes }) => writes.p99_ms));
 }
 
 /** @param {number} value */
-function ms(value) {
-    return `${value < 10 ? +value.toFixed(1) : count(Math.round(value))} ms`;
+function formatMs(value) {
+    return `${value < 10 ? +value.toFixed(1) : formatCount(Math.round(value))} ms`;
 }
 
 /** @param {number} value */
-function rate(value) {
-    return `${value < 10 ? +value.toFixed(1) : count(Math.round(value))}/s`;
+function formatRate(value) {
+    return `${value < 10 ? +value.toFixed(1) : formatCount(Math.round(value))}/s`;
 }
 
 /**
  * Renders the report's summary, with links instead of shell commands.
  * @param {Report} report
  */
-function sentence({ summary, loudest: all }) {
+function renderSummary({ summary, loudest: all }) {
     const text = summary.replace(/ Who asks is shown to .*$/su, "")
         .replace(/: corral sessions .*$/su, ".")
         .replace(/corral status (says|shows)/u, "see above");
@@ -119,7 +119,7 @@ function sentence({ summary, loudest: all }) {
         const name = word.replace(/\.$/u, "");
         const link = name === "" ? undefined : links.get(name);
 
-        return link === undefined ? `${visible(word)} `
+        return link === undefined ? `${escapeInvisible(word)} `
             : [link(name), `${word.slice(name.length)} `];
     });
 }
@@ -131,12 +131,12 @@ function sentence({ summary, loudest: all }) {
  */
 function nodeLink(path) {
     return h("a", { class: "mono", href: linkTo(path.endsWith("-") ? parentOf(path)
-        : path) }, visible(path));
+        : path) }, escapeInvisible(path));
 }
 
 /** @param {string} client */
 function clientLink(client) {
-    return h("a", { href: linkToSessions(client) }, visible(client));
+    return h("a", { href: linkToSessions(client) }, escapeInvisible(client));
 }
 
 /**
@@ -144,27 +144,27 @@ function clientLink(client) {
  * @param {string} title
  * @param {{name: Node | string, share: number, text: string, more?: string}[]} items
  */
-function ranks(title, items) {
+function renderRanking(title, items) {
     const shown = items.slice(0, RANKS_SHOWN).sort((a, b) => b.share - a.share);
 
     return h("section", {}, h("h3", {}, title), items.length === 0
         ? h("p", { class: "hint" }, "None in the last minute.")
         : h("ol", {}, shown.map(({ name, share, text, more }) =>
             h("li", { title: more }, h("span", {}, name), h("b", {}, text),
-                bar(share)))));
+                percentBar(share)))));
 }
 
 /**
  * Renders the rankings of addresses, identities, paths and operations.
  * @param {Report} report
  */
-function loudest({ loudest: all, operations_per_second: operations }) {
+function renderTopUsage({ loudest: all, operations_per_second: operations }) {
     const sum = Object.values(operations).reduce((a, b) => a + b, 0);
     /** @type {(title: string, list: Loud[], nameOf: (one: Loud) => Node | string) => HTMLElement} */
-    const clients = (title, list, nameOf) => ranks(title, list.map((one) => ({
+    const clients = (title, list, nameOf) => renderRanking(title, list.map((one) => ({
         name: nameOf(one), share: one.share,
         text: `${Math.round(one.share * 100)} %`,
-        more: `${rate(one.requests_per_second)}, ${size(one.bytes_per_second)}/s` })));
+        more: `${formatRate(one.requests_per_second)}, ${formatSize(one.bytes_per_second)}/s` })));
 
     return h("div", { class: "ranks" },
         all !== null && [
@@ -174,36 +174,36 @@ function loudest({ loudest: all, operations_per_second: operations }) {
                 ? clientLink(identity) : "not logged in"),
             clients("Paths", all.subtrees, ({ path }) => path
                 ? nodeLink(path) : "requests without one")],
-        ranks("Operations", Object.entries(operations)
+        renderRanking("Operations", Object.entries(operations)
             .sort(([, a], [, b]) => b - a).map(([name, much]) => ({ name,
-                share: much / sum, text: rate(much) }))));
+                share: much / sum, text: formatRate(much) }))));
 }
 
 /**
  * Describes the processing stage in which a slow request spent the most time.
  * @param {Slow} one
  */
-function mostFor(one) {
+function slowestStage(one) {
     const steps = /** @type {Step[]} */ (Object.keys(STEPS))
         .sort((a, b) => (one[b] ?? 0) - (one[a] ?? 0));
     const most = one[steps[0]];
 
-    return most ? `${STEPS[steps[0]]}: ${ms(most)}` : "";
+    return most ? `${STEPS[steps[0]]}: ${formatMs(most)}` : "";
 }
 
 /** @param {Slow[]} all */
-function slowest(all) {
+function slowRequestTable(all) {
     return all.length > 0 && h("div", { class: "wide" }, h("table", { class: "slowest" },
         h("thead", {}, h("tr", {}, TITLES.map((title) => h("th", {}, title)))),
-        h("tbody", {}, all.map((one) => titled(TITLES, h("tr", {},
-            h("th", { scope: "row" }, ms(one.ms)),
-            h("td", {}, ago(one.time)),
+        h("tbody", {}, all.map((one) => labelCells(TITLES, h("tr", {},
+            h("th", { scope: "row" }, formatMs(one.ms)),
+            h("td", {}, formatAge(one.time)),
             h("td", {}, one.operation),
-            h("td", {}, mostFor(one)),
+            h("td", {}, slowestStage(one)),
             h("td", {}, one.path && nodeLink(one.path)),
             h("td", {}, one.address && clientLink(one.address),
-                one.identity && ` ${visible(one.identity)}`),
-            h("td", {}, visible(one.server))))))));
+                one.identity && ` ${escapeInvisible(one.identity)}`),
+            h("td", {}, escapeInvisible(one.server))))))));
 }
 
 export class Load {
@@ -229,12 +229,12 @@ export class Load {
             } catch (error) {
                 /* The Ensemble page already reports unavailable servers. */
                 this.known = false;
-                fill(this.element, !isAway(error) && h("p", { class: "hint" },
+                setChildren(this.element, !isUnavailable(error) && h("p", { class: "hint" },
                     `The load of the last hour is not known: ${messageOf(error)}.`));
             }
         }
         if (shown === this.shown) {
-            this.timer = window.setTimeout(() => this.show(), LOOK_MS);
+            this.timer = window.setTimeout(() => this.show(), POLL_MS);
         }
     }
 
@@ -247,25 +247,25 @@ export class Load {
     draw(report) {
         const silent = report.servers.filter(({ problem }) => problem !== null);
         const problems = silent.map(({ server, problem }) => h("li", {},
-            `${visible(server)}: ${visible(problem ?? "")}.`));
+            `${escapeInvisible(server)}: ${escapeInvisible(problem ?? "")}.`));
 
         this.known = silent.length < report.servers.length;
         if (!this.known) {
-            fill(this.element, h("div", { class: "hint" }, "No server has figures of "
+            setChildren(this.element, h("div", { class: "hint" }, "No server has figures of "
                 + "the last hour, so these begin now:", h("ul", {}, problems)));
             return;
         }
-        renew(this.element, h("h2", {}, "Load"),
+        patchChildren(this.element, h("h2", {}, "Load"),
             h("div", { class: `summary ${
                 report.summary.startsWith("Nothing") ? "good" : "warn"}` },
-            h("p", {}, sentence(report)), silent.length > 0 && h("ul", {}, problems),
-            h("p", { class: "facts" }, `${count(Math.round(
+            h("p", {}, renderSummary(report)), silent.length > 0 && h("ul", {}, problems),
+            h("p", { class: "facts" }, `${formatCount(Math.round(
                 report.requests_per_second))} requests a second in the last minute`)),
-            charts(report.servers),
+            loadCharts(report.servers),
             h("h2", {}, "Who asks most, in the last minute"),
-            report.loudest === null && forAdministrators(
+            report.loudest === null && adminOnlyHint(
                 "addresses, identities and paths"),
-            loudest(report), h("h2", {}, "The slowest requests of the last hour"),
-            slowest(report.slowest) || h("p", { class: "hint" }, "None."));
+            renderTopUsage(report), h("h2", {}, "The slowest requests of the last hour"),
+            slowRequestTable(report.slowest) || h("p", { class: "hint" }, "None."));
     }
 }

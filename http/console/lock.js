@@ -1,21 +1,21 @@
 /* Shows the holders and waiters of a lock above the list of its znode's
  * children. */
-import { api, at, linkToSessions } from "./api.js";
+import { api, apiPath, linkToSessions } from "./api.js";
 import { messageOf } from "./dialogs.js";
-import { fill, h, titled } from "./dom.js";
-import { ago, asText, fromBase64, visible } from "./text.js";
+import { h, labelCells, setChildren } from "./dom.js";
+import { asText, escapeInvisible, formatAge, fromBase64 } from "./text.js";
 
 /** @typedef {{name: string, data?: string | null, data_base64?: string, holds: boolean, session: string | null, age_ms: number | null, connected: boolean | null, address: string | null}} Place */
 
 const SHOWN = 20;
 // The pause after a reload, as a multiple of the time that the reload took.
-const REST = 5;
+const PAUSE_FACTOR = 5;
 const TITLES = ["", "Who", "Asked", "Session", "Address"];
 /* Matches the names of the lock znodes that kazoo, Curator and Corral
  * create. A kazoo lease is named by a bare ID. */
-const CLAIM = /(?:__r?lock__|lock-|latch-|lease-|__READ__|__WRIT__)-?\d{9,}$|^[\da-f]{32}$/u;
+const LOCK_NODE_NAME = /(?:__r?lock__|lock-|latch-|lease-|__READ__|__WRIT__)-?\d{9,}$|^[\da-f]{32}$/u;
 
-export class Line {
+export class LockQueue {
     /** @param {string} path the path of the lock's znode */
     constructor(path) {
         this.path = path;
@@ -29,9 +29,9 @@ export class Line {
      * @param {string[]} names the current children of the znode
      */
     async show(names) {
-        if (!names.some((name) => CLAIM.test(name)) &&
+        if (!names.some((name) => LOCK_NODE_NAME.test(name)) &&
             !(names.includes("leases") && names.includes("locks"))) {
-            fill(this.element);
+            setChildren(this.element);
             return;
         }
         this.stale = true;
@@ -45,7 +45,7 @@ export class Line {
             this.stale = false;
             await this.read();
             await new Promise((resolve) => {
-                window.setTimeout(resolve, REST * (Date.now() - began));
+                window.setTimeout(resolve, PAUSE_FACTOR * (Date.now() - began));
             });
         }
         this.reading = false;
@@ -53,20 +53,20 @@ export class Line {
 
     async read() {
         try {
-            const { line } = await api.json(at("lock", this.path),
+            const { line } = await api.json(apiPath("lock", this.path),
                 { query: { addresses: true } });
 
             this.draw(line);
         } catch (error) {
-            fill(this.element, h("p", { class: "hint" }, messageOf(error)));
+            setChildren(this.element, h("p", { class: "hint" }, messageOf(error)));
         }
     }
 
     /** @param {Place[]} line */
     draw(line) {
-        fill(this.element, line.length > 0 && h("div", { class: "wide" },
+        setChildren(this.element, line.length > 0 && h("div", { class: "wide" },
             h("table", {}, h("thead", {}, h("tr", {}, TITLES.map((title) =>
-                h("th", {}, title)))), h("tbody", {}, line.slice(0, SHOWN).map(row)))),
+                h("th", {}, title)))), h("tbody", {}, line.slice(0, SHOWN).map(contenderRow)))),
         line.length > SHOWN && h("p", { class: "hint" },
             `${line.length - SHOWN} more wait.`),
         line.some(({ holds, session }) => holds && session !== null) &&
@@ -80,21 +80,21 @@ export class Line {
  * Returns the identifier that a contender stored in its lock znode.
  * @param {Place} place
  */
-function whoIs({ data, data_base64: base64 }) {
+function contenderName({ data, data_base64: base64 }) {
     const text = base64 === undefined ? data : asText(fromBase64(base64));
 
-    return text ? visible(text.slice(0, 200)) : "–";
+    return text ? escapeInvisible(text.slice(0, 200)) : "–";
 }
 
 /** @param {Place} place */
-function row(place) {
-    return titled(TITLES, h("tr", { class: place.holds && "holds" },
+function contenderRow(place) {
+    return labelCells(TITLES, h("tr", { class: place.holds && "holds" },
         h("th", { scope: "row" }, place.holds ? "holds" : "waits"),
-        h("td", {}, whoIs(place)),
-        h("td", {}, place.age_ms === null ? "" : ago(Date.now() - place.age_ms)),
+        h("td", {}, contenderName(place)),
+        h("td", {}, place.age_ms === null ? "" : formatAge(Date.now() - place.age_ms)),
         h("td", {}, place.session === null ? "none: its node stays"
             : h("a", { class: "mono", href: linkToSessions(place.session) },
                 place.session)),
         h("td", {}, place.connected === false ? "not connected"
-            : visible(place.address ?? "–"))));
+            : escapeInvisible(place.address ?? "–"))));
 }

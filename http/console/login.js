@@ -2,15 +2,15 @@
  * password is accepted and simply yields a different identity. */
 import { api } from "./api.js";
 import { button, h } from "./dom.js";
-import { visible } from "./text.js";
+import { escapeInvisible } from "./text.js";
 
 /**
  * Renders the user's identities for the page header.
  * @param {{scheme: string, id: string}[]} ids the identities from /v1/whoami
  */
-export function whoAmI(ids) {
+export function renderIdentity(ids) {
     const own = ids.filter(({ scheme }) => scheme !== "ip" && scheme !== "world");
-    const names = new Set(own.map(({ scheme, id }) => visible(id || scheme)));
+    const names = new Set(own.map(({ scheme, id }) => escapeInvisible(id || scheme)));
 
     return h("span", {}, [...names].join(", ") || "Log in",
         own.length > 0 && own.every(({ scheme }) => scheme === "digest") &&
@@ -44,7 +44,7 @@ export function logInHint(text) {
     const { login } = api;
 
     return h("div", { class: "login-hint" },
-        login !== null && h("p", { class: "notice" }, `${visible(login.user)} may not `
+        login !== null && h("p", { class: "notice" }, `${escapeInvisible(login.user)} may not `
             + "see this, or the password is wrong. The one in operator.auth changes "
             + "at each start of its server."),
         h("p", { class: "hint" }, text),
@@ -56,7 +56,7 @@ export function logInHint(text) {
  * Returns a hint that some information requires an administrator login.
  * @param {string} what
  */
-export function forAdministrators(what) {
+export function adminOnlyHint(what) {
     return logInHint(`Administrators see ${what} here. To log in as one, paste the `
         + "line of the file operator.auth in a server's data directory.");
 }

@@ -1,21 +1,21 @@
 /* The console's entry point: routing, login, ensemble selection, live
  * updates and keyboard shortcuts. */
-import { api, at, isAway, linkTo, parentOf, Refusal } from "./api.js";
+import { api, ApiError, apiPath, isUnavailable, linkTo, parentOf } from "./api.js";
 import { DeletedNodes } from "./deleted_nodes.js";
 import { deleted } from "./deletion.js";
-import { ask, choice, closeDialogs, field, messageOf, say, valueOf }
-    from "./dialogs.js";
-import { button, fill, h, icon, renew } from "./dom.js";
+import { closeDialogs, field, formValue, messageOf, selectField, showDialog,
+    showToast } from "./dialogs.js";
+import { button, h, icon, patchChildren, setChildren } from "./dom.js";
 import { Ensemble } from "./ensemble.js";
 import { Fences } from "./fences.js";
 import { health } from "./health.js";
 import { Live } from "./live.js";
-import { pasteLogin, whoAmI } from "./login.js";
+import { pasteLogin, renderIdentity } from "./login.js";
 import { Node } from "./node.js";
-import { search } from "./search.js";
+import { searchBox } from "./search.js";
 import { Sessions } from "./sessions.js";
 import { Tree } from "./tree.js";
-import { visible } from "./text.js";
+import { escapeInvisible } from "./text.js";
 import { unsaved } from "./unsaved.js";
 
 /** @typedef {import("./live.js").Change} Change */
@@ -23,52 +23,52 @@ import { unsaved } from "./unsaved.js";
 const THEME = "corral-theme";
 
 /** @param {string} path */
-function go(path) {
+function navigate(path) {
     location.hash = linkTo(path);
 }
 
-const tree = new Tree(pick);
+const tree = new Tree(openNode);
 
 /**
  * Navigates to a znode, and reloads it if it is already displayed.
  * @param {string} path
  */
-function pick(path) {
+function openNode(path) {
     const before = location.hash;
 
-    go(path);
+    navigate(path);
     if (location.hash === before) {
         route();
     }
 }
 
-const node = new Node(go);
+const node = new Node(navigate);
 const ensemble = new Ensemble();
 const sessions = new Sessions();
 const fences = new Fences();
-const deletedNodes = new DeletedNodes(go);
+const deletedNodes = new DeletedNodes(navigate);
 const dot = h("a", { class: "dot", href: "#ensemble" });
 const alarm = h("div", { class: "alarm", role: "alert", hidden: true });
 const names = h("span", { class: "ensembles" });
 const who = button("person", "Log in", logInOrOut, { id: "login" });
 const left = button("pencil", "", openUnsaved, { class: "unsaved", hidden: true,
     title: "Not saved yet: show it" });
-const live = new Live(onChange, onBegun, onLost, (up) => {
+const live = new Live(onChange, onWatchesStarted, onEventsLost, (up) => {
     connected = up;
     showHealth();
     if (!up) {
-        health.look();
+        health.poll();
     }
 });
 let connected = false; // The live update stream is connected.
 // Whether the initial load has succeeded, and whether it is in progress.
 let begun = false, entering = false;
 
-tree.onshown = watch;
-deleted.onback = go;
+tree.onshown = updateWatches;
+deleted.onback = navigate;
 unsaved.onchange = () => {
     left.hidden = unsaved.all.length === 0;
-    fill(left, icon("pencil"), h("span", {}, `${unsaved.all.length} unsaved`));
+    setChildren(left, icon("pencil"), h("span", {}, `${unsaved.all.length} unsaved`));
     tree.draw();
 };
 
@@ -77,7 +77,7 @@ const PAGES = { deleted: deletedNodes, ensemble, fences, sessions };
 
 /* ---- Routing ---- */
 
-function watch() {
+function updateWatches() {
     const shown = node.forbidden ? [] : [node.path, parentOf(node.path)];
 
     live.watch([...new Set([...shown, ...tree.watched])]);
@@ -106,7 +106,7 @@ function showPage() {
     document.body.classList.toggle("at-page", page !== undefined);
     document.body.dataset.page = page === undefined ? "" : hash;
     Promise.resolve(page?.show(wanted && decodeURIComponent(wanted)))
-        .catch((error) => say(messageOf(error), "error"));
+        .catch((error) => showToast(messageOf(error), "error"));
     return page !== undefined;
 }
 
@@ -117,13 +117,13 @@ async function route() {
     if (showPage() || !begun) {
         return;
     }
-    document.title = `${visible(path)} – Corral`;
+    document.title = `${escapeInvisible(path)} – Corral`;
     /* Narrow screens show either the tree or the znode, so switch to the
      * znode. */
     document.body.classList.add("at-node");
     await Promise.all([tree.show(path).catch((error) =>
-        say(messageOf(error), "error")), node.show(path)]);
-    watch();
+        showToast(messageOf(error), "error")), node.show(path)]);
+    updateWatches();
 }
 
 /* ---- Live updates ---- */
@@ -170,13 +170,13 @@ async function readStale() {
  * Reloads any newly watched znodes that changed before their watch was set.
  * @param {string[]} paths
  */
-async function onBegun(paths) {
+async function onWatchesStarted(paths) {
     for (const path of paths) {
         const item = tree.find(path);
         const shown = path === node.path ? node.content?.stat : null;
 
         if (shown || item?.open) {
-            const now = await api.json(at("node", path),
+            const now = await api.json(apiPath("node", path),
                 { query: { nodata: true } }).catch(() => null);
 
             if (shown && (now?.stat.mzxid !== shown.mzxid ||
@@ -190,7 +190,7 @@ async function onBegun(paths) {
     }
 }
 
-function onLost() {
+function onEventsLost() {
     tree.refreshAll();
     node.refresh();
 }
@@ -205,7 +205,7 @@ function showHealth() {
     dot.setAttribute("aria-label", dot.title);
     alarm.hidden = state !== "bad";
     if (state === "bad") {
-        renew(alarm, h("b", {}, text), h("ul", {}, help.map((line) =>
+        patchChildren(alarm, h("b", {}, text), h("ul", {}, help.map((line) =>
             h("li", {}, line))));
     }
 }
@@ -213,7 +213,7 @@ function showHealth() {
 health.listeners.add(() => {
     showHealth();
     if (!begun && !entering && ["good", "warn"].includes(health.verdict.state)) {
-        enter();
+        loadOrPromptLogin();
     }
 });
 
@@ -224,7 +224,7 @@ async function showLogin() {
 
     api.superuser = ids.some((/** @type {{scheme: string}} */ id) =>
         id.scheme === "super");
-    fill(who, icon("person"), whoAmI(ids));
+    setChildren(who, icon("person"), renderIdentity(ids));
 }
 
 /** Navigates to the most recent unsaved edit. */
@@ -236,25 +236,25 @@ async function openUnsaved() {
     node.wanted = side;
     if (other !== api.ensemble && select !== null) {
         select.value = api.ensemble = other;
-        await begin();
+        await reloadAll();
     }
-    pick(path);
+    openNode(path);
 }
 
 async function logInOrOut() {
     if (api.login === null) {
         return logIn();
     }
-    if (unsaved.all.length > 0 && !await ask("Log out?", [
+    if (unsaved.all.length > 0 && !await showDialog("Log out?", [
         h("p", {}, "What you have typed and not saved is lost:"),
-        ...unsaved.all.map(({ path }) => h("p", { class: "mono" }, visible(path))),
+        ...unsaved.all.map(({ path }) => h("p", { class: "mono" }, escapeInvisible(path))),
     ], "Log out", async () => true, "danger")) {
         return null;
     }
     unsaved.clear();
     api.setLogin(null);
-    say("Logged out.");
-    return enter();
+    showToast("Logged out.");
+    return loadOrPromptLogin();
 }
 
 /**
@@ -265,23 +265,23 @@ async function logIn(required = false) {
     const digest = { digest: "digest: as “addauth digest”" };
     const sasl = { sasl: "SASL: a user whom the servers know" };
 
-    await ask("Log in", [
+    await showDialog("Log in", [
         required && h("p", {}, "These servers answer only who has logged in."),
         field("User", "user", { required: true, autocomplete: "username",
             pattern: "[^:]+", title: "a name without a colon", onpaste: pasteLogin }),
         field("Password", "password", { type: "password", required: true,
             autocomplete: "current-password", onpaste: pasteLogin }),
-        choice("Kind", "kind", required ? { ...sasl, ...digest }
+        selectField("Kind", "kind", required ? { ...sasl, ...digest }
             : { ...digest, ...sasl }),
         h("p", { class: "hint" }, "You can paste the line of a server's "
             + "operator.auth here. The servers take a wrong digest password for "
             + "another user. A certificate in your browser needs no login."),
     ], "Log in", async (form) => {
-        api.setLogin({ user: valueOf(form, "user"),
-            password: valueOf(form, "password"),
-            kind: valueOf(form, "kind") });
+        api.setLogin({ user: formValue(form, "user"),
+            password: formValue(form, "password"),
+            kind: formValue(form, "kind") });
         try {
-            await begin();
+            await reloadAll();
         } catch (error) {
             api.setLogin(null);
             throw error;
@@ -290,25 +290,25 @@ async function logIn(required = false) {
     });
 }
 
-function ensembles() {
+function ensembleSelector() {
     const { ensembles: all } = api;
 
     if (all.length < 2) {
         return h("span", { class: "ensemble", title: all[0].servers },
-            visible(all[0].name));
+            escapeInvisible(all[0].name));
     }
     const select = h("select", { class: "ensemble", "aria-label": "Ensemble",
         onchange: async () => {
             api.ensemble = select.value;
-            go("/");
-            await begin();
+            navigate("/");
+            await reloadAll();
         } }, all.map(({ name }) => h("option", { value: name,
-        selected: name === api.ensemble }, visible(name))));
+        selected: name === api.ensemble }, escapeInvisible(name))));
 
     return select;
 }
 
-function changeTheme() {
+function toggleTheme() {
     const dark = getComputedStyle(document.documentElement)
         .getPropertyValue("color-scheme").trim() === "dark";
 
@@ -321,8 +321,8 @@ function changeTheme() {
 /** @type {Record<string, string>} */
 const KEYS = { n: "#new", e: "#edit", Delete: ".actions" };
 
-function help() {
-    ask("Keys", [h("dl", {}, [["/", "search, or go to a path"],
+function showShortcuts() {
+    showDialog("Keys", [h("dl", {}, [["/", "search, or go to a path"],
         ["↑ ↓ ← →", "move in the tree, open and close"], ["N", "new node"],
         ["E", "edit the data"], ["Ctrl+S", "save the data"],
         ["Del", "delete the node that is chosen in the tree"],
@@ -336,7 +336,7 @@ function help() {
  * @param {string} key
  * @returns {boolean}
  */
-function pressButton(key) {
+function runShortcut(key) {
     const element = KEYS[key] === undefined ? null
         : /** @type {HTMLElement | null} */ (document.querySelector(KEYS[key]));
     const focused = document.activeElement;
@@ -367,25 +367,25 @@ document.addEventListener("keydown", (event) => {
         return;
     }
     if (event.key === "?") {
-        help();
+        showShortcuts();
     } else if (event.key === "/") {
         event.preventDefault();
         document.getElementById("search")?.focus();
-    } else if (pressButton(event.key)) {
+    } else if (runShortcut(event.key)) {
         event.preventDefault();
     } else if (target === document.body && event.key.startsWith("Arrow") &&
         !document.body.classList.contains("at-page")) {
         tree.element.focus();
-        tree.press(event);
+        tree.handleKey(event);
     }
 });
 
 /* ---- Startup ---- */
 
 /** Reloads everything for the current user and ensemble. */
-async function begin() {
-    await api.open();
-    fill(names, ensembles());
+async function reloadAll() {
+    await api.loadInfo();
+    setChildren(names, ensembleSelector());
     await showLogin();
     node.reset();
     await tree.reset();
@@ -395,18 +395,18 @@ async function begin() {
 
 /** Loads the console, and prompts for a login if the servers require one. If
  * there is no quorum, the health listener retries once a quorum has formed. */
-async function enter() {
+async function loadOrPromptLogin() {
     entering = true;
     try {
-        await begin();
+        await reloadAll();
     } catch (error) {
-        if (!(error instanceof Refusal) || error.status !== 401) {
-            node.fail(`The nodes cannot be read now${isAway(error)
+        if (!(error instanceof ApiError) || error.status !== 401) {
+            node.showError(`The nodes cannot be read now${isUnavailable(error)
                 ? ", but appear here as soon as they can" : `: ${messageOf(error)}`}.`);
             return;
         }
         api.setLogin(null);
-        fill(who, icon("person"), h("span", {}, "Log in"));
+        setChildren(who, icon("person"), h("span", {}, "Log in"));
         // Discard the znodes that were loaded for the previous user.
         await tree.reset().catch(() => { });
         await node.show("/");
@@ -425,7 +425,7 @@ async function start() {
     document.body.append(
         h("header", { class: "top" },
             h("a", { href: "#/", class: "brand" }, "Corral"), dot, names,
-            search(go),
+            searchBox(navigate),
             h("nav", { class: "pages", "aria-label": "Pages" },
                 h("a", { href: "#/" }, icon("tree"), h("span", {}, "Nodes")),
                 h("a", { href: "#deleted" }, icon("trash"),
@@ -436,9 +436,9 @@ async function start() {
                     h("span", {}, "Sessions")),
                 h("a", { href: "#fences" }, icon("fence"),
                     h("span", {}, "Fences"))),
-            left, who, button("moon", "", changeTheme,
+            left, who, button("moon", "", toggleTheme,
                 { title: "Light or dark", class: "theme" }),
-            button(null, "?", help, { title: "Keys", class: "help" })),
+            button(null, "?", showShortcuts, { title: "Keys", class: "help" })),
         alarm, h("main", {}, tree.element, node.element, ensemble.element,
             deletedNodes.element, fences.element, sessions.element),
         deleted.element, h("div", { id: "toasts" }));
@@ -446,9 +446,9 @@ async function start() {
     document.addEventListener("login", () => logIn());
     showPage();
     showHealth();
-    health.look();
-    node.fail("Asking the servers…");
-    await enter();
+    health.poll();
+    node.showError("Asking the servers…");
+    await loadOrPromptLogin();
     tree.element.focus();
 }
 

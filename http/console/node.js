@@ -1,29 +1,30 @@
 /* The znode page: its header, action menu and tabs. */
-import { access } from "./access.js";
-import { api, at, isAway, isForbidden, linkTo, linkToSessions, nameOf, parentOf,
-    Refusal } from "./api.js";
+import { accessPanel } from "./access.js";
+import { api, ApiError, apiPath, isForbidden, isUnavailable, linkTo, linkToSessions,
+    nameOf, parentOf } from "./api.js";
 import { copyNodes, createNode, explainBackup, exportNodes, importNodes, moveNodes }
     from "./actions.js";
 import { Children } from "./children.js";
 import { Data } from "./data.js";
 import { deleteNodes } from "./deletion.js";
 import { copyText, messageOf } from "./dialogs.js";
-import { button, fill, h, icon, renew } from "./dom.js";
-import { summary } from "./ensemble.js";
+import { button, h, icon, patchChildren, setChildren } from "./dom.js";
+import { healthSummary } from "./ensemble.js";
 import { fenceBadges } from "./fences.js";
 import { health } from "./health.js";
 import { logInHint } from "./login.js";
 import { menu } from "./menu.js";
-import { quota } from "./quota.js";
-import { sizes } from "./sizes.js";
-import { ago, count, counted, date, size, visible } from "./text.js";
+import { quotaPanel } from "./quota.js";
+import { sizesPanel } from "./sizes.js";
+import { escapeInvisible, formatAge, formatCount, formatDate, formatSize, pluralize }
+    from "./text.js";
 import { Timeline } from "./timeline.js";
 import { unsaved } from "./unsaved.js";
 
 /** @typedef {import("./api.js").Content} Content */
 
 /** @type {Record<string, string>} */
-const SIDES = { children: "Children", data: "Data", sizes: "Sizes",
+const TABS = { children: "Children", data: "Data", sizes: "Sizes",
     history: "History", access: "Access", quota: "Quota", details: "Details" };
 const OF_PARENTS = ["children", "sizes"];
 
@@ -43,7 +44,7 @@ export class Node {
         // Access was denied, so do not watch the znode: a subtree ACL would
         // deny the watch too.
         this.forbidden = false;
-        this.data = this.dataOf("/");
+        this.data = this.dataPanelFor("/");
         this.children = new Children("/", go);
         /** @type {Timeline | null} */
         this.timeline = null;
@@ -67,7 +68,7 @@ export class Node {
      * @param {string} path
      * @returns {Data}
      */
-    dataOf(path) {
+    dataPanelFor(path) {
         return /** @type {Data | undefined} */ (unsaved.find(path, "data")) ??
             new Data(() => this.read());
     }
@@ -76,7 +77,7 @@ export class Node {
     async show(path) {
         if (path !== this.path) {
             this.path = path;
-            this.data = this.dataOf(path);
+            this.data = this.dataPanelFor(path);
             this.children = new Children(path, this.go);
             this.wanted = this.wanted === "children" ? null : this.wanted;
             /* Disable the header while it still belongs to the previous
@@ -88,7 +89,7 @@ export class Node {
         const badges = await fenceBadges(path);
 
         if (path === this.path) {
-            fill(this.fences, badges);
+            setChildren(this.fences, badges);
         }
     }
 
@@ -96,7 +97,7 @@ export class Node {
         const { path } = this;
 
         try {
-            const content = await api.tagged(at("node", path));
+            const content = await api.getWithEtag(apiPath("node", path));
 
             if (path !== this.path) {
                 /* The user has navigated to another znode in the meantime. */
@@ -114,16 +115,16 @@ export class Node {
             }
             this.forbidden = isForbidden(error);
             if (this.forbidden) {
-                this.fail("You have no permission to read this path.",
+                this.showError("You have no permission to read this path.",
                     logInHint("A fence, or the node’s ACL, does not name you. A "
                         + "wrong password has the same effect."));
-            } else if (!(known && isAway(error))) {
+            } else if (!(known && isUnavailable(error))) {
                 /* Show the error. During an outage, this branch is skipped
                  * so that content that is already loaded stays visible. */
-                const gone = error instanceof Refusal && error.name === "NO_NODE";
+                const gone = error instanceof ApiError && error.name === "NO_NODE";
 
-                this.fail(gone ? "There is no node at this path." : messageOf(error),
-                    gone && new Timeline(path, () => this.read(), wayBack(path)).element);
+                this.showError(gone ? "There is no node at this path." : messageOf(error),
+                    gone && new Timeline(path, () => this.read(), restoreHint(path)).element);
             }
         }
     }
@@ -133,19 +134,19 @@ export class Node {
      * @param {string} why
      * @param {HTMLElement | false} [help]
      */
-    fail(why, help = false) {
-        const kept = unsaved.find(this.path, this.side);
+    showError(why, help = false) {
+        const kept = unsaved.find(this.path, this.activeTab);
 
         this.content = null;
         this.headed = "";
-        fill(this.head, this.trail(), h("p", { class: "empty" }, why), help);
+        setChildren(this.head, this.breadcrumbs(), h("p", { class: "empty" }, why), help);
         this.head.toggleAttribute("inert", false);
         if (kept === undefined) {
             this.drawn = "";
-            fill(this.body);
+            setChildren(this.body);
         } else if (!this.body.contains(kept.element)) {
             this.drawn = "";
-            fill(this.body, kept.element);
+            setChildren(this.body, kept.element);
         }
     }
 
@@ -155,7 +156,7 @@ export class Node {
     }
 
     /** Returns the breadcrumb navigation for the current path. */
-    trail() {
+    breadcrumbs() {
         const names = this.path.split("/").filter((name) => name !== "");
         const root = names.length === 0;
 
@@ -165,12 +166,12 @@ export class Node {
             !root && h("a", { href: "#/" }, "/"),
             names.map((name, i) => [i > 0 && h("span", {}, "/"), h("a", { href:
                 linkTo(`/${names.slice(0, i + 1).join("/")}`) },
-                visible(name))]).flat(),
+                escapeInvisible(name))]).flat(),
             !root && button("copy", "", () => copyText(this.path),
                 { title: "Copy the path", class: "copy" }));
     }
 
-    actions() {
+    renderActions() {
         const { path } = this;
         const then = (/** @type {string | null} */ made) => made !== null &&
             this.go(made);
@@ -179,23 +180,23 @@ export class Node {
             button("plus", "New", async () => then(await createNode(path)),
                 { title: "New node below this one (N)", id: "new" }),
             menu("More", [
-                !this.fixed && { icon: "copy", text: "Copy…", act: async () =>
+                !this.isSystemNode && { icon: "copy", text: "Copy…", act: async () =>
                     then(await copyNodes([path])) },
-                !this.fixed && { icon: "move", text: "Move or rename…",
+                !this.isSystemNode && { icon: "move", text: "Move or rename…",
                     act: async () => then(await moveNodes([path])) },
                 { icon: "down", text: "Export…", act: () => exportNodes([path]) },
                 { icon: "up", text: "Import…", act: async () =>
                     then(await importNodes(path)) },
                 path === "/" && { icon: "undo", text: "Backup and restore…",
                     act: explainBackup },
-                !this.fixed && { icon: "trash", text: "Delete…", key: "Del",
+                !this.isSystemNode && { icon: "trash", text: "Delete…", key: "Del",
                     danger: true, act: () => this.remove() },
             ]));
     }
 
     /** Returns true for system znodes, which cannot be copied, moved or
      * deleted. */
-    get fixed() {
+    get isSystemNode() {
         return this.path === "/" || this.path === "/zookeeper" ||
             this.path.startsWith("/zookeeper/");
     }
@@ -203,7 +204,7 @@ export class Node {
     async remove() {
         const { path } = this;
 
-        if (!this.fixed && await deleteNodes([path])) {
+        if (!this.isSystemNode && await deleteNodes([path])) {
             this.go(parentOf(path));
         }
     }
@@ -212,7 +213,7 @@ export class Node {
     reset() {
         this.content = null;
         this.drawn = "";
-        this.data = this.dataOf(this.path);
+        this.data = this.dataPanelFor(this.path);
         this.children = new Children(this.path, this.go);
     }
 
@@ -222,11 +223,11 @@ export class Node {
          * page. */
         const { state } = health.verdict;
 
-        renew(this.health, this.path === "/" && state !== "bad" && summary());
+        patchChildren(this.health, this.path === "/" && state !== "bad" && healthSummary());
     }
 
     /** Returns the name of the active tab. */
-    get side() {
+    get activeTab() {
         const fits = this.content === null || this.content.stat.children === 0
             ? "data" : "children";
 
@@ -237,11 +238,11 @@ export class Node {
 
     /** @param {Content} content */
     drawFacts({ path, stat }) {
-        fill(this.facts, stat.owner !== null && h("span", { class: "badge" },
+        setChildren(this.facts, stat.owner !== null && h("span", { class: "badge" },
             icon("clock"), "ephemeral, of session ",
             h("a", { href: linkToSessions(stat.owner) }, stat.owner)),
-        path !== "/" && ` version ${count(stat.version)}`,
-        stat.mtime > 0 && `, changed ${ago(stat.mtime)}`);
+        path !== "/" && ` version ${formatCount(stat.version)}`,
+        stat.mtime > 0 && `, changed ${formatAge(stat.mtime)}`);
     }
 
     /** @param {Content} content */
@@ -249,13 +250,13 @@ export class Node {
         const focused = this.tabs.contains(document.activeElement)
             ? document.activeElement?.id : "";
         /** @type {Record<string, string>} */
-        const much = { children: count(stat.children),
-            data: stat.bytes > 0 ? size(stat.bytes) : "" };
+        const much = { children: formatCount(stat.children),
+            data: stat.bytes > 0 ? formatSize(stat.bytes) : "" };
 
-        fill(this.tabs, Object.entries(SIDES).map(([side, text]) =>
+        setChildren(this.tabs, Object.entries(TABS).map(([side, text]) =>
             (!OF_PARENTS.includes(side) || stat.children > 0) && h("button", {
                 type: "button", role: "tab", id: `side-${side}`,
-                "aria-selected": String(side === this.side), onclick: () => {
+                "aria-selected": String(side === this.activeTab), onclick: () => {
                     this.wanted = side;
                     this.draw();
                 } }, `${text} ${much[side] ?? ""}`.trim())));
@@ -265,7 +266,7 @@ export class Node {
 
         const create = document.getElementById("new");
 
-        create?.classList.toggle("primary", this.side === "children");
+        create?.classList.toggle("primary", this.activeTab === "children");
         /* Ephemeral znodes cannot have children. */
         create?.toggleAttribute("hidden", stat.owner !== null);
     }
@@ -280,10 +281,10 @@ export class Node {
             /* Rebuild the header only for a new path, so that an open menu
              * stays open. */
             this.headed = content.path;
-            fill(this.fences);
-            fill(this.head, this.trail(), h("header", {}, h("div", { class: "title" },
-                h("h1", {}, visible(nameOf(this.path)) || "/"), this.facts,
-                this.fences), this.actions()), this.health, this.tabs);
+            setChildren(this.fences);
+            setChildren(this.head, this.breadcrumbs(), h("header", {}, h("div", { class: "title" },
+                h("h1", {}, escapeInvisible(nameOf(this.path)) || "/"), this.facts,
+                this.fences), this.renderActions()), this.health, this.tabs);
         }
         this.drawFacts(content);
         this.drawTabs(content);
@@ -297,47 +298,47 @@ export class Node {
      * @param {Content} content
      */
     async drawBody(content) {
-        const wanted = `${this.side} ${content.path}`;
+        const wanted = `${this.activeTab} ${content.path}`;
 
-        if (this.side === "children" && this.children.pzxid !== content.stat.pzxid) {
+        if (this.activeTab === "children" && this.children.pzxid !== content.stat.pzxid) {
             this.children.pzxid = content.stat.pzxid;
             this.children.refresh();
         }
-        if (wanted === this.drawn && this.side === "history") {
-            this.timeline?.compareWith(content.stat);
+        if (wanted === this.drawn && this.activeTab === "history") {
+            this.timeline?.checkForNewer(content.stat);
         }
-        if (wanted !== this.drawn || this.side === "details") {
+        if (wanted !== this.drawn || this.activeTab === "details") {
             this.drawn = wanted;
 
-            const side = await this.drawSide(content);
+            const side = await this.renderTab(content);
 
             if (wanted === this.drawn) {
-                fill(this.body, side);
+                setChildren(this.body, side);
             }
         }
     }
 
     /** @param {Content} content */
-    async drawSide({ path, stat }) {
-        const kept = unsaved.find(path, this.side);
+    async renderTab({ path, stat }) {
+        const kept = unsaved.find(path, this.activeTab);
 
         if (kept !== undefined) {
             return kept.element;
         }
-        switch (this.side) {
+        switch (this.activeTab) {
             case "access":
-                return await access(path);
+                return await accessPanel(path);
             case "quota":
-                return await quota(path);
+                return await quotaPanel(path);
             case "children":
                 return this.children.element;
             case "sizes":
-                return sizes(path);
+                return sizesPanel(path);
             case "history":
                 this.timeline = new Timeline(path, () => this.read());
                 return this.timeline.element;
             case "details":
-                return details(stat);
+                return statTable(stat);
             default:
                 return this.data.element;
         }
@@ -348,7 +349,7 @@ export class Node {
  * Returns instructions for restoring a missing znode from a backup.
  * @param {string} path
  */
-function wayBack(path) {
+function restoreHint(path) {
     const word = /^[\w./-]+$/u.test(path) ? path : "PATH";
 
     return h("div", { class: "hint" }, h("p", {}, "Was it deleted by mistake? This "
@@ -357,19 +358,19 @@ function wayBack(path) {
 }
 
 /** @param {import("./api.js").Stat} stat */
-function details(stat) {
+function statTable(stat) {
     const hex = (/** @type {number} */ zxid) => `0x${zxid.toString(16)}`;
     /** @type {[string, string, string][]} */
     const rows = [
-        ["Created", stat.ctime > 0 ? date(stat.ctime) : "with the ensemble",
+        ["Created", stat.ctime > 0 ? formatDate(stat.ctime) : "with the ensemble",
             `zxid ${hex(stat.czxid)}`],
-        ["Data changed", stat.mtime > 0 ? date(stat.mtime) : "never",
-            `zxid ${hex(stat.mzxid)}, ${counted(stat.version, "time")}`],
-        ["Children changed", counted(stat.cversion, "time"),
+        ["Data changed", stat.mtime > 0 ? formatDate(stat.mtime) : "never",
+            `zxid ${hex(stat.mzxid)}, ${pluralize(stat.version, "time")}`],
+        ["Children changed", pluralize(stat.cversion, "time"),
             `zxid ${hex(stat.pzxid)}`],
-        ["ACL changed", counted(stat.aversion, "time"), ""],
-        ["Size", counted(stat.bytes, "byte"), ""],
-        ["Children", count(stat.children), ""],
+        ["ACL changed", pluralize(stat.aversion, "time"), ""],
+        ["Size", pluralize(stat.bytes, "byte"), ""],
+        ["Children", formatCount(stat.children), ""],
         ["Owner", stat.owner ?? "none: it stays until it is deleted", ""],
     ];
 

@@ -1,7 +1,7 @@
 /* Renders lists of znode paths as links. */
 import { linkTo } from "./api.js";
 import { h } from "./dom.js";
-import { counted, visible } from "./text.js";
+import { escapeInvisible, pluralize } from "./text.js";
 
 // Lists with more paths than this are initially collapsed.
 export const UNFOLDED = 3;
@@ -10,11 +10,11 @@ export const UNFOLDED = 3;
  * Returns links to the paths, collapsed if there are many.
  * @param {string[]} all
  */
-export function paths(all) {
+export function pathLinks(all) {
     const links = () => all.map((path) => h("a", { class: "path",
-        href: linkTo(path) }, visible(path)));
+        href: linkTo(path) }, escapeInvisible(path)));
 
-    return all.length > UNFOLDED ? folded(all.length, async () => links()) : links();
+    return all.length > UNFOLDED ? collapsedList(all.length, async () => links()) : links();
 }
 
 /**
@@ -23,13 +23,13 @@ export function paths(all) {
  * @param {number} number
  * @param {() => Promise<(Node | string)[]>} look
  */
-export function folded(number, look) {
+export function collapsedList(number, look) {
     /** @type {HTMLDetailsElement} */
     const details = h("details", { ontoggle: async () => {
         if (details.open && details.childNodes.length === 1) {
             details.append(...await look());
         }
-    } }, h("summary", {}, counted(number, "node")));
+    } }, h("summary", {}, pluralize(number, "node")));
 
     return details;
 }

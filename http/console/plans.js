@@ -2,13 +2,13 @@
  * dialog previews a plan, and the API executes the plan only if it is still
  * the same. */
 import { idOf } from "./access.js";
-import { api, at, Refusal } from "./api.js";
-import { ask, field, messageOf, say } from "./dialogs.js";
-import { difference } from "./difference.js";
-import { fill, h } from "./dom.js";
-import { missingNotice, when, who } from "./history.js";
+import { api, ApiError, apiPath } from "./api.js";
+import { field, messageOf, showDialog, showToast } from "./dialogs.js";
+import { renderDiff } from "./difference.js";
+import { h, setChildren } from "./dom.js";
+import { missingNotice, renderAuthor, renderTime } from "./history.js";
 import { bytesOf } from "./saving.js";
-import { count, counted, visible } from "./text.js";
+import { escapeInvisible, formatCount, pluralize } from "./text.js";
 
 /** @typedef {import("./history.js").Change} Change */
 /** @typedef {import("./history.js").State} State */
@@ -51,9 +51,9 @@ export function dataDifference(old, changed) {
     }
     if (old?.data_missing) {
         return h("div", {}, missingNotice(old, "The data before"),
-            changed !== null && difference(new Uint8Array(), bytesOf(changed)));
+            changed !== null && renderDiff(new Uint8Array(), bytesOf(changed)));
     }
-    return difference(bytesOf(old ?? {}), bytesOf(changed ?? {}));
+    return renderDiff(bytesOf(old ?? {}), bytesOf(changed ?? {}));
 }
 
 /**
@@ -63,9 +63,9 @@ export function dataDifference(old, changed) {
 export function aclDifference(old, changed) {
     const text = (/** @type {State | null} */ state) => new TextEncoder().encode(
         (state?.acl ?? []).map((entry) =>
-            `${visible(`${entry.scheme}:${idOf(entry)}:${entry.perms}`)}\n`).join(""));
+            `${escapeInvisible(`${entry.scheme}:${idOf(entry)}:${entry.perms}`)}\n`).join(""));
 
-    return difference(text(old), text(changed));
+    return renderDiff(text(old), text(changed));
 }
 
 /**
@@ -84,7 +84,7 @@ function drawStep({ action, path, because, then, now }, open) {
         }
     } }, h("summary", {},
         h("b", { class: action === "delete" ? "error" : null }, VERBS[action]), " ",
-        h("span", { class: "mono" }, visible(path)),
+        h("span", { class: "mono" }, escapeInvisible(path)),
         because !== null && h("span", { class: "warning" }, `: ${because}`)));
 
     return details;
@@ -95,9 +95,9 @@ function drawStep({ action, path, because, then, now }, open) {
  * @param {Step[]} steps
  * @param {(step: Step) => HTMLElement} draw
  */
-function drawSome(steps, draw) {
+function drawFirstSteps(steps, draw) {
     return [...steps.slice(0, SHOWN).map(draw),
-        steps.length > SHOWN && `and ${count(steps.length - SHOWN)} more`];
+        steps.length > SHOWN && `and ${formatCount(steps.length - SHOWN)} more`];
 }
 
 /** @param {Plan} plan */
@@ -107,23 +107,23 @@ function drawPlan({ zxid, clock_went_back: wentBack, cause, refused, steps: all 
     const numbers = Object.entries(VERBS).flatMap(([action, verb]) => {
         const { length } = steps.filter((step) => step.action === action);
 
-        return length === 0 ? [] : [`${verb} ${counted(length, "node")}`];
+        return length === 0 ? [] : [`${verb} ${pluralize(length, "node")}`];
     });
-    const author = cause !== null && who(cause);
+    const author = cause !== null && renderAuthor(cause);
 
     return [
         wentBack && h("p", { class: "notice" }, "The leader’s clock went back, and "
             + `passed this time more than once. This is the first time: zxid ${zxid}.`),
         cause !== null && h("p", { class: "hint" }, "This takes back what was done at ",
-            when(cause), author && [", by ", author], "."),
+            renderTime(cause), author && [", by ", author], "."),
         h("p", {}, steps.length === 0 ? "There is nothing to do."
             : `The plan: ${numbers.join(", ")}.`),
-        h("div", { class: "steps" }, drawSome(steps, (step) =>
+        h("div", { class: "steps" }, drawFirstSteps(steps, (step) =>
             drawStep(step, steps.length <= OPENED))),
         staying.length > 0 && h("div", { class: "notice chosen" },
             h("p", {}, "These stay as they are:"),
-            drawSome(staying, ({ path, because }) => h("div", {},
-                h("span", { class: "mono" }, visible(path)), `: ${because}`))),
+            drawFirstSteps(staying, ({ path, because }) => h("div", {},
+                h("span", { class: "mono" }, escapeInvisible(path)), `: ${because}`))),
         refused !== null && h("p", { class: "error" }, `It cannot be done: ${refused}.`),
     ];
 }
@@ -149,23 +149,23 @@ class ShownPlan {
 
             if (query === this.query) {
                 this.plan = plan;
-                fill(this.element, drawPlan(plan));
+                setChildren(this.element, drawPlan(plan));
             }
         } catch (error) {
             if (query === this.query) {
-                fill(this.element, h("p", { class: "error" }, messageOf(error)));
+                setChildren(this.element, h("p", { class: "error" }, messageOf(error)));
             }
         }
     }
 
     /** Discards the plan, because the user is entering another point in time. */
-    drop() {
+    discard() {
         this.query = {};
         this.plan = null;
-        fill(this.element, h("p", { class: "hint" }, "Press Enter for its plan."));
+        setChildren(this.element, h("p", { class: "hint" }, "Press Enter for its plan."));
     }
 
-    async carryOut() {
+    async execute() {
         const { plan, query } = this;
 
         if (plan === null || plan.changes === 0 || plan.refused !== null) {
@@ -175,14 +175,14 @@ class ShownPlan {
             await api.call(this.call, { method: "POST", query: { ...query,
                 at: "at" in query && plan.zxid, base: plan.base, nodata: true } });
         } catch (error) {
-            if (!(error instanceof Refusal) || error.status !== 412) {
+            if (!(error instanceof ApiError) || error.status !== 412) {
                 throw error;
             }
             await this.load(query);
             throw new Error("Somebody has changed these nodes meanwhile, so nothing "
                 + "was done. Above is the new plan: look again.");
         }
-        say(`Done: ${counted(plan.changes, "change")}.`);
+        showToast(`Done: ${pluralize(plan.changes, "change")}.`);
         return true;
     }
 }
@@ -195,10 +195,10 @@ class ShownPlan {
  *     the initial point in time, or false to let the API choose
  * @returns {Promise<boolean>}
  */
-async function bringBack(title, call, first) {
+async function showRestoreDialog(title, call, first) {
     const shown = new ShownPlan(call);
     const moment = field("As it was at: a zxid, an age as 10m, or a time as "
-        + "2026-01-31T14:30:00Z", "at", { value: first, oninput: () => shown.drop() });
+        + "2026-01-31T14:30:00Z", "at", { value: first, oninput: () => shown.discard() });
     const input = /** @type {HTMLInputElement} */ (moment.querySelector("input"));
     const loaded = shown.load({ at: first }).then(() => {
         input.value = input.value || (shown.plan?.zxid ?? "");
@@ -212,8 +212,8 @@ async function bringBack(title, call, first) {
             shown.load({ at: input.value.trim() });
         }
     });
-    return await ask(title, [moment, shown.element], "Bring back",
-        () => shown.carryOut(), "", loaded) ?? false;
+    return await showDialog(title, [moment, shown.element], "Bring back",
+        () => shown.execute(), "", loaded) ?? false;
 }
 
 /**
@@ -222,7 +222,7 @@ async function bringBack(title, call, first) {
  * @param {string} zxid
  */
 export function revert(path, zxid) {
-    return bringBack(`Bring back ${visible(path)}?`, at("revert", path), zxid);
+    return showRestoreDialog(`Bring back ${escapeInvisible(path)}?`, apiPath("revert", path), zxid);
 }
 
 /**
@@ -231,8 +231,8 @@ export function revert(path, zxid) {
  * @param {string} path
  */
 export function undelete(path) {
-    return bringBack(`Bring back ${visible(path)}, with all below?`,
-        at("undelete", path), false);
+    return showRestoreDialog(`Bring back ${escapeInvisible(path)}, with all below?`,
+        apiPath("undelete", path), false);
 }
 
 /**
@@ -243,6 +243,6 @@ export function undelete(path) {
 export async function undo(zxid) {
     const shown = new ShownPlan("/undo");
 
-    return await ask(`Undo transaction ${zxid}?`, [shown.element], "Undo",
-        () => shown.carryOut(), "", shown.load({ zxid })) ?? false;
+    return await showDialog(`Undo transaction ${zxid}?`, [shown.element], "Undo",
+        () => shown.execute(), "", shown.load({ zxid })) ?? false;
 }

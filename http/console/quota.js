@@ -1,8 +1,9 @@
 /* The Quota tab of a znode, which shows and edits the limits of its subtree. */
-import { api, at, Refusal } from "./api.js";
-import { attempt, field, messageOf, say, valueOf } from "./dialogs.js";
-import { button, fill, h } from "./dom.js";
-import { count, size } from "./text.js";
+import { api, ApiError, apiPath } from "./api.js";
+import { field, formValue, messageOf, runAndReportErrors, showToast }
+    from "./dialogs.js";
+import { button, h, setChildren } from "./dom.js";
+import { formatCount, formatSize } from "./text.js";
 import { unsaved } from "./unsaved.js";
 
 /** @type {[string, string][]} */
@@ -14,23 +15,23 @@ const LIMITS = [["hard_count", "Nodes at most"], ["hard_bytes",
  * @param {string} path
  * @returns {Promise<HTMLElement>}
  */
-export async function quota(path) {
+export async function quotaPanel(path) {
     const element = h("div", { class: "quota" });
     const panel = { element };
     const load = async () => {
-        unsaved.drop(panel);
+        unsaved.remove(panel);
         try {
-            draw(element, path, await read(path), load);
+            drawQuotaForm(element, path, await fetchQuota(path), load);
         } catch (error) {
-            fill(element, h("p", { class: "empty" }, messageOf(error)));
+            setChildren(element, h("p", { class: "empty" }, messageOf(error)));
         }
     };
 
     if (path === "/") {
-        fill(element, h("p", { class: "empty" }, "The root has no quota."));
+        setChildren(element, h("p", { class: "empty" }, "The root has no quota."));
         return element;
     }
-    element.addEventListener("input", () => unsaved.keep(path, "quota", panel));
+    element.addEventListener("input", () => unsaved.add(path, "quota", panel));
     await load();
     return element;
 }
@@ -40,11 +41,11 @@ export async function quota(path) {
  * @param {string} path
  * @returns {Promise<Record<string, number>>}
  */
-async function read(path) {
+async function fetchQuota(path) {
     try {
-        return await api.json(at("quota", path));
+        return await api.json(apiPath("quota", path));
     } catch (error) {
-        if (error instanceof Refusal && error.status === 404) {
+        if (error instanceof ApiError && error.status === 404) {
             return {};
         }
         throw error;
@@ -58,32 +59,32 @@ async function read(path) {
  * @param {Record<string, number>} limits
  * @param {() => Promise<void>} load reloads the panel, discarding edits
  */
-function draw(element, path, limits, load) {
+function drawQuotaForm(element, path, limits, load) {
     const limited = limits.used_count !== undefined;
     const form = h("form", { onsubmit: (/** @type {Event} */ event) => {
         event.preventDefault();
-        attempt(async () => {
-            const body = LIMITS.map(([key]) => [key, valueOf(form, key)])
+        runAndReportErrors(async () => {
+            const body = LIMITS.map(([key]) => [key, formValue(form, key)])
                 .filter(([, value]) => value !== "")
                 .map(([key, value]) => [key, Number(value)]);
 
-            await api.call(at("quota", path), { method: "PUT",
+            await api.call(apiPath("quota", path), { method: "PUT",
                 body: JSON.stringify(Object.fromEntries(body)) });
-            say("Quota changed.");
+            showToast("Quota changed.");
             await load();
         });
     } }, LIMITS.map(([key, label]) => field(label, key, { type: "number", min: 0,
         placeholder: "no limit", value: limits[key] })),
     h("div", { class: "bar" }, h("button", { class: "primary" }, "Save"),
-        button(null, "Cancel", () => attempt(load)),
-        limited && button("trash", "Remove", () => attempt(async () => {
-            await api.call(at("quota", path), { method: "DELETE" });
+        button(null, "Cancel", () => runAndReportErrors(load)),
+        limited && button("trash", "Remove", () => runAndReportErrors(async () => {
+            await api.call(apiPath("quota", path), { method: "DELETE" });
             await load();
         }), { class: "danger" })));
 
-    fill(element, limited && h("div", { class: "use" },
-        use("Nodes", limits.used_count, limits.hard_count ?? limits.count, count),
-        use("Data", limits.used_bytes, limits.hard_bytes ?? limits.bytes, size)),
+    setChildren(element, limited && h("div", { class: "use" },
+        usageMeter("Nodes", limits.used_count, limits.hard_count ?? limits.count, formatCount),
+        usageMeter("Data", limits.used_bytes, limits.hard_bytes ?? limits.bytes, formatSize)),
     form, h("p", { class: "hint" }, "A quota counts this node and all below it."));
 }
 
@@ -94,7 +95,7 @@ function draw(element, path, limits, load) {
  * @param {number | undefined} most the limit, if there is one
  * @param {(value: number) => string} format
  */
-function use(name, used, most, format) {
+function usageMeter(name, used, most, format) {
     return h("div", {}, h("b", {}, name), ` ${format(used)}${most === undefined
         ? "" : ` of ${format(most)}`}`, most !== undefined &&
         h("meter", { min: 0, max: most, high: most * 0.9, value: used }));

@@ -61,7 +61,7 @@ export class Rows {
      * Scrolls a row into view if it is not visible.
      * @param {number} index
      */
-    reveal(index) {
+    scrollToRow(index) {
         const top = index * this.height;
         const shown = this.element.clientHeight;
 

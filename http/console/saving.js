@@ -1,10 +1,10 @@
 /* Saves a znode's data with a conditional write, and asks the user to
  * resolve any conflict. */
-import { api, at, Refusal } from "./api.js";
-import { difference } from "./difference.js";
-import { ask } from "./dialogs.js";
+import { api, ApiError, apiPath } from "./api.js";
+import { renderDiff } from "./difference.js";
+import { showDialog } from "./dialogs.js";
 import { h } from "./dom.js";
-import { equal, fromBase64, visible } from "./text.js";
+import { bytesEqual, escapeInvisible, fromBase64 } from "./text.js";
 
 /** @typedef {import("./api.js").Content} Content */
 
@@ -22,13 +22,13 @@ export function bytesOf({ data, data_base64: base64 }) {
  * @param {Uint8Array} bytes
  * @returns {Promise<string | null>}
  */
-async function put(path, tag, bytes) {
+async function writeIfMatch(path, tag, bytes) {
     try {
-        await api.call(at("node", path), { method: "PUT", tag,
+        await api.call(apiPath("node", path), { method: "PUT", tag,
             body: new Uint8Array(bytes) });
         return null;
     } catch (error) {
-        if (!(error instanceof Refusal)) {
+        if (!(error instanceof ApiError)) {
             throw error;
         }
         if (error.name === "BAD_VERSION" || error.name === "NO_NODE") {
@@ -43,11 +43,11 @@ async function put(path, tag, bytes) {
  * @param {string} path
  * @returns {Promise<Content | null>}
  */
-async function read(path) {
+async function fetchNode(path) {
     try {
-        return await api.tagged(at("node", path));
+        return await api.getWithEtag(apiPath("node", path));
     } catch (error) {
-        if (error instanceof Refusal && error.name === "NO_NODE") {
+        if (error instanceof ApiError && error.name === "NO_NODE") {
             return null;
         }
         throw error;
@@ -59,13 +59,13 @@ async function read(path) {
  * @param {string} path
  * @param {Uint8Array} bytes
  */
-function createAgain(path, bytes) {
-    return ask("Deleted by somebody else", [
-        h("p", {}, `${visible(path)} was deleted while you were editing.`),
+function offerToRecreate(path, bytes) {
+    return showDialog("Deleted by somebody else", [
+        h("p", {}, `${escapeInvisible(path)} was deleted while you were editing.`),
         h("p", { class: "hint" }, "The new node is persistent and open to all, as "
             + "each new node."),
     ], "Create it with my text", async () => {
-        await api.call(at("node", path), { method: "POST",
+        await api.call(apiPath("node", path), { method: "POST",
             query: { parents: true }, body: new Uint8Array(bytes) });
         return true;
     });
@@ -83,23 +83,23 @@ export async function save(seen, bytes) {
     let replaced = seen;
 
     for (;;) {
-        if (await put(path, replaced.tag, bytes) === null) {
+        if (await writeIfMatch(path, replaced.tag, bytes) === null) {
             return null;
         }
-        const theirs = await read(path);
+        const theirs = await fetchNode(path);
 
         if (theirs === null) {
-            return await createAgain(path, bytes) ? null : seen;
+            return await offerToRecreate(path, bytes) ? null : seen;
         }
-        if (equal(bytesOf(theirs), bytes)) {
+        if (bytesEqual(bytesOf(theirs), bytes)) {
             /* The znode already has this data, so an earlier attempt
              * succeeded. */
             return null;
         }
-        const ours = await ask("Changed by somebody else", [
+        const ours = await showDialog("Changed by somebody else", [
             h("p", {}, "While you were editing, somebody else wrote. Yours would "
                 + "change that so:"),
-            difference(bytesOf(theirs), bytes),
+            renderDiff(bytesOf(theirs), bytes),
         ], "Replace with mine", async () => true, "danger");
 
         if (!ours) {

@@ -1,9 +1,9 @@
 /* The search field. Input that starts with "/" is completed as a path. Other
  * input is searched for in znode names, and then in znode data. */
-import { api, at, join, parentOf } from "./api.js";
+import { api, apiPath, join, parentOf } from "./api.js";
 import { messageOf } from "./dialogs.js";
-import { fill, h, icon } from "./dom.js";
-import { visible } from "./text.js";
+import { h, icon, setChildren } from "./dom.js";
+import { escapeInvisible } from "./text.js";
 
 const FOUND_MAX = 200, IN_DATA_MAX = 50, COMPLETED_MAX = 20;
 const WAIT_MS = 250;
@@ -12,14 +12,14 @@ const WAIT_MS = 250;
  * @param {(path: string) => void} go
  * @returns {HTMLElement}
  */
-export function search(go) {
+export function searchBox(go) {
     const found = h("div", { class: "found", role: "listbox", onmousedown:
         (/** @type {Event} */ event) => event.preventDefault() });
     let running = new AbortController();
     let timer = 0;
     const close = () => {
         running.abort();
-        fill(found);
+        setChildren(found);
     };
     const choose = (/** @type {string} */ path) => {
         close();
@@ -34,7 +34,7 @@ export function search(go) {
         if (input.value.trim() !== "") {
             timer = window.setTimeout(() => {
                 running = new AbortController();
-                show(input.value.startsWith("/") ? complete : look,
+                runSearch(input.value.startsWith("/") ? completePath : searchNamesAndData,
                     input.value, found, choose, running.signal);
             }, WAIT_MS);
         }
@@ -98,19 +98,19 @@ export function search(go) {
  * @param {(path: string) => void} choose
  * @param {AbortSignal} signal
  */
-async function show(looks, text, found, choose, signal) {
+async function runSearch(looks, text, found, choose, signal) {
     const state = h("p", {}, "Looking…");
 
-    fill(found, state);
+    setChildren(found, state);
     try {
-        fill(state, await looks(text, (path, children = 0) => state.before(
+        setChildren(state, await looks(text, (path, children = 0) => state.before(
             h("button", { type: "button", role: "option", "data-path": path,
                 "data-more": children > 0 ? "/" : null,
-                onclick: () => choose(path) }, visible(path))),
+                onclick: () => choose(path) }, escapeInvisible(path))),
         (title) => state.before(h("h3", {}, title)), signal));
     } catch (error) {
         if (!signal.aborted) {
-            fill(state, messageOf(error));
+            setChildren(state, messageOf(error));
         }
     }
 }
@@ -119,11 +119,11 @@ async function show(looks, text, found, choose, signal) {
  * Lists the znodes that complete a partial path.
  * @type {Look}
  */
-async function complete(path, add, _begin, signal) {
+async function completePath(path, add, _begin, signal) {
     const parent = parentOf(path), name = path.slice(path.lastIndexOf("/") + 1);
-    const itself = name === "" ? null : await api.json(at("node", path),
+    const itself = name === "" ? null : await api.json(apiPath("node", path),
         { query: { nodata: true }, signal }).catch(() => null);
-    const page = await api.json(at("children", parent), { signal, query:
+    const page = await api.json(apiPath("children", parent), { signal, query:
         { stat: true, limit: COMPLETED_MAX, ...name === "" ? {} : { after: name } } });
     const children = page.children.filter(
         (/** @type {import("./api.js").ChildNode} */ child) =>
@@ -142,18 +142,18 @@ async function complete(path, add, _begin, signal) {
  * Searches for a text in znode names, and then in znode data.
  * @type {Look}
  */
-async function look(given, add, begin, signal) {
+async function searchNamesAndData(given, add, begin, signal) {
     const text = given.trim();
     let names = 0, data = 0;
 
-    for await (const line of api.lines("/tree/", { signal,
+    for await (const line of api.streamJson("/tree/", { signal,
         query: { match: text, limit: FOUND_MAX } })) {
         if (line.path !== undefined) {
             names++;
             add(line.path);
         }
     }
-    for await (const line of api.lines("/find/", { signal,
+    for await (const line of api.streamJson("/find/", { signal,
         query: { text, limit: IN_DATA_MAX } })) {
         if (line.path !== undefined) {
             if (data++ === 0) {

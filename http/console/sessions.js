@@ -1,12 +1,13 @@
 /* The Sessions page, which lists the sessions of all servers with their
  * ephemeral znodes, and lets an administrator close a session. */
-import { api, linkTo, Refusal } from "./api.js";
-import { connections } from "./connections.js";
-import { ask, messageOf, say } from "./dialogs.js";
-import { button, fill, h, titled } from "./dom.js";
-import { forAdministrators } from "./login.js";
-import { folded, UNFOLDED } from "./paths.js";
-import { ago, count, counted, having, visible } from "./text.js";
+import { api, ApiError, linkTo } from "./api.js";
+import { loadConnectionList } from "./connections.js";
+import { messageOf, showDialog, showToast } from "./dialogs.js";
+import { button, h, labelCells, setChildren } from "./dom.js";
+import { adminOnlyHint } from "./login.js";
+import { collapsedList, UNFOLDED } from "./paths.js";
+import { escapeInvisible, filterByText, formatAge, formatCount, pluralize }
+    from "./text.js";
 
 /**
  * A client session. Unknown values are null.
@@ -32,7 +33,7 @@ const SHOWN = 500, NODES_SHOWN = 2000;
  * @type {[string, ((one: Session) => number | string)][]}
  */
 const COLUMNS = [["Client", (one) => one.address ?? ""],
-    ["Who", (one) => names(one)], ["Session", (one) => one.session],
+    ["Who", (one) => formatIdentities(one)], ["Session", (one) => one.session],
     ["Server", (one) => one.server ?? ""],
     ["Ephemeral nodes", (one) => -one.ephemerals],
     ["Watches", (one) => -(one.watches ?? 0)],
@@ -43,20 +44,20 @@ const TITLES = [...COLUMNS.map(([title]) => title), ""];
  * Formats a session's authenticated identities as a comma-separated list.
  * @param {Session} one
  */
-function names({ ids }) {
+function formatIdentities({ ids }) {
     return ids.filter(({ scheme }) => scheme !== "ip" && scheme !== "world")
         .map(({ scheme, id }) => id === "" ? scheme
-            : `${scheme}:${visible(id ?? "?")}`).join(", ");
+            : `${scheme}:${escapeInvisible(id ?? "?")}`).join(", ");
 }
 
 /** @param {Session} one */
-function clientOf({ address, port }) {
+function clientAddress({ address, port }) {
     return address === null || !port ? address ?? ""
         : `${address.includes(":") ? `[${address}]` : address}:${port}`;
 }
 
 /** @param {number} ms */
-function seconds(ms) {
+function formatSeconds(ms) {
     return `${(ms / 1000).toFixed(ms < 10000 ? 1 : 0)} s`;
 }
 
@@ -83,15 +84,15 @@ export class Sessions {
             this.report = await api.json("/sessions");
             this.draw();
         } catch (error) {
-            if (!(error instanceof Refusal)) {
+            if (!(error instanceof ApiError)) {
                 throw error;
             }
             this.report = null;
-            fill(this.body, error.status === 403
-                ? forAdministrators("and end the sessions of all servers")
+            setChildren(this.body, error.status === 403
+                ? adminOnlyHint("and end the sessions of all servers")
                 : h("p", { class: "hint" }, "The sessions of all servers are not "
                     + `known: ${messageOf(error)}.`),
-            await connections(this.filter.value));
+            await loadConnectionList(this.filter.value));
         }
     }
 
@@ -104,22 +105,22 @@ export class Sessions {
             return;
         }
         const [, key] = COLUMNS[this.column];
-        const found = having(report.sessions, this.filter.value,
-            (one) => [clientOf(one), one.server ?? ""],
-            (one) => [one.session, names(one)])
+        const found = filterByText(report.sessions, this.filter.value,
+            (one) => [clientAddress(one), one.server ?? ""],
+            (one) => [one.session, formatIdentities(one)])
             .sort((a, b) => key(a) < key(b) ? -1 : key(a) > key(b) ? 1 : 0);
         const silent = report.servers.filter(({ problem }) => problem !== null);
 
         if (!this.body.contains(this.filter)) {
-            fill(this.body, h("p", { class: "hint" }), this.filter, h("div"));
+            setChildren(this.body, h("p", { class: "hint" }), this.filter, h("div"));
         }
-        fill(/** @type {Element} */ (this.body.firstElementChild),
-            `${count(report.sessions.length)} on ${report.whole
+        setChildren(/** @type {Element} */ (this.body.firstElementChild),
+            `${formatCount(report.sessions.length)} on ${report.whole
                 ? "all servers" : "the servers that say who is there"}.`,
-            silent.map((one) => ` ${visible(one.server)}: ${one.problem}.`),
-            report.missing > 0 && ` Not asked: ${counted(report.missing, "server")}, `
+            silent.map((one) => ` ${escapeInvisible(one.server)}: ${one.problem}.`),
+            report.missing > 0 && ` Not asked: ${pluralize(report.missing, "server")}, `
                 + "as it is not known where clients reach them.");
-        fill(/** @type {Element} */ (this.body.lastElementChild),
+        setChildren(/** @type {Element} */ (this.body.lastElementChild),
             h("div", { class: "wide" }, h("table", { class: "sessions" },
                 h("thead", {}, h("tr", {}, TITLES.map((title, i) => h("th", {},
                     title !== "" && h("button", { type: "button", "aria-sort":
@@ -127,11 +128,11 @@ export class Sessions {
                         this.column = i;
                         this.draw();
                     } }, title))))),
-                h("tbody", {}, found.slice(0, SHOWN).map((one) => this.row(one))))),
+                h("tbody", {}, found.slice(0, SHOWN).map((one) => this.renderRow(one))))),
             found.length === 0 && h("p", { class: "hint" }, "None of them has this. ",
                 button(null, "Show all", () => this.show(""))),
             found.length > SHOWN && h("p", { class: "hint" },
-                `${count(found.length - SHOWN)} more: filter to see them.`),
+                `${formatCount(found.length - SHOWN)} more: filter to see them.`),
             found.length > 0 && h("p", { class: "hint" }, "On a client's machine, ",
                 h("code", {}, `sudo ss -tnp sport = :${
                     found.length === 1 && found[0].port || "PORT"}`),
@@ -140,43 +141,43 @@ export class Sessions {
     }
 
     /** @param {Session} one */
-    row(one) {
-        return titled(TITLES, h("tr", {},
-            h("th", { scope: "row" }, visible(clientOf(one) || "–")),
-            h("td", {}, names(one)),
+    renderRow(one) {
+        return labelCells(TITLES, h("tr", {},
+            h("th", { scope: "row" }, escapeInvisible(clientAddress(one) || "–")),
+            h("td", {}, formatIdentities(one)),
             h("td", {}, h("span", { class: "mono" }, one.session)),
-            h("td", {}, visible(one.server ?? "–")),
-            h("td", {}, one.ephemerals > 0 && folded(one.ephemerals, () =>
-                ephemerals(one.session))),
-            h("td", {}, one.watches ? count(one.watches) : ""),
+            h("td", {}, escapeInvisible(one.server ?? "–")),
+            h("td", {}, one.ephemerals > 0 && collapsedList(one.ephemerals, () =>
+                loadEphemeralLinks(one.session))),
+            h("td", {}, one.watches ? formatCount(one.watches) : ""),
             h("td", {}, one.connected_ms !== null
-                ? ago(Date.now() - one.connected_ms)
+                ? formatAge(Date.now() - one.connected_ms)
                 : one.ends_ms !== null ? h("span", { class: "warning" },
-                    `not connected, ends in ${seconds(one.ends_ms)}`) : ""),
-            h("td", {}, button(null, "End…", () => this.end(one),
+                    `not connected, ends in ${formatSeconds(one.ends_ms)}`) : ""),
+            h("td", {}, button(null, "End…", () => this.closeSession(one),
                 { class: "danger" }))));
     }
 
     /** @param {Session} one */
-    async end(one) {
+    async closeSession(one) {
         const name = one.address ?? one.session;
-        const lost = folded(one.ephemerals, () => ephemerals(one.session));
+        const lost = collapsedList(one.ephemerals, () => loadEphemeralLinks(one.session));
 
         lost.open = one.ephemerals <= UNFOLDED;
 
-        if (await ask(`End the session of ${visible(name)}?`, [
+        if (await showDialog(`End the session of ${escapeInvisible(name)}?`, [
             h("p", {}, one.ephemerals === 0 ? "It has no ephemeral nodes."
-                : h("b", {}, `Its ${counted(one.ephemerals, "ephemeral node goes",
+                : h("b", {}, `Its ${pluralize(one.ephemerals, "ephemeral node goes",
                     "ephemeral nodes go")}, too.`),
             " Its program is told that the session has expired; most programs begin "
                 + "a new one."),
-            h("p", {}, [one.session, names(one)].filter(Boolean).join(", ")),
+            h("p", {}, [one.session, formatIdentities(one)].filter(Boolean).join(", ")),
             one.ephemerals > 0 && lost,
         ], "End it", async () => {
             await api.call(`/sessions/${one.session}`, { method: "DELETE" });
             return true;
         }, "danger")) {
-            say("The session has ended.");
+            showToast("The session has ended.");
             await this.show(this.filter.value === one.session ? "" : undefined);
         }
     }
@@ -187,15 +188,15 @@ export class Sessions {
  * @param {string} session
  * @returns {Promise<(Node | string)[]>}
  */
-async function ephemerals(session) {
+async function loadEphemeralLinks(session) {
     const found = [];
 
     try {
-        for await (const line of api.lines("/find/",
+        for await (const line of api.streamJson("/find/",
             { query: { owner: session, limit: NODES_SHOWN } })) {
             if (line.path !== undefined) {
                 found.push(h("a", { class: "path", href: linkTo(line.path) },
-                    visible(line.path)));
+                    escapeInvisible(line.path)));
             }
         }
     } catch (error) {

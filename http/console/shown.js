@@ -2,9 +2,9 @@
  * are normalized and JSON may be pretty-printed. Each displayed character
  * maps to a piece of the stored text, so an edit changes only the affected
  * pieces. */
-import { gapsOf, partsOf } from "./json.js";
+import { indentationOf, tokenize } from "./json.js";
 
-export class Shown {
+export class TextMapping {
     /**
      * @param {string} value the text in the textarea
      * @param {string[]} parts the stored text for each character of value
@@ -25,7 +25,7 @@ export class Shown {
      * @param {string} value the new content of the textarea
      * @param {number} caret the caret position after the edit
      */
-    change(value, caret) {
+    applyEdit(value, caret) {
         const old = this.value;
         const most = Math.min(old.length, value.length);
         let first = 0, last = 0;
@@ -49,7 +49,7 @@ export class Shown {
             first = most - last;
         }
         this.parts = this.parts.slice(0, first).concat(
-            this.typed(value.slice(first, value.length - last), first),
+            this.splitInsertedText(value.slice(first, value.length - last), first),
             this.parts.slice(old.length - last));
         this.value = value;
     }
@@ -60,7 +60,7 @@ export class Shown {
      * @param {string} text
      * @param {number} at
      */
-    typed(text, at) {
+    splitInsertedText(text, at) {
         const letters = text.split("");
         const isEnd = (/** @type {string} */ part) => /^(\r\n?|\n)$/u.test(part);
 
@@ -78,16 +78,16 @@ export class Shown {
  * Returns a mapping that displays the text without reformatting it.
  * @param {string} text
  */
-export function plain(text) {
-    return new Shown(text.replace(/\r\n?/gu, "\n"), text.match(/\r\n|[^]/g) ?? []);
+export function plainMapping(text) {
+    return new TextMapping(text.replace(/\r\n?/gu, "\n"), text.match(/\r\n|[^]/g) ?? []);
 }
 
 /**
  * Returns a mapping that displays valid JSON pretty-printed.
  * @param {string} text
  */
-export function spread(text) {
-    const parts = partsOf(text), gaps = gapsOf(parts);
+export function prettyJsonMapping(text) {
+    const parts = tokenize(text), gaps = indentationOf(parts);
     /** @type {string[]} */
     const letters = [];
     let value = "", at = 0;
@@ -108,7 +108,7 @@ export function spread(text) {
         at = part.at + part.text.length;
     });
 
-    const rest = plain(text.slice(at));
+    const rest = plainMapping(text.slice(at));
 
-    return new Shown(value + rest.value, [...letters, ...rest.parts]);
+    return new TextMapping(value + rest.value, [...letters, ...rest.parts]);
 }

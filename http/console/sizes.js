@@ -1,10 +1,11 @@
 /* The Sizes tab of a znode. It shows the space usage of each child's
  * subtree, and finds descendants by name, data, size, age or type. */
-import { api, at, linkTo, nameOf } from "./api.js";
-import { bar } from "./chart.js";
+import { api, apiPath, linkTo, nameOf } from "./api.js";
+import { percentBar } from "./chart.js";
 import { messageOf } from "./dialogs.js";
-import { button, fill, h, icon } from "./dom.js";
-import { ago, count, date, size, visible } from "./text.js";
+import { button, h, icon, setChildren } from "./dom.js";
+import { escapeInvisible, formatAge, formatCount, formatDate, formatSize }
+    from "./text.js";
 
 /** @typedef {{path: string, nodes: number, data_bytes: number, memory_bytes: number}} Sum */
 /** @typedef {{path: string, kind: string | null, stat: import("./api.js").Stat | null}} Found */
@@ -84,8 +85,8 @@ function row(titles, cells) {
  * Returns a note about unreadable znodes, or "" if there are none.
  * @param {number} unreadable
  */
-function hidden(unreadable) {
-    return unreadable === 0 ? "" : ` You may not read ${count(unreadable)} node${
+function unreadableNote(unreadable) {
+    return unreadable === 0 ? "" : ` You may not read ${formatCount(unreadable)} node${
         unreadable === 1 ? "" : "s"}: what is below is not counted.`;
 }
 
@@ -93,16 +94,16 @@ function hidden(unreadable) {
  * @param {string} path
  * @returns {HTMLElement}
  */
-export function sizes(path) {
+export function sizesPanel(path) {
     let running = new AbortController();
     const body = h("div");
     const everything = button("close", "Clear", () => {
         form.reset();
-        look();
+        refresh();
     }, { hidden: true, title: "Show the sizes of all children again" });
     const form = h("form", { class: "bar", onsubmit: (/** @type {Event} */ event) => {
         event.preventDefault();
-        look();
+        refresh();
     } },
     h("input", { type: "search", name: "name", placeholder: "Name, as job-*",
         "aria-label": "Name", maxlength: 1000 }),
@@ -113,7 +114,7 @@ export function sizes(path) {
         h("option", { value }, text)))),
     h("button", { type: "submit" }, icon("search"), h("span", {}, "Find")),
     everything);
-    const look = async () => {
+    const refresh = async () => {
         const query = queryOf(form);
         const any = Object.keys(query).length > 0;
 
@@ -124,16 +125,16 @@ export function sizes(path) {
 
         everything.hidden = !any;
         try {
-            await (any ? showFound(path, query, body, signal)
-                : showSums(path, body, signal));
+            await (any ? showMatches(path, query, body, signal)
+                : showUsage(path, body, signal));
         } catch (error) {
             if (!signal.aborted) {
-                fill(body, h("p", { class: "error" }, `${messageOf(error)}.`));
+                setChildren(body, h("p", { class: "error" }, `${messageOf(error)}.`));
             }
         }
     };
 
-    look();
+    refresh();
     return h("div", { class: "sizes" }, form, body);
 }
 
@@ -143,15 +144,15 @@ export function sizes(path) {
  * @param {Element} body
  * @param {AbortSignal} signal
  */
-async function showSums(path, body, signal) {
+async function showUsage(path, body, signal) {
     /** @type {Sum[]} */
     const children = [];
     let drawn = Date.now();
 
-    fill(body, h("p", { class: "hint" }, "Counting…"));
-    for await (const line of api.lines(at("du", path), { signal })) {
+    setChildren(body, h("p", { class: "hint" }, "Counting…"));
+    for await (const line of api.streamJson(apiPath("du", path), { signal })) {
         if (line.visited !== undefined) {
-            drawSums(body, children, line, hidden(line.unreadable));
+            drawUsage(body, children, line, unreadableNote(line.unreadable));
             return;
         }
         children.push(line);
@@ -159,7 +160,7 @@ async function showSums(path, body, signal) {
             if (!body.isConnected) {
                 return; /* The user has left this tab. */
             }
-            drawSums(body, children, null, "");
+            drawUsage(body, children, null, "");
             drawn = Date.now();
         }
     }
@@ -172,26 +173,26 @@ async function showSums(path, body, signal) {
  * @param {Sum | null} whole the total, or null while still counting
  * @param {string} note
  */
-function drawSums(body, children, whole, note) {
+function drawUsage(body, children, whole, note) {
     /** @type {(key: "nodes" | "data_bytes" | "memory_bytes") => number} */
     const sum = (key) => children.reduce((much, one) => much + one[key], 0);
     const all = whole?.memory_bytes ?? sum("memory_bytes");
     const sorted = [...children].sort((a, b) => b.memory_bytes - a.memory_bytes);
     const own = (whole?.data_bytes ?? 0) - sum("data_bytes");
 
-    fill(body, h("p", { class: "hint" }, whole === null
-        ? `Counting… ${count(sum("nodes"))} nodes so far.`
-        : `${count(whole.nodes)} nodes with ${size(whole.data_bytes)} of data take `
-            + `about ${size(whole.memory_bytes)} of each server's memory.${
-                own > 0 ? ` The data of this node itself: ${size(own)}.` : ""}${note}`),
+    setChildren(body, h("p", { class: "hint" }, whole === null
+        ? `Counting… ${formatCount(sum("nodes"))} nodes so far.`
+        : `${formatCount(whole.nodes)} nodes with ${formatSize(whole.data_bytes)} of data take `
+            + `about ${formatSize(whole.memory_bytes)} of each server's memory.${
+                own > 0 ? ` The data of this node itself: ${formatSize(own)}.` : ""}${note}`),
     children.length > 0 && table(SUM_TITLES, h("tbody", {},
         sorted.slice(0, SUMS_SHOWN).map((one) => row(SUM_TITLES, [
-            h("a", { href: linkTo(one.path) }, visible(nameOf(one.path))),
-            bar(one.memory_bytes / all), size(one.memory_bytes),
-            size(one.data_bytes), count(one.nodes)])))),
+            h("a", { href: linkTo(one.path) }, escapeInvisible(nameOf(one.path))),
+            percentBar(one.memory_bytes / all), formatSize(one.memory_bytes),
+            formatSize(one.data_bytes), formatCount(one.nodes)])))),
     sorted.length > SUMS_SHOWN && h("p", { class: "hint" }, `${
-        count(sorted.length - SUMS_SHOWN)} more, none of which takes more than ${
-        size(sorted[SUMS_SHOWN].memory_bytes)}.`));
+        formatCount(sorted.length - SUMS_SHOWN)} more, none of which takes more than ${
+        formatSize(sorted[SUMS_SHOWN].memory_bytes)}.`));
 }
 
 /**
@@ -200,19 +201,19 @@ function drawSums(body, children, whole, note) {
  * @param {Element} body
  * @param {AbortSignal} signal
  */
-async function showFound(path, query, body, signal) {
+async function showMatches(path, query, body, signal) {
     const state = h("p", { class: "hint", role: "status" }, "Looking…");
     const rows = h("tbody");
 
-    fill(body, state, table(FOUND_TITLES, rows));
-    for await (const line of api.lines(at("find", path),
+    setChildren(body, state, table(FOUND_TITLES, rows));
+    for await (const line of api.streamJson(apiPath("find", path),
         { signal, query: { ...query, limit: FOUND_MAX } })) {
         if (line.visited === undefined) {
             rows.append(foundRow(line, path));
         } else {
-            fill(state, line.limited ? `The first ${count(line.nodes)}: “corral find” `
-                + "has all." : `${count(line.nodes)} found among ${
-                count(line.visited)} nodes.`, hidden(line.unreadable));
+            setChildren(state, line.limited ? `The first ${formatCount(line.nodes)}: “corral find” `
+                + "has all." : `${formatCount(line.nodes)} found among ${
+                formatCount(line.visited)} nodes.`, unreadableNote(line.unreadable));
         }
     }
 }
@@ -226,8 +227,8 @@ function foundRow({ path, kind, stat }, top) {
     const rest = top === "/" ? path : path.slice(top.length + 1);
 
     return row(FOUND_TITLES, [
-        h("a", { class: "path", title: visible(path), href: linkTo(path) },
-            visible(rest || path)),
-        stat && size(stat.bytes), stat?.children ? count(stat.children) : "", kind,
-        stat?.mtime ? h("span", { title: date(stat.mtime) }, ago(stat.mtime)) : ""]);
+        h("a", { class: "path", title: escapeInvisible(path), href: linkTo(path) },
+            escapeInvisible(rest || path)),
+        stat && formatSize(stat.bytes), stat?.children ? formatCount(stat.children) : "", kind,
+        stat?.mtime ? h("span", { title: formatDate(stat.mtime) }, formatAge(stat.mtime)) : ""]);
 }

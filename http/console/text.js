@@ -12,7 +12,7 @@ const EDGES = /^ +| +$| {2,}/gu;
  * Returns a name with its invisible characters escaped as \uXXXX.
  * @param {string} name
  */
-export function visible(name) {
+export function escapeInvisible(name) {
     const escaped = (/** @type {string} */ character) => {
         const code = /** @type {number} */ (character.codePointAt(0)).toString(16);
 
@@ -31,7 +31,7 @@ const ODD = new RegExp(`\ufffd|${CONTROL.source}`, "gu");
  * @param {Uint8Array} a
  * @param {Uint8Array} b
  */
-export function equal(a, b) {
+export function bytesEqual(a, b) {
     return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }
 
@@ -56,7 +56,7 @@ export function asText(bytes) {
  * Describes the first byte that prevents data from being displayed as text.
  * @param {Uint8Array} bytes data that is not displayable text
  */
-export function whyNoText(bytes) {
+export function explainBinary(bytes) {
     const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
     const encoder = new TextEncoder();
 
@@ -67,7 +67,7 @@ export function whyNoText(bytes) {
         if (odd !== "\ufffd") {
             return `${byte} is a control character.`;
         }
-        if (!equal(bytes.subarray(at, at + 3), encoder.encode(odd))) {
+        if (!bytesEqual(bytes.subarray(at, at + 3), encoder.encode(odd))) {
             return `${byte} is no UTF-8.`;
         }
     }
@@ -79,7 +79,7 @@ export function whyNoText(bytes) {
  * Returns "" if there is nothing to report.
  * @param {string} text
  */
-export function oddEnds(text) {
+export function describeLineEndings(text) {
     const ends = new Set(text.match(/\r\n|\r|\n/gu));
     const name = (/** @type {string} */ end) => end === "\n" ? "LF"
         : end === "\r" ? "CR" : "CR LF";
@@ -154,7 +154,7 @@ export function fromHex(text) {
 }
 
 /** @param {number} bytes */
-export function size(bytes) {
+export function formatSize(bytes) {
     const units = ["B", "kB", "MB", "GB", "TB"];
     let unit = 0;
 
@@ -167,7 +167,7 @@ export function size(bytes) {
 }
 
 /** @param {number} number */
-export function count(number) {
+export function formatCount(number) {
     return number.toLocaleString("en-US");
 }
 
@@ -177,8 +177,8 @@ export function count(number) {
  * @param {string} one the singular, such as "node"
  * @param {string} [more] the plural
  */
-export function counted(number, one, more = `${one}s`) {
-    return `${count(number)} ${number === 1 ? one : more}`;
+export function pluralize(number, one, more = `${one}s`) {
+    return `${formatCount(number)} ${number === 1 ? one : more}`;
 }
 
 /**
@@ -187,7 +187,7 @@ export function counted(number, one, more = `${one}s`) {
  * @param {string} address
  * @param {string} text
  */
-function hasParts(address, text) {
+function matchesAddressParts(address, text) {
     const parts = (/** @type {string} */ all) =>
         `.${all}.`.replace(/[.:[\]]+/gu, ".");
 
@@ -205,10 +205,10 @@ function hasParts(address, text) {
  * @param {(one: T) => string[]} textsOf
  * @returns {T[]}
  */
-export function having(all, text, addressesOf, textsOf) {
+export function filterByText(all, text, addressesOf, textsOf) {
     const wanted = text.trim().toLowerCase();
     const isIn = (/** @type {string} */ one) => one.toLowerCase().includes(wanted);
-    const isPart = (/** @type {string} */ one) => hasParts(one, wanted);
+    const isPart = (/** @type {string} */ one) => matchesAddressParts(one, wanted);
     const fits = all.some((one) => addressesOf(one).some(isPart)) ? isPart : isIn;
 
     return all.filter((one) => addressesOf(one).some(fits) ||
@@ -219,7 +219,7 @@ export function having(all, text, addressesOf, textsOf) {
  * Formats a timestamp as a local date and time.
  * @param {number} ms milliseconds since the Unix epoch
  */
-export function date(ms) {
+export function formatDate(ms) {
     const at = new Date(ms);
 
     return Number.isNaN(at.getTime()) ? String(ms)
@@ -232,7 +232,7 @@ export function date(ms) {
  * Formats a timestamp as a relative time, such as "3 hours ago".
  * @param {number} ms milliseconds since the Unix epoch
  */
-export function ago(ms) {
+export function formatAge(ms) {
     const seconds = Math.max(0, (Date.now() - ms) / 1000);
 
     for (const [unit, length] of /** @type {[string, number][]} */ (

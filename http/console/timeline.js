@@ -1,13 +1,13 @@
 /* The History tab of a znode. It lists changes, newest first, with their
  * authors and with buttons that revert them. */
-import { api, at, linkTo, linkToDeleted } from "./api.js";
-import { attempt, messageOf } from "./dialogs.js";
-import { button, fill, h } from "./dom.js";
-import { before, gapText, hidesAuthors, isDeletion, Log, noHistory, when, who }
-    from "./history.js";
-import { forAdministrators } from "./login.js";
+import { api, apiPath, linkTo, linkToDeleted } from "./api.js";
+import { messageOf, runAndReportErrors } from "./dialogs.js";
+import { button, h, setChildren } from "./dom.js";
+import { gapText, hidesAuthors, historyErrorNotice, isDeletion, Log, previousZxid,
+    renderAuthor, renderTime } from "./history.js";
+import { adminOnlyHint } from "./login.js";
 import { aclDifference, dataDifference, revert, undelete, undo } from "./plans.js";
-import { visible } from "./text.js";
+import { escapeInvisible } from "./text.js";
 
 /** @typedef {import("./history.js").Change} Change */
 
@@ -30,7 +30,7 @@ async function stateBefore({ path, zxid, stat }, older) {
     const last = older.find((one) => one.type !== "gap" && one.path === path);
 
     return last?.stat.czxid === stat.czxid && versions(last.stat) + 1 === versions(stat)
-        ? last : api.json(at("node", path), { query: { at: before(zxid) } });
+        ? last : api.json(apiPath("node", path), { query: { at: previousZxid(zxid) } });
 }
 
 /**
@@ -38,7 +38,7 @@ async function stateBefore({ path, zxid, stat }, older) {
  * @param {Change} change
  * @param {Change[]} older
  */
-async function whatChanged(change, older) {
+async function renderChangeDiff(change, older) {
     const compare = change.type === "acl-set" ? aclDifference : dataDifference;
 
     if (change.type === "created" || isDeletion(change)) {
@@ -64,9 +64,9 @@ export class Timeline {
         this.path = path;
         this.ondone = ondone;
         this.otherwise = otherwise;
-        this.below = h("input", { type: "checkbox", onchange: () => this.begin() });
+        this.below = h("input", { type: "checkbox", onchange: () => this.reload() });
         this.newer = h("p", { class: "notice", hidden: true },
-            "There are newer changes. ", button(null, "Show", () => this.begin()));
+            "There are newer changes. ", button(null, "Show", () => this.reload()));
         this.list = h("ol");
         this.end = h("div");
         this.element = h("div", { class: "timeline" },
@@ -77,7 +77,7 @@ export class Timeline {
         this.log = new Log(path, {});
         /** @type {Change[]} */
         this.changes = [];
-        this.begin();
+        this.reload();
     }
 
     /**
@@ -85,7 +85,7 @@ export class Timeline {
      * automatically, because it would move while the user is reading it.
      * @param {import("./api.js").Stat} stat the znode's current Stat
      */
-    compareWith({ czxid, version, aversion }) {
+    checkForNewer({ czxid, version, aversion }) {
         const last = this.changes.find(({ type, path }) => type !== "gap" &&
             path === this.path)?.stat;
 
@@ -93,34 +93,34 @@ export class Timeline {
             last.czxid === czxid && last.version >= version && last.aversion >= aversion;
     }
 
-    begin() {
+    reload() {
         this.log = new Log(this.path,
             { values: true, limit: PAGE, recursive: this.below.checked });
         this.changes = [];
         this.newer.hidden = true;
-        fill(this.list);
-        return this.more();
+        setChildren(this.list);
+        return this.loadMore();
     }
 
-    async more() {
+    async loadMore() {
         const { log } = this;
         /** @type {Change[]} */
         let page = [];
 
-        fill(this.end, h("p", { class: "empty" }, "Reading the history…"));
+        setChildren(this.end, h("p", { class: "empty" }, "Reading the history…"));
         try {
             while (page.length === 0 && !log.ended && log === this.log) {
-                page = await log.page();
+                page = await log.nextPage();
             }
         } catch (error) {
             if (log === this.log) {
-                fill(this.end, noHistory(error), this.otherwise);
+                setChildren(this.end, historyErrorNotice(error), this.otherwise);
             }
             return;
         }
         if (log === this.log) {
             this.changes.push(...page);
-            this.list.append(...page.map((change, i) => this.item(change,
+            this.list.append(...page.map((change, i) => this.renderChange(change,
                 page.slice(i + 1))));
             this.drawEnd();
         }
@@ -129,11 +129,11 @@ export class Timeline {
     drawEnd() {
         const last = this.changes.find(({ type }) => type !== "gap");
 
-        fill(this.end, !this.log.ended && button(null, "Older changes", () => this.more()),
+        setChildren(this.end, !this.log.ended && button(null, "Older changes", () => this.loadMore()),
             last === undefined && h("p", { class: "empty" }, "The history has no changes "
                 + `of this ${this.otherwise === null ? "node" : "path"}.`),
             !(last !== undefined && isDeletion(last)) && this.otherwise,
-            hidesAuthors(this.changes) && forAdministrators("who made each change"));
+            hidesAuthors(this.changes) && adminOnlyHint("who made each change"));
     }
 
     /**
@@ -141,11 +141,11 @@ export class Timeline {
      * @param {string} text
      * @param {() => Promise<boolean>} act
      */
-    action(text, act) {
-        return button(null, text, () => attempt(async () => {
+    restoreButton(text, act) {
+        return button(null, text, () => runAndReportErrors(async () => {
             if (await act()) {
                 this.ondone();
-                await this.begin();
+                await this.reload();
             }
         }));
     }
@@ -155,7 +155,7 @@ export class Timeline {
      * @param {Change} change
      * @param {Change[]} older the earlier changes of the same page
      */
-    item(change, older) {
+    renderChange(change, older) {
         if (change.type === "gap") {
             return h("li", { class: "gap" }, gapText(change));
         }
@@ -165,20 +165,20 @@ export class Timeline {
         const comesBack = change.data_missing === undefined &&
             (isDeletion(change) ? stat.owner === null : !last);
         const bringBack = () => !isDeletion(change) ? revert(path, zxid)
-            : last ? undelete(path) : revert(path, before(zxid));
-        const author = who(change), what = h("div");
+            : last ? undelete(path) : revert(path, previousZxid(zxid));
+        const author = renderAuthor(change), what = h("div");
 
-        whatChanged(change, older).then((shown) => fill(what, shown));
+        renderChangeDiff(change, older).then((shown) => setChildren(what, shown));
         return h("li", { class: `is-${type}` },
             h("div", { class: "event" }, h("div", {},
                 h("div", {}, h("b", {}, TITLES[type]), " ", path !== this.path &&
-                    [h("a", { class: "mono", href: linkTo(path) }, visible(path)), " "],
-                when(change)),
+                    [h("a", { class: "mono", href: linkTo(path) }, escapeInvisible(path)), " "],
+                renderTime(change)),
                 h("div", { class: "facts" }, author && ["by ", author, " · "],
                     `zxid ${zxid}`, stat.owner !== null && " · ephemeral")),
             h("div", { class: "bar" },
-                comesBack && this.action("Bring this back…", bringBack),
-                !isDeletion(change) && this.action("Undo…", () => undo(zxid)))),
+                comesBack && this.restoreButton("Bring this back…", bringBack),
+                !isDeletion(change) && this.restoreButton("Undo…", () => undo(zxid)))),
             what);
     }
 }

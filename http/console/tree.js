@@ -1,10 +1,10 @@
 /* The navigation tree. Children are loaded one page at a time when a znode
  * is expanded, and only the visible rows are rendered. */
-import { api, at, isForbidden, join, nameOf, parentOf } from "./api.js";
-import { attempt } from "./dialogs.js";
+import { api, apiPath, isForbidden, join, nameOf, parentOf } from "./api.js";
+import { runAndReportErrors } from "./dialogs.js";
 import { h, icon, isNarrow } from "./dom.js";
 import { Rows } from "./rows.js";
-import { count, visible } from "./text.js";
+import { escapeInvisible, formatCount } from "./text.js";
 import { unsaved } from "./unsaved.js";
 
 /** @typedef {import("./api.js").Stat} Stat */
@@ -51,11 +51,11 @@ export class Tree {
         this.shown = [];
         /** @type {() => void} */
         this.onshown = () => { };
-        this.rows = new Rows(isNarrow() ? ROW_NARROW : ROW, (index) => this.row(index),
+        this.rows = new Rows(isNarrow() ? ROW_NARROW : ROW, (index) => this.renderRow(index),
             { class: "tree", role: "tree", tabindex: 0, "aria-label": "Nodes",
                 "aria-activedescendant": "selected",
                 onkeydown: (/** @type {KeyboardEvent} */ event) =>
-                    this.press(event) });
+                    this.handleKey(event) });
         this.rows.onseen = (last) => this.readMore(last);
         this.element = this.rows.element;
     }
@@ -65,7 +65,7 @@ export class Tree {
     async reset() {
         this.root = new Item("/", null, 0);
         this.draw();
-        await this.open(this.root);
+        await this.expand(this.root);
     }
 
     /* ---- Loading ---- */
@@ -98,7 +98,7 @@ export class Tree {
     async load(item) {
         const limit = Math.min(10000, Math.max(PAGE, item.children.length + 20));
         const old = new Map(item.children.map((child) => [child.path, child]));
-        const page = await this.read(item, { limit }).catch((error) => {
+        const page = await this.fetchChildren(item, { limit }).catch((error) => {
             if (!isForbidden(error)) {
                 throw error;
             }
@@ -126,8 +126,8 @@ export class Tree {
      * @param {Record<string, string | number | boolean>} query
      * @returns {Promise<Item[]>}
      */
-    async read(item, query) {
-        const page = await api.json(at("children", item.path),
+    async fetchChildren(item, query) {
+        const page = await api.json(apiPath("children", item.path),
             { query: { stat: true, ...query } });
 
         item.stat = page.stat;
@@ -149,9 +149,9 @@ export class Tree {
             const after = nameOf(item.children[item.children.length - 1].path);
 
             item.loading = true;
-            attempt(async () => {
+            runAndReportErrors(async () => {
                 try {
-                    item.children.push(...await this.read(item,
+                    item.children.push(...await this.fetchChildren(item,
                         { limit: PAGE, after }));
                 } finally {
                     item.loading = false;
@@ -162,7 +162,7 @@ export class Tree {
     }
 
     /** @param {Item} item */
-    async open(item) {
+    async expand(item) {
         item.open = true;
         await this.load(item);
     }
@@ -173,7 +173,7 @@ export class Tree {
             item.open = false;
             this.draw();
         } else {
-            attempt(() => this.open(item));
+            runAndReportErrors(() => this.expand(item));
         }
     }
 
@@ -190,14 +190,14 @@ export class Tree {
             const wanted = join(item.path, name);
 
             if (!item.open) {
-                await this.open(item);
+                await this.expand(item);
             }
             let child = item.children.find((one) => one.path === wanted);
 
             if (child === undefined) {
                 /* The child may be on a page that is not loaded yet, so
                  * fetch it individually. */
-                const stat = await api.json(at("node", wanted),
+                const stat = await api.json(apiPath("node", wanted),
                     { query: { nodata: true } }).catch(() => null);
 
                 if (stat === null) {
@@ -209,7 +209,7 @@ export class Tree {
             item = child;
         }
         this.draw();
-        this.rows.reveal(this.shown.findIndex((row) =>
+        this.rows.scrollToRow(this.shown.findIndex((row) =>
             row.item.path === path && !row.more));
     }
 
@@ -232,7 +232,7 @@ export class Tree {
             await this.load(item).catch(() => path === "/" ? undefined
                 : this.refresh(parentOf(path)));
         } else if (item !== null) {
-            const found = await api.json(at("node", path),
+            const found = await api.json(apiPath("node", path),
                 { query: { nodata: true } }).catch(() => null);
 
             if (found !== null && item.stat?.mzxid !== found.stat.mzxid) {
@@ -271,7 +271,7 @@ export class Tree {
     }
 
     /** @param {number} index */
-    row(index) {
+    renderRow(index) {
         const { item, more } = this.shown[index];
         const depth = item.depth + (more ? 1 : 0);
         const selected = !more && item.path === this.selected;
@@ -280,7 +280,7 @@ export class Tree {
 
         if (more) {
             return h("div", { class: "row more", style: inside },
-                `${count(item.left)} more…`);
+                `${formatCount(item.left)} more…`);
         }
         return h("div", { class: `row${selected ? " selected" : ""}${
             Date.now() - item.changed < NEW_MS ? " changed" : ""}`,
@@ -288,7 +288,7 @@ export class Tree {
                 String(selected), id: selected ? "selected" : null,
             "aria-level": depth + 1, "aria-expanded":
                 children > 0 ? String(item.open) : null,
-            title: visible(item.path), onclick: () => {
+            title: escapeInvisible(item.path), onclick: () => {
                 if (children > 0 && !item.open) {
                     this.toggle(item);
                 }
@@ -302,13 +302,13 @@ export class Tree {
                 } }),
             icon(item.stat?.owner ? "clock" : children > 0 ? "folder" : "node"),
             h("span", { class: "name" }, item.path === "/" ? "/"
-                : visible(nameOf(item.path))),
+                : escapeInvisible(nameOf(item.path))),
             unsaved.all.some(({ path }) => path === item.path) && icon("pencil"),
-            children > 0 && h("span", { class: "count" }, count(children)));
+            children > 0 && h("span", { class: "count" }, formatCount(children)));
     }
 
     /** @param {KeyboardEvent} event */
-    press(event) {
+    handleKey(event) {
         const index = this.shown.findIndex((row) =>
             !row.more && row.item.path === this.selected);
         const item = this.shown[index]?.item ?? this.root;

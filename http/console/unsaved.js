@@ -42,7 +42,7 @@ class Unsaved {
      * @param {string} side the name of the tab
      * @param {Panel} panel
      */
-    keep(path, side, panel) {
+    add(path, side, panel) {
         if (this.find(path, side) === undefined) {
             this.all.push({ ensemble: api.ensemble, path, side, panel });
             this.onchange();
@@ -53,7 +53,7 @@ class Unsaved {
      * Unregisters a panel after its edits were saved or discarded.
      * @param {Panel} panel
      */
-    drop(panel) {
+    remove(panel) {
         this.all = this.all.filter((one) => one.panel !== panel);
         this.onchange();
     }

@@ -32,7 +32,7 @@ from system.server.test_web_admin import ADMIN, http_port
 SCRAPERS = 10
 CONSOLES = 100
 SCRAPE_S = 1.0
-CONSOLE_S = 2.0  # LOOK_MS of http/console/ensemble.js
+CONSOLE_S = 2.0  # FAST_POLL_MS of http/console/health.js
 SETTLE_S = 0.2   # SETTLE_MS of http/console/main.js
 WATCHES_PER_REQUEST = 50000
 KEYS = '/corral-bench/d000'

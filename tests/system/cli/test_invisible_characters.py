@@ -12,15 +12,15 @@ from typing import List, Set
 from harness import SOURCE, named_tests
 from harness.corral_cli import Cli, Terminal, corral, equal
 
-# visible() of each letter, and what the properties say.
+# escapeInvisible() of each letter, and what the properties say.
 SCRIPT = r"""
-import { visible } from "%s";
+import { escapeInvisible } from "%s";
 const wanted = /[\p{Default_Ignorable_Code_Point}\p{Cc}\p{White_Space}]/u;
 const shown = [], unicode = [];
 for (let code = 0; code < 0x110000; code++) {
     const letter = String.fromCodePoint(code);
 
-    if (visible(`a${letter}b`) !== `a${letter}b`) {
+    if (escapeInvisible(`a${letter}b`) !== `a${letter}b`) {
         shown.push(code);
     }
     if (wanted.test(letter) && letter !== " ") {

@@ -36,7 +36,7 @@ import("./health.js").then(async ({ health }) => {
     const text = document.querySelector(selector);
 
     getSelection().selectAllChildren(text);
-    health.say(health.verdict);
+    health.publish(health.verdict);
     done(text.isConnected && getSelection().toString() !== "");
 });"""
 ODD = '<img src=x onerror=alert(1)>"\u202e\u0007'

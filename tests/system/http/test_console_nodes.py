@@ -196,7 +196,7 @@ def test_sessions_are_found_by_a_part() -> None:
             ('0x1', [0, 1]), ('A5C0003', [2]), ('berta', [])):
         equal((typed, page.driver.execute_script(
             '''const [all, typed] = arguments;
-            return text.having(all, typed, ([address]) => [address],
+            return text.filterByText(all, typed, ([address]) => [address],
                 ([, ...texts]) => texts).map((one) => all.indexOf(one));''',
             all_of_them, typed)), (typed, found))
 
