@@ -35,8 +35,10 @@ export async function accessPanel(path) {
                 await load();
             };
 
-            setChildren(element, aclEditor(acl, () => unsaved.add(path, "access", panel), [
-                button(null, "Save", () => runAndReportErrors(save), { class: "primary" }),
+            setChildren(element,
+                aclEditor(acl, () => unsaved.add(path, "access", panel), [
+                button(null, "Save", () => runAndReportErrors(save),
+                    { class: "primary" }),
                 button(null, "Cancel", () => runAndReportErrors(load)),
             ]), h("p", { class: "hint" }, HINT));
         } catch (error) {

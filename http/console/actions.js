@@ -75,7 +75,8 @@ function reportSkippedEphemerals(ephemerals) {
  * @param {string[]} paths
  */
 function describePaths(paths) {
-    return paths.length === 1 ? escapeInvisible(paths[0]) : pluralize(paths.length, "node");
+    return paths.length === 1 ? escapeInvisible(paths[0])
+        : pluralize(paths.length, "node");
 }
 
 /**
@@ -106,7 +107,8 @@ function promptForTarget(verb, paths, hint, act) {
         for (const path of paths) {
             const before = all.nodes.length;
             const { nodes, ephemerals } = await readSubtree(path, (found) =>
-                showProgress(status, `${formatCount(before + found)} read`, NaN), signal);
+                showProgress(status, `${formatCount(before + found)} read`, NaN),
+                    signal);
 
             all.nodes = all.nodes.concat(nodes);
             all.ephemerals = all.ephemerals.concat(ephemerals);

@@ -141,7 +141,8 @@ export class Children {
                 : this.down ? "descending" : "ascending",
             onclick: () => this.sort(column) }, title)));
         this.drawBar();
-        setChildren(this.note, this.left > 0 ? `${formatCount(this.left)} more are not shown: `
+        setChildren(this.note,
+            this.left > 0 ? `${formatCount(this.left)} more are not shown: `
             + "these are the first by name." : this.shown.length === 0
             ? "None has this in its name." : "");
         this.list.classList.toggle("owned", this.all.some(({ stat }) =>
@@ -175,8 +176,10 @@ export class Children {
                     await deleteNodes(paths);
                 }), { class: "danger" }),
                 menu("More", [
-                    { icon: "copy", text: "Copy…", act: () => this.runOnSelection(copyNodes) },
-                    { icon: "move", text: "Move…", act: () => this.runOnSelection(moveNodes) },
+                    { icon: "copy", text: "Copy…",
+                        act: () => this.runOnSelection(copyNodes) },
+                    { icon: "move", text: "Move…",
+                        act: () => this.runOnSelection(moveNodes) },
                     { icon: "down", text: "Export…", act: () => exportNodes(paths) },
                 ]),
                 button(null, "None", () => {
@@ -239,9 +242,11 @@ export class Children {
             linkTo(path) },
         icon(stat?.owner ? "clock" : stat?.children ? "folder" : "node"),
         splitNumericSuffix(escapeInvisible(name))),
-        h("span", { class: "children" }, stat?.children ? formatCount(stat.children) : ""),
+        h("span", { class: "children" },
+            stat?.children ? formatCount(stat.children) : ""),
         h("span", { class: "bytes" }, stat ? formatSize(stat.bytes) : ""),
-        h("span", { class: "mtime", title: stat?.mtime ? formatDate(stat.mtime) : null },
+        h("span", { class: "mtime",
+            title: stat?.mtime ? formatDate(stat.mtime) : null },
             stat?.mtime ? formatAge(stat.mtime) : ""),
         h("span", { class: "owner mono" }, stat?.owner ?? ""));
     }

@@ -68,11 +68,13 @@ function connectionTable(all, ephemerals, wanted) {
             connectionRow(one, ephemerals[one.session_id] ?? [])));
         setChildren(left, found.length > SHOWN
             ? `${formatCount(found.length - SHOWN)} more: filter to see them.`
-            : found.length === 0 && filter.value !== "" ? "None of them has this." : "");
+            : found.length === 0 && filter.value !== "" ? "None of them has this."
+            : "");
     };
 
     draw();
-    return h("div", {}, h("h2", {}, `${formatCount(all.length)} connected to this server`),
+    return h("div", {}, h("h2", {},
+        `${formatCount(all.length)} connected to this server`),
         filter, h("div", { class: "wide" }, h("table", {}, h("thead", {}, h("tr", {},
             TITLES.map((title) => h("th", {}, title)))), body)), left);
 }
@@ -82,7 +84,8 @@ function connectionTable(all, ephemerals, wanted) {
  * @param {string[]} paths
  */
 function connectionRow(one, paths) {
-    return labelCells(TITLES, h("tr", {}, h("th", { scope: "row" }, one.remote_socket_address),
+    return labelCells(TITLES,
+        h("tr", {}, h("th", { scope: "row" }, one.remote_socket_address),
         h("td", {}, h("span", { class: "mono" }, hexId(one.session_id))),
         h("td", {}, one.session_timeout === undefined ? ""
             : `${one.session_timeout / 1000} s`),

@@ -430,7 +430,8 @@ export async function createNodes(nodes, rename, status, signal = undefined) {
             for (let left = creates; left > 0; left -= BATCH_NODES) {
                 showProgress(status, `sequence numbers below ${escapeInvisible(path)}`,
                     1 - left / creates);
-                await multi(advanceCounterOps(rename(path), Math.min(left, BATCH_NODES)));
+                await multi(advanceCounterOps(rename(path),
+                    Math.min(left, BATCH_NODES)));
                 throwIfAborted(signal);
             }
         }
@@ -497,14 +498,16 @@ export async function moveSubtree(nodes, rename, status, signal) {
         if (nodes.length <= BATCH_NODES && bytes <= BATCH_BYTES) {
             await multi([...nodes.map((node) => createOperation(node, rename)),
                 ...numbers.flatMap(([path, creates]) =>
-                    advanceCounterOps(rename(path), creates)), ...deleteOperations(nodes)]);
+                    advanceCounterOps(rename(path), creates)),
+                        ...deleteOperations(nodes)]);
             return;
         }
         await createNodes(nodes, rename, status, signal);
         for (; left > 0; left -= BATCH_NODES) {
             await multi(deleteOperations(nodes.slice(Math.max(0, left - BATCH_NODES),
                 left)));
-            showProgress(status, `${formatCount(nodes.length - left)} old nodes deleted`,
+            showProgress(status,
+                `${formatCount(nodes.length - left)} old nodes deleted`,
                 1 - left / nodes.length);
         }
     } catch (error) {

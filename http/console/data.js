@@ -184,7 +184,8 @@ export class Data {
             }
         });
         setChildren(this.element, h("div", { class: "bar" },
-            this.viewModeButtons(draft.form, bytes, (other) => this.switchViewMode(other)),
+            this.viewModeButtons(draft.form, bytes,
+                (other) => this.switchViewMode(other)),
             button(null, "Save", () => this.save(), { class: "primary",
                 title: "Save (Ctrl+S)", id: "save" }),
             button(null, "Cancel", () => this.cancelEdit()),

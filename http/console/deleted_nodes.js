@@ -78,7 +78,8 @@ export class DeletedNodes {
     hide() { }
 
     reload() {
-        this.log = new Log(formValue(this.form, "path"), { recursive: true, deleted: true,
+        this.log = new Log(formValue(this.form, "path"),
+            { recursive: true, deleted: true,
             user: formValue(this.form, "user").trim() || false });
         this.rows = [];
         this.byPath.clear();
@@ -168,7 +169,8 @@ export class DeletedNodes {
         }
         return labelCells(TITLES, h("tr", {},
             h("th", { scope: "row" }, h("div", {},
-                h("a", { class: "path", href: linkTo(top.path) }, escapeInvisible(top.path)),
+                h("a", { class: "path", href: linkTo(top.path) },
+                    escapeInvisible(top.path)),
                 below > 0 && h("div", { class: "quiet" },
                     `with ${pluralize(below, "node")} below`))),
             h("td", {}, renderTime(top)), h("td", {}, renderAuthor(top)),

@@ -142,7 +142,8 @@ export function healthSummary() {
 function serverRow(server) {
     const cells = [
         formatOptionalCount(server.lag), server.zxid,
-        formatOptionalCount(server.connections), formatOptionalCount(server.outstanding),
+        formatOptionalCount(server.connections),
+            formatOptionalCount(server.outstanding),
         server.latency_ms !== null && formatMs(server.latency_ms),
         server.disk_free_bytes !== null && formatSize(server.disk_free_bytes),
         /* Show only Corral's version, without the ZooKeeper version prefix. */
@@ -151,7 +152,8 @@ function serverRow(server) {
 
     return labelCells(TITLES, h("tr", {},
         h("th", { scope: "row" }, server.number !== null &&
-            h("span", { class: "number" }, server.number), escapeInvisible(server.server)),
+            h("span", { class: "number" }, server.number),
+                escapeInvisible(server.server)),
         h("td", {}, h("span", { class: `role ${server.role ?? "down"}` },
             server.role ?? (isDown(server) ? "down" : "waits")),
         server.role !== null && server.problem !== null &&

@@ -53,7 +53,8 @@ function renderDenials({ refused: all, clients, trial }) {
 
     return all === 0 ? h("span", { class: "quiet" }, "none") : [
         h("div", {}, h("b", {}, formatCount(all)), trial && " would have been"),
-        ...clients.map(({ client, requests }) => h("div", {}, `${formatCount(requests)} from `,
+        ...clients.map(({ client, requests }) =>
+            h("div", {}, `${formatCount(requests)} from `,
             h("a", { href: linkToSessions(client.replace(/^ip:/u, "")) },
                 escapeInvisible(client)))),
         others > 0 && h("div", {}, `${formatCount(others)} from others`),
@@ -108,7 +109,8 @@ export class Fences {
             servers.filter(({ problem }) => problem !== null).map((one) =>
                 h("p", { class: "notice" },
                     `Not counted: ${escapeInvisible(one.server)}: ${one.problem}.`)),
-            missing > 0 && h("p", { class: "notice" }, `Not counted: ${pluralize(missing,
+            missing > 0 && h("p", { class: "notice" },
+                `Not counted: ${pluralize(missing,
                 "server")}, as it is not known where clients reach them.`),
             fences.length === 0 ? h("p", { class: "empty" }, "There are no fences.")
                 : h("div", { class: "wide" }, h("table", { class: "fences" },

@@ -53,7 +53,8 @@ export function isDown({ problem }) {
 
 /** @param {Server} server */
 function nameOfServer({ number, server }) {
-    return number === null ? escapeInvisible(server) : `Server ${number} (${escapeInvisible(server)})`;
+    return number === null ? escapeInvisible(server)
+        : `Server ${number} (${escapeInvisible(server)})`;
 }
 
 /**

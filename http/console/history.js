@@ -73,7 +73,8 @@ export function isDeletion({ type }) {
 
 /** @param {Change} change */
 export function renderTime({ time }) {
-    return h("span", {}, formatDate(time), h("span", { class: "quiet" }, `, ${formatAge(time)}`));
+    return h("span", {}, formatDate(time),
+        h("span", { class: "quiet" }, `, ${formatAge(time)}`));
 }
 
 /**
@@ -95,7 +96,8 @@ export function renderAuthor({ type, by_server: byServer, users, address, sessio
     if (address === null) {
         return link && h("span", {}, "session ", link);
     }
-    return h("span", {}, Boolean(users) && [h("b", {}, escapeInvisible(users ?? "")), " at "],
+    return h("span", {},
+        Boolean(users) && [h("b", {}, escapeInvisible(users ?? "")), " at "],
         escapeInvisible(address), link && [", session ", link]);
 }
 
@@ -104,7 +106,8 @@ export function renderAuthor({ type, by_server: byServer, users, address, sessio
  * @param {Change[]} changes
  */
 export function hidesAuthors(changes) {
-    return changes.some((change) => change.type !== "gap" && renderAuthor(change) === false);
+    return changes.some((change) =>
+        change.type !== "gap" && renderAuthor(change) === false);
 }
 
 /** @param {Change} gap */
@@ -138,6 +141,7 @@ export function historyErrorNotice(error) {
     const none = error instanceof ApiError &&
         ["HISTORY_OFF", "UNIMPLEMENTED"].includes(error.name);
 
-    return h("p", { class: "empty" }, none ? [h("b", {}, "This server keeps no history."),
+    return h("p", { class: "empty" },
+        none ? [h("b", {}, "This server keeps no history."),
         h("br"), error.message] : messageOf(error));
 }

@@ -78,7 +78,8 @@ function loadCharts(servers) {
     const known = servers.slice(0, SERVERS_SHOWN);
     /** @type {(title: string, format: (value: number) => string, valueOf: (point: Point) => number | null) => HTMLElement} */
     const draw = (title, format, valueOf) => chart(title, format,
-        known.map((server) => [escapeInvisible(server.server), seriesOf(server, valueOf)]),
+        known.map((server) =>
+            [escapeInvisible(server.server), seriesOf(server, valueOf)]),
         HOUR_S, format === formatMs ? MIN_SCALE_MS : 1);
     const whole = (/** @type {number} */ value) => formatCount(Math.round(value));
 
@@ -193,7 +194,8 @@ function slowestStage(one) {
 
 /** @param {Slow[]} all */
 function slowRequestTable(all) {
-    return all.length > 0 && h("div", { class: "wide" }, h("table", { class: "slowest" },
+    return all.length > 0 &&
+        h("div", { class: "wide" }, h("table", { class: "slowest" },
         h("thead", {}, h("tr", {}, TITLES.map((title) => h("th", {}, title)))),
         h("tbody", {}, all.map((one) => labelCells(TITLES, h("tr", {},
             h("th", { scope: "row" }, formatMs(one.ms)),
@@ -229,7 +231,8 @@ export class Load {
             } catch (error) {
                 /* The Ensemble page already reports unavailable servers. */
                 this.known = false;
-                setChildren(this.element, !isUnavailable(error) && h("p", { class: "hint" },
+                setChildren(this.element,
+                    !isUnavailable(error) && h("p", { class: "hint" },
                     `The load of the last hour is not known: ${messageOf(error)}.`));
             }
         }
@@ -251,21 +254,24 @@ export class Load {
 
         this.known = silent.length < report.servers.length;
         if (!this.known) {
-            setChildren(this.element, h("div", { class: "hint" }, "No server has figures of "
+            setChildren(this.element,
+                h("div", { class: "hint" }, "No server has figures of "
                 + "the last hour, so these begin now:", h("ul", {}, problems)));
             return;
         }
         patchChildren(this.element, h("h2", {}, "Load"),
             h("div", { class: `summary ${
                 report.summary.startsWith("Nothing") ? "good" : "warn"}` },
-            h("p", {}, renderSummary(report)), silent.length > 0 && h("ul", {}, problems),
+            h("p", {}, renderSummary(report)),
+                silent.length > 0 && h("ul", {}, problems),
             h("p", { class: "facts" }, `${formatCount(Math.round(
                 report.requests_per_second))} requests a second in the last minute`)),
             loadCharts(report.servers),
             h("h2", {}, "Who asks most, in the last minute"),
             report.loudest === null && adminOnlyHint(
                 "addresses, identities and paths"),
-            renderTopUsage(report), h("h2", {}, "The slowest requests of the last hour"),
+            renderTopUsage(report),
+                h("h2", {}, "The slowest requests of the last hour"),
             slowRequestTable(report.slowest) || h("p", { class: "hint" }, "None."));
     }
 }

@@ -66,7 +66,8 @@ export class LockQueue {
     draw(line) {
         setChildren(this.element, line.length > 0 && h("div", { class: "wide" },
             h("table", {}, h("thead", {}, h("tr", {}, TITLES.map((title) =>
-                h("th", {}, title)))), h("tbody", {}, line.slice(0, SHOWN).map(contenderRow)))),
+                h("th", {}, title)))),
+                    h("tbody", {}, line.slice(0, SHOWN).map(contenderRow)))),
         line.length > SHOWN && h("p", { class: "hint" },
             `${line.length - SHOWN} more wait.`),
         line.some(({ holds, session }) => holds && session !== null) &&

@@ -44,7 +44,8 @@ export function logInHint(text) {
     const { login } = api;
 
     return h("div", { class: "login-hint" },
-        login !== null && h("p", { class: "notice" }, `${escapeInvisible(login.user)} may not `
+        login !== null && h("p", { class: "notice" },
+            `${escapeInvisible(login.user)} may not `
             + "see this, or the password is wrong. The one in operator.auth changes "
             + "at each start of its server."),
         h("p", { class: "hint" }, text),

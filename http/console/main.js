@@ -247,7 +247,8 @@ async function logInOrOut() {
     }
     if (unsaved.all.length > 0 && !await showDialog("Log out?", [
         h("p", {}, "What you have typed and not saved is lost:"),
-        ...unsaved.all.map(({ path }) => h("p", { class: "mono" }, escapeInvisible(path))),
+        ...unsaved.all.map(({ path }) =>
+            h("p", { class: "mono" }, escapeInvisible(path))),
     ], "Log out", async () => true, "danger")) {
         return null;
     }

@@ -123,8 +123,10 @@ export class Node {
                  * so that content that is already loaded stays visible. */
                 const gone = error instanceof ApiError && error.name === "NO_NODE";
 
-                this.showError(gone ? "There is no node at this path." : messageOf(error),
-                    gone && new Timeline(path, () => this.read(), restoreHint(path)).element);
+                this.showError(gone ? "There is no node at this path."
+                    : messageOf(error),
+                    gone && new Timeline(path, () => this.read(),
+                        restoreHint(path)).element);
             }
         }
     }
@@ -139,7 +141,8 @@ export class Node {
 
         this.content = null;
         this.headed = "";
-        setChildren(this.head, this.breadcrumbs(), h("p", { class: "empty" }, why), help);
+        setChildren(this.head, this.breadcrumbs(), h("p", { class: "empty" }, why),
+            help);
         this.head.toggleAttribute("inert", false);
         if (kept === undefined) {
             this.drawn = "";
@@ -223,7 +226,8 @@ export class Node {
          * page. */
         const { state } = health.verdict;
 
-        patchChildren(this.health, this.path === "/" && state !== "bad" && healthSummary());
+        patchChildren(this.health,
+            this.path === "/" && state !== "bad" && healthSummary());
     }
 
     /** Returns the name of the active tab. */
@@ -282,7 +286,8 @@ export class Node {
              * stays open. */
             this.headed = content.path;
             setChildren(this.fences);
-            setChildren(this.head, this.breadcrumbs(), h("header", {}, h("div", { class: "title" },
+            setChildren(this.head, this.breadcrumbs(),
+                h("header", {}, h("div", { class: "title" },
                 h("h1", {}, escapeInvisible(nameOf(this.path)) || "/"), this.facts,
                 this.fences), this.renderActions()), this.health, this.tabs);
         }

@@ -14,7 +14,8 @@ export function pathLinks(all) {
     const links = () => all.map((path) => h("a", { class: "path",
         href: linkTo(path) }, escapeInvisible(path)));
 
-    return all.length > UNFOLDED ? collapsedList(all.length, async () => links()) : links();
+    return all.length > UNFOLDED ? collapsedList(all.length, async () => links())
+        : links();
 }
 
 /**

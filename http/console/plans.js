@@ -124,7 +124,8 @@ function drawPlan({ zxid, clock_went_back: wentBack, cause, refused, steps: all 
             h("p", {}, "These stay as they are:"),
             drawFirstSteps(staying, ({ path, because }) => h("div", {},
                 h("span", { class: "mono" }, escapeInvisible(path)), `: ${because}`))),
-        refused !== null && h("p", { class: "error" }, `It cannot be done: ${refused}.`),
+        refused !== null && h("p", { class: "error" },
+            `It cannot be done: ${refused}.`),
     ];
 }
 
@@ -162,7 +163,8 @@ class ShownPlan {
     discard() {
         this.query = {};
         this.plan = null;
-        setChildren(this.element, h("p", { class: "hint" }, "Press Enter for its plan."));
+        setChildren(this.element,
+            h("p", { class: "hint" }, "Press Enter for its plan."));
     }
 
     async execute() {
@@ -198,7 +200,8 @@ class ShownPlan {
 async function showRestoreDialog(title, call, first) {
     const shown = new ShownPlan(call);
     const moment = field("As it was at: a zxid, an age as 10m, or a time as "
-        + "2026-01-31T14:30:00Z", "at", { value: first, oninput: () => shown.discard() });
+        + "2026-01-31T14:30:00Z", "at",
+        { value: first, oninput: () => shown.discard() });
     const input = /** @type {HTMLInputElement} */ (moment.querySelector("input"));
     const loaded = shown.load({ at: first }).then(() => {
         input.value = input.value || (shown.plan?.zxid ?? "");
@@ -222,7 +225,8 @@ async function showRestoreDialog(title, call, first) {
  * @param {string} zxid
  */
 export function revert(path, zxid) {
-    return showRestoreDialog(`Bring back ${escapeInvisible(path)}?`, apiPath("revert", path), zxid);
+    return showRestoreDialog(`Bring back ${escapeInvisible(path)}?`,
+        apiPath("revert", path), zxid);
 }
 
 /**

@@ -83,8 +83,10 @@ function drawQuotaForm(element, path, limits, load) {
         }), { class: "danger" })));
 
     setChildren(element, limited && h("div", { class: "use" },
-        usageMeter("Nodes", limits.used_count, limits.hard_count ?? limits.count, formatCount),
-        usageMeter("Data", limits.used_bytes, limits.hard_bytes ?? limits.bytes, formatSize)),
+        usageMeter("Nodes", limits.used_count, limits.hard_count ?? limits.count,
+            formatCount),
+        usageMeter("Data", limits.used_bytes, limits.hard_bytes ?? limits.bytes,
+            formatSize)),
     form, h("p", { class: "hint" }, "A quota counts this node and all below it."));
 }
 

@@ -34,7 +34,8 @@ export function searchBox(go) {
         if (input.value.trim() !== "") {
             timer = window.setTimeout(() => {
                 running = new AbortController();
-                runSearch(input.value.startsWith("/") ? completePath : searchNamesAndData,
+                runSearch(input.value.startsWith("/") ? completePath
+                    : searchNamesAndData,
                     input.value, found, choose, running.signal);
             }, WAIT_MS);
         }

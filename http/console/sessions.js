@@ -128,7 +128,8 @@ export class Sessions {
                         this.column = i;
                         this.draw();
                     } }, title))))),
-                h("tbody", {}, found.slice(0, SHOWN).map((one) => this.renderRow(one))))),
+                h("tbody", {}, found.slice(0, SHOWN).map((one) =>
+                    this.renderRow(one))))),
             found.length === 0 && h("p", { class: "hint" }, "None of them has this. ",
                 button(null, "Show all", () => this.show(""))),
             found.length > SHOWN && h("p", { class: "hint" },
@@ -161,7 +162,8 @@ export class Sessions {
     /** @param {Session} one */
     async closeSession(one) {
         const name = one.address ?? one.session;
-        const lost = collapsedList(one.ephemerals, () => loadEphemeralLinks(one.session));
+        const lost = collapsedList(one.ephemerals,
+            () => loadEphemeralLinks(one.session));
 
         lost.open = one.ephemerals <= UNFOLDED;
 

@@ -79,7 +79,8 @@ export class TextMapping {
  * @param {string} text
  */
 export function plainMapping(text) {
-    return new TextMapping(text.replace(/\r\n?/gu, "\n"), text.match(/\r\n|[^]/g) ?? []);
+    return new TextMapping(text.replace(/\r\n?/gu, "\n"),
+        text.match(/\r\n|[^]/g) ?? []);
 }
 
 /**

@@ -211,7 +211,8 @@ async function showMatches(path, query, body, signal) {
         if (line.visited === undefined) {
             rows.append(foundRow(line, path));
         } else {
-            setChildren(state, line.limited ? `The first ${formatCount(line.nodes)}: “corral find” `
+            setChildren(state, line.limited
+                ? `The first ${formatCount(line.nodes)}: “corral find” `
                 + "has all." : `${formatCount(line.nodes)} found among ${
                 formatCount(line.visited)} nodes.`, unreadableNote(line.unreadable));
         }
@@ -229,6 +230,8 @@ function foundRow({ path, kind, stat }, top) {
     return row(FOUND_TITLES, [
         h("a", { class: "path", title: escapeInvisible(path), href: linkTo(path) },
             escapeInvisible(rest || path)),
-        stat && formatSize(stat.bytes), stat?.children ? formatCount(stat.children) : "", kind,
-        stat?.mtime ? h("span", { title: formatDate(stat.mtime) }, formatAge(stat.mtime)) : ""]);
+        stat && formatSize(stat.bytes),
+            stat?.children ? formatCount(stat.children) : "", kind,
+        stat?.mtime ? h("span", { title: formatDate(stat.mtime) },
+            formatAge(stat.mtime)) : ""]);
 }

@@ -90,7 +90,8 @@ export class Timeline {
             path === this.path)?.stat;
 
         this.newer.hidden = last === undefined || last.czxid > czxid ||
-            last.czxid === czxid && last.version >= version && last.aversion >= aversion;
+            last.czxid === czxid && last.version >= version &&
+                last.aversion >= aversion;
     }
 
     reload() {
@@ -129,8 +130,10 @@ export class Timeline {
     drawEnd() {
         const last = this.changes.find(({ type }) => type !== "gap");
 
-        setChildren(this.end, !this.log.ended && button(null, "Older changes", () => this.loadMore()),
-            last === undefined && h("p", { class: "empty" }, "The history has no changes "
+        setChildren(this.end,
+            !this.log.ended && button(null, "Older changes", () => this.loadMore()),
+            last === undefined &&
+                h("p", { class: "empty" }, "The history has no changes "
                 + `of this ${this.otherwise === null ? "node" : "path"}.`),
             !(last !== undefined && isDeletion(last)) && this.otherwise,
             hidesAuthors(this.changes) && adminOnlyHint("who made each change"));
@@ -172,7 +175,8 @@ export class Timeline {
         return h("li", { class: `is-${type}` },
             h("div", { class: "event" }, h("div", {},
                 h("div", {}, h("b", {}, TITLES[type]), " ", path !== this.path &&
-                    [h("a", { class: "mono", href: linkTo(path) }, escapeInvisible(path)), " "],
+                    [h("a", { class: "mono", href: linkTo(path) },
+                        escapeInvisible(path)), " "],
                 renderTime(change)),
                 h("div", { class: "facts" }, author && ["by ", author, " · "],
                     `zxid ${zxid}`, stat.owner !== null && " · ephemeral")),

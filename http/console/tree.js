@@ -51,7 +51,8 @@ export class Tree {
         this.shown = [];
         /** @type {() => void} */
         this.onshown = () => { };
-        this.rows = new Rows(isNarrow() ? ROW_NARROW : ROW, (index) => this.renderRow(index),
+        this.rows = new Rows(isNarrow() ? ROW_NARROW : ROW,
+            (index) => this.renderRow(index),
             { class: "tree", role: "tree", tabindex: 0, "aria-label": "Nodes",
                 "aria-activedescendant": "selected",
                 onkeydown: (/** @type {KeyboardEvent} */ event) =>
