@@ -82,4 +82,5 @@ corral_LDADD = $(guard_libs) $(apache_libs) $(gateway_libs) znode/libznode.a $(p
 dist_man_MANS += docs/man/corral.1
 bashcompletiondir = $(datadir)/bash-completion/completions
 dist_bashcompletion_DATA = tools/corral/completion/corral
-EXTRA_DIST += tools/corral/README
+EXTRA_DIST += tools/corral/README tools/corral/migrate/README \
+	tools/corral/recipes/README

@@ -1,5 +1,6 @@
-/* How far our servers are, and how an attempt to take ZooKeeper's place ends:
- * server/migrate/cluster.h has the rule. */
+/* Evaluates the migration state of the Corral servers, and aborts a migration
+ * attempt by starting a new one. server/migrate/cluster.h explains how attempts
+ * guarantee that ZooKeeper and Corral never both serve clients. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -11,7 +12,8 @@
 #include "tools/corral/output.h"
 
 #define POLL_MS 20
-#define DONE_MS 60000 /* for our servers to carry out a command */
+/* how long Corral servers may take to execute a command */
+#define DONE_MS 60000
 #define OTHERS_MS 1000
 
 void move_say(const struct move *move, enum cli_color color, const char *format,
@@ -23,7 +25,8 @@ void move_say(const struct move *move, enum cli_color color, const char *format,
     va_start(args, format);
     (void)vsnprintf(line, sizeof(line), format, args);
     va_end(args);
-    if (move->cli->json) { /* stdout is for the result */
+    /* With --json, standard output is reserved for the result. */
+    if (move->cli->json) {
         cli_notice(move->cli, "%s", line);
         return;
     }
@@ -31,7 +34,7 @@ void move_say(const struct move *move, enum cli_color color, const char *format,
     (void)fflush(stdout);
 }
 
-/* ---- how far they are ---- */
+/* ---- Server states ---- */
 
 bool move_has_joined(const struct move_server *server, uint64_t wanted)
 {
@@ -102,7 +105,7 @@ bool move_wait_for_quorum(struct move *move, move_is_fn *is, uint64_t wanted)
     }
 }
 
-/* ---- the ensemble that takes ZooKeeper's place ---- */
+/* ---- The ensemble that replaces ZooKeeper ---- */
 
 static size_t count_cluster(const struct move *move, const char *cluster)
 {
@@ -144,9 +147,11 @@ bool move_has_taken_over(const struct move *move)
             move_is_quorum(move, count_cluster(move, joined->cluster)));
 }
 
-/* ---- another attempt ---- */
+/* ---- Starting a new attempt ---- */
 
-/* Orders it of those that follow, or of those that have joined an ensemble. */
+/* Tells servers to enter the given attempt. If joined is false, sends "abort"
+ * to the servers that follow ZooKeeper. If it is true, sends "leave" to the
+ * servers that have joined a Corral ensemble. */
 static void order_attempt(struct move *move, uint32_t attempt, bool joined)
 {
     char order[64];
@@ -168,8 +173,9 @@ static void order_attempt(struct move *move, uint32_t attempt, bool joined)
     }
 }
 
-/* Release 0.2.0 does not know the order. Then it is enough that each server
- * says that it has not joined an ensemble. */
+/* Returns true if all servers run release 0.2.0, which does not support the
+ * "abort" command, and all voters still follow ZooKeeper. In that case, no new
+ * attempt is needed. */
 static bool are_older(const struct move *move)
 {
     for (size_t i = 0; i < move->servers_count; i++) {
@@ -191,7 +197,7 @@ bool move_begin_attempt(struct move *move)
         return false;
     }
     CHECK(getrandom(&attempt, sizeof(attempt), 0) == sizeof(attempt));
-    attempt |= 1; /* 0 is the first one's */
+    attempt |= 1; /* Avoid 0, which identifies the first attempt. */
     move->attempt = attempt;
     order_attempt(move, attempt, false);
     if (are_older(move)) {
@@ -201,7 +207,8 @@ bool move_begin_attempt(struct move *move)
         !move_wait_for_quorum(move, move_is_in_attempt, attempt)) {
         return false;
     }
-    /* No ensemble of an earlier attempt can get a majority any more. */
+    /* No ensemble of an earlier attempt can reach a majority now, so its
+     * servers can safely leave it. */
     if (move_find_joined(move) != NULL) {
         order_attempt(move, attempt, true);
         (void)move_wait_for_quorum(move, move_is_in_attempt, attempt);

@@ -1,6 +1,7 @@
-/* What is done on the machines of ZooKeeper's servers: by a shell there, which
- * --run gives, or by hand. Scripts go to the shell's stdin, so that nothing
- * needs quotes on the way. */
+/* Stops and restarts the ZooKeeper servers and reads their logs, by running
+ * shell scripts on their machines with the --run command. Without --run, the
+ * scripts run locally on copies of the data directories. Scripts are passed on
+ * standard input to avoid quoting problems. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -20,12 +21,13 @@
 #include "tools/corral/migrate/migrate.h"
 
 #define CONNECT_MS 1000
-#define DOWN_TRIES 100 /* the machine closes a server's ports at once */
+/* checks for a closed port, which follows a stop quickly */
+#define DOWN_TRIES 100
 #define ADDRESSES_MAX 8
 
-/* ---- a shell there ---- */
+/* ---- Running scripts ---- */
 
-/* Appends text with {host} and {id} replaced. */
+/* Appends text to out, with the placeholders {host} and {id} replaced. */
 static void fill_in(const char *text, const struct move_host *host,
                     struct buf *out)
 {
@@ -42,7 +44,7 @@ static void fill_in(const char *text, const struct move_host *host,
     }
 }
 
-/* In single quotes, for a shell. */
+/* Appends text to out as a single-quoted shell word. */
 static void quote(struct slice text, struct buf *out)
 {
     buf_append_text(out, "'");
@@ -56,7 +58,8 @@ static void quote(struct slice text, struct buf *out)
     buf_append_text(out, "'");
 }
 
-/* Runs a command with these pipes as stdin and stdout. */
+/* Starts command with /bin/sh, using in as its standard input and out as its
+ * standard output. Returns 0 or an errno value. */
 static int spawn(char *command, int in, int out, pid_t *pid)
 {
     char shell[] = "sh", option[] = "-c";
@@ -70,7 +73,8 @@ static int spawn(char *command, int in, int out, pid_t *pid)
     CHECK(sigaddset(&signals, SIGPIPE) == 0);
     CHECK(posix_spawnattr_init(&attributes) == 0);
     CHECK(posix_spawnattr_setsigdefault(&attributes, &signals) == 0);
-    /* The threads of thread_each() block signals. */
+    /* Reset the signal mask, because the threads of thread_each() block
+     * signals. */
     CHECK(sigemptyset(&none) == 0);
     CHECK(posix_spawnattr_setsigmask(&attributes, &none) == 0);
     CHECK(posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF |
@@ -97,20 +101,24 @@ static void read_all(int fd, struct buf *output)
     } while (got > 0 || (got < 0 && errno == EINTR));
 }
 
-/* Writes the script, which a pipe takes at once. */
+/* Writes the script to the shell. This cannot deadlock, because the script fits
+ * in the pipe's buffer. */
 static void write_script(int fd, struct slice script)
 {
     while (script.len > 0) {
         ssize_t put = write(fd, script.ptr, script.len);
 
         if (put < 0 && errno != EINTR) {
-            return; /* the shell has ended: its status says so */
+            /* The shell has exited, and its exit status will report the
+             * error. */
+            return;
         }
         script = slice_after(script, put > 0 ? (size_t)put : 0);
     }
 }
 
-/* False: host->why says why. */
+/* Runs command with script as its input, and collects its output. On failure,
+ * returns false and sets host->why. */
 static bool run_shell(struct move_host *host, char *command,
                       struct slice script, struct buf *output)
 {
@@ -143,16 +151,18 @@ static bool run_shell(struct move_host *host, char *command,
     return host->why[0] == '\0';
 }
 
-/* No number is in its myid, so that it does not start. A missing one is not
- * enough: images of containers write a new one. */
+/* A shell function that succeeds if myid does not contain a number, which
+ * prevents ZooKeeper from starting. Deleting myid is not enough, because
+ * container images re-create it. */
 static const char is_away[] = "is_away() {\n"
                               "    id=\n"
                               "    { read -r id <\"$D/myid\"; } 2>/dev/null\n"
                               "    case $id in [0-9]*) return 1 ;; esac\n"
                               "}\n";
 
-/* $D and $L: dataDir and dataLogDir, by the server's own zoo.cfg, or where the
- * copies are. */
+/* Appends shell code that sets $D to dataDir and $L to dataLogDir. With --run,
+ * they are read from the server's zoo.cfg. Otherwise, both refer to the local
+ * copy. */
 static void put_directories(const struct move *move,
                             const struct move_host *host, struct buf *script)
 {
@@ -179,7 +189,8 @@ static void put_directories(const struct move *move,
         "L=${L:-$D}\n");
 }
 
-/* Frees body. output: NULL where it is of no use. */
+/* Runs the script in body for a host, and frees body. output may be NULL to
+ * discard the output. Returns true on success. */
 static bool run_script(const struct move *move, struct move_host *host,
                        struct buf *body, struct buf *output)
 {
@@ -199,7 +210,7 @@ static bool run_script(const struct move *move, struct move_host *host,
     return done;
 }
 
-/* ---- the errands ---- */
+/* ---- Operations on ZooKeeper hosts ---- */
 
 static void check_host(struct move *move, size_t index)
 {
@@ -240,8 +251,10 @@ bool move_is_down(const struct move_host *host, int timeout_ms)
     return refused;
 }
 
-/* In a shell of its own: the operator's command can neither read the rest of
- * the script nor end it, and what it leaves running does not hold us up. */
+/* Appends the operator's command to the script. The command runs in a subshell
+ * with redirected input and output, so that it cannot consume or terminate the
+ * rest of the script, and so that daemons that it starts do not keep the output
+ * pipe open. */
 static void put_command(const char *command, const struct move_host *host,
                         struct buf *script)
 {
@@ -250,6 +263,8 @@ static void put_command(const char *command, const struct move_host *host,
     buf_append_text(script, "\n) </dev/null >/dev/null\n");
 }
 
+/* Stops one ZooKeeper server, disables its myid file, and waits until its
+ * election port is closed. */
 static void stop(struct move *move, size_t index)
 {
     struct move_host *host = &move->hosts[index];
@@ -268,7 +283,7 @@ static void stop(struct move *move, size_t index)
     for (int i = 0; host->reached && !host->stopped && i < DOWN_TRIES; i++) {
         host->stopped = move_is_down(host, CONNECT_MS);
         if (!host->stopped) {
-            (void)usleep(20000); /* it may still be ending */
+            (void)usleep(20000); /* The server may still be shutting down. */
         }
     }
     if (host->reached && !host->stopped) {
@@ -282,12 +297,14 @@ void move_stop(struct move *move)
     move_at_once(move, move->hosts_count, stop);
 }
 
+/* Restores the myid file of one ZooKeeper server and starts the server. */
 static void back(struct move *move, size_t index)
 {
     struct move_host *host = &move->hosts[index];
     struct buf script = {0};
 
-    /* A 'finish' that began after this attempt did may be stopping it. */
+    /* Do not restart the server if it was stopped in the new attempt, because a
+     * concurrent "finish" command then relies on it staying down. */
     buf_printf(
         &script,
         "a=\n"

@@ -1,5 +1,6 @@
-/* Reads the logs of ZooKeeper's servers piece by piece, by a script that runs
- * on their machines and needs nothing but a shell, gzip and base64. */
+/* Reads the transaction logs of the ZooKeeper servers in chunks. The script
+ * that runs on their machines needs only a shell with basic utilities, gzip and
+ * base64. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,16 +14,17 @@
 #include "proto/apache/log.h"
 #include "tools/corral/migrate/migrate.h"
 
-#define HEADER_SIZE 16 /* of a log */
+#define HEADER_SIZE 16 /* the size of a log file's header */
 #define PIECE_FIRST ((size_t)256 * 1024)
 #define PIECE_MAX ((size_t)64 * 1024 * 1024)
 #define INFLATED_MAX ((size_t)256 * 1024 * 1024)
-/* TxnHeader: long session, int cxid, long zxid */
+/* The offset of the zxid in a TxnHeader, after the session ID and the cxid. */
 #define ZXID_AT 12
 
 void move_log_script(struct move_log *log, struct buf *script)
 {
-    /* Behind the data are up to 64 MB of zeros. */
+    /* Start with a small chunk, because the data may be followed by up to 64 MB
+     * of preallocated zeros. */
     log->piece = log->piece == 0 ? PIECE_FIRST : log->piece;
     if (log->file[0] != '\0') {
         buf_printf(script,
@@ -46,11 +48,12 @@ void move_log_script(struct move_log *log, struct buf *script)
     buf_printf(script, "printf 'end\\n'\n");
 }
 
-/* ---- which file ---- */
+/* ---- Selecting a log file ---- */
 
 #define NAME_SIZE 32
 
-/* "log." and a zxid: anything else may not come into a script. */
+/* Returns true if name is "log." followed by a hexadecimal zxid. No other name
+ * may be inserted into a shell script. */
 static bool is_log(const char *name)
 {
     size_t digits;
@@ -67,9 +70,9 @@ static zxid_t first_zxid(const char *file)
     return strtoull(file + strlen("log."), NULL, 16);
 }
 
-/* The names are listed in no useful order. next: the first behind the current
- * one; start: the last that begins at or before what is wanted, else the first
- * of all. */
+/* Considers one file name from an unsorted listing, and updates start and next.
+ * start is the last log that begins at or before the first needed zxid, or the
+ * oldest log if there is none. next is the log that follows the current one. */
 static void choose(const struct move_log *log, zxid_t known, const char *name,
                    char start[NAME_SIZE], char next[NAME_SIZE])
 {
@@ -88,7 +91,7 @@ static void choose(const struct move_log *log, zxid_t known, const char *name,
     }
 }
 
-/* ---- what is in it ---- */
+/* ---- Parsing a log file ---- */
 
 static int inflate_all(struct slice packed, struct buf *bytes)
 {
@@ -96,7 +99,8 @@ static int inflate_all(struct slice packed, struct buf *bytes)
                        .avail_in = (uInt)packed.len};
     int result = Z_OK;
 
-    CHECK(inflateInit2(&stream, 15 + 16) == Z_OK); /* with gzip's header */
+    /* Adding 16 to the window size selects the gzip format. */
+    CHECK(inflateInit2(&stream, 15 + 16) == Z_OK);
     while (result == Z_OK && bytes->len < INFLATED_MAX) {
         stream.next_out = buf_extend(bytes, 65536);
         stream.avail_out = 65536;
@@ -107,6 +111,8 @@ static int inflate_all(struct slice packed, struct buf *bytes)
     return result == Z_STREAM_END ? 0 : ERR_MALFORMED;
 }
 
+/* Records the transaction's zxid, and saves the transaction if it is newer than
+ * known. */
 static void keep(struct move_log *log, zxid_t known, struct slice txn)
 {
     zxid_t zxid = txn.len < ZXID_AT + 8 ? 0 : bytes_load64(txn.ptr + ZXID_AT);
@@ -120,8 +126,9 @@ static void keep(struct move_log *log, zxid_t known, struct slice txn)
     }
 }
 
-/* more: the piece ended before the data did. A server that runs writes on, and
- * is not chased. */
+/* Parses the transactions in one chunk and advances the file offset. Sets *more
+ * if the data may continue after this chunk. Transactions that a running server
+ * appends in the meantime are left for a later read. */
 static int read_piece(struct move_log *log, zxid_t known, struct slice bytes,
                       bool *more, char why[256])
 {
@@ -134,7 +141,8 @@ static int read_piece(struct move_log *log, zxid_t known, struct slice bytes,
     bool torn;
     int err;
 
-    /* As if the file began here. */
+    /* Prepend a file header, so that the parser accepts a chunk from the middle
+     * of the file. */
     apache_log_feed(reader, slice_make(header, before));
     apache_log_feed(reader, bytes);
     apache_log_feed_end(reader);
@@ -155,8 +163,9 @@ static int read_piece(struct move_log *log, zxid_t known, struct slice bytes,
     return err;
 }
 
-/* A disk that fails looks like the end of the file, and a server of ZooKeeper's
- * that joins another leader may cut it. */
+/* Returns true if the chunk is as long as the file size requires. A disk error
+ * would otherwise look like the end of the file, and ZooKeeper may truncate its
+ * log when it joins a new leader. */
 static bool is_whole(const struct move_log *log, size_t got)
 {
     return log->offset <= log->size &&
@@ -181,7 +190,8 @@ static int take_data(struct move_log *log, zxid_t known, struct slice text,
     return err;
 }
 
-/* A line without its end; false: there is no more. */
+/* Removes the next line from text and returns it without the newline. Returns
+ * false if no complete line remains. */
 static bool next_line(struct slice *text, struct slice *line)
 {
     const uint8_t *end =

@@ -1,6 +1,6 @@
-/* migrate status, finish, abort: takes the place of a ZooKeeper ensemble that
- * our servers follow. Each step says what was done, what comes next, and how to
- * go back. */
+/* Implements "corral migrate", which replaces a ZooKeeper ensemble with the
+ * Corral servers that follow it. Each step reports what was done, what comes
+ * next, and how to roll back. */
 #include "tools/corral/migrate/migrate.h"
 
 #include <inttypes.h>
@@ -21,13 +21,15 @@
 #define ORDER_MAX ((size_t)1024 * 1024)
 #define POLL_MS 20
 #define READY_EVERY_MS 200
-#define DONE_MS 60000 /* for our servers to carry out a command */
-#define DOWN_MS 1000  /* for a machine to refuse a connection */
+/* how long Corral servers may take to execute a command */
+#define DONE_MS 60000
+#define DOWN_MS 1000 /* how long a host may take to refuse a connection */
 #define PAGE_PORT 8080
 
-/* ---- ZooKeeper's side ---- */
+/* ---- Stopping ZooKeeper ---- */
 
-/* What a host is asked for. AWAY: its server is stopped, and cannot start. */
+/* REACHED: the last script succeeded. AWAY: ZooKeeper is stopped and
+ * disabled. */
 enum of_host { REACHED, AWAY };
 
 static bool is_host(const struct move_host *host, enum of_host what)
@@ -73,8 +75,8 @@ static void print_failed(const struct move *move, enum of_host what)
     }
 }
 
-/* Both ensembles must never serve: ours can no longer begin to, before
- * ZooKeeper's starts again. */
+/* Rolls back after a failure. Starts a new attempt before ZooKeeper is
+ * restarted, so that the two ensembles can never both serve clients. */
 static int give_up(struct move *move, const char *why)
 {
     if (!move_begin_attempt(move)) {
@@ -137,7 +139,7 @@ static int stop_by_shell(struct move *move)
     return CLI_OK;
 }
 
-/* False: nobody answers. */
+/* Waits for the operator to press Enter. Returns false at the end of input. */
 static bool wait_for_enter(const struct move *move)
 {
     int c;
@@ -149,7 +151,8 @@ static bool wait_for_enter(const struct move *move)
     return c == '\n';
 }
 
-/* True: a majority is stopped, and its copies are there. */
+/* Returns true if the operator has stopped, disabled and copied a majority of
+ * the ZooKeeper servers. */
 static bool check_by_hand(struct move *move)
 {
     move_look(move);
@@ -192,10 +195,10 @@ static int stop_by_hand(struct move *move)
     return CLI_OK;
 }
 
-/* ---- ours ---- */
+/* ---- Switching over to Corral ---- */
 
-/* A copy that was taken before the first transaction of an epoch has the zxid
- * before that one, which no log has. */
+/* Returns true if the server has all transactions up to zxid. After a snapshot
+ * at the start of an epoch, its zxid has the counter 0 and is in no log. */
 static bool has_all(const struct move_server *server, uint64_t zxid)
 {
     return strcmp(server->stage, "complete") == 0 &&
@@ -215,8 +218,8 @@ static bool has_leader(const struct move_server *server, uint64_t zxid)
     return server->leader != 0;
 }
 
-/* A leader of ZooKeeper's that is out of reach gives up after its syncLimit
- * without followers. */
+/* Waits until no Corral server sees a ZooKeeper leader. An unreachable leader
+ * steps down after syncLimit without followers. Returns false on a timeout. */
 static bool wait_without_leader(struct move *move)
 {
     int64_t until_ms = move_wait(0) + DONE_MS;
@@ -232,7 +235,7 @@ static bool wait_without_leader(struct move *move)
     }
 }
 
-/* The log of the server that ZooKeeper would elect. */
+/* Returns the log of the server that ZooKeeper would elect as its leader. */
 static const struct move_log *find_best(const struct move *move)
 {
     const struct move_log *best = NULL;
@@ -249,7 +252,7 @@ static const struct move_log *find_best(const struct move *move)
     return best;
 }
 
-/* Sends what the server lacks, in orders of a limited size. */
+/* Sends the remaining transactions to a server, in commands of limited size. */
 static bool send_rest(struct move *move, struct move_server *server,
                       const struct move_log *log, uint32_t epoch)
 {
@@ -272,14 +275,14 @@ static bool send_rest(struct move *move, struct move_server *server,
     return done;
 }
 
-/* An ensemble of ours that takes ZooKeeper's place. */
+/* Identifies the Corral ensemble that replaces ZooKeeper. */
 struct ensemble {
-    char cluster[33]; /* its id */
+    char cluster[33]; /* the cluster ID in hexadecimal */
     uint32_t attempt;
 };
 
-/* most: a majority has joined it, so that those which were late, or are in
- * another attempt, may do so, too. */
+/* Tells the following servers to join the ensemble. If most is true, a majority
+ * has joined, so late servers and those of other attempts may join too. */
 static void order_join(struct move *move, const struct ensemble *ensemble,
                        bool anew, bool most)
 {
@@ -292,8 +295,8 @@ static void order_join(struct move *move, const struct ensemble *ensemble,
         if (!move_follows(server, 0)) {
             continue;
         }
-        /* Its data must not have changed since it was last asked; one that
-         * joins an ensemble which exists may have anything. */
+        /* For a new ensemble, require that the server's zxid is unchanged since
+         * the last poll. An existing ensemble accepts any state. */
         (void)snprintf(order, sizeof(order),
                        "join %" PRIx64 " %s %" PRIx32 "%s",
                        anew ? server->zxid : 0, ensemble->cluster,
@@ -327,8 +330,8 @@ static int take_over(struct move *move, const struct ensemble *ensemble,
     return CLI_OK;
 }
 
-/* Another operator who finishes the same move at the same time gets the same
- * id: with two of them our servers would not know one another. */
+/* Derives the cluster ID deterministically, so that two operators who finish
+ * the same migration concurrently do not create two separate ensembles. */
 static void make_cluster(const struct move *move, zxid_t last,
                          struct ensemble *ensemble)
 {
@@ -337,7 +340,7 @@ static void make_cluster(const struct move *move, zxid_t last,
     unsigned len;
 
     buf_printf(&text, "corral migrate %" PRIx64, last);
-    if (ensemble->attempt != 0) { /* else as the last release does */
+    if (ensemble->attempt != 0) { /* Omit attempt 0, as older releases do. */
         buf_printf(&text, " attempt %" PRIx32, ensemble->attempt);
     }
     for (size_t i = 0; i < move->hosts_count; i++) {
@@ -351,7 +354,8 @@ static void make_cluster(const struct move *move, zxid_t last,
     buf_finish(&text);
 }
 
-/* All of ZooKeeper's servers are stopped. */
+/* Transfers the last transactions from the stopped ZooKeeper servers, and
+ * switches over to Corral. */
 static int complete(struct move *move)
 {
     const struct move_log *best;
@@ -391,9 +395,9 @@ static int complete(struct move *move)
     return take_over(move, &ensemble, true);
 }
 
-/* ---- the commands ---- */
+/* ---- Commands ---- */
 
-/* The servers of either side that got no command, and what to do. */
+/* Reports a successful migration, and lists the servers that need attention. */
 static int print_moved(const struct move *move, int status)
 {
     if (status != CLI_OK) {
@@ -428,8 +432,8 @@ static int print_moved(const struct move *move, int status)
     return CLI_OK;
 }
 
-/* Two commands at once may have begun an ensemble each. Servers of the one that
- * got no majority follow again, until the next 'finish'. */
+/* Makes servers leave any minority ensemble that a concurrent command created.
+ * They follow ZooKeeper again until the next "finish". */
 static void leave_others(struct move *move, const struct ensemble *ensemble)
 {
     char order[64];
@@ -446,7 +450,7 @@ static void leave_others(struct move *move, const struct ensemble *ensemble)
     }
 }
 
-/* An earlier 'finish' did not reach all of ours, or all of ZooKeeper's. */
+/* Completes an earlier "finish" that did not reach all servers. */
 static int resume_move(struct move *move, const struct move_server *joined)
 {
     struct ensemble ensemble = {.attempt = joined->attempt};
@@ -471,8 +475,8 @@ static int resume_move(struct move *move, const struct move_server *joined)
     return take_over(move, &ensemble, false);
 }
 
-/* The attempt of a quorum of those that follow. False: there is none, as an
- * 'abort' did not reach all of them. */
+/* Sets move->attempt to the attempt that a quorum of the following servers is
+ * in. Returns false if there is none, which happens after a partial "abort". */
 static bool find_attempt(struct move *move)
 {
     for (size_t i = 0; i < move->servers_count; i++) {
@@ -485,8 +489,8 @@ static bool find_attempt(struct move *move)
     return false;
 }
 
-/* Nobody has given up the ensemble that some have joined, as far as is known,
- * and ZooKeeper's does not serve. */
+/* Returns true if a partial switchover can continue, because no server reports
+ * another attempt, another ensemble or a ZooKeeper leader. */
 static bool may_go_on(const struct move *move, const struct move_server *joined)
 {
     for (size_t i = 0; i < move->servers_count; i++) {
@@ -502,8 +506,8 @@ static bool may_go_on(const struct move *move, const struct move_server *joined)
     return true;
 }
 
-/* Has an earlier 'finish' stopped ZooKeeper, and was then ended itself? By hand
- * that is looked at later. */
+/* Returns true if an earlier "finish" stopped ZooKeeper and was then
+ * interrupted. Without --run, the state of ZooKeeper is checked later. */
 static bool was_interrupted(struct move *move)
 {
     size_t away = 0, whole = 0;
@@ -521,7 +525,7 @@ static bool was_interrupted(struct move *move)
            (move->run == NULL || away * 2 > count_voters(move));
 }
 
-/* Ready to take over. */
+/* Returns true if the server is ready to take over from ZooKeeper. */
 static bool is_ready(const struct move_server *server, uint64_t wanted)
 {
     (void)wanted;
@@ -529,7 +533,7 @@ static bool is_ready(const struct move_server *server, uint64_t wanted)
            strcmp(server->stage, "complete") == 0;
 }
 
-/* Gives up what an earlier command left half done. */
+/* Abandons a partially completed command by starting a new attempt. */
 static int begin_anew(struct move *move)
 {
     int64_t until_ms = move_wait(0) + DONE_MS, now_ms;
@@ -544,7 +548,7 @@ static int begin_anew(struct move *move)
                          "start the others, and run this again; ZooKeeper's "
                          "servers are as they were");
     }
-    do { /* they follow, or ZooKeeper is stopped already */
+    do { /* Wait until a quorum follows again, unless ZooKeeper is stopped. */
         now_ms = move_wait(READY_EVERY_MS);
         move_ask(move);
     } while (!move_is_quorum(move, move_count(move, false, is_ready, 0)) &&
@@ -732,7 +736,8 @@ static int run(struct cli *cli, const struct cli_args *args)
         return cli_error(cli, CLI_USAGE, "%s", corral_reason());
     }
     name_servers(&move);
-    (void)signal(SIGPIPE, SIG_IGN); /* a shell may end without reading */
+    /* A shell may exit before reading its script. */
+    (void)signal(SIGPIPE, SIG_IGN);
     move_ask(&move);
     if (move.hosts == NULL) {
         (void)move_show(&move);

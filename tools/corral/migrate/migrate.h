@@ -1,7 +1,10 @@
-/* The parts of "corral migrate": our servers, which follow ZooKeeper's
- * ensemble, and the machines of ZooKeeper's servers.
+/* Declares the parts of "corral migrate", which switches clients over from a
+ * ZooKeeper ensemble to the Corral servers that replicate it.
  *
- * What is asked of several at once runs on a thread for each. */
+ * In this directory, a "server" is a Corral server, which is controlled over
+ * HTTP, and a "host" is the machine of a ZooKeeper server, which is controlled
+ * by shell scripts. Operations on several servers or hosts run concurrently,
+ * with one thread for each. */
 #ifndef CORRAL_TOOLS_CORRAL_MIGRATE_MIGRATE_H
 #define CORRAL_TOOLS_CORRAL_MIGRATE_MIGRATE_H
 
@@ -13,40 +16,47 @@
 
 struct secure;
 
-/* One of ours, as its /commands/migrate says. */
+/* The state of a Corral server, as reported by /commands/migrate. */
 struct move_server {
     const struct host_name *name;
     char address[300];
-    char why[256]; /* no answer, or a refusal; "": fine */
+    char why[256]; /* the error of the last request; empty on success */
     bool answered, serving, differs, observer;
-    bool ordered;        /* it took the last order */
-    struct cJSON *state; /* its answer, during move_ask() */
+    bool ordered;        /* The server accepted the last command. */
+    struct cJSON *state; /* the parsed reply, valid only during move_ask() */
     char stage[16];
     char cluster[33];
-    char source[300], reason[192]; /* the server it follows, or why none */
+    /* the ZooKeeper server that this server follows, or the reason why it
+     * follows none */
+    char source[300], reason[192];
     int64_t id, voters, epoch, leader;
-    uint32_t attempt; /* server/migrate/cluster.h */
+    /* the server's migration attempt (see server/migrate/cluster.h) */
+    uint32_t attempt;
     zxid_t zxid, zxid_checked;
 };
 
-/* What a server of ZooKeeper's has logged, as far as it was read. */
+/* The progress of reading one ZooKeeper server's transaction log. */
 struct move_log {
-    uint32_t epoch; /* its current one */
-    char file[32];  /* name of the log that is being read; "": none yet */
-    uint64_t offset, size; /* of the file */
-    size_t piece;          /* bytes to read next; 0: a few */
+    uint32_t epoch; /* the server's currentEpoch */
+    char file[32];  /* the name of the log file being read; initially empty */
+    uint64_t offset, size; /* the read position and the size of that file */
+    /* the number of bytes to read next, or 0 for the initial chunk size */
+    size_t piece;
     zxid_t last;
-    struct buf txns; /* those after move->known: each after its length */
+    /* the transactions after move->known, each preceded by its length */
+    struct buf txns;
 };
 
-/* The machine of one of ZooKeeper's servers. */
+/* The machine on which a ZooKeeper server runs. */
 struct move_host {
     int64_t id;
     char name[256];
     uint16_t quorum_port, election_port;
     bool observer;
-    bool reached;       /* the last script has run there */
-    bool stopped, away; /* its server; its myid */
+    bool reached; /* The last script succeeded on this host. */
+    /* Whether ZooKeeper is stopped, and whether its myid file is disabled so
+     * that it cannot restart. */
+    bool stopped, away;
     char why[256];
     struct move_log log;
 };
@@ -60,79 +70,99 @@ struct move {
     struct move_host *hosts;
     size_t hosts_count;
     const char *run, *stop, *start, *config, *copies;
-    uint32_t attempt; /* server/migrate/cluster.h: that of this command */
-    zxid_t known;     /* all that our servers have */
+    /* this command's migration attempt (see server/migrate/cluster.h) */
+    uint32_t attempt;
+    zxid_t known; /* the last zxid that all Corral servers already have */
 };
 
-/* ---- migrate_attempt.c */
+/* ---- attempt.c ---- */
 
+/* Prints a progress message. With --json, the message goes to standard
+ * error. */
 void move_say(const struct move *move, enum cli_color color, const char *format,
               ...) __attribute__((format(printf, 3, 4)));
 
 typedef bool move_is_fn(const struct move_server *server, uint64_t wanted);
-/* Of our own servers: those that follow ZooKeeper's ensemble, and those that
- * have joined one which takes its place. */
+/* The following predicates test whether a Corral server still follows
+ * ZooKeeper, or has joined the ensemble that replaces it. They ignore
+ * wanted. */
 bool move_follows(const struct move_server *server, uint64_t wanted);
 bool move_has_joined(const struct move_server *server, uint64_t wanted);
-/* It follows, in this attempt. */
+/* Returns true if the server follows ZooKeeper in the given attempt. */
 bool move_is_in_attempt(const struct move_server *server, uint64_t attempt);
-/* Our voters that are so, and that took the last order if ordered. is NULL: in
- * any way. */
+/* Counts the Corral voters that satisfy the predicate, or all voters if the
+ * predicate is NULL. If the second argument is true, counts only voters that
+ * accepted the last command. */
 size_t move_count(const struct move *move, bool ordered, move_is_fn *is,
                   uint64_t wanted);
-/* Of our own ensemble, whose size each server knows. */
+/* Returns true if count is a majority of the Corral voters, whose number the
+ * servers report. */
 bool move_is_quorum(const struct move *move, size_t count);
-/* Waits until a quorum of ours is so. The others that took the order may be a
- * little slower. */
+/* Waits until a quorum of Corral servers satisfies the predicate, and then
+ * briefly for the remaining servers that accepted the last command. Returns
+ * false on a timeout. */
 bool move_wait_for_quorum(struct move *move, move_is_fn *is, uint64_t wanted);
 
-/* A server of the ensemble that most have joined; NULL: none has joined any. */
+/* Returns a server of the Corral ensemble that is serving or that the most
+ * servers have joined. Returns NULL if no server has joined an ensemble. */
 const struct move_server *move_find_joined(const struct move *move);
-/* A majority has joined it: that is final. */
+/* Returns true if a majority has joined the new ensemble, after which the
+ * migration cannot be aborted. */
 bool move_has_taken_over(const struct move *move);
-/* Makes sure that none which was begun can get a majority any more, and that
- * its servers follow again. False: no majority of ours could be reached, or one
- * has taken over. */
+/* Starts a new attempt, so that no ensemble of an earlier attempt can reach a
+ * majority, and makes its servers follow ZooKeeper again. Returns false if no
+ * majority of Corral servers is reachable or an ensemble has already taken
+ * over. */
 bool move_begin_attempt(struct move *move);
 
-/* ---- migrate_status.c */
+/* ---- status.c ---- */
 
-/* Prints how far they are, and what comes next. Gives the exit status. */
+/* Prints the state of each server and the next step. Returns the exit
+ * status. */
 int move_show(struct move *move);
 
-/* ---- migrate_servers.c */
+/* ---- servers.c ---- */
 
-/* Runs fn for each index below count, on a thread each. */
+/* A task that move_at_once() runs for each index below count, each on its own
+ * thread. */
 typedef void move_errand_fn(struct move *move, size_t index);
 void move_at_once(struct move *move, size_t count, move_errand_fn *fn);
-/* Asks all of ours, also for ZooKeeper's hosts. */
+/* Refreshes the state of all Corral servers, and the list of ZooKeeper hosts
+ * that they report. */
 void move_ask(struct move *move);
-/* One that has only an address like 0.0.0.0, while others are on other
- * machines: a command for it would run on the wrong one. NULL: none. */
+/* Returns a host that is known only by a local address such as 0.0.0.0 although
+ * other hosts are remote, or NULL if there is none. Commands for such a host
+ * would run on the wrong machine. */
 const struct move_host *move_find_hidden(const struct move *move);
-/* Gives an order (server/migrate/order.c). False: server->why says why not. */
+/* Sends a migration command to a Corral server (see server/migrate/order.c). On
+ * failure, returns false and sets server->why. */
 bool move_order(struct move *move, struct move_server *server,
                 struct slice order);
-/* Waits so long; gives the monotonic time. */
+/* Sleeps for ms milliseconds, and returns the monotonic time. */
 int64_t move_wait(int ms);
 
-/* ---- migrate_hosts.c */
+/* ---- hosts.c ---- */
 
-/* Each runs on all hosts at once, or on those where the last one worked. */
-void move_look(struct move *move);      /* can we do what is to be done? */
-void move_stop(struct move *move);      /* and moves myid: sets stopped, away */
-void move_back(struct move *move);      /* moves it back, starts the server */
-void move_read_logs(struct move *move); /* all that is new there */
-/* Does a server listen there? */
+/* The following functions run on all hosts concurrently, and record the result
+ * in each struct move_host. */
+void move_look(struct move *move); /* Checks access to the data directories. */
+/* Stops ZooKeeper and disables its myid file. */
+void move_stop(struct move *move);
+void move_back(struct move *move); /* Restores myid and starts ZooKeeper. */
+/* Reads new transactions from the hosts that were reached or stopped. */
+void move_read_logs(struct move *move);
+/* Returns true if the host refuses connections to ZooKeeper's election port,
+ * which shows that the server is stopped. */
 bool move_is_down(const struct move_host *host, int timeout_ms);
 
-/* ---- migrate_log.c */
+/* ---- log.c ---- */
 
-/* Appends a script that prints the next piece of a log. $D is dataDir there, $L
- * dataLogDir. */
+/* Appends a shell script that prints the next chunk of the log. The script
+ * expects $D to be dataDir and $L to be dataLogDir. */
 void move_log_script(struct move_log *log, struct buf *script);
-/* Takes what it has printed. ERR_NOT_FOUND: all was read; ERR_MALFORMED, and
- * why. */
+/* Parses the output of the script from move_log_script(). Returns 0 if there is
+ * more to read, and ERR_NOT_FOUND at the end of the last log. On invalid
+ * output, returns ERR_MALFORMED and sets why. */
 int move_log_take(struct move_log *log, zxid_t known, struct slice printed,
                   char why[256]);
 

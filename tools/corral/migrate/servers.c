@@ -1,5 +1,5 @@
-/* Questions and orders to our servers, by HTTP: /commands/migrate and
- * /commands/migrate_order. */
+/* Queries and controls the Corral servers through the HTTP routes
+ * /commands/migrate and /commands/migrate_order. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +20,7 @@
 
 #define ANSWER_MS_MAX 5000
 
-/* ---- all at once ---- */
+/* ---- Parallel execution ---- */
 
 struct errand {
     struct move *move;
@@ -49,7 +49,8 @@ void move_at_once(struct move *move, size_t count, move_errand_fn *fn)
 
 /* ---- HTTP ---- */
 
-/* The body of the answer, ended by a NUL; NULL: server->why says why. */
+/* Sends an HTTP request, and returns the NUL-terminated response body, which
+ * points into answer. On failure, returns NULL and sets server->why. */
 static char *ask(const struct move *move, struct move_server *server,
                  const struct buf *request, struct buf *answer)
 {
@@ -76,16 +77,17 @@ static char *ask(const struct move *move, struct move_server *server,
     return body + 4;
 }
 
-/* The listener checks the name for browsers, which a page of somebody else's
- * could lead here. It need not know the one that we have. */
+/* Writes the request line and common headers. The Host is always "localhost",
+ * because the listener checks it to prevent DNS rebinding and may not know the
+ * name that the operator used. */
 static void begin_request(const char *what, struct buf *request)
 {
     buf_printf(request,
                "%s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n", what);
 }
 
-/* As --auth gives it; a server whose root is open to all wants no more than
- * an address. */
+/* Writes the Authorization header from --auth. Without --auth, uses the ip
+ * scheme, which is sufficient if the root znode has an open ACL. */
 static void put_credentials(const struct cli *cli, struct buf *request)
 {
     if (cli->auths_count > 0) {
@@ -96,7 +98,7 @@ static void put_credentials(const struct cli *cli, struct buf *request)
     }
 }
 
-/* ---- questions ---- */
+/* ---- Status queries ---- */
 
 static void take_text(const cJSON *object, const char *key, char *to,
                       size_t size)
@@ -120,9 +122,10 @@ static zxid_t take_zxid(const cJSON *object, const char *key)
     return text != NULL ? strtoull(text, NULL, 16) : 0;
 }
 
-/* The names go into the commands of --run and --stop. Each of ours may know the
- * ZooKeeper on its own machine by an address that only that machine can use,
- * and the others' by names. */
+/* Merges one ZooKeeper host from a server's reply into the list. The name is
+ * validated because it is substituted into the --run and --stop commands. A
+ * routable name replaces a local address, because each Corral server may know
+ * the ZooKeeper server on its own machine only by a local address. */
 static void take_host(struct move *move, const cJSON *item, bool first)
 {
     int64_t id = take_number(item, "id");
@@ -216,10 +219,12 @@ static void ask_server(struct move *move, size_t index)
     char *body;
 
     begin_request("GET /commands/migrate", &request);
-    put_credentials(move->cli, &request); /* for admin.commandsRequireAuth */
+    /* Credentials are needed if admin.commandsRequireAuth is set. */
+    put_credentials(move->cli, &request);
     buf_append_text(&request, "\r\n");
     body = ask(move, server, &request, &answer);
-    explicit_bzero(request.data, request.len); /* it may contain a password */
+    /* The request may contain a password. */
+    explicit_bzero(request.data, request.len);
     server->answered = false;
     if (body != NULL) {
         server->state = cJSON_Parse(body);
@@ -249,7 +254,7 @@ int64_t move_wait(int ms)
     return clock_monotonic_ms();
 }
 
-/* ---- orders ---- */
+/* ---- Commands ---- */
 
 bool move_order(struct move *move, struct move_server *server,
                 struct slice order)
@@ -272,7 +277,8 @@ bool move_order(struct move *move, struct move_server *server,
         }
     }
     cJSON_Delete(state);
-    explicit_bzero(request.data, request.len); /* it may have a password */
+    /* The request may contain a password. */
+    explicit_bzero(request.data, request.len);
     buf_finish(&request);
     buf_finish(&answer);
     return server->why[0] == '\0';

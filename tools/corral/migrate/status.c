@@ -1,4 +1,4 @@
-/* What 'corral migrate status' prints. */
+/* Prints the output of "corral migrate status" as a table or as JSON. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,5 @@
-/* The barrier commands: raise, lift, wait, enter, leave. */
+/* Implements the barrier commands raise, lift and wait, and the double barrier
+ * commands enter and leave. */
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 #include "tools/corral/recipes/run.h"
 #include "tools/corral/text.h"
 
+/* A double barrier that the interactive shell has entered and not yet left. */
 struct cli_barrier {
     struct cli_barrier *next;
     struct corral_double_barrier *barrier;
@@ -27,7 +29,8 @@ int cli_barrier_lift(struct cli *cli, const struct cli_args *args)
                     "barrier lift", args->words[0]);
 }
 
-/* Reports the result of waiting. Gives the exit status. */
+/* Waits for an asynchronous barrier operation, reports any error, and returns
+ * the exit status. code is the result of starting the operation. */
 static int waited(struct cli *cli, const struct cli_args *args,
                   const char *what, int code)
 {
@@ -44,7 +47,8 @@ static int waited(struct cli *cli, const struct cli_args *args,
     return cli_fail(cli, code, what, args->words[0]);
 }
 
-/* Connects and takes over signals. NULL: *status is the exit status. */
+/* Connects the client and takes over signal handling. On failure, returns NULL
+ * and stores the exit status in *status. */
 static struct corral *begin(struct cli *cli, int *status)
 {
     struct corral *client = cli_client(cli, status);
@@ -68,21 +72,23 @@ int cli_barrier_await(struct cli *cli, const struct cli_args *args)
                     corral_barrier_await(client, args->words[0], args->wait_ms,
                                          cli_post_done, cli));
     if (status > 128) {
-        /* The call continues; its mail must not reach the next command. */
+        /* The interrupted operation is still running. Close the client so that
+         * its result cannot reach the shell's next command. */
         cli_client_end(cli);
     }
     cli_signals_end(cli);
     return status;
 }
 
-/* ---- double barriers ----------------------------------------------------- */
+/* ---- Double barriers ---- */
 
 static bool is_connected(const void *client)
 {
     return corral_time_left_ms(client) > 0;
 }
 
-/* After entering: runs the command, then leaves together with the others. */
+/* Runs the command, if any, inside the entered barrier, and then leaves the
+ * barrier together with the other participants. */
 static int inside(struct cli *cli, const struct cli_args *args,
                   struct corral_double_barrier *barrier)
 {

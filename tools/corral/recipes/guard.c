@@ -1,5 +1,7 @@
-/* guard: runs a command behind a relay, and ends its sessions when all of its
- * processes are gone. */
+/* Implements "corral guard". It runs a command whose ZooKeeper connections pass
+ * through a local relay, and closes the command's sessions as soon as all of
+ * its processes have exited. The sessions are recorded in a state file, so that
+ * a restarted guard can close them or adopt a command that is still running. */
 #include <errno.h>
 #include <event2/event.h>
 #include <pwd.h>
@@ -25,9 +27,14 @@
 
 enum {
     USERS_MAX = 16,
-    DESCRIPTORS_MIN = 32, /* our own, and those of a few connections */
-    END_MS = 5000,        /* to end sessions: a service manager waits for it */
-    LOOK_MS = 50,         /* at the lock of a command that is not our child */
+    /* enough for the guard itself and a few connections */
+    DESCRIPTORS_MIN = 32,
+    /* The timeout for closing sessions. It is short because a service manager
+     * waits for the guard. */
+    END_MS = 5000,
+    /* how often to check whether an adopted command still locks the state
+     * file */
+    LOOK_MS = 50,
 };
 
 enum { GUARD_LISTEN = CLI_OPTION_LAST, GUARD_STATE };
@@ -50,8 +57,8 @@ struct guard {
     struct hosts *hosts;
     struct secure *secure;
     struct sasl_user *sasl_user;
-    struct buf auths; /* as requests */
-    uint16_t port;    /* --listen; 0: any */
+    struct buf auths; /* the --auth credentials, encoded as auth requests */
+    uint16_t port;    /* the --listen port, or 0 for any free port */
     uid_t users[USERS_MAX];
     size_t users_count;
     struct state state;
@@ -62,16 +69,17 @@ struct guard {
     struct job job;
     struct event *signals;
     struct event *timer;
-    enum { BEFORE, WHILE, AFTER } phase; /* of the command */
-    bool may_stop;                       /* a signal ends what we wait for */
-    bool adopted;                        /* another guard has started it */
+    /* whether the command is yet to start, is running or has exited */
+    enum { BEFORE, WHILE, AFTER } phase;
+    bool may_stop; /* A signal may interrupt the current wait. */
+    bool adopted;  /* The command was started by an earlier guard process. */
     /* job_finish() has not been called yet. */
     bool running;
     int status;
-    int signal; /* the last one that asked us, or 0 */
+    int signal; /* the last signal received, or 0 */
 };
 
-/* ---- what the user says -------------------------------------------------- */
+/* ---- Options ---- */
 
 static bool parse_listen(const char *text, uint16_t *port)
 {
@@ -132,8 +140,9 @@ static int take_users(struct guard *guard, const char *names)
     return status;
 }
 
-/* As after a forgotten --servers. Other names of it show when they are dialled.
- */
+/* Returns true if the server list contains the relay's own address, which
+ * happens if --servers was omitted. Other aliases of that address are detected
+ * when the relay connects. */
 static bool is_own_server(const struct guard *guard)
 {
     size_t count;
@@ -178,7 +187,8 @@ static int take_options(struct guard *guard)
     return take_users(guard, cli_value(guard->args, CLI_OPTION_USERS));
 }
 
-/* TLS and logins, which the relay adds. */
+/* Prepares the TLS settings and credentials that the relay adds to the
+ * command's connections. */
 static int take_access(struct guard *guard)
 {
     struct cli *cli = guard->cli;
@@ -202,14 +212,16 @@ static int take_access(struct guard *guard)
     return CLI_OK;
 }
 
-/* By default the file has the command's name. */
+/* Opens the state file. Unless --state is given, the file is named after the
+ * command. */
 static int open_state(struct guard *guard)
 {
     const char *given = cli_value(guard->args, GUARD_STATE);
     const char *command = guard->args->command[0];
     const char *slash = strrchr(command, '/');
     const char *last = slash == NULL ? command : slash + 1;
-    /* What has no name cannot be executed, which is said later. */
+    /* Use a placeholder if the command has no usable name. Starting such a
+     * command fails later with its own error. */
     char *name =
         text_printf("guard/%s", last[strspn(last, ".")] == '\0' ? "_" : last);
     char *path = given == NULL ? cli_own_file(name) : mem_copy_text(given);
@@ -231,7 +243,7 @@ static int open_state(struct guard *guard)
     return status;
 }
 
-/* ---- signals and the end of processes ------------------------------------ */
+/* ---- Signals and process exits ---- */
 
 static void stop_loop(void *arg)
 {
@@ -259,7 +271,8 @@ static bool reap_others(const struct guard *guard)
     }
 }
 
-/* The keeper of another guard, or the command itself if that is gone, too. */
+/* Returns the PID of an adopted command's reaper process, or of the command
+ * itself if the reaper has exited. Returns -1 if neither is running. */
 static pid_t adopted_process(const struct guard *guard)
 {
     for (size_t i = 0; i < SESSION_FILE_PROCESSES; i++) {
@@ -326,10 +339,14 @@ static void take_signals(struct guard *guard)
     timer_set(guard->signals, SUPERVISOR_POLL_MS);
 }
 
-/* ---- the command --------------------------------------------------------- */
+/* ---- Starting the command ---- */
 
-/* What the program gives to its client. Java's waits a second before it tries a
- * single address again, and Apache's in C does not take that of IPv6. */
+/* Returns the CORRAL_SERVERS setting that points the command at the relay. The
+ * caller must free the result.
+ *
+ * The relay is listed twice, because the Java client waits one second before
+ * retrying a single address. The second entry is "localhost" because
+ * ZooKeeper's C client does not accept an IPv6 address there. */
 static char *servers_variable(const struct guard *guard)
 {
     struct slice chroot = hosts_chroot(guard->hosts);
@@ -339,9 +356,10 @@ static char *servers_variable(const struct guard *guard)
                        port, (int)chroot.len, (const char *)chroot.ptr);
 }
 
-/* The command needs no secret of ours, and its way to the relay is plain.
- * WATCHDOG_PID would tell the command that the watchdog is meant for the guard.
- */
+/* Returns true if a variable must be removed from the command's environment.
+ * The command needs none of the guard's credentials or TLS settings, because it
+ * connects to the relay in plaintext. WATCHDOG_PID would tell the command that
+ * the watchdog is meant for the guard. */
 static bool is_hidden_variable(const char *variable)
 {
     char watchdog[32];
@@ -377,7 +395,7 @@ static int start_command(struct guard *guard)
     return status;
 }
 
-/* ---- the phases ---------------------------------------------------------- */
+/* ---- Lifecycle ---- */
 
 static void warn(void *arg, const char *text)
 {
@@ -425,7 +443,8 @@ static int start_notify_relay(struct guard *guard)
                                 strerror(err));
 }
 
-/* Ends what the file has. False: some are left, as no server has answered. */
+/* Closes the sessions that are recorded in the state file. Returns false if
+ * some remain because no server replied in time. */
 static bool end_sessions(struct guard *guard)
 {
     if (guard->state.file.count > 0) {
@@ -455,7 +474,8 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-/* Ends the last run's sessions, and makes the file this run's. */
+/* Closes the sessions that the previous run left behind, and initializes the
+ * state file for this run. */
 static int prepare(struct guard *guard)
 {
     struct session_file *file = &guard->state.file;
@@ -492,18 +512,22 @@ static int prepare(struct guard *guard)
                            strerror(errno));
 }
 
-/* The relay needs two for each connection. The command keeps its own limit. */
+/* Raises the limit on open files, because the relay needs two descriptors per
+ * connection. The command has already started, so it keeps its original
+ * limit. */
 static void allow_descriptors(void)
 {
     struct rlimit limit;
 
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
         limit.rlim_cur = limit.rlim_max;
-        (void)setrlimit(RLIMIT_NOFILE, &limit); /* else with fewer */
+        /* On failure, continue with the lower limit. */
+        (void)setrlimit(RLIMIT_NOFILE, &limit);
     }
 }
 
-/* Until the whole tree is gone. */
+/* Starts or adopts the command, and relays its connections until all of its
+ * processes have exited. */
 static int run_command(struct guard *guard)
 {
     int status = CLI_OK;
@@ -522,7 +546,8 @@ static int run_command(struct guard *guard)
         relay_open(guard->relay);
         timer_set(guard->timer, LOOK_MS);
     } else {
-        (void)state_save(&guard->state); /* the relay warns if that fails */
+        /* The result is ignored because the relay warns if saving fails. */
+        (void)state_save(&guard->state);
         relay_end_sessions(guard->relay, INT32_MAX, open_relay, guard);
     }
     (void)event_base_dispatch(guard->base);
@@ -531,6 +556,7 @@ static int run_command(struct guard *guard)
     return CLI_OK;
 }
 
+/* Closes the command's sessions after the optional --release-delay. */
 static void release(struct guard *guard)
 {
     if (guard->args->delay_ms > 0) {
@@ -540,7 +566,9 @@ static void release(struct guard *guard)
         (void)event_base_dispatch(guard->base);
         guard->may_stop = false;
         if (guard->signal != 0) {
-            return; /* in a hurry: the time-outs do it, or the next start */
+            /* A signal interrupted the delay. Leave the sessions to expire, or
+             * to be closed by the next run. */
+            return;
         }
     }
     if (!end_sessions(guard)) {

@@ -1,5 +1,6 @@
-/* line: who holds a lock, since when, and who waits; the same for those who
- * wait for it themselves. */
+/* Implements "corral line", which lists the holders and waiters of a lock, and
+ * "corral revoke". Also tells a user who is waiting for a lock who currently
+ * holds it. */
 #include "tools/corral/recipes/lock_queue.h"
 
 #include <inttypes.h>
@@ -16,9 +17,11 @@
 
 enum { DATA_SHOWN = 200 };
 
-/* ---- who it is ----------------------------------------------------------- */
+/* ---- Describing a client ---- */
 
-/* As it says itself, then as whom the servers know it. */
+/* Appends a description of the lock znode's owner: the text that the owner
+ * stored in the znode, followed by its authenticated identities if they are
+ * known. */
 static void put_who(struct buf *out, const struct corral_result *node,
                     const struct listed_session *session)
 {
@@ -47,15 +50,17 @@ static int64_t session_of(const struct corral_result *node)
     return node->stat == NULL ? 0 : node->stat->ephemeral_owner;
 }
 
-/* ---- line ---------------------------------------------------------------- */
+/* ---- corral line ---- */
 
-/* The sessions of all servers. False: *why not, for people. */
+/* Fetches the sessions of all servers, and returns false on failure. If any
+ * client addresses are unavailable, sets *why to a message for the user. */
 static bool ask_sessions(struct cli *cli, struct session_list *list,
                          const char **why)
 {
     struct corral_result *page = NULL;
     struct reports reports;
-    /* Others are not asked in vain: one may be down. */
+    /* Check the permission on the connected server first, to avoid waiting
+     * needlessly for another server that is down. */
     int code =
         client_report_wait(cli->client, ZK_OP_SESSIONS, NULL, NULL, &page);
 
@@ -115,7 +120,7 @@ static void put_json(const char *name, const struct corral_result *node,
     cli_put_json(&json);
 }
 
-/* What to do when the first holder hangs. */
+/* Prints a hint about how to free the lock if its first holder hangs. */
 static void put_advice(const struct cli *cli, const char *path,
                        const struct corral_result *line)
 {
@@ -170,9 +175,11 @@ int cli_line_list(struct cli *cli, const struct cli_args *args)
     return status;
 }
 
-/* ---- revoke -------------------------------------------------------------- */
+/* ---- corral revoke ---- */
 
-/* The node of a holder that was asked no longer says who it is: says it now. */
+/* Asks the holder to release the lock, and prints who the holder is. The wait
+ * queue is read first, because the request overwrites the holder's description
+ * in its znode. */
 int cli_line_revoke(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
@@ -194,9 +201,10 @@ int cli_line_revoke(struct cli *cli, const struct cli_args *args)
     return status;
 }
 
-/* ---- for those who wait -------------------------------------------------- */
+/* ---- Progress messages for waiting commands ---- */
 
-/* False: nobody holds, as it is changing hands. */
+/* Appends a description of the lock's holder. Returns false if there is no
+ * holder, for example while the lock is being handed over. */
 static bool put_holder(struct buf *who, const struct corral_result *line)
 {
     size_t holders = 0;
@@ -237,6 +245,8 @@ int line_give_up(struct cli *cli, struct corral *client, const char *path)
     return status;
 }
 
+/* Sends the holder's description and znode path to the main thread. If both are
+ * NULL, the holder has changed and must be looked up again. */
 static void post(struct cli *cli, const char *who, const char *node)
 {
     struct mail mail = {.type = MAIL_HOLDER,
@@ -247,7 +257,7 @@ static void post(struct cli *cli, const char *who, const char *node)
     mail_send(&cli->mailbox, &mail);
 }
 
-/* On the client's thread, as the next two. */
+/* This callback and the next two run on the client's thread. */
 static void on_line(void *arg, const struct corral_result *line)
 {
     struct buf who = {0};

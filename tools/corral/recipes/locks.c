@@ -1,4 +1,6 @@
-/* lock, semaphore and elect: run commands while something is held. */
+/* Implements the commands lock, semaphore and elect, which acquire a lock, a
+ * lease or leadership, and hold it while a command runs or until they are
+ * interrupted. */
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -41,7 +43,7 @@ static const struct cli_option semaphore_options[] = {
     {0}};
 static const struct cli_option elect_options[] = {CLAIM_OPTIONS, {0}};
 
-/* A claim, from the command line to its release. */
+/* The state of one lock, semaphore or elect command. */
 struct hold {
     struct cli *cli;
     const struct cli_args *args;
@@ -64,8 +66,8 @@ void cli_post_changed(void *arg, int code)
               &(struct mail){.type = MAIL_CHANGED, .code = code});
 }
 
-/* Releases and waits for this number of MAIL_DONE: of the release, and of an
- * acquire that it cancels. */
+/* Releases the lock and waits for the given number of MAIL_DONE events: one for
+ * the release, and one more if the release cancels an acquisition. */
 static int give_up(struct hold *hold, int ends)
 {
     struct cli *cli = hold->cli;
@@ -85,8 +87,11 @@ static int give_up(struct hold *hold, int ends)
                : cli_fail(cli, code, "release", hold->args->words[0]);
 }
 
-/* client: waiting ends with its session; may be NULL. what: shown to people
- * when it takes a while; may be NULL. news: names who holds it; may be NULL. */
+/* Waits for MAIL_DONE and returns its code, or INT_MIN if a signal arrives.
+ *
+ * The last three arguments may be NULL. If client is set, the wait ends when
+ * its session must have expired. what names the resource in a progress message
+ * for long waits, and news reports who holds it. */
 static int wait_done(struct cli *cli, const struct corral *client,
                      const char *what, struct line_news *news)
 {
@@ -112,8 +117,8 @@ static int wait_done(struct cli *cli, const struct corral *client,
                 return code;
             }
         }
-        /* The servers have ended a session a third of the time-out after it
-         * counts as lost. */
+        /* The servers expire a session one third of the timeout after the
+         * client considers it lost. */
         if (client != NULL && (left > 0 || end == INT64_MAX)) {
             end = now + left + corral_timeout_ms(client) / 3;
         }
@@ -158,11 +163,12 @@ static int acquire(struct hold *hold)
         if (code == CORRAL_OK) {
             code = wait_done(cli, NULL, path, &news);
         }
-        /* The place in the queue was lost: queue again at the end. */
+        /* If the position in the wait queue was lost, queue again at the
+         * end. */
     } while (code == CORRAL_LOST &&
              (hold->args->wait_ms < 0 || clock_monotonic_ms() < end));
     line_news_finish(&news);
-    /* A signal may have come in the same moment. */
+    /* A signal may have arrived just as the lock was acquired. */
     if (code == CORRAL_OK && !cli_interrupted(cli)) {
         return CLI_OK;
     }
@@ -237,7 +243,8 @@ static void put_hold(const struct hold *hold, const char *event)
     (void)fflush(stdout);
 }
 
-/* Without a command: holds until we are asked to end, or it is lost. */
+/* Holds the lock without running a command, until a signal arrives or the lock
+ * is lost or revoked. */
 static int wait_held(struct hold *hold)
 {
     struct cli *cli = hold->cli;
@@ -250,7 +257,8 @@ static int wait_held(struct hold *hold)
 
         if (!corral_claim_held(hold->claim) || left <= 0) {
             put_hold(hold, "lost");
-            (void)corral_claim_held(hold->claim); /* sets the reason */
+            /* This call sets the error reason that cli_fail() prints. */
+            (void)corral_claim_held(hold->claim);
             return cli_fail(cli, CORRAL_LOST, hold->args->name,
                             hold->args->words[0]);
         }
@@ -303,8 +311,8 @@ static int run_hold(struct hold *hold, const struct corral_claim_options *given)
     status = acquire(hold);
     if (status == CLI_OK) {
         status = hold->args->command != NULL ? run_held(hold) : wait_held(hold);
-        /* After a loss the node is removed when servers can be reached; nobody
-         * waits for that. */
+        /* Do not wait for the release of a lost lock. The library deletes its
+         * znode once a server is reachable again. */
         if (status != CLI_LOST) {
             int freed = give_up(hold, 1);
 
@@ -316,14 +324,14 @@ static int run_hold(struct hold *hold, const struct corral_claim_options *given)
     return status;
 }
 
-/* ---- acquire */
+/* ---- Waiting for a release ---- */
 
 int cli_wait_gone(struct cli *cli, const struct corral *client)
 {
     return wait_done(cli, client, NULL, NULL);
 }
 
-/* ---- the commands -------------------------------------------------------- */
+/* ---- Commands ---- */
 
 const char *const cli_layouts[] = {
     [CORRAL_LAYOUT_KAZOO] = "kazoo", [CORRAL_LAYOUT_CURATOR] = "curator", NULL};

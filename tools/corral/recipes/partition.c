@@ -1,4 +1,6 @@
-/* partition: runs a command for each share that is ours, while it is ours. */
+/* Implements "corral partition", which divides numbered partitions (called
+ * shares in the API) among the members of a group, and runs a command for each
+ * partition while this member owns it. */
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -15,15 +17,17 @@
 #include "tools/corral/text.h"
 
 enum {
-    AGAIN_MS = 1000 /* before a command that has ended is started again */
+    /* the delay before a command that has exited is restarted */
+    AGAIN_MS = 1000
 };
 
-/* One share. */
+/* The local state of one partition. */
 struct part {
-    bool ours;  /* its command should run */
-    bool asked; /* give it up when the command has ended */
+    bool ours; /* This member owns the partition, so its command should run. */
+    /* The partition must be handed over once its command has exited. */
+    bool asked;
     bool running;
-    int64_t start_at; /* by clock_monotonic_ms() */
+    int64_t start_at; /* the earliest restart time, by clock_monotonic_ms() */
     struct job job;
 };
 
@@ -36,8 +40,8 @@ struct parts {
     int count, running;
     struct supervisor supervisor;
     int null_fd;
-    int over;   /* the code that ended it, or CORRAL_OK */
-    int status; /* exit status, when stopping */
+    int over;   /* the error that ended the membership, or CORRAL_OK */
+    int status; /* the exit status to return after stopping */
     bool stopping;
 };
 
@@ -50,7 +54,8 @@ static void post_share(void *arg, enum corral_share_change change, int share)
                                             .number = share});
 }
 
-/* With a command, only its output goes to stdout. */
+/* Prints a change of ownership. Prints nothing if a command is given, because
+ * standard output then belongs to the command. */
 static void put_change(const struct parts *parts, int change, int number)
 {
     static const char *const events[] = {"taken", "given", "lost"};
@@ -135,7 +140,9 @@ static void start(struct parts *parts, int number)
     int status;
 
     if (token == 0 || corral_time_left_ms(parts->client) <= 0) {
-        return; /* its mail will come */
+        /* The partition was lost, and the event that reports this will
+         * follow. */
+        return;
     }
     env[0] = text_printf("CORRAL_SHARE=%d", number);
     env[1] = text_printf("CORRAL_SHARES=%d", parts->count);
@@ -156,10 +163,12 @@ static void start(struct parts *parts, int number)
 static void give(struct parts *parts, int number)
 {
     parts->items[number].asked = false;
-    /* If it is lost meanwhile, that is fine, too. */
+    /* Errors are ignored, because losing the partition has the same effect. */
     (void)corral_partition_give(parts->partition, number, NULL, NULL);
 }
 
+/* Reaps the partition's command if it has exited, and then hands the partition
+ * over or restarts the command as needed. */
 static void watch_part(struct parts *parts, int number)
 {
     struct part *part = &parts->items[number];

@@ -1,5 +1,5 @@
-/* Commands for recipes: queues, members, counters. Locks are in claims.c,
- * barriers in barriers.c. */
+/* Implements the commands for queues, group membership and counters. Locks are
+ * in locks.c, and barriers are in barriers.c. */
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -31,7 +31,7 @@ static const struct cli_option join_options[] = {
     {0}};
 static const struct cli_option counter_options[] = {CLI_LAYOUT_OPTION(""), {0}};
 
-/* ---- queues -------------------------------------------------------------- */
+/* ---- Queues ---- */
 
 static int open_queue(struct cli *cli, const char *path,
                       struct corral_queue **queue)
@@ -100,7 +100,8 @@ static void post_item(void *arg, int code, struct corral_item *item)
               &(struct mail){.type = MAIL_ITEM, .code = code, .pointer = item});
 }
 
-/* *item is NULL if there was none; then the exit status says why. */
+/* Waits for the next queue item and returns an exit status. On failure or
+ * timeout, *item is NULL. */
 static int take_item(struct cli *cli, const struct cli_args *args,
                      struct corral_queue *queue, struct corral_item **item)
 {
@@ -124,7 +125,8 @@ static int take_item(struct cli *cli, const struct cli_args *args,
             }
         }
         if ((cli_wait(cli, -1, -1) & CLI_WAKE_SIGNAL) != 0) {
-            /* Closing the queue ends the call. */
+            /* The caller cancels the pending request by destroying the
+             * queue. */
             return cli_signalled(cli, cli->signal);
         }
     }
@@ -136,7 +138,8 @@ static bool is_item_held(const void *item)
     return corral_item_held(item);
 }
 
-/* The item's data as a file to read from; -1: there is none. */
+/* Returns an in-memory file that contains the item's data, or -1 on failure.
+ * The caller must close the descriptor. */
 static int data_file(struct cli *cli, const struct corral_item *item)
 {
     size_t len;
@@ -201,8 +204,8 @@ static int put_item(struct cli *cli, const struct corral_item *item)
     return CLI_OK;
 }
 
-/* Waits until the item is finished or returned. *open: no answer came, but one
- * may still come. */
+/* Waits until the item has been finished or returned to the queue. Sets *open
+ * if the wait ended while the reply was still outstanding. */
 static int end_item(struct cli *cli, const struct cli_args *args,
                     const char *what, bool *open)
 {
@@ -216,7 +219,9 @@ static int end_item(struct cli *cli, const struct cli_args *args,
                            : cli_fail(cli, code, what, args->words[0]);
 }
 
-/* Takes over item: finishes it if its work succeeded, else returns it. */
+/* Prints the item or runs the command on it, and takes ownership of the item.
+ * Removes the item from the queue on success, and otherwise returns it to the
+ * queue. */
 static int work_on(struct cli *cli, const struct cli_args *args,
                    struct corral_item *item, bool *open)
 {
@@ -224,7 +229,8 @@ static int work_on(struct cli *cli, const struct cli_args *args,
                                        : run_with_item(cli, args, item);
 
     if (status == CLI_LOST) {
-        /* It is returned when servers can be reached; nobody waits for that. */
+        /* Do not wait. The library returns the item once a server is reachable
+         * again. */
         (void)corral_item_return(item, NULL, NULL);
         return status;
     }
@@ -237,7 +243,8 @@ static int work_on(struct cli *cli, const struct cli_args *args,
     return end_item(cli, args, "queue take: finish", open);
 }
 
-/* After the queue has closed and reported all its items. */
+/* Returns any items that are still in the mailbox to the queue. Must be called
+ * after the queue is destroyed, when no more items can arrive. */
 static void return_unread(struct cli *cli)
 {
     struct mail *mail;
@@ -272,7 +279,8 @@ static int run_take(struct cli *cli, const struct cli_args *args)
     corral_queue_destroy(queue);
     return_unread(cli);
     if (open) {
-        /* Closing continues; its mail must not reach the next command. */
+        /* A request is still outstanding. Close the client so that its result
+         * cannot reach the shell's next command. */
         cli_client_end(cli);
     }
     if (status == CLI_TIMED_OUT) {
@@ -283,7 +291,7 @@ static int run_take(struct cli *cli, const struct cli_args *args)
     return status;
 }
 
-/* ---- members ------------------------------------------------------------- */
+/* ---- Group membership ---- */
 
 static void put_membership(struct cli *cli, const struct cli_args *args,
                            int code)
@@ -308,8 +316,8 @@ static void put_membership(struct cli *cli, const struct cli_args *args,
     (void)fflush(stdout);
 }
 
-/* Waits until we are asked to end, the session ends or, with stop_when_in, we
- * are a member. */
+/* Reports membership changes until a signal arrives or the session ends. If
+ * stop_when_in is true, also returns as soon as the group has been joined. */
 static int wait_as_member(struct cli *cli, const struct cli_args *args,
                           bool stop_when_in)
 {
@@ -496,7 +504,7 @@ static int run_group_watch(struct cli *cli, const struct cli_args *args)
     return status;
 }
 
-/* ---- counters ------------------------------------------------------------ */
+/* ---- Counters ---- */
 
 static int run_counter(struct cli *cli, const struct cli_args *args)
 {

@@ -1,4 +1,6 @@
-/* What the commands for recipes share. */
+/* Declares the commands and helpers that the CLI's recipes share. Library
+ * callbacks run on the client's thread and post events to the CLI's mailbox,
+ * and the main thread waits for those events or for a signal. */
 #ifndef CORRAL_TOOLS_CORRAL_RECIPES_RECIPES_H
 #define CORRAL_TOOLS_CORRAL_RECIPES_RECIPES_H
 
@@ -19,20 +21,23 @@ int cli_barrier_lift(struct cli *cli, const struct cli_args *args);
 int cli_barrier_await(struct cli *cli, const struct cli_args *args);
 int cli_barrier_enter(struct cli *cli, const struct cli_args *args);
 int cli_barrier_leave(struct cli *cli, const struct cli_args *args);
-/* Leaves barriers that the shell entered and did not leave. */
+/* Leaves all barriers that the interactive shell has entered and not yet
+ * left. */
 void cli_barriers_forget(struct cli *cli);
 
 int cli_partition(struct cli *cli, const struct cli_args *args);
 
-/* Waits for MAIL_DONE and gives its code; INT_MIN: a signal asks us to end. At
- * a terminal it says what it waits for. */
+/* Waits for MAIL_DONE and returns its code, or INT_MIN if a termination signal
+ * arrives. During a long wait, prints a message that names what if standard
+ * error is a terminal. */
 int cli_wait_done(struct cli *cli, const char *what);
-/* The same for a call that only an answer ends: waits no longer than the
- * session lasts without answers. CONNECTION_LOSS: none came. */
+/* Like cli_wait_done(), for an operation that has no timeout of its own.
+ * Returns CORRAL_CONNECTION_LOSS if no reply arrives before the session must
+ * have expired. */
 int cli_wait_gone(struct cli *cli, const struct corral *client);
-/* A corral_code_fn that sends MAIL_DONE; arg is the cli. */
+/* A corral_code_fn that posts MAIL_DONE. arg is the struct cli. */
 void cli_post_done(void *arg, int code);
-/* The same with MAIL_CHANGED. */
+/* A corral_code_fn that posts MAIL_CHANGED. arg is the struct cli. */
 void cli_post_changed(void *arg, int code);
 
 #endif

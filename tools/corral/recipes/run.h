@@ -4,7 +4,7 @@
 
 #include "tools/corral/recipes/supervisor.h"
 
-/* What must stay held while the command runs. */
+/* Describes the resource that must remain held while the command runs. */
 struct cli_holding {
     bool (*held)(const void *arg);
     const void *arg;

@@ -28,6 +28,8 @@ static struct job *job_at(struct list *link)
     return LIST_ENTRY(link, struct job, link);
 }
 
+/* Returns true if jobs are killed when this process dies, which is the case in
+ * every mode except SUPERVISE_GUARD. */
 static bool is_bound(const struct supervisor *supervisor)
 {
     return supervisor->mode != SUPERVISE_GUARD;
