@@ -31,6 +31,7 @@ server_libserver_a_SOURCES = \
 	server/log/line_writer.c server/log/line_writer.h \
 	server/log/log_writer.c server/log/log_writer.h \
 	server/loop.c server/loop.h server/loop_input.h \
+	server/loop_internal.h server/loop_status.c \
 	server/members.c server/members.h \
 	server/members_file.c \
 	server/maintenance/new_ensemble.c server/maintenance/new_ensemble.h \

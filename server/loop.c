@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <event2/event.h>
 #include <event2/event_struct.h>
-#include <limits.h>
 #include <string.h>
 
 #include "base/bytes.h"
@@ -28,6 +27,7 @@
 #include "server/log/event_log.h"
 #include "server/log/slow_steps.h"
 #include "server/loop_input.h"
+#include "server/loop_internal.h"
 #include "server/members.h"
 #include "server/migrate/cluster.h"
 #include "server/migrate/migrate.h"
@@ -57,67 +57,6 @@
  * leader after their timeout. */
 #define CLOSE_SESSIONS_MS_MAX 500
 #define HAND_OVER_MS_MAX 1000
-
-/* Tracks the work done in the current wake-up, which ends at any of the limits
- * above. */
-struct wakeup {
-    bool fresh; /* the clocks have been read in this wake-up */
-    bool full, half_full;
-    unsigned frames, inputs;
-    int64_t began_us;
-};
-
-/* State for detecting that the process or the machine was suspended. */
-struct sleep {
-    int64_t tick_due_ms;
-    int64_t suspended_ms; /* total time the machine has been suspended */
-    /* clients are not read until this time; see DOUBT_MS */
-    int64_t doubt_until_ms;
-};
-
-/* The progress of a shutdown. Each time is monotonic, and is 0 until its phase
- * begins. */
-struct end {
-    int64_t ending_since_ms, handing_over_since_ms;
-    bool stopping;
-};
-
-struct loop {
-    struct config *config; /* modified only by members_follow() */
-    struct event_base *base;
-    struct event tick;
-    struct due due;
-    struct oracle oracle;
-    struct replica *replica;
-    struct disk *disk;
-    struct history_thread *history;
-    struct net_client *clients;
-    struct net_peer *peers; /* NULL if standalone or migrating */
-    /* replaces peers during a migration, otherwise NULL */
-    struct migrate *migrate;
-    struct members_file *members_file;
-    struct web *web;   /* the HTTP listeners during loop_run(), or NULL */
-    struct sasl *sasl; /* NULL if SASL is not configured */
-    struct admin_state admin;
-    struct replica_effects effects;
-    struct store_op *ops; /* operations to submit to the disk thread */
-    size_t ops_count, ops_capacity;
-
-    struct wakeup wakeup;
-    int64_t now_ms, wall_ms; /* the most recent clock readings */
-    struct steps steps;
-    struct sleep sleep;
-    struct waiting waiting;
-    struct service_status service_status;
-    struct watchdog *watchdog; /* exists only during loop_run() */
-    struct end end;
-    bool joins; /* the data gets cluster_id as its new id when the loop stops */
-    struct restart_state *left;
-    uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
-    int failure;          /* 0, or an ERR_* value that has been logged */
-    loop_ready_fn *ready; /* set to NULL once it has been called */
-    void *ready_arg;
-};
 
 bool loop_restarts(const struct loop *loop)
 {
@@ -732,91 +671,4 @@ void loop_close_client(struct loop *loop, uint64_t conn_id, const char *why)
     net_client_stop(loop->clients, conn_id);
     loop_input(loop, &input);
     net_client_drop(loop->clients, conn_id, why);
-}
-
-/* ---- status queries ---- */
-
-void loop_view(struct loop *loop, struct loop_view *view)
-{
-    int clients_days = net_client_certificate_days(loop->clients);
-    int peers_days = net_peer_certificate_days(loop->peers);
-    int days = clients_days < peers_days ? clients_days : peers_days;
-    struct store_space space;
-
-    disk_space(loop->disk, &space);
-    *view = (struct loop_view){
-        .config = loop->config,
-        .replica = loop->replica,
-        .client_port = net_client_port(loop->clients),
-        .clients = net_client_count(loop->clients),
-        .disk_free_bytes = space.free_bytes,
-        .disk_queued = disk_queued(loop->disk),
-        .disk_slow = disk_slow_batches(loop->disk),
-        .disk_sync_ms = disk_sync_ms(loop->disk),
-        .slow_steps = loop->steps.slow,
-        .audit_lost = audit_lost(),
-        .uses_tls = days != INT_MAX,
-        .certificate_days = days,
-    };
-    waiting_view(&loop->waiting, loop->peers, loop->now_ms, view);
-    net_client_memory(loop->clients, &view->client_memory);
-    history_thread_status(loop->history, &view->history);
-    store_stats(disk_store(loop->disk), &view->store);
-}
-
-void loop_client_address(const struct loop *loop, uint64_t conn_id, char *text,
-                         size_t size)
-{
-    net_client_address(loop->clients, conn_id, text, size);
-}
-
-bool loop_peer_info(const struct loop *loop, size_t member_index,
-                    struct net_peer_info *info)
-{
-    return net_peer_info(loop->peers, member_index, info);
-}
-
-bool loop_migrate_view(const struct loop *loop, struct migrate_view *view)
-{
-    return migrate_look(loop->migrate, view);
-}
-
-bool loop_has_migrated(const struct loop *loop)
-{
-    uint8_t id[PEER_CLUSTER_ID_SIZE];
-
-    /* the id is set even during recovery */
-    (void)inspect_cluster_id(loop->replica, id);
-    return cluster_has_joined(id);
-}
-
-uint32_t loop_move_attempt(const struct loop *loop)
-{
-    uint8_t id[PEER_CLUSTER_ID_SIZE];
-
-    (void)inspect_cluster_id(loop->replica, id);
-    return cluster_attempt(id);
-}
-
-int loop_migrate_order(struct loop *loop, struct slice order,
-                       char why[LOOP_WHY_SIZE])
-{
-    return migrate_order(loop, loop->migrate, order, why);
-}
-
-void loop_join_cluster(struct loop *loop, const uint8_t *id)
-{
-    memcpy(loop->cluster_id, id, sizeof(loop->cluster_id));
-    loop->joins = true;
-    loop->end.stopping = true;
-}
-
-struct admin_state *loop_admin(struct loop *loop)
-{
-    return &loop->admin;
-}
-
-int64_t loop_now_ms(const struct loop *loop)
-{
-    return loop->now_ms;
 }

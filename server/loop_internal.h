@@ -1,0 +1,78 @@
+/* The state of the event loop. Only loop.c and loop_status.c include this
+ * header. */
+#ifndef CORRAL_SERVER_LOOP_INTERNAL_H
+#define CORRAL_SERVER_LOOP_INTERNAL_H
+
+#include <event2/event_struct.h>
+
+#include "replica/replica.h"
+#include "server/admin/admin.h"
+#include "server/deferred_timer.h"
+#include "server/log/slow_steps.h"
+#include "server/loop.h"
+#include "server/process/oracle.h"
+#include "server/process/service_status.h"
+#include "server/process/waiting.h"
+
+/* Tracks the work done in the current wake-up, which ends at any of the limits
+ * in loop.c. */
+struct wakeup {
+    bool fresh; /* the clocks have been read in this wake-up */
+    bool full, half_full;
+    unsigned frames, inputs;
+    int64_t began_us;
+};
+
+/* State for detecting that the process or the machine was suspended. */
+struct sleep {
+    int64_t tick_due_ms;
+    int64_t suspended_ms; /* total time the machine has been suspended */
+    /* clients are not read until this time; see DOUBT_MS */
+    int64_t doubt_until_ms;
+};
+
+/* The progress of a shutdown. Each time is monotonic, and is 0 until its phase
+ * begins. */
+struct end {
+    int64_t ending_since_ms, handing_over_since_ms;
+    bool stopping;
+};
+
+struct loop {
+    struct config *config; /* modified only by members_follow() */
+    struct event_base *base;
+    struct event tick;
+    struct due due;
+    struct oracle oracle;
+    struct replica *replica;
+    struct disk *disk;
+    struct history_thread *history;
+    struct net_client *clients;
+    struct net_peer *peers; /* NULL if standalone or migrating */
+    /* replaces peers during a migration, otherwise NULL */
+    struct migrate *migrate;
+    struct members_file *members_file;
+    struct web *web;   /* the HTTP listeners during loop_run(), or NULL */
+    struct sasl *sasl; /* NULL if SASL is not configured */
+    struct admin_state admin;
+    struct replica_effects effects;
+    struct store_op *ops; /* operations to submit to the disk thread */
+    size_t ops_count, ops_capacity;
+
+    struct wakeup wakeup;
+    int64_t now_ms, wall_ms; /* the most recent clock readings */
+    struct steps steps;
+    struct sleep sleep;
+    struct waiting waiting;
+    struct service_status service_status;
+    struct watchdog *watchdog; /* exists only during loop_run() */
+    struct end end;
+    bool joins; /* the data gets cluster_id as its new id when the loop stops */
+    struct restart_state *left;
+    uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
+    int failure;          /* 0, or an ERR_* value that has been logged */
+    loop_ready_fn *ready; /* set to NULL once it has been called */
+    void *ready_arg;
+};
+
+#endif

@@ -1,0 +1,100 @@
+/* Gives the administrative commands access to the state of the event loop and
+ * of its components. All functions run on the loop's thread. */
+#include <limits.h>
+#include <string.h>
+
+#include "replica/inspect.h"
+#include "server/clients/clients.h"
+#include "server/disk.h"
+#include "server/history_thread.h"
+#include "server/log/audit.h"
+#include "server/loop_input.h"
+#include "server/loop_internal.h"
+#include "server/migrate/cluster.h"
+#include "server/migrate/migrate.h"
+#include "server/peers/peers.h"
+
+void loop_view(struct loop *loop, struct loop_view *view)
+{
+    int clients_days = net_client_certificate_days(loop->clients);
+    int peers_days = net_peer_certificate_days(loop->peers);
+    int days = clients_days < peers_days ? clients_days : peers_days;
+    struct store_space space;
+
+    disk_space(loop->disk, &space);
+    *view = (struct loop_view){
+        .config = loop->config,
+        .replica = loop->replica,
+        .client_port = net_client_port(loop->clients),
+        .clients = net_client_count(loop->clients),
+        .disk_free_bytes = space.free_bytes,
+        .disk_queued = disk_queued(loop->disk),
+        .disk_slow = disk_slow_batches(loop->disk),
+        .disk_sync_ms = disk_sync_ms(loop->disk),
+        .slow_steps = loop->steps.slow,
+        .audit_lost = audit_lost(),
+        .uses_tls = days != INT_MAX,
+        .certificate_days = days,
+    };
+    waiting_view(&loop->waiting, loop->peers, loop->now_ms, view);
+    net_client_memory(loop->clients, &view->client_memory);
+    history_thread_status(loop->history, &view->history);
+    store_stats(disk_store(loop->disk), &view->store);
+}
+
+void loop_client_address(const struct loop *loop, uint64_t conn_id, char *text,
+                         size_t size)
+{
+    net_client_address(loop->clients, conn_id, text, size);
+}
+
+bool loop_peer_info(const struct loop *loop, size_t member_index,
+                    struct net_peer_info *info)
+{
+    return net_peer_info(loop->peers, member_index, info);
+}
+
+bool loop_migrate_view(const struct loop *loop, struct migrate_view *view)
+{
+    return migrate_look(loop->migrate, view);
+}
+
+bool loop_has_migrated(const struct loop *loop)
+{
+    uint8_t id[PEER_CLUSTER_ID_SIZE];
+
+    /* the id is set even during recovery */
+    (void)inspect_cluster_id(loop->replica, id);
+    return cluster_has_joined(id);
+}
+
+uint32_t loop_move_attempt(const struct loop *loop)
+{
+    uint8_t id[PEER_CLUSTER_ID_SIZE];
+
+    (void)inspect_cluster_id(loop->replica, id);
+    return cluster_attempt(id);
+}
+
+int loop_migrate_order(struct loop *loop, struct slice order,
+                       char why[LOOP_WHY_SIZE])
+{
+    return migrate_order(loop, loop->migrate, order, why);
+}
+
+void loop_join_cluster(struct loop *loop, const uint8_t *id)
+{
+    memcpy(loop->cluster_id, id, sizeof(loop->cluster_id));
+    loop->joins = true;
+    loop->end.stopping = true;
+}
+
+struct admin_state *loop_admin(struct loop *loop)
+{
+    return &loop->admin;
+}
+
+int64_t loop_now_ms(const struct loop *loop)
+{
+    return loop->now_ms;
+}
