@@ -20,6 +20,8 @@ IDLE = ['chrt', '--idle', '0', 'sh', '-c',
         '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec "$@"', 'idle']
 # The shell reports a missing program in the log, with exit status 127.
 NORMAL = ['sh', '-c', 'exec "$@"', 'runtests']
+# Tests send these signals, which nohup and background shells leave ignored.
+RESET_SIGNALS = ['env', '--default-signal=HUP,INT,QUIT']
 
 
 class Result(NamedTuple):
@@ -36,10 +38,10 @@ class Execution:
         self.kill_at: Optional[float] = None
         with open(log, 'ab') as output:
             self.process = subprocess.Popen(
-                [*(IDLE if idle else NORMAL), *job.command], cwd=ROOT,
-                env={**os.environ, **job.env}, stdin=subprocess.DEVNULL,
-                stdout=output, stderr=output, start_new_session=idle,
-                process_group=None if idle else 0)
+                [*RESET_SIGNALS, *(IDLE if idle else NORMAL), *job.command],
+                cwd=ROOT, env={**os.environ, **job.env},
+                stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                start_new_session=idle, process_group=None if idle else 0)
 
     def signal_group(self, number: int) -> None:
         with contextlib.suppress(ProcessLookupError):

@@ -6,6 +6,7 @@ import fnmatch
 import io
 import os
 import select as polling
+import signal
 import subprocess
 import sys
 import tempfile
@@ -295,6 +296,12 @@ class PoolTest(unittest.TestCase):
         self.run_jobs(shell_job('back', 'chrt -p $$', background=True),
                       shell_job('fore'))
         self.assertIn('SCHED_IDLE', self.log('back'))
+
+    def test_a_job_does_not_inherit_ignored_signals(self) -> None:
+        previous = signal.signal(signal.SIGHUP, signal.SIG_IGN)
+        self.addCleanup(signal.signal, signal.SIGHUP, previous)
+        pool = self.run_jobs(shell_job('job', 'kill -HUP $$'))
+        self.assertEqual(pool.failed, ['job'])
 
     def test_leftover_processes_are_killed(self) -> None:
         pool = self.run_jobs(shell_job('job', 'sleep 600 & echo $!'))
