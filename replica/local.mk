@@ -76,6 +76,7 @@ replica_libreplica_a_SOURCES = \
 	replica/write/forwarded.c \
 	replica/write/write.c
 EXTRA_DIST += replica/README
-# The four libraries below do not know one another; what they share comes last.
+# zab, znode, session and apache do not depend on one another. The libraries
+# that they share are listed last.
 replica_libs = replica/libreplica.a zab/libzab.a znode/libznode.a \
 	session/libsession.a proto/apache/libapache.a $(proto_libs) $(CRYPTO_LIBS)

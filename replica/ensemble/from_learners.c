@@ -44,7 +44,7 @@ static bool may_decide(const struct replica *r, const struct peer_msg *msg)
                               ? msg->revalidate.session_id
                               : owner_origin(0, msg).session_id;
 
-    /* RECLAIM has no session */
+    /* RECLAIM names no single session, so it always waits for the backlog. */
     return r->zxid_delivered == r->route.zxid ||
            msg->type == PEER_OPEN_SESSION || is_local(msg) ||
            session_find(r->sessions, session_id) != NULL;
