@@ -230,6 +230,8 @@ struct replica_effect *replica_fatal(struct replica *r, const char *format, ...)
  * r->scratch is used again. */
 const char *quoted(struct replica *r, struct slice text);
 
+/* Looks up a znode without checking permissions. Sets *node to NULL on
+ * failure. */
 static inline enum zk_code read_find(const struct replica *r, struct slice path,
                                      const struct znode **node)
 {
@@ -251,6 +253,8 @@ static inline bool read_allowed(const struct replica *r,
                            conn->auth.count);
 }
 
+/* Returns true if the subtree ACLs allow the client to read the path, and
+ * counts a denial. */
 static inline bool fence_admits_read(struct replica *r, struct conn *conn,
                                      struct slice path)
 {

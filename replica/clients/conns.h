@@ -372,6 +372,7 @@ static inline struct client_frame frame_decode(struct slice bytes,
 }
 void inbox_add(struct replica *r, struct conn *conn,
                const struct client_frame *frame);
+/* Frees a frame that the caller has already unlinked from the inbox. */
 void inbox_free(struct replica *r, struct conn *conn, struct held_frame *held);
 void inbox_drop(struct replica *r, struct conn *conn);
 
@@ -403,6 +404,8 @@ void conn_wait_turn(struct replica *r, struct conn *conn);
 void conn_forget_long_reads(struct replica *r, struct conn *conn);
 void conn_outstanding(struct replica *r, struct conn *conn);
 void conn_answered(struct replica *r, struct conn *conn);
+/* Returns the origin of a request from this open connection. It borrows the
+ * connection's credentials. */
 struct origin conn_origin(const struct replica *r, const struct conn *conn);
 void conns_reset_counts(struct replica *r);
 /* Removes the watches of closed connections until the budget is exhausted. */
@@ -486,6 +489,8 @@ void answer_waiting(struct replica *r, uint64_t origin_request,
                     const struct wait *wait, struct client_reply *reply);
 void answer_sync(struct replica *r, uint64_t origin_request,
                  const struct wait *wait);
+/* Runs a read immediately if possible, and otherwise adds it to the
+ * connection's reply queue. */
 void answer_read(struct replica *r, struct conn *conn,
                  const struct client_frame *frame);
 /* Runs the current job until it finishes or the budget is exhausted. */

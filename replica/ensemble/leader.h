@@ -195,6 +195,8 @@ bool propose_possible(const struct replica *r);
  * propose_possible(), this requires that no change to subtree ACLs or quotas is
  * in flight and that the backlog of unapplied transactions is small. */
 bool propose_takes_requests(const struct replica *r);
+/* Initializes the context for preparing the next transaction on behalf of
+ * origin. */
 void propose_context(const struct replica *r, const struct origin *origin,
                      struct prep_context *context);
 /* Checks a request, and either proposes its transaction or rejects the request.
@@ -212,6 +214,8 @@ void propose_txn(struct replica *r, const struct txn *txn);
  * NULL. */
 void propose_members(struct replica *r, const struct members *members,
                      const struct txn *txn);
+/* Answers a request with code and without a transaction, using a barrier to
+ * keep the reply in order. */
 void propose_refusal(struct replica *r, const struct origin *origin,
                      enum zk_code code);
 /* Returns the encoded author (the "who" field) for a transaction from origin.
@@ -271,6 +275,8 @@ void members_changed(struct replica *r);
  * lost its vote when its disk was wiped has resynchronized and can get the vote
  * back. */
 void members_tick(struct replica *r);
+/* Returns true if the JOINT record is committed and the leader must now propose
+ * the FINAL record. */
 bool members_end_due(const struct replica *r);
 void members_end_change(struct replica *r);
 

@@ -167,6 +167,8 @@ struct slice read_path(const struct client_request *request);
  *
  * The result of starting a read. READ_LONG means that it must run as a job. */
 enum read_status { READ_ANSWER, READ_LONG };
+/* The following functions try to complete a read in one step. They fill in
+ * *reply and return READ_ANSWER, or return READ_LONG. */
 enum read_status read_names(struct replica *r, struct conn *conn,
                             const struct client_request *request,
                             struct client_reply *reply);
@@ -189,6 +191,8 @@ enum zk_code read_add_watch(struct replica *r, struct conn *conn,
                             const struct client_request *request);
 enum zk_code read_check_watches(struct replica *r, struct conn *conn,
                                 const struct client_request *request);
+/* The following functions continue a job until the budget is exhausted, and
+ * return true if it has finished. */
 bool read_list_slice(struct replica *r, struct job *job);
 bool read_page_slice(struct replica *r, struct job *job);
 bool read_count_slice(struct replica *r, struct job *job);
@@ -237,11 +241,13 @@ void job_cancel(struct replica *r);
 /* ---- deliver.c, load.c */
 void deliver_init(struct replica *r);
 void deliver_finish(struct replica *r);
+/* Starts applying a committed transaction. Takes ownership of payload. */
 void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload);
 /* Continues applying the current transaction. Returns true if it has
  * finished. */
 bool deliver_slice(struct replica *r);
 void load_begin(struct replica *r);
+/* Loads one chunk of checkpoint records. Takes ownership of payload. */
 void load_chunk(struct replica *r, struct blob *payload);
 void load_end(struct replica *r, zxid_t zxid);
 

@@ -36,6 +36,8 @@ bool checkpoint_due(const struct replica *r);
  * written. */
 bool checkpoint_behind(const struct replica *r);
 void checkpoint_start(struct replica *r);
+/* Encodes the next batch of changed records. Returns true once the checkpoint
+ * has been collected completely. */
 bool checkpoint_slice(struct replica *r, struct job *job);
 /* Returns true if the job is a checkpoint that must wait for the disk
  * thread. */
