@@ -10,6 +10,7 @@ endif
 include $(srcdir)/tests/support/local.mk
 include $(srcdir)/tests/unit/base/local.mk
 include $(srcdir)/tests/unit/proto/local.mk
+include $(srcdir)/tests/unit/io/local.mk
 include $(srcdir)/tests/unit/tls/local.mk
 include $(srcdir)/tests/unit/guard/local.mk
 include $(srcdir)/tests/unit/http/local.mk

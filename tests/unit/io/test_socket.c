@@ -1,0 +1,77 @@
+/* Tests the creation of sockets, on the loopback interface. */
+#include <criterion/criterion.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+
+#include "io/blocking.h"
+#include "io/socket.h"
+
+static struct sockaddr_in loopback(uint16_t port)
+{
+    return (struct sockaddr_in){.sin_family = AF_INET,
+                                .sin_port = htons(port),
+                                .sin_addr = {htonl(INADDR_LOOPBACK)}};
+}
+
+static bool has_option(int fd, int level, int name)
+{
+    int value;
+    socklen_t len = sizeof(value);
+
+    cr_assert_eq(getsockopt(fd, level, name, &value, &len), 0);
+    return value != 0;
+}
+
+Test(socket, has_only_the_requested_options)
+{
+    for (unsigned options = 0; options <= (SOCKET_NO_DELAY | SOCKET_KEEP_ALIVE);
+         options++) {
+        int fd = socket_open(AF_INET, options);
+
+        cr_assert_geq(fd, 0);
+        cr_expect(fcntl(fd, F_GETFL) & O_NONBLOCK);
+        cr_expect(fcntl(fd, F_GETFD) & FD_CLOEXEC);
+        cr_expect_eq(has_option(fd, IPPROTO_TCP, TCP_NODELAY),
+                     (options & SOCKET_NO_DELAY) != 0);
+        cr_expect_eq(has_option(fd, SOL_SOCKET, SO_KEEPALIVE),
+                     (options & SOCKET_KEEP_ALIVE) != 0);
+        (void)close(fd);
+    }
+}
+
+Test(socket, a_used_port_is_reported_without_leaking_a_descriptor)
+{
+    struct sockaddr_in address = loopback(0);
+    int listener = socket_listen(&address, sizeof(address), 0, 1);
+    int lowest = dup(listener);
+
+    cr_assert_geq(lowest, 0);
+    (void)close(lowest);
+    cr_expect(has_option(listener, SOL_SOCKET, SO_REUSEADDR));
+    address = loopback(socket_port(listener));
+    cr_expect_eq(socket_listen(&address, sizeof(address), 0, 1), -EADDRINUSE);
+    cr_expect_eq(fcntl(lowest, F_GETFD), -1);
+    (void)close(listener);
+}
+
+Test(socket, a_wildcard_listener_accepts_ipv4)
+{
+    int listener = socket_listen_any(0, 0, 1);
+    struct sockaddr_in address = loopback(socket_port(listener));
+
+    cr_expect_eq(blocking_probe(&address, sizeof(address), -1), 0);
+    (void)close(listener);
+}
+
+/* The bound socket reserves the port, so no other program can listen on it. */
+Test(socket, a_port_without_a_listener_refuses)
+{
+    struct sockaddr_in address = loopback(0);
+    int fd = socket_open(AF_INET, 0);
+
+    cr_assert_eq(bind(fd, (struct sockaddr *)&address, sizeof(address)), 0);
+    address = loopback(socket_port(fd));
+    cr_expect_eq(blocking_probe(&address, sizeof(address), -1), ECONNREFUSED);
+    (void)close(fd);
+}
