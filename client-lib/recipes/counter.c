@@ -12,13 +12,12 @@
  * version holds a different value, another client wrote it, so this addition
  * was not applied. If it holds the same value, or the version is higher still,
  * the outcome is unknown, and the call fails with CONNECTION_LOSS. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/parse.h"
 #include "client-lib/reason.h"
 #include "client-lib/recipes/owned.h"
 #include "client-lib/recipes/retry.h"
@@ -59,21 +58,11 @@ struct counter {
 
 static int parse_text(struct counter *counter)
 {
-    const char *text = counter->bytes.at;
-    char *end;
+    struct slice text = slice_make(counter->bytes.at, counter->bytes.len);
 
-    /* Check the first character, because strtoll() would skip leading
-     * whitespace. */
-    if (*text != '-' && (*text < '0' || *text > '9')) {
-        return CORRAL_DATA_INCONSISTENCY;
-    }
-    errno = 0;
-    counter->number = strtoll(text, &end, 10);
-    if (errno != 0 || end == text || *end != 0 ||
-        (size_t)(end - text) != counter->bytes.len) {
-        return CORRAL_DATA_INCONSISTENCY;
-    }
-    return CORRAL_OK;
+    return parse_int(text, 0, INT64_MIN, INT64_MAX, &counter->number)
+               ? CORRAL_OK
+               : CORRAL_DATA_INCONSISTENCY;
 }
 
 static int parse_binary(struct counter *counter)

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/parse.h"
 #include "base/text_file.h"
 #include "base/utf8.h"
 
@@ -26,18 +27,6 @@ void recipe_identity_put(struct buf *out, struct slice name)
     }
 }
 
-/* Returns the text up to the next colon, and advances *line past that colon. */
-static struct slice take_field(struct slice *line)
-{
-    const uint8_t *colon =
-        line->len == 0 ? NULL : memchr(line->ptr, ':', line->len);
-    size_t len = colon == NULL ? line->len : (size_t)(colon - line->ptr);
-    struct slice field = slice_make(line->ptr, len);
-
-    *line = slice_after(*line, colon == NULL ? len : len + 1);
-    return field;
-}
-
 /* Appends the name of the effective user. Parses /etc/passwd directly, because
  * getpwuid() can block on an unresponsive directory service. */
 static void put_user(struct buf *out)
@@ -51,10 +40,10 @@ static void put_user(struct buf *out)
     (void)text_file_bytes("/etc/passwd", USERS_SIZE_MAX, &users);
     rest = buf_bytes(&users);
     while (text_take_line(&rest, &line)) {
-        struct slice user = take_field(&line);
+        struct slice user = parse_field(&line, ':');
 
-        (void)take_field(&line); /* skip the password field */
-        if (user.len > 0 && slice_equal_text(take_field(&line), id)) {
+        (void)parse_field(&line, ':'); /* skip the password field */
+        if (user.len > 0 && slice_equal_text(parse_field(&line, ':'), id)) {
             name = user;
             break;
         }
