@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <stdio.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/parse.h"
@@ -120,15 +121,6 @@ static bool has_other_host(struct slice path)
     return false;
 }
 
-static char *copy_text(struct slice text)
-{
-    char *copy = mem_alloc(text.len + 1);
-
-    memcpy(copy, text.ptr, text.len);
-    copy[text.len] = '\0';
-    return copy;
-}
-
 static int parse_chroot(struct hosts *hosts, struct slice text,
                         const char **reason)
 {
@@ -136,7 +128,7 @@ static int parse_chroot(struct hosts *hosts, struct slice text,
         *reason = "the chroot is no path";
         return ERR_MALFORMED;
     }
-    hosts->chroot = copy_text(text.len == 1 ? SLICE_LITERAL("") : text);
+    hosts->chroot = text_copy(text.len == 1 ? SLICE_LITERAL("") : text);
     return 0;
 }
 
@@ -156,7 +148,7 @@ static bool is_address6(const char *name)
 {
     struct slice text = slice_from_text(name);
     size_t percent = parse_until(text, '%').len;
-    char *address = copy_text(slice_make(text.ptr, percent));
+    char *address = text_copy(slice_make(text.ptr, percent));
     struct in6_addr six;
     bool fine =
         inet_pton(AF_INET6, address, &six) == 1 && percent + 1 != text.len;
@@ -193,7 +185,7 @@ static int parse_host(struct hosts *hosts, struct slice text,
         *reason = "a host's name has a blank or a control character";
         return ERR_MALFORMED;
     }
-    host.name = copy_text(name);
+    host.name = text_copy(name);
     host.is_address = bracketed || inet_pton(AF_INET, host.name, &four) == 1;
     if (bracketed && !is_address6(host.name)) {
         *reason = "no IPv6 address in the brackets";
