@@ -1,9 +1,8 @@
 /* How calls answer, and what many of them are asked. */
-#include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/parse.h"
 #include "client-lib/reason.h"
 #include "http/gateway/gateway_internal.h"
 
@@ -178,24 +177,13 @@ void call_busy(struct call *call)
     call_refuse(call, 503, "BUSY", "too many streams and waiting calls");
 }
 
-/* All of the text is a number within the limits. */
-static bool parse_number(const char *text, int64_t least, int64_t most,
-                         int64_t *value)
-{
-    size_t digits = strspn(text + (*text == '-'), "0123456789");
-
-    errno = 0;
-    *value = strtoll(text, NULL, 10);
-    return digits > 0 && text[digits + (*text == '-')] == '\0' && errno == 0 &&
-           *value >= least && *value <= most;
-}
-
 bool request_number(struct http_request *request, const char *name,
                     int64_t least, int64_t most, int64_t *value)
 {
     const char *text = http_query(request, name);
 
-    if (text == NULL || parse_number(text, least, most, value)) {
+    if (text == NULL ||
+        parse_int(slice_from_text(text), 0, least, most, value)) {
         return true;
     }
     http_error(request, 400, "BAD_ARGUMENTS", "%s is a number of %lld to %lld",
