@@ -12,7 +12,7 @@
 /* About what the page of a paused follower takes, without its largest node. */
 #define PAGE_BYTES ((size_t)1 << 20)
 
-struct stream {
+struct change_stream {
     struct call *call;
     struct corral_follower *follower;
     struct event *beat;
@@ -22,7 +22,7 @@ struct stream {
 };
 
 /* The call is answered afterwards. */
-static void stream_free(struct stream *stream)
+static void stream_free(struct change_stream *stream)
 {
     http_on_gone(stream->call->request, NULL, NULL);
     http_on_drained(stream->call->request, NULL, NULL);
@@ -33,7 +33,7 @@ static void stream_free(struct stream *stream)
     mem_free(stream);
 }
 
-static void begin(struct stream *stream)
+static void begin(struct change_stream *stream)
 {
     struct http_request *request = stream->call->request;
 
@@ -48,7 +48,7 @@ static void begin(struct stream *stream)
 
 static void end(void *arg)
 {
-    struct stream *stream = arg;
+    struct change_stream *stream = arg;
     struct call *call = stream->call;
 
     begin(stream);
@@ -57,7 +57,7 @@ static void end(void *arg)
     call_free(call);
 }
 
-static void refuse(struct stream *stream, int code, const char *reason)
+static void refuse(struct change_stream *stream, int code, const char *reason)
 {
     struct call *call = stream->call;
 
@@ -65,7 +65,7 @@ static void refuse(struct stream *stream, int code, const char *reason)
     call_fail_as(call, code, *reason == '\0' ? NULL : reason);
 }
 
-static void write_event(struct stream *stream,
+static void write_event(struct change_stream *stream,
                         const struct corral_feed_event *event)
 {
     struct buf out = {0};
@@ -90,7 +90,7 @@ static void write_event(struct stream *stream,
 
 static bool on_event(void *arg, const struct corral_feed_event *event)
 {
-    struct stream *stream = arg;
+    struct change_stream *stream = arg;
     struct http_request *request = stream->call->request;
 
     /* A browser hides an answer's status, and gives up after it. */
@@ -116,7 +116,7 @@ static bool on_event(void *arg, const struct corral_feed_event *event)
 
 static void on_drained(void *arg)
 {
-    struct stream *stream = arg;
+    struct change_stream *stream = arg;
 
     if (stream->paused) {
         stream->paused = false;
@@ -129,7 +129,7 @@ static void on_drained(void *arg)
  * for dead. */
 static void on_beat(evutil_socket_t fd, short what, void *arg)
 {
-    struct stream *stream = arg;
+    struct change_stream *stream = arg;
 
     (void)fd;
     (void)what;
@@ -143,7 +143,7 @@ static void on_beat(evutil_socket_t fd, short what, void *arg)
 
 /* NULL, or what is wrong. */
 static const char *take_options(struct http_request *request,
-                                struct stream *stream,
+                                struct change_stream *stream,
                                 struct corral_follow_options *options)
 {
     const char *from = http_query(request, "from");
@@ -174,7 +174,7 @@ void api_changes_get(struct call *call)
 {
     static const struct timeval beat = {15, 0};
     struct corral_follow_options options;
-    struct stream *stream = MEM_NEW(struct stream);
+    struct change_stream *stream = MEM_NEW(struct change_stream);
     const char *wrong = take_options(call->request, stream, &options);
     int code;
 

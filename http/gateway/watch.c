@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "http/gateway/gateway_internal.h"
 
-struct stream {
+struct watch_stream {
     struct call *call; /* NULL: answered */
     struct event *beat;
     size_t missing; /* answers to the adding of watches */
@@ -21,7 +21,7 @@ struct stream {
 static void on_change(void *arg, const struct corral_event *event);
 
 /* Answers the request and lets the watches go. */
-static void end(struct stream *stream)
+static void end(struct watch_stream *stream)
 {
     struct call *call = stream->call;
     const char *name;
@@ -52,7 +52,7 @@ static void end(struct stream *stream)
 }
 
 /* Frees the stream when nobody will call it any more. */
-static void free_if_unused(struct stream *stream)
+static void free_if_unused(struct watch_stream *stream)
 {
     if (stream->call == NULL && stream->missing == 0 && stream->watches == 0) {
         if (stream->beat != NULL) {
@@ -62,7 +62,7 @@ static void free_if_unused(struct stream *stream)
     }
 }
 
-static void write_event(struct stream *stream, const char *event,
+static void write_event(struct watch_stream *stream, const char *event,
                         const char *type, const char *path)
 {
     struct buf out = {0};
@@ -88,7 +88,7 @@ static void on_gone(void *arg)
 
 static void on_added(void *arg, const struct corral_result *result)
 {
-    struct stream *stream = arg;
+    struct watch_stream *stream = arg;
 
     if (stream->code == CORRAL_OK) {
         stream->code = result->code;
@@ -114,7 +114,7 @@ static void on_added(void *arg, const struct corral_result *result)
 
 static void on_release(void *arg)
 {
-    struct stream *stream = arg;
+    struct watch_stream *stream = arg;
 
     stream->watches--;
     if (stream->watches == 0) { /* the client is at its end */
@@ -123,7 +123,7 @@ static void on_release(void *arg)
     free_if_unused(stream);
 }
 
-static void add(struct stream *stream, const char *path,
+static void add(struct watch_stream *stream, const char *path,
                 enum corral_watch_mode mode)
 {
     /* Only one watch reports the state. */
@@ -145,7 +145,7 @@ static void add(struct stream *stream, const char *path,
 /* Keeps proxies from taking the stream for dead, and finds dead clients. */
 static void on_beat(evutil_socket_t fd, short what, void *arg)
 {
-    struct stream *stream = arg;
+    struct watch_stream *stream = arg;
 
     (void)fd;
     (void)what;
@@ -157,7 +157,7 @@ static void on_beat(evutil_socket_t fd, short what, void *arg)
 void api_watch_get(struct call *call)
 {
     static const struct timeval beat = {15, 0};
-    struct stream *stream;
+    struct watch_stream *stream;
     const char *name;
     size_t count = 0;
 
@@ -174,7 +174,7 @@ void api_watch_get(struct call *call)
         call_busy(call);
         return;
     }
-    stream = MEM_NEW(struct stream);
+    stream = MEM_NEW(struct watch_stream);
     stream->call = call;
     stream->beat = event_new(http_base(call->session->gateway->http), -1,
                              EV_PERSIST, on_beat, stream);
@@ -193,7 +193,7 @@ void api_watch_get(struct call *call)
     on_added(stream, &(struct corral_result){.code = CORRAL_OK});
 }
 
-static void write_state(struct stream *stream, enum corral_state state)
+static void write_state(struct watch_stream *stream, enum corral_state state)
 {
     switch (state) {
         case CORRAL_STATE_CONNECTED:
@@ -224,7 +224,7 @@ static void on_change(void *arg, const struct corral_event *event)
                                         [CORRAL_EVENT_DELETED] = "deleted",
                                         [CORRAL_EVENT_DATA] = "changed",
                                         [CORRAL_EVENT_CHILDREN] = "children"};
-    struct stream *stream = arg;
+    struct watch_stream *stream = arg;
 
     if (!stream->begun || stream->call == NULL) {
         return;
