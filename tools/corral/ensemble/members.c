@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "client-lib/admin/servers.h"
 #include "client-lib/auth/secure.h"
 #include "proto/members_text.h"
@@ -35,17 +36,6 @@ struct change {
 };
 
 /* ---- what is there ---- */
-
-static const struct member *find_member(const struct member_list *list,
-                                        uint64_t id)
-{
-    for (size_t i = 0; i < list->count; i++) {
-        if (list->items[i].id == id) {
-            return &list->items[i];
-        }
-    }
-    return NULL;
-}
 
 static void begin(struct cli *cli, const struct cli_args *args,
                   struct change *change)
@@ -112,18 +102,8 @@ static struct slice take_part(const char **rest)
 
 static bool is_number(struct slice text)
 {
-    unsigned number = 0;
-
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.ptr[i] < '0' || text.ptr[i] > '9') {
-            return false;
-        }
-        number = number * 10 + text.ptr[i] - '0';
-        if (number > SERVER_NUMBER_MAX) {
-            return false;
-        }
-    }
-    return true;
+    return text.len == 0 ||
+           parse_uint(text, 10, SERVER_NUMBER_MAX, &(uint64_t){0});
 }
 
 static void put_wrong(struct slice part, const char *wrong, struct buf *why)
@@ -393,7 +373,7 @@ static void print_done(const struct change *change, uint64_t id,
 static int add_member(struct change *change, const struct member *member,
                       bool fresh)
 {
-    const struct member *before = find_member(&change->list, member->id);
+    const struct member *before = members_find(&change->list, member->id);
     bool observer = member->weight == 0;
     int status = CLI_OK;
 
@@ -517,7 +497,7 @@ static int find(struct change *change, const char *word,
         status = read_members(change);
     }
     if (status == CLI_OK) {
-        *member = find_member(&change->list, id);
+        *member = members_find(&change->list, id);
         if (*member == NULL) {
             status = cli_error_about(change->cli, CLI_FAILED,
                                      "there is no such member", word);
@@ -549,7 +529,7 @@ static int run_role(struct cli *cli, const struct cli_args *args)
  * not know the leader: so the others get its address first. */
 static int replace_voter(struct change *change, const struct member *member)
 {
-    const struct member *before = find_member(&change->list, member->id);
+    const struct member *before = members_find(&change->list, member->id);
     uint64_t number = server_number(member->id);
     char *line = line_of(change, *member, false);
     int status = CLI_OK;
