@@ -436,6 +436,7 @@ struct conn *questions_begin(struct replica *r);
 void questions_end(struct replica *r);
 
 /* ---- history_query.c */
+/* Authorizes a history query and passes it to the history. */
 enum frame_outcome history_take(struct replica *r, struct conn *conn,
                                 const struct client_frame *frame);
 void history_answered(struct replica *r, struct conn *conn,
@@ -552,6 +553,7 @@ void read_only_refuse(struct replica *r, struct conn *conn,
                       const struct client_frame *frame);
 
 /* ---- write.c */
+/* Submits a write to the leader. Returns FRAME_DEFERRED if it must wait. */
 enum frame_outcome write_take(struct replica *r, struct conn *conn,
                               const struct client_frame *frame);
 enum frame_outcome sync_take(struct replica *r, struct conn *conn,
@@ -570,11 +572,13 @@ void auth_sasl_take(struct replica *r, struct conn *conn,
 void auth_sasl_result(struct replica *r, const struct replica_input *input);
 
 /* ---- dispatch.c */
+/* Dispatches a request to the handler for its opcode. */
 enum frame_outcome client_take(struct replica *r, struct conn *conn,
                                const struct client_frame *frame);
 void client_ping(struct replica *r, struct conn *conn);
 
 /* ---- handshake.c */
+/* Handles a ConnectRequest. Returns FRAME_DEFERRED if it must wait. */
 enum frame_outcome handshake_take(struct replica *r, struct conn *conn,
                                   const struct client_frame *frame);
 /* Completes a handshake after its createSession or closeSession transaction has
@@ -587,6 +591,7 @@ void handshake_answer(struct replica *r, const struct wait *wait,
 void handshake_on_reply(struct replica *r, const struct peer_msg *msg);
 
 /* ---- admission.c */
+/* Processes a new frame, or stores it in the inbox if it must wait. */
 void admit_frame(struct replica *r, const struct replica_input *input);
 /* Processes the queued frames of a client that has disconnected, as far as
  * possible, so that a final closeSession is not lost. */
