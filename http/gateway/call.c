@@ -1,4 +1,5 @@
-/* How calls answer, and what many of them are asked. */
+/* Provides the helpers that all API handlers use to send responses and to parse
+ * numeric query parameters. */
 #include <string.h>
 
 #include "base/mem.h"
@@ -45,7 +46,7 @@ void call_answer_nothing(struct call *call)
 
 void call_answer_raw(struct call *call, struct slice data)
 {
-    /* Never shown as a page, whatever it looks like. */
+    /* Prevent browsers from rendering the data, even if it looks like HTML. */
     http_add_header(call->request, "Content-Disposition", "attachment");
     http_answer(call->request, 200, "application/octet-stream", data);
     call_free(call);
@@ -53,7 +54,8 @@ void call_answer_raw(struct call *call, struct slice data)
 
 void call_answer_error(struct call *call, int code)
 {
-    /* The servers hang up behind this answer: the next call would be lost. */
+    /* The server closes the connection after this error, so end the session.
+     * Otherwise, the next request would be lost. */
     if (code == CORRAL_SESSION_CLOSED_REQUIRE_SASL && !call->session->over) {
         api_session_end(call->session);
     }

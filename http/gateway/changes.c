@@ -1,6 +1,7 @@
-/* GET /v1/changes: the feed as server-sent events. The follower pauses while
- * the client has not taken what was written. The answer begins with the first
- * event, so that a feed that cannot begin has a status. */
+/* Implements GET /v1/changes, which streams the change feed as server-sent
+ * events. The subscription is paused while the HTTP client is slow to read. The
+ * response headers are delayed until the first event, so that a failure to
+ * subscribe can be reported with an HTTP status. */
 #include <event2/event.h>
 
 #include "base/clock.h"
@@ -9,7 +10,8 @@
 #include "client-lib/history/feed.h"
 #include "http/gateway/gateway_internal.h"
 
-/* About what the page of a paused follower takes, without its largest node. */
+/* The approximate memory that a paused subscription uses for its current page,
+ * excluding the largest znode. */
 #define PAGE_BYTES ((size_t)1 << 20)
 
 struct change_stream {
@@ -17,11 +19,12 @@ struct change_stream {
     struct corral_follower *follower;
     struct event *beat;
     bool with_state;
-    bool resumes; /* by Last-Event-ID */
+    bool resumes; /* The client is resuming with a Last-Event-ID header. */
     bool begun, paused;
 };
 
-/* The call is answered afterwards. */
+/* Stops the subscription and frees the stream. The caller must still complete
+ * the HTTP response. */
 static void stream_free(struct change_stream *stream)
 {
     http_on_gone(stream->call->request, NULL, NULL);
@@ -75,7 +78,8 @@ static void write_event(struct change_stream *stream,
     if (event->id != NULL) {
         buf_printf(&out, "id: %s\n", event->id);
     } else if (event->code == CORRAL_HISTORY_UNKNOWN) {
-        /* A browser connects again, and must not ask for that place. */
+        /* Clear the event ID, so that a reconnecting browser does not resume
+         * from a position that the history does not have. */
         buf_append_text(&out, "id:\n");
     }
     buf_append_text(&out, "data: ");
@@ -93,7 +97,9 @@ static bool on_event(void *arg, const struct corral_feed_event *event)
     struct change_stream *stream = arg;
     struct http_request *request = stream->call->request;
 
-    /* A browser hides an answer's status, and gives up after it. */
+    /* Report an early failure as an HTTP error, unless the client is resuming
+     * from an unknown position. That case needs an event, because a browser
+     * hides the HTTP status from the script and stops reconnecting. */
     if (event->type == CORRAL_FEED_END && !stream->begun &&
         !(stream->resumes && event->code == CORRAL_HISTORY_UNKNOWN)) {
         refuse(stream, event->code, event->reason);
@@ -125,8 +131,9 @@ static void on_drained(void *arg)
     }
 }
 
-/* Marks need a server. Without one, this keeps proxies from taking the stream
- * for dead. */
+/* Sends a keep-alive comment so that proxies do not close the stream, because
+ * bookmark events stop while no server is reachable. Fails the request if no
+ * event has arrived yet. */
 static void on_beat(evutil_socket_t fd, short what, void *arg)
 {
     struct change_stream *stream = arg;
@@ -141,7 +148,8 @@ static void on_beat(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-/* NULL, or what is wrong. */
+/* Parses the query parameters and the Last-Event-ID header into options.
+ * Returns NULL on success, or an error message. */
 static const char *take_options(struct http_request *request,
                                 struct change_stream *stream,
                                 struct corral_follow_options *options)

@@ -1,7 +1,9 @@
-/* Changes as server-sent events.
+/* Implements GET /v1/watch, which streams watch notifications as server-sent
+ * events.
  *
- * A stream has one persistent watch for each path. It ends when all watches
- * have been released by the library and the HTTP request is answered. */
+ * A stream adds one persistent watch for each path. It is freed after the
+ * client library has released all of its watches and the HTTP response is
+ * complete. */
 #include <event2/event.h>
 #include <string.h>
 
@@ -9,18 +11,21 @@
 #include "http/gateway/gateway_internal.h"
 
 struct watch_stream {
-    struct call *call; /* NULL: answered */
+    struct call *call; /* NULL once the response is complete */
     struct event *beat;
-    size_t missing; /* answers to the adding of watches */
-    size_t watches; /* that the library may still call */
-    int code;       /* the first refusal */
-    bool begun;     /* the answer */
-    bool lost;      /* reported so */
+    /* the number of addWatch requests that are waiting for a reply */
+    size_t missing;
+    /* the number of watches that the client library has not released yet */
+    size_t watches;
+    int code;   /* the first error from adding a watch */
+    bool begun; /* The response headers have been sent. */
+    /* A "lost" event was sent, and the client has not reconnected yet. */
+    bool lost;
 };
 
 static void on_change(void *arg, const struct corral_event *event);
 
-/* Answers the request and lets the watches go. */
+/* Removes the watches and completes the HTTP response. */
 static void end(struct watch_stream *stream)
 {
     struct call *call = stream->call;
@@ -51,7 +56,7 @@ static void end(struct watch_stream *stream)
     }
 }
 
-/* Frees the stream when nobody will call it any more. */
+/* Frees the stream once no callback can refer to it. */
 static void free_if_unused(struct watch_stream *stream)
 {
     if (stream->call == NULL && stream->missing == 0 && stream->watches == 0) {
@@ -99,8 +104,8 @@ static void on_added(void *arg, const struct corral_result *result)
             stream->begun = true;
             write_event(stream, "ready", NULL, NULL);
             http_on_gone(stream->call->request, on_gone, stream);
-            /* The client may have left while they were added, and HEAD wants
-             * no events. */
+            /* Close the stream if the HTTP client disconnected while the
+             * watches were being added, or if this is a HEAD request. */
             if (http_is_gone(stream->call->request) ||
                 http_method(stream->call->request) == HTTP_HEAD) {
                 end(stream);
@@ -117,7 +122,9 @@ static void on_release(void *arg)
     struct watch_stream *stream = arg;
 
     stream->watches--;
-    if (stream->watches == 0) { /* the client is at its end */
+    /* All watches were released, which means that the session's client is
+     * closing. */
+    if (stream->watches == 0) {
         end(stream);
     }
     free_if_unused(stream);
@@ -126,7 +133,8 @@ static void on_release(void *arg)
 static void add(struct watch_stream *stream, const char *path,
                 enum corral_watch_mode mode)
 {
-    /* Only one watch reports the state. */
+    /* Enable session events only on the first watch, so that each is reported
+     * once. */
     const struct corral_watch watch = {.fn = on_change,
                                        .arg = stream,
                                        .release = on_release,
@@ -142,7 +150,8 @@ static void add(struct watch_stream *stream, const char *path,
     }
 }
 
-/* Keeps proxies from taking the stream for dead, and finds dead clients. */
+/* Sends a keep-alive comment, which prevents proxies from closing the stream
+ * and detects disconnected clients. */
 static void on_beat(evutil_socket_t fd, short what, void *arg)
 {
     struct watch_stream *stream = arg;
@@ -181,7 +190,8 @@ void api_watch_get(struct call *call)
     if (stream->beat != NULL) {
         (void)event_add(stream->beat, &beat);
     }
-    stream->missing = 1; /* until all are asked for */
+    /* The extra count delays the response until all requests have been sent. */
+    stream->missing = 1;
     for (size_t i = 0; i < count; i++) {
         name = http_query_name(call->request, i);
         if (strcmp(name, "path") == 0 || strcmp(name, "tree") == 0) {
